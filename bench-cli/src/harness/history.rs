@@ -9,6 +9,7 @@ use std::fmt;
 use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
+use super::address::NodeId;
 use super::settings::named;
 pub use super::workload::Function;
 use super::workload::WorkloadKind;
@@ -141,6 +142,39 @@ pub struct OperationError {
     pub error: Value,
 }
 
+/// Maelstrom's error of an operation that got no reply in time.
+pub const TIMED_OUT: &str = "net-timeout";
+
+impl OperationError {
+    /// An exception that crashed a client, as Maelstrom records it, without the JVM's stack trace. The
+    /// `message` is for people, and `data` for programs.
+    pub(super) fn thrown(message: &str, data: Value) -> Box<OperationError> {
+        let text = || Value::Str(message.to_owned());
+        let class = Value::Symbol("clojure.lang.ExceptionInfo".to_owned());
+        let via = Value::record([("type", class), ("message", text()), ("data", data.clone())]);
+        let exception = Value::record([("via", Value::Vector(vec![via])), ("cause", text()), ("data", data)]);
+        let error = Value::Str(format!("indeterminate: {message}"));
+        Box::new(OperationError { exception: Some(exception), error })
+    }
+
+    fn data(&self, key: &str) -> Option<&Value> {
+        self.exception.as_ref()?.at(&[":data", key])
+    }
+
+    /// The node's error or the time-out, whether the client recorded it or crashed with it.
+    pub fn cause(&self) -> &Value {
+        self.data(":body").unwrap_or(&self.error)
+    }
+
+    /// If the reply had a wrong form: the type of its request, and the problems in words.
+    pub fn malformed_reply(&self) -> Option<(&str, &str)> {
+        match (self.data(":request")?, self.data(":problems")?) {
+            (Value::Str(request), Value::Str(problems)) => Some((request, problems)),
+            _ => None,
+        }
+    }
+}
+
 /// One line of the history, which jepsen calls an op: the beginning of an operation, or its end.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Op {
@@ -163,6 +197,11 @@ pub struct Op {
 }
 
 impl Op {
+    /// Whether its client got no reply in time.
+    pub fn is_time_out(&self) -> bool {
+        self.failure.as_ref().is_some_and(|failure| *failure.cause() == Value::keyword(TIMED_OUT))
+    }
+
     /// Whether it is a poll that succeeded, and what it returned is not known.
     pub fn lacks_messages(&self) -> bool {
         let poll = self.value.edn().items().and_then(|items| items.first()?.items());
@@ -236,6 +275,25 @@ impl History {
     /// The node that an operation was for, by the index of one of its events.
     pub fn node_at(&self, index: u32) -> Cow<'_, str> {
         self.node_of(self.event(index).process)
+    }
+
+    /// The node of this name, if the nodes' names are known.
+    pub fn node_named(&self, name: &str) -> Option<NodeId> {
+        self.nodes().iter().position(|node| node == name).map(|place| NodeId(place as u32))
+    }
+
+    /// When an operation began, by the index of one of its events.
+    pub fn began(&self, index: u32) -> u64 {
+        self.event(self.event(index).invocation).time
+    }
+
+    /// Each operation of a client: its invocation, and its completion if the history has one.
+    pub fn operations(&self) -> impl Iterator<Item = (&Op, Option<&Op>)> {
+        let mut completions = vec![None; self.events.len()];
+        for event in self.events.iter().filter(|event| event.kind != Kind::Invoke) {
+            completions[event.invocation as usize] = Some(event);
+        }
+        self.events.iter().zip(completions).filter(|(event, _)| event.kind == Kind::Invoke)
     }
 
     /// Records an event.

@@ -2,8 +2,8 @@
 //!
 //! [`run::Run`] is the whole run as one state machine. Its driver passes in the nodes' messages and the time,
 //! and takes out the messages that are due at nodes and the next deadline. The runner drives it with child
-//! processes and the real clock. The simulated engine drives it with the nodes' state machines and virtual
-//! time. Both get the same network, workload, faults, history and checks from here.
+//! processes, in real or simulated time. The simulated engine drives it with the bundled node's state
+//! machines. Both get the same network, workload, faults, history and checks from here.
 //!
 //! ```text
 //!  generator ──► run (clients, phases) ──► network ──► the driver's nodes
@@ -19,6 +19,7 @@ pub mod delays;
 pub mod generator;
 pub mod history;
 pub mod history_file;
+pub mod injected;
 pub mod latency;
 pub mod launch;
 pub mod message_counts;

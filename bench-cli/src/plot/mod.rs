@@ -26,7 +26,6 @@ pub mod axes;
 pub mod canvas;
 pub mod distribution;
 pub mod effects;
-pub mod faults;
 mod file;
 mod frontier;
 mod labels;

@@ -63,7 +63,7 @@ pub(super) fn cause(history: &History, nodes: &Nodes, refused: &[(String, Refuse
 pub(super) fn diagnose(history: &History, report: &Report, nodes: &Nodes) -> String {
     let mut text = String::new();
     let mut suspect = None;
-    for Failures { function, count, first, error, is_malformed } in failures(history) {
+    for Failures { function, count, first, error, misunderstood } in failures(history) {
         let name = history.node_of(first);
         let total = report.stats.by_function.iter().find(|(of, _)| *of == function);
         let total = total.map_or(0, |(_, outcomes)| outcomes.count());
@@ -73,9 +73,8 @@ pub(super) fn diagnose(history: &History, report: &Report, nodes: &Nodes) -> Str
             function.name(),
             error.chars().take(TEXT).collect::<String>()
         );
-        if is_malformed {
-            let request = error.strip_prefix("answered ").and_then(|error| error.split(' ').next());
-            let right = history.workload().right_reply(request.unwrap_or(function.name()));
+        if let Some(request) = misunderstood {
+            let right = history.workload().right_reply(&request);
             let _ = writeln!(text, "  A right reply: {right}, with the request's msg_id as in_reply_to");
             suspect = suspect.or_else(|| nodes.iter().find(|(node, _)| *node == name));
         }

@@ -21,6 +21,7 @@ use super::journal::Journal;
 use super::json::{self, Body};
 use super::lateness::Lateness;
 use super::log::Log;
+use super::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS};
 use super::names::Names;
 use super::node_log::{LONGEST_LOG, LogWrite};
 use super::nodes::Nodes;
@@ -250,9 +251,9 @@ impl<'a> Driver<'a> {
                 Phase::Main if set_up.is_none() => {
                     set_up = Some(now.saturating_since(start));
                     self.count_outputs(true)?;
-                    "All nodes are set up; operations begin"
+                    OPERATIONS_BEGIN
                 }
-                Phase::Recovery(_) => "Waiting for recovery...",
+                Phase::Recovery(_) => RECOVERY_BEGINS,
                 Phase::Final { .. } => "Clients perform their last operations, for up to 10 s",
                 _ => announced,
             };

@@ -16,7 +16,7 @@ pub(super) fn explain(history: &History, journal: &Journal, story: Story) -> Sto
     if !is_on_its_way(history, journal, &story) {
         return story;
     }
-    let name = |event: u32| history.node_of(history.events()[event as usize].process);
+    let name = |event: u32| history.node_at(event);
     let lacking = list(story.lacking.iter().map(|&read| name(read)));
     let (node, value) = (name(story.moments[0].operation), &story.subjects[0]);
     let words =
@@ -26,20 +26,13 @@ pub(super) fn explain(history: &History, journal: &Journal, story: Story) -> Sto
 
 /// Whether a set's value still reached new nodes when nodes without it were read for the last time.
 fn is_on_its_way(history: &History, journal: &Journal, story: &Story) -> bool {
-    let events = history.events();
-    let began = |event: u32| events[events[event as usize].invocation as usize].time;
-    let node = |event: u32| {
-        let name = history.node_of(events[event as usize].process);
-        history.nodes().iter().position(|node| **node == *name).map(|node| NodeId(node as u32))
-    };
-    let last_reads: BTreeMap<NodeId, u64> =
-        story.lacking.iter().filter_map(|&read| Some((node(read)?, began(read)))).collect();
-    if story.lacking.iter().any(|&read| !events[read as usize].is_final) {
+    let last_reads: BTreeMap<NodeId, u64> = story.lacking_nodes(history).collect();
+    if story.lacking.iter().any(|&read| !history.event(read).is_final) {
         // The node has answered no read after the recovery.
         return false;
     }
     let (Some(&end), Some(added)) = (last_reads.values().min(), story.moments.first()) else { return false };
-    let added = began(added.operation);
+    let added = history.began(added.operation);
     // When each node got it first.
     let mut arrivals: BTreeMap<NodeId, u64> = BTreeMap::new();
     for message in journal.about(&story.subjects) {

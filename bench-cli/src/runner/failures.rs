@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::edn::Value;
 use crate::harness::checker::story::error_in_words;
+use crate::harness::checker::story::problem;
 use crate::harness::checker::{Stats, Validity};
-use crate::harness::history::{Function, History, Kind, Op, OpValue, Process};
+use crate::harness::history::{Function, History, Kind, Op, Process};
+use crate::harness::injected::{self, FaultPeriod};
+use crate::harness::settings::Fault;
 
 /// Failures of one function that differ at most in what nodes quote.
 pub(super) struct Failures {
@@ -15,8 +18,8 @@ pub(super) struct Failures {
     pub(super) first: Process,
     /// What its node did.
     pub(super) error: String,
-    /// Whether the node should be shown a right reply.
-    pub(super) is_malformed: bool,
+    /// The type of the request to which the node's author should see a right reply.
+    pub(super) misunderstood: Option<String>,
 }
 
 /// For each function of which no operation succeeded, what the node did instead.
@@ -37,31 +40,25 @@ fn never_done(history: &History) -> Vec<Function> {
 /// All failures, by function.
 pub(super) fn failures(history: &History) -> Vec<Failures> {
     let mut failures: BTreeMap<(Function, String), Failures> = BTreeMap::new();
-    let (faults, never_done) = (Fault::all(history), never_done(history));
+    let (faults, never_done) = (injected::periods(history), never_done(history));
     for event in history.events().iter().filter(|event| matches!(event.kind, Kind::Fail | Kind::Info)) {
         let (Some(failure), Process::Client(_)) = (&event.failure, event.process) else { continue };
-        let is_silence = is_time_out(event);
-        let mut error = match &failure.error {
-            // The node's name, what it did, and on the next line its reply.
-            Value::Str(text) => {
-                let first = text.trim_start_matches("indeterminate: ").lines().next().unwrap_or_default();
-                first.split_once(' ').map_or(first, |(_, what)| what).to_owned()
-            }
-            Value::Keyword(_) => "did not answer in time".to_owned(),
-            error => format!("answered with {}", error_in_words(error)),
-        };
-        let fault = faults.iter().find(|fault| is_silence && fault.meets(history, event));
-        if let Some(fault) = fault {
-            error.push_str(fault.words);
-        }
-        let kind = failure.exception.as_ref().and_then(|exception| exception.at(&[":data", ":type"]));
-        let is_malformed = if is_silence {
-            fault.is_none() && never_done.contains(&event.function)
+        let (error, misunderstood) = if let Some((request, problems)) = failure.malformed_reply() {
+            (format!("answered {request} with a malformed reply: {problems}"), Some(request.to_owned()))
+        } else if event.is_time_out() {
+            let fault = fault_during(&faults, history, event);
+            let is_unknown = fault.is_none() && never_done.contains(&event.function);
+            (
+                format!("did not answer in time{}", fault.map_or("", excuse)),
+                is_unknown.then(|| event.function.name().to_owned()),
+            )
+        } else if let error @ Value::Vector(_) = failure.cause() {
+            (format!("answered with {}", error_in_words(error)), None)
         } else {
-            kind == Some(&Value::keyword("malformed-rpc-response"))
+            (format!("crashed its client: {}", problem(event)), None)
         };
         let kind = error.split('"').next().unwrap_or_default().to_owned();
-        let new = Failures { function: event.function, count: 0, first: event.process, error, is_malformed };
+        let new = Failures { function: event.function, count: 0, first: event.process, error, misunderstood };
         failures.entry((event.function, kind)).or_insert(new).count += 1;
     }
     failures.into_values().collect()
@@ -72,14 +69,13 @@ pub(super) fn failures(history: &History) -> Vec<Failures> {
 pub(super) fn silenced(history: &History) -> Vec<(&str, f64)> {
     /// How many requests such a node has not answered.
     const FEWEST: usize = 2;
-    let faults = Fault::all(history);
+    let faults = injected::periods(history);
     let completions = || history.events().iter().filter(|event| event.kind != Kind::Invoke);
     let silenced = history.nodes().iter().filter_map(|node| {
         let mut own = completions().filter(|event| history.node_of(event.process) == **node).rev().peekable();
-        let is_silence =
-            |event: &&Op| is_time_out(event) && !faults.iter().any(|fault| fault.meets(history, event));
+        let is_silence = |event: &&Op| event.is_time_out() && fault_during(&faults, history, event).is_none();
         let unanswered = std::iter::from_fn(|| own.next_if(is_silence)).count();
-        let last = own.next().filter(|event| unanswered >= FEWEST && !is_time_out(event))?;
+        let last = own.next().filter(|event| unanswered >= FEWEST && !event.is_time_out())?;
         Some((node.as_str(), last.time as f64 / 1e9))
     });
     silenced.collect()
@@ -87,74 +83,25 @@ pub(super) fn silenced(history: &History) -> Vec<(&str, f64)> {
 
 /// Whether the nemesis had stopped a node at some time since then, in nanoseconds since operations began.
 pub(super) fn was_stopped(history: &History, node: &str, since: u64) -> bool {
-    let is_stop = |fault: &Fault<'_>| fault.function == Function::Pause && fault.hits(node);
-    Fault::all(history).iter().any(|fault| is_stop(fault) && fault.ended >= since)
+    injected::periods(history)
+        .iter()
+        .any(|one| one.fault == Fault::Pause && one.hits(node) && one.ended >= since)
 }
 
-/// Whether a client got no reply in time.
-fn is_time_out(event: &Op) -> bool {
-    let Some(failure) = &event.failure else { return false };
-    let body = failure.exception.as_ref().and_then(|exception| exception.at(&[":data", ":body"]));
-    [Some(&failure.error), body].iter().any(|error| matches!(error, Some(Value::Keyword(_))))
+/// The first fault from which the node of an operation suffered during that operation.
+fn fault_during(faults: &[FaultPeriod], history: &History, end: &Op) -> Option<Fault> {
+    let (began, node) = (history.began(end.invocation), history.node_of(end.process));
+    let meets =
+        |period: &&FaultPeriod| began <= period.ended && period.began <= end.time && period.hits(&node);
+    faults.iter().find(meets).map(|period| period.fault)
 }
 
-/// A fault that kept nodes from answering.
-struct Fault<'a> {
-    /// What the nemesis did.
-    function: Function,
-    /// When it began and ended, in nanoseconds since operations began.
-    began: u64,
-    ended: u64,
-    /// What it did, to be added to "did not answer in time".
-    words: &'static str,
-    /// What it did to each node. `None` if all nodes may have suffered.
-    nodes: Option<&'a Value>,
-}
-
-impl Fault<'_> {
-    /// The faults that the nemesis injected.
-    fn all(history: &History) -> Vec<Fault<'_>> {
-        const KINDS: [(Function, Function, &str); 3] = [
-            (Function::Pause, Function::Resume, ", because --nemesis had stopped it"),
-            (Function::Kill, Function::Start, ", because --nemesis had killed it"),
-            (Function::StartPartition, Function::StopPartition, " while the network was cut"),
-        ];
-        let events = (0..).zip(history.events());
-        let done =
-            events.filter(|(index, event)| event.process == Process::Nemesis && event.invocation != *index);
-        let done: Vec<&Op> = done.map(|(_, event)| event).collect();
-        let mut faults = Vec::new();
-        for (place, &event) in done.iter().enumerate() {
-            let Some((_, end, words)) = KINDS.into_iter().find(|(begin, ..)| *begin == event.function) else {
-                continue;
-            };
-            let end = done[place..].iter().find(|later| later.function == end);
-            let nodes = match &event.value {
-                OpValue::Edn(nodes) if event.function != Function::StartPartition => Some(&**nodes),
-                _ => None,
-            };
-            faults.push(Fault {
-                function: event.function,
-                began: event.time,
-                ended: end.map_or(u64::MAX, |end| end.time),
-                words,
-                nodes,
-            });
-        }
-        faults
-    }
-
-    /// Whether this node may have suffered from it.
-    fn hits(&self, node: &str) -> bool {
-        let is_node = |name: &Value| matches!(name, Value::Str(name) if name == node);
-        self.nodes
-            .is_none_or(|nodes| nodes.entries().unwrap_or_default().iter().any(|(name, _)| is_node(name)))
-    }
-
-    /// Whether the node of an operation suffered from it during the operation.
-    fn meets(&self, history: &History, operation: &Op) -> bool {
-        let began = history.events()[operation.invocation as usize].time;
-        began <= self.ended && self.began <= operation.time && self.hits(&history.node_of(operation.process))
+/// Why a node did not answer during this fault, as the end of a sentence.
+fn excuse(fault: Fault) -> &'static str {
+    match fault {
+        Fault::Pause => ", because --nemesis had stopped it",
+        Fault::Kill => ", because --nemesis had killed it",
+        Fault::Partition => " while the network was cut",
     }
 }
 
@@ -193,8 +140,8 @@ mod tests {
                 (resumed, &format!("{resume} {{}}")),
                 (7, SILENT),
             ]);
-            let [Failures { error, is_malformed, .. }] = &*failures(&history) else { panic!("one failure") };
-            (error.clone(), *is_malformed)
+            let [Failures { error, misunderstood, .. }] = &*failures(&history) else { panic!("one failure") };
+            (error.clone(), misunderstood.is_some())
         };
         let silent = "did not answer in time";
         assert_eq!(
@@ -224,5 +171,26 @@ mod tests {
         assert_eq!(silenced(&history(&events[2..])), [], "it never answered");
         let recovered = [&events[..], &[(15, ASKED), (16, ANSWERED)]].concat();
         assert_eq!(silenced(&history(&recovered)), []);
+    }
+
+    #[test]
+    fn failures_do_not_depend_on_the_words_of_their_errors() {
+        for (data, expected) in [
+            (
+                r#":request "add", :problems "type is missing""#,
+                "answered add with a malformed reply: type is missing",
+            ),
+            (":body :net-timeout", "did not answer in time"),
+            (r#":body [:abort "no"]"#, "answered with error abort: no"),
+            (":type :other", "crashed its client: any words"),
+        ] {
+            let events = format!(
+                "{{:index 0, :time 0, :type :invoke, :process 0, :f :add, :value 1}}\n\
+                 {{:index 1, :time 1, :type :info, :process 0, :f :add, :value 1, \
+                 :exception {{:data {{{data}}}}}, :error \"indeterminate: any words\"}}"
+            );
+            let history = history_file::read_edn_of(&events, WorkloadKind::GCounter).expect("a history");
+            assert_eq!(unanswered(&history), [format!("add: it {expected}")]);
+        }
     }
 }

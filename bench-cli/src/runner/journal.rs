@@ -7,6 +7,8 @@ use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
 use crate::harness::address::{Address, ClientId, NodeId};
+use crate::harness::checker::story::Story;
+use crate::harness::history::History;
 use crate::harness::network::{Loss, Lost};
 use crate::harness::payload::Payload;
 use crate::harness::run::Run;
@@ -42,6 +44,13 @@ pub struct Message<S = NodeId> {
     pub body: Arc<str>,
     /// The body of the answer, if it was a request to a service.
     pub reply: Option<Arc<str>>,
+}
+
+impl Message {
+    /// Whether it answers another one, so that it brings no news and asks nothing.
+    pub fn is_answer(&self) -> bool {
+        self.body.contains("\"in_reply_to\"")
+    }
 }
 
 impl Journal {
@@ -112,6 +121,14 @@ impl Journal {
             [key, value] => has_together(body, key, value),
             texts => texts.iter().all(|text| has(body, text, false)),
         })
+    }
+
+    /// The messages about a fault while it happened: a value may have been used before, and be used later.
+    pub fn of_story<'a>(&'a self, history: &History, story: &'a Story) -> impl Iterator<Item = &'a Message> {
+        let operations = || story.moments.iter().map(|moment| moment.operation);
+        let begin = operations().map(|index| history.began(index)).min().unwrap_or_default();
+        let end = operations().map(|index| history.event(index).time).max().unwrap_or(u64::MAX);
+        self.about(&story.subjects).filter(move |message| (begin..=end).contains(&message.sent))
     }
 
     /// The messages that have these values in their text, and whose body and values are as `is_meant` says.

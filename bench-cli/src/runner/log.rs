@@ -23,6 +23,11 @@ pub struct Verbosity {
     pub receives: bool,
 }
 
+/// The line by which a sweep sees that the operations of a run begin.
+pub const OPERATIONS_BEGIN: &str = "All nodes are set up; operations begin";
+/// The same for the recovery. Maelstrom prints this line, too.
+pub const RECOVERY_BEGINS: &str = "Waiting for recovery...";
+
 /// How many warnings of one run the terminal shows; the log has them all.
 const WARNINGS_SHOWN: usize = 20;
 

@@ -65,7 +65,7 @@ pub use self::error::RunError;
 pub use self::failures::unanswered;
 pub use self::journal::Journal;
 pub use self::lateness::Lateness;
-pub use self::log::Verbosity;
+pub use self::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS, Verbosity};
 pub use self::output_kill::OutputKill;
 pub use self::output_tail::OutputTail;
 pub use self::resends::HastyResends;

@@ -115,11 +115,9 @@ impl Tested {
 
 /// An operation that proves a fault.
 fn operation(history: &History, moment: &Moment) -> Json {
-    let event = &history.events()[moment.operation as usize];
-    let begin = history.events()[event.invocation as usize].time;
     json!({
-        "seconds": begin as f64 / 1e9,
-        "node": history.node_of(event.process),
+        "seconds": history.began(moment.operation) as f64 / 1e9,
+        "node": history.node_at(moment.operation),
         "request": moment.request,
         "answer": moment.answer,
         "remark": moment.remark,

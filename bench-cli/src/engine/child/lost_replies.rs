@@ -11,7 +11,6 @@
 use super::exit_outcome::RunFiles;
 use crate::edn::Value;
 use crate::harness::history::{History, Kind, Process};
-use crate::harness::run::TIMED_OUT;
 use crate::harness::workload::WorkloadKind;
 use crate::spec::settings::Settings;
 
@@ -38,8 +37,7 @@ pub(super) fn count(files: &RunFiles, settings: &Settings) -> Option<i64> {
 fn all_timed_out(history: &History) -> bool {
     let of_clients = history.events().iter().filter(|event| event.process != Process::Nemesis);
     let mut ended = of_clients.filter(|event| event.kind != Kind::Invoke);
-    let timed_out = Value::keyword(TIMED_OUT);
-    ended.all(|event| event.failure.as_ref().is_some_and(|failure| failure.error == timed_out))
+    ended.all(|event| event.is_time_out())
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::io::{self, Read as _};
 use std::path::Path;
 
 use crate::engine::Phase;
+use crate::runner::{OPERATIONS_BEGIN, RECOVERY_BEGINS};
 
 /// Reads phases from a log as it grows.
 pub(super) struct PhaseReader {
@@ -36,10 +37,10 @@ impl PhaseReader {
 
 /// The phase that a line of the log announces.
 fn phase_of(line: &str) -> Option<Phase> {
-    // The texts are Maelstrom's, and "operations begin" our runner's.
-    if line.ends_with("Relative time begins now") || line.ends_with("operations begin") {
+    // The texts in quotes are Maelstrom's.
+    if line.ends_with("Relative time begins now") || line.ends_with(OPERATIONS_BEGIN) {
         Some(Phase::Operations)
-    } else if line.ends_with("Waiting for recovery...") {
+    } else if line.ends_with(RECOVERY_BEGINS) {
         Some(Phase::Recovery)
     } else if line.ends_with("Analyzing...") {
         Some(Phase::Checking)

@@ -81,7 +81,7 @@ fn last_reads(history: &History) -> Vec<LastRead> {
             reads.push(LastRead { node: node.into_owned(), index, values: values.to_vec() });
         }
     }
-    let place = |read: &LastRead| history.nodes().iter().position(|name| *name == read.node);
+    let place = |read: &LastRead| history.node_named(&read.node);
     reads.sort_by(|one, other| (place(one), &one.node).cmp(&(place(other), &other.node)));
     reads
 }

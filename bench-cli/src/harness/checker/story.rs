@@ -6,9 +6,10 @@ use serde_json::Value as Json;
 
 use super::Stats;
 use crate::edn::Value;
+use crate::harness::address::NodeId;
+use crate::harness::history::TIMED_OUT;
 use crate::harness::history::{Function, History, Kind, Op};
 use crate::harness::history_file;
-use crate::harness::run::TIMED_OUT;
 use crate::json;
 
 /// The words of each story: a name, the broken promise, and where to look first. Names in braces stand for
@@ -96,6 +97,13 @@ impl Story {
         self.headline.split(':').next().unwrap_or_default()
     }
 
+    /// The nodes that lack a set's value, each with the time at which its last read began.
+    pub fn lacking_nodes(&self, history: &History) -> impl Iterator<Item = (NodeId, u64)> {
+        self.lacking
+            .iter()
+            .filter_map(|&read| Some((history.node_named(&history.node_at(read))?, history.began(read))))
+    }
+
     /// How many more such faults there are, in words; empty if there is none.
     pub fn more(&self) -> String {
         if self.others == 0 { String::new() } else { format!("{} more of this type.", self.others) }
@@ -144,7 +152,7 @@ fn readable(text: String) -> String {
 }
 
 /// What a client got instead of success, in words.
-fn problem(event: &Op) -> String {
+pub fn problem(event: &Op) -> String {
     match event.failure.as_deref().map(|failure| &failure.error) {
         None => "no answer".to_owned(),
         Some(Value::Keyword(name)) if **name == *TIMED_OUT => "no answer in time".to_owned(),

@@ -20,7 +20,7 @@ use self::clients::{Client, Owner, Timeout};
 use self::faults::Nemesis;
 pub use self::faults::ProcessAction;
 use self::operations::Thread;
-pub use self::operations::{TIMED_OUT, Turn};
+pub use self::operations::Turn;
 use super::address::{Address, ClientId, NodeId};
 use super::delays::DeliveryTiming;
 use super::generator::Generator;

@@ -7,13 +7,11 @@ use super::{Phase, Run};
 use crate::edn::Value;
 use crate::harness::address::{ClientId, NodeId};
 use crate::harness::generator::Step as Due;
+use crate::harness::history::TIMED_OUT;
 use crate::harness::history::{Element, Kind, Op, OpValue, Operation, OperationError, Process};
 use crate::harness::payload::{Payload, Reply, error_meaning, short};
 use crate::harness::workload::{Caller, Errors, FinalTurn, Step};
 use crate::json;
-
-/// Maelstrom's error of an operation that got no reply in time.
-pub const TIMED_OUT: &str = "net-timeout";
 
 /// A thread that performs one operation at a time, on one node.
 #[derive(Debug)]
@@ -246,8 +244,13 @@ impl<P: Payload> Run<P> {
                         let shown = short(&body);
                         let message =
                             format!("{node} answered {request} with a malformed reply: {malformed}\n{shown}");
-                        let failure =
-                            crash(message, Value::keyword("malformed-rpc-response"), json::record(&body));
+                        let data = Value::record([
+                            ("type", Value::keyword("malformed-rpc-response")),
+                            ("body", json::record(&body)),
+                            ("request", Value::Str(request.to_owned())),
+                            ("problems", Value::Str(malformed.0)),
+                        ]);
+                        let failure = OperationError::thrown(&message, data);
                         self.end(now, thread, Kind::Info, None, Some(failure));
                     }
                 }
@@ -283,7 +286,8 @@ impl<P: Payload> Run<P> {
                     Value::Keyword(_) => format!("{node} did not answer {} in time", function.name()),
                     error => format!("{node} answered {} with {error}", function.name()),
                 };
-                (Kind::Info, crash(message, Value::keyword("rpc-error"), error))
+                let data = Value::record([("type", Value::keyword("rpc-error")), ("body", error)]);
+                (Kind::Info, OperationError::thrown(&message, data))
             }
         };
         self.end(now, thread, kind, None, Some(failure));
@@ -305,23 +309,4 @@ impl<P: Payload> Run<P> {
         }
         self.free_threads += 1;
     }
-}
-
-/// The failure of an operation that crashed its client, as Maelstrom records it, without the JVM's stack
-/// trace.
-fn crash(message: String, kind: Value, body: Value) -> Box<OperationError> {
-    let data = Value::record([("type", kind), ("body", body)]);
-    let cause = Value::record([
-        ("type", Value::Symbol("clojure.lang.ExceptionInfo".to_owned())),
-        ("message", Value::Str(message.clone())),
-        ("data", data.clone()),
-    ]);
-    Box::new(OperationError {
-        exception: Some(Value::record([
-            ("via", Value::Vector(vec![cause])),
-            ("cause", Value::Str(message.clone())),
-            ("data", data),
-        ])),
-        error: Value::Str(format!("indeterminate: {message}")),
-    })
 }

@@ -1,7 +1,8 @@
 //! The operations of a history: invocations with their completions, and the times of faults.
 
-use crate::harness::history::{Function, History, Kind, Process};
-use crate::plot::faults;
+use crate::harness::history::{Function, History, Kind};
+use crate::harness::injected;
+use crate::harness::settings::Fault;
 use crate::plot::style::Colour;
 
 /// Nanoseconds per second.
@@ -17,8 +18,6 @@ pub(super) struct Operation {
     pub(super) invoked: f64,
     /// When it completed, in seconds.
     pub(super) completed: Option<f64>,
-    /// The index of its invocation.
-    index: u32,
 }
 
 impl Operation {
@@ -28,16 +27,16 @@ impl Operation {
     }
 }
 
-/// The kinds of fault, with their names and colours in jepsen's plots.
-const FAULTS: [(&str, &str, Colour); 3] = [
-    ("cut off", "partition", Colour(0xe9, 0xdc, 0xa0)),
-    ("killed", "kill", Colour(0xe9, 0xa4, 0xa0)),
-    ("stopped", "pause", Colour(0xa0, 0xb1, 0xe9)),
+/// The kinds of fault, with their colours in jepsen's plots.
+const FAULTS: [(Fault, Colour); 3] = [
+    (Fault::Partition, Colour(0xe9, 0xdc, 0xa0)),
+    (Fault::Kill, Colour(0xe9, 0xa4, 0xa0)),
+    (Fault::Pause, Colour(0xa0, 0xb1, 0xe9)),
 ];
 
 /// The times of one kind of fault, in seconds.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Fault {
+pub(super) struct FaultRow {
     pub(super) name: &'static str,
     pub(super) colour: Colour,
     /// From its begin to its end.
@@ -50,7 +49,7 @@ pub(super) struct Operations {
     /// Those of clients, by invocation.
     pub(super) clients: Vec<Operation>,
     /// The faults of the run.
-    pub(super) faults: Vec<Fault>,
+    pub(super) faults: Vec<FaultRow>,
     /// The time of the last event, in seconds.
     pub(super) end: f64,
 }
@@ -58,35 +57,25 @@ pub(super) struct Operations {
 impl Operations {
     /// The operations of a history.
     pub(super) fn of(history: &History) -> Operations {
-        let events = history.events();
-        let end = events.last().map_or(0.0, |event| event.time as f64 / SECOND);
-        let mut clients: Vec<Operation> = Vec::new();
-        for (index, event) in (0_u32..).zip(events) {
-            let at = event.time as f64 / SECOND;
-            match (event.process, event.kind) {
-                (Process::Nemesis, _) => {}
-                (_, Kind::Invoke) => {
-                    let (function, outcome) = (event.function, Kind::Invoke);
-                    clients.push(Operation { function, outcome, invoked: at, completed: None, index });
-                }
-                (_, outcome) => {
-                    let place = clients.binary_search_by_key(&event.invocation, |one| one.index);
-                    if let Some(operation) = place.ok().and_then(|place| clients.get_mut(place)) {
-                        (operation.outcome, operation.completed) = (outcome, Some(at));
-                    }
-                }
-            }
-        }
-        let all = faults::of(history, events.last().map_or(0, |event| event.time));
-        let faults = FAULTS.into_iter().map(|(kind, name, colour)| {
-            let own = all.iter().filter(|fault| fault.kind == kind);
+        let seconds = |time: u64| time as f64 / SECOND;
+        let end = history.events().last().map_or(0.0, |event| seconds(event.time));
+        let clients = history.operations().map(|(invocation, completion)| Operation {
+            function: invocation.function,
+            outcome: completion.unwrap_or(invocation).kind,
+            invoked: seconds(invocation.time),
+            completed: completion.map(|event| seconds(event.time)),
+        });
+        let all = injected::periods(history);
+        let faults = FAULTS.into_iter().map(|(fault, colour)| {
+            let own = all.iter().filter(|period| period.fault == fault);
             let mut intervals: Vec<(f64, f64)> =
-                own.map(|fault| (fault.from as f64 / 1e6, fault.to as f64 / 1e6)).collect();
+                own.map(|period| (seconds(period.began), seconds(period.ended).min(end))).collect();
             // Of faults that end together, the first began first.
             intervals.dedup_by_key(|(_, to)| *to);
-            Fault { name, colour, intervals }
+            FaultRow { name: fault.name(), colour, intervals }
         });
-        Operations { clients, faults: faults.filter(|fault| !fault.intervals.is_empty()).collect(), end }
+        let faults = faults.filter(|row| !row.intervals.is_empty()).collect();
+        Operations { clients: clients.collect(), faults, end }
     }
 
     /// The operations that completed, with their latencies in ms.

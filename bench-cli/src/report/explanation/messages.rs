@@ -17,19 +17,6 @@ use crate::terminal::{count, were};
 /// How much of a message is shown, in characters.
 const SHOWN: usize = 100;
 
-/// The messages about a fault while it happened: a value may have been used before, and be used later.
-pub(super) fn about<'a>(
-    history: &History,
-    story: &'a Story,
-    journal: &'a Journal,
-) -> impl Iterator<Item = &'a Message> {
-    let events = history.events();
-    let operations = || story.moments.iter().map(|moment| &events[moment.operation as usize]);
-    let begin = operations().map(|event| events[event.invocation as usize].time).min().unwrap_or_default();
-    let end = operations().map(|event| event.time).max().unwrap_or(u64::MAX);
-    journal.about(&story.subjects).filter(move |message| (begin..=end).contains(&message.sent))
-}
-
 /// What the messages say about a fault, and where to look first.
 pub fn advice(history: &History, story: &Story, journal: Option<&Journal>) -> String {
     let Some(journal) = journal else { return story.advice.clone() };
@@ -78,7 +65,7 @@ fn in_words(history: &History, story: &Story, journal: &Journal) -> Option<Strin
     let mut first: BTreeMap<NodeId, &Message> = BTreeMap::new();
     let mut senders = Vec::new();
     let time = |message: &Message| message.delivered.unwrap_or(u64::MAX);
-    for message in about(history, story, journal).filter(is_between_nodes) {
+    for message in journal.of_story(history, story).filter(is_between_nodes) {
         let Address::Node(dest) = message.dest else { continue };
         senders.push(message.src);
         let earliest = first.entry(dest).or_insert(message);
@@ -133,17 +120,6 @@ fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
     })
 }
 
-/// The nodes that lack a set's value, and when their last reads began.
-pub(super) fn lacking(history: &History, story: &Story) -> impl Iterator<Item = (NodeId, u64)> {
-    let events = history.events();
-    story.lacking.iter().filter_map(|&read| {
-        let read = &events[read as usize];
-        let name = history.node_of(read.process);
-        let node = history.nodes().iter().position(|node| **node == *name)?;
-        Some((NodeId(node as u32), events[read.invocation as usize].time))
-    })
-}
-
 /// Where a value was lost: the last message with it to each of the first nodes that lack it, or the write by
 /// which a service lost it.
 pub(super) fn last_ones(history: &History, story: &Story, journal: &Journal) -> Vec<Row> {
@@ -172,16 +148,6 @@ pub(super) fn last_ones(history: &History, story: &Story, journal: &Journal) -> 
         ..row(history.nodes(), values, message)
     });
     last.chain(overwritten).collect()
-}
-
-/// Whether a message answers another one, so that it brings no news and asks nothing.
-pub(super) fn is_answer(message: &Message) -> bool {
-    message.body.contains("\"in_reply_to\"")
-}
-
-/// A time in words.
-pub(super) fn seconds(nanoseconds: u64) -> String {
-    format!("{:.3} s", nanoseconds as f64 / 1e9)
 }
 
 /// The part of a message around these values, which follow each other.

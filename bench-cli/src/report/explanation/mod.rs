@@ -6,16 +6,15 @@ mod performer;
 mod picture;
 mod spread;
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 pub(super) use self::messages::advice;
 pub(super) use self::page::section;
-use crate::edn::Value;
 use crate::harness::checker::story::{Moment, Picture, Story, list};
-use crate::harness::history::{Function, History, Kind, OpValue, Process};
+use crate::harness::history::{History, Kind};
+use crate::harness::injected::{self, FaultChange};
+use crate::harness::settings::Fault;
 use crate::harness::workload::WorkloadKind;
-use crate::plot::faults::{name, unheard};
 use crate::runner::Journal;
 use crate::{terminal, wrap};
 
@@ -46,10 +45,10 @@ struct Row {
 
 impl Row {
     fn of_moment(history: &History, moment: &Moment) -> Row {
-        let event = &history.events()[moment.operation as usize];
+        let event = history.event(moment.operation);
         let node = history.nodes().first().map(|_| format!(" → {}", history.node_of(event.process)));
         Row {
-            began: history.events()[event.invocation as usize].time,
+            began: history.began(moment.operation),
             ended: (event.kind != Kind::Invoke).then_some(event.time),
             who: format!("client {}{}", event.process, node.unwrap_or_default()),
             what: moment.request.clone(),
@@ -58,8 +57,25 @@ impl Row {
         }
     }
 
+    fn of_fault(change: &FaultChange) -> Row {
+        /// How many nodes of a partition's side are named.
+        const NAMED: usize = 4;
+        let nodes = list(change.nodes.iter());
+        let what = match (change.fault, change.begins, change.nodes.len()) {
+            (Fault::Kill, true, _) => format!("{nodes} killed"),
+            (Fault::Kill, false, _) => format!("{nodes} started again"),
+            (Fault::Pause, true, _) => format!("{nodes} stopped"),
+            (Fault::Pause, false, _) => "all nodes continue".to_owned(),
+            (Fault::Partition, true, 0) => "the network is cut".to_owned(),
+            (Fault::Partition, true, ..=NAMED) => format!("the network is cut: {nodes} from the others"),
+            (Fault::Partition, true, many) => format!("the network is cut: {many} nodes from the others"),
+            (Fault::Partition, false, _) => "the network is whole again".to_owned(),
+        };
+        Row { began: change.time, who: "fault".to_owned(), what, ..Row::default() }
+    }
+
     fn time(&self) -> String {
-        messages::seconds(self.began)
+        seconds(self.began)
     }
 }
 
@@ -85,72 +101,22 @@ fn rows(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<Row>
     let (Some(first), Some(last)) = (times().min(), times().max()) else { return rows };
     // What nobody found afterwards may have been lost at any time.
     let last = if rows.len() > 1 { last } else { u64::MAX };
-    let mut faults: Vec<_> = faults(history).filter(|(fault, _)| fault.began < last).collect();
-    let is_end = |function| matches!(function, Function::Start | Function::Resume | Function::StopPartition);
+    let mut changes = injected::changes(history);
+    changes.retain(|change| change.time < last);
     // At the end, faults are ended that may not be there.
-    faults.dedup_by(|(fault, function), (earlier, _)| is_end(*function) && fault.what == earlier.what);
-    let (before, meanwhile): (Vec<_>, Vec<_>) =
-        faults.into_iter().partition(|(fault, _)| fault.began < first);
+    changes.dedup_by(|change, earlier| !change.begins && !earlier.begins && change.fault == earlier.fault);
+    let before = changes.partition_point(|change| change.time < first);
     // Of those before, only one that lasts, unless everything before counts, as for a sum. A killed node has
     // lost what it did not store.
     let is_sum = matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter);
-    let counts = |place: &usize| match before[*place].1 {
-        Function::Kill => true,
-        function => !is_end(function) && (is_sum || place + 1 == before.len()),
+    let counts = |&place: &usize| {
+        changes[place].begins && (changes[place].fault == Fault::Kill || is_sum || place + 1 == before)
     };
-    let lasting = (0..before.len()).rfind(counts).unwrap_or(before.len());
-    for (fault, _) in before.into_iter().skip(lasting).chain(meanwhile) {
+    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(Row::of_fault) {
         let place = rows.iter().position(|row| row.began > fault.began).unwrap_or(rows.len());
         rows.insert(place, fault);
     }
     rows
-}
-
-/// All faults that were injected, and their ends, each with what the nemesis did.
-fn faults(history: &History) -> impl Iterator<Item = (Row, Function)> {
-    let events = (0..).zip(history.events());
-    let done =
-        events.filter(|(index, event)| event.process == Process::Nemesis && event.invocation != *index);
-    done.filter_map(|(_, event)| {
-        let OpValue::Edn(value) = &event.value else { return None };
-        // A start is of all nodes, also of those that run. Of few nodes, a fault may have none.
-        let untouched = ["already-running", "not-running"].map(Value::keyword);
-        let nodes = value.entries().unwrap_or_default().iter();
-        let nodes = nodes.filter(|(_, result)| !untouched.contains(result)).map(|(node, _)| name(node));
-        let nodes: Vec<String> = nodes.collect();
-        let done = |what: &str| (!nodes.is_empty()).then(|| format!("{} {what}", list(nodes.iter())));
-        let what = match event.function {
-            Function::Kill => done("killed")?,
-            Function::Start => done("started again")?,
-            Function::Pause => done("stopped")?,
-            Function::Resume => "all nodes continue".to_owned(),
-            Function::StartPartition => {
-                let unheard = unheard(&event.value);
-                if !unheard.is_empty() && unheard.iter().all(|(_, unheard)| unheard.is_empty()) {
-                    return None;
-                }
-                let side = smaller_side(unheard).map(|side| format!(": {side} from the others"));
-                format!("the network is cut{}", side.unwrap_or_default())
-            }
-            Function::StopPartition => "the network is whole again".to_owned(),
-            _ => return None,
-        };
-        Some((Row { began: event.time, who: "fault".to_owned(), what, ..Row::default() }, event.function))
-    })
-}
-
-/// The nodes on the smaller side of a partition, described by whom each node does not hear. `None` if it has
-/// no two sides.
-fn smaller_side(unheard: Vec<(String, Vec<String>)>) -> Option<String> {
-    /// How many nodes are named.
-    const NAMED: usize = 4;
-    let mut sides: BTreeMap<Vec<String>, Vec<String>> = BTreeMap::new();
-    for (node, unheard) in unheard {
-        sides.entry(unheard).or_default().push(node);
-    }
-    let mut side = sides.values().min_by_key(|side| side.len()).filter(|_| sides.len() == 2)?.clone();
-    side.sort();
-    Some(if side.len() > NAMED { format!("{} nodes", side.len()) } else { list(side.iter()) })
 }
 
 /// The first story in at most 15 lines, with what the messages of the run say about it, and the names of the
@@ -208,6 +174,11 @@ pub fn text(history: &History, stories: &[Story], journal: Option<&Journal>) -> 
 
 fn mark(remark: &str) -> String {
     if remark.is_empty() { String::new() } else { format!("← {remark}") }
+}
+
+/// A time in words.
+fn seconds(nanoseconds: u64) -> String {
+    format!("{:.3} s", nanoseconds as f64 / 1e9)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::messages::{is_answer, seconds};
+use super::seconds;
 use crate::harness::address::{Address, NodeId};
 use crate::harness::checker::story::{Moment, Story};
 use crate::harness::history::History;
@@ -65,7 +65,7 @@ pub(super) fn in_words(history: &History, story: &Story, journal: &Journal) -> O
         }
     }
     let is_question =
-        |message: &&Message| message.src == last.place && message.sent <= last.at && !is_answer(message);
+        |message: &&Message| message.src == last.place && message.sent <= last.at && !message.is_answer();
     let asked = journal.messages().iter().filter(is_question).map(|message| message.sent).max();
     if is_old && before.node != last.node && asked.is_none_or(|asked| asked < before.at) {
         let since = asked.map_or(String::new(), |asked| format!(" since {}", seconds(asked)));

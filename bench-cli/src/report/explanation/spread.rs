@@ -1,11 +1,12 @@
 //! What became of a set's value on its way to a node that lacks it.
 
-use super::messages::{about, is_answer, lacking, seconds};
-use crate::edn::Value;
+use super::seconds;
 use crate::harness::address::{Address, NodeId};
 use crate::harness::checker::story::Story;
-use crate::harness::history::{Function, History, Op, OpValue};
+use crate::harness::history::History;
+use crate::harness::injected;
 use crate::harness::network::Loss;
+use crate::harness::settings::Fault;
 use crate::runner::journal::{Journal, Message};
 use crate::runner::{DATA_VARIABLE, early_end};
 
@@ -29,14 +30,15 @@ pub(super) fn last_messages<'a>(
     if !journal.is_complete() {
         return Vec::new();
     }
-    let lacking: Vec<(NodeId, u64)> = lacking(history, story).collect();
+    let lacking: Vec<(NodeId, u64)> = story.lacking_nodes(history).collect();
     let lacks = |node: NodeId| lacking.iter().any(|(other, _)| *other == node);
     let is_there = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
     let last = |&(node, read): &(NodeId, u64)| {
         let is_to_node = |message: &&Message| message.dest == Address::Node(node);
-        let with = about(history, story, journal).filter(is_to_node);
+        let with = journal.of_story(history, story).filter(is_to_node);
         let with = with.max_by_key(|message| (is_there(message, read), message.sent));
-        let is_other = |message: &&Message| !is_answer(message) && !lacks(message.src) && message.sent < read;
+        let is_other =
+            |message: &&Message| !message.is_answer() && !lacks(message.src) && message.sent < read;
         let without = || journal.messages().iter().filter(is_to_node).rfind(is_other);
         let message = with.or_else(without)?;
         let (has_value, is_there) = (with.is_some(), is_there(message, read));
@@ -67,15 +69,11 @@ pub(super) fn in_words(history: &History, story: &Story, journal: &Journal) -> O
         return None;
     }
     let (add, value) = (story.moments[0].operation, &story.subjects[0]);
-    let (origin, added) = (history.node_at(add), history.event(history.event(add).invocation).time);
-    let has_killed = |event: &Op, node: &str| match &event.value {
-        OpValue::Edn(results) if event.function == Function::Kill => {
-            results.get(&format!("{node:?}")) == Some(&Value::keyword("killed"))
-        }
-        _ => false,
-    };
+    let (origin, added) = (history.node_at(add), history.began(add));
+    let faults = injected::periods(history);
     let forgotten = |node: &str, since: u64| {
-        let is_killed = history.events().iter().any(|event| event.time >= since && has_killed(event, node));
+        let is_killed =
+            faults.iter().any(|one| one.fault == Fault::Kill && one.began >= since && one.hits(node));
         is_killed.then(|| {
             format!(
                 "{node} lost {value} when it was killed. It must write each value to a file before it answers. The folder \
@@ -93,7 +91,7 @@ pub(super) fn in_words(history: &History, story: &Story, journal: &Journal) -> O
     // Whether the answer to the message arrived only after the value.
     let is_unanswered = journal.messages().iter().any(|answer| {
         (answer.dest, Address::Node(answer.src)) == (Address::Node(message.src), message.dest)
-            && is_answer(answer)
+            && answer.is_answer()
             && message.delivered.is_some_and(|at| at <= answer.sent)
             && answer.delivered.is_some_and(|at| at >= added)
     });

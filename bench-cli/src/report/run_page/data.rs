@@ -12,9 +12,11 @@ use crate::harness::address::{Address, ClientId, NodeId};
 use crate::harness::checker::set_full;
 use crate::harness::checker::story::Story;
 use crate::harness::history::{History, Kind, Op, OpValue, Process};
+use crate::harness::history_file;
+use crate::harness::injected::{self, FaultPeriod};
 use crate::harness::network::Loss;
+use crate::harness::settings::Fault;
 use crate::json;
-use crate::plot::faults::{self, Fault};
 use crate::report::explanation;
 use crate::runner::Journal;
 use crate::runner::journal::{COUNTERS, Message, plain};
@@ -39,7 +41,8 @@ struct Data {
     operations: Vec<[u64; 4]>,
     /// The operations of the explanation: place, begin and words.
     marks: Vec<(usize, u64, String)>,
-    areas: Vec<Fault>,
+    /// The faults that were injected.
+    areas: Vec<Json>,
     /// The values to follow first, and where the page opens.
     follow: String,
     at: u64,
@@ -97,7 +100,7 @@ pub(super) fn write(page: &mut String, history: &History, stories: &[Story], jou
         end: end / 1000,
         operations: operations(history, &lanes, end),
         marks: marks(history, stories, &lanes),
-        areas: faults::of(history, end),
+        areas: injected::periods(history).iter().map(|period| area(history, period, end)).collect(),
         follow,
         at: at / 1000,
         counters: COUNTERS,
@@ -144,6 +147,17 @@ pub(super) fn write(page: &mut String, history: &History, stories: &[Story], jou
     page.reserve(json.len() + text.len() + 200);
     page.extend(["<script type=\"application/json\" id=\"data\">", &json, "</script>\n"]);
     page.extend(["<script type=\"text/plain\" id=\"texts\">", &text, "</script>\n"]);
+}
+
+/// A fault as the script draws it, in a run that ended after so many nanoseconds.
+fn area(history: &History, period: &FaultPeriod, end: u64) -> Json {
+    let kind = match period.fault {
+        Fault::Partition => "cut off",
+        Fault::Kill => "killed",
+        Fault::Pause => "stopped",
+    };
+    let lanes: Vec<u32> = period.nodes.iter().filter_map(|name| Some(history.node_named(name)?.0)).collect();
+    json!({"kind": kind, "lanes": lanes, "from": period.began / 1000, "to": period.ended.min(end) / 1000})
 }
 
 /// The length of the common beginning.
@@ -236,17 +250,10 @@ fn shown<'a, S>(message: &'a Message<S>, src: Address, lanes: &Lanes) -> Option<
 
 /// The requests and answers that a history is about, if nothing else is known.
 fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<Shown<'a>> {
-    let message = |(index, event): (usize, &Op)| {
+    let message = |event: &Op| {
         let client = lanes.of_process(event.process)?;
         let node = lanes.all[client].of;
-        let value = match &event.value {
-            OpValue::Nil => Json::Null,
-            OpValue::Element(element) => json::from_edn(&history.edn(*element)),
-            OpValue::Read(read) => {
-                history.values(*read).iter().map(|value| json::from_edn(&history.edn(*value))).collect()
-            }
-            OpValue::Edn(value) => json::from_edn(value),
-        };
+        let value = json::from_edn(&history_file::value(history, &event.value, usize::MAX));
         let name = event.function.name();
         let (from, to, body) = match event.kind {
             Kind::Invoke => (client, node, json!({"type": name, "value": value})),
@@ -258,35 +265,27 @@ fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<Shown<'a>> {
             // Nobody knows whether there was an answer.
             Kind::Info => return None,
         };
-        debug_assert!(index as u32 >= event.invocation);
         let time = event.time;
         Some(Shown { from, to, sent: time, end: Some(time), lost: None, body: body.to_string().into() })
     };
-    history.events().iter().enumerate().filter_map(message).collect()
+    history.events().iter().filter_map(message).collect()
 }
 
 /// Each operation as its place, begin, duration and outcome.
 fn operations(history: &History, lanes: &Lanes, end: u64) -> Vec<[u64; 4]> {
-    let events = history.events();
-    let mut completions: Vec<Option<&Op>> = vec![None; events.len()];
-    for event in events.iter().filter(|event| event.kind != Kind::Invoke) {
-        completions[event.invocation as usize] = Some(event);
-    }
-    let begun = std::iter::zip(events, completions).filter(|(event, _)| event.kind == Kind::Invoke);
     let operation = |(event, completion): (&Op, Option<&Op>)| {
         let took = completion.map_or(end, |event| event.time).saturating_sub(event.time);
         let kind = completion.map_or(Kind::Invoke, |event| event.kind);
         Some([lanes.of_process(event.process)? as u64, event.time / 1000, took / 1000, kind as u64])
     };
-    begun.filter_map(operation).collect()
+    history.operations().filter_map(operation).collect()
 }
 
 /// The operations that prove a fault.
 fn marks(history: &History, stories: &[Story], lanes: &Lanes) -> Vec<(usize, u64, String)> {
     let moments = stories.iter().flat_map(|story| &story.moments);
     let mark = |moment: &crate::harness::checker::story::Moment| {
-        let event = &history.events()[moment.operation as usize];
-        let begun = history.events()[event.invocation as usize].time;
+        let (event, begun) = (history.event(moment.operation), history.began(moment.operation));
         let words = [&*moment.request, &moment.answer, &moment.remark];
         let words: Vec<&str> = words.into_iter().filter(|words| !words.is_empty()).collect();
         Some((lanes.of_process(event.process)?, begun / 1000, words.join(" → ")))

@@ -2,7 +2,8 @@
 
 use crate::edn::Value;
 use crate::harness::checker::Validity;
-use crate::harness::history::{Function, Kind as EventKind, Op, Process};
+use crate::harness::history::{Kind as EventKind, Op};
+use crate::harness::injected;
 use crate::harness::network::Loss;
 use crate::runner::journal::Message;
 use crate::runner::{RunError, TestedRun};
@@ -56,15 +57,11 @@ impl Failure {
             Err(RunError::SetUp { .. }) => return of_kind(Kind::SetUp),
             Err(error) => return Err(error),
         };
-        let events = || finished.history.events().iter();
         let time_limit = settings.time_limit.as_nanos() as u64;
         let is_operation =
             |event: &&Op| event.kind == EventKind::Invoke && !event.is_final && event.time <= time_limit;
-        let operations = events().filter(is_operation).count();
-        let begins = [Function::StartPartition, Function::Kill, Function::Pause];
-        let is_fault = |event: &&Op| event.process == Process::Nemesis && begins.contains(&event.function);
-        // The nemesis has two events for each.
-        let faults = events().filter(is_fault).count() / 2;
+        let operations = finished.history.events().iter().filter(is_operation).count();
+        let faults = injected::periods(&finished.history).len();
         let is_invalid = |part| finished.results.at(&[part, ":valid?"]) == Some(&Value::Bool(false));
         let anomalies: Vec<String> = finished.stories.iter().map(|story| story.kind.clone()).collect();
         let kind = match () {

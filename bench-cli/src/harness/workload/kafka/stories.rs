@@ -142,7 +142,7 @@ impl Teller<'_> {
         seen.sort_unstable();
         let [(one, first), (other, second), ..] = seen[..] else { return None };
         let [node, other_node] = [one, other].map(|index| self.history.node_at(index));
-        let began = self.history.event(self.history.event(other).invocation).time;
+        let began = self.history.began(other);
         let name = match () {
             () if self.sent(one).is_none() || self.sent(other).is_none() => "shared-offset",
             () if node != other_node => "shared-offset-by-two",
