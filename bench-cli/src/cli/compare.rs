@@ -40,7 +40,7 @@ pub struct CompareArgs {
     /// The folders of the sweeps, or their CSVs; the others are compared with the first
     #[arg(value_name = "SWEEP", num_args = 2.., required = true)]
     pub(super) csvs: Vec<PathBuf>,
-    /// DifferencesFormat of the differences
+    /// Format of the differences
     #[arg(long, value_enum, default_value_t = DifferencesFormat::Text)]
     pub(super) format: DifferencesFormat,
     /// Draw all sweeps into this file, .svg, .png or .pdf

@@ -86,7 +86,7 @@ impl EngineArgs {
         let node = self.programs()?.unchecked_node_command(&run)?;
         let Err(reason) = probe::simulates(&node) else { return Ok(why) };
         let reason = format!("this node cannot run in simulated time: {reason}");
-        ensure!(self.engine.is_none(), UsageError::new(format!("{reason}; use --engine embedded")));
+        ensure!(self.engine.flatten().is_none(), UsageError::new(format!("{reason}; use --engine embedded")));
         spec.engine = EngineKind::Embedded;
         Ok(reason)
     }

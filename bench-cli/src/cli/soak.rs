@@ -93,7 +93,10 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
     let started = Instant::now();
     let runs = args.runs.unwrap_or(if args.time.is_some() { u64::MAX } else { 10_000 });
     let numbers = args.seed..args.seed.saturating_add(runs);
-    let style = ProgressStyle::with_template("{pos}/{len} runs [{wide_bar}] {elapsed} so far, {eta} left");
+    let style = ProgressStyle::with_template(match args.time {
+        Some(_) => "runs: {pos}, {elapsed}",
+        None => "{pos}/{len} runs [{wide_bar}] {elapsed} so far, {eta} left",
+    });
     let bar = ProgressBar::new(runs).with_style(style.expect("the template is well-formed"));
     let (mut passed, mut failed) = (Vec::new(), None);
     soak::run(numbers, jobs, strategies, |case, verdict| {

@@ -110,6 +110,40 @@ while True:
         printed.contains("in real time, since this node cannot run in simulated time: it looks"),
         "{printed}"
     );
+    let sweep = |engine: &str| {
+        let mut command = bench_cli();
+        command.args(["sweep", "--dry-run", "-w", "echo", "--engine", engine, "--bin"]).arg(&bin);
+        command.current_dir(folder.path()).output().expect("a planned sweep")
+    };
+    let auto = sweep("auto");
+    assert!(stdout(&auto).contains("--real-time"), "{}", stderr(&auto));
+    assert!(stderr(&sweep("simulated")).contains("use --engine embedded"));
+}
+
+#[test]
+fn the_library_executes_every_run_of_a_test() {
+    if !has_python() {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let (bin, mark) = (folder.path().join("once"), folder.path().join("started"));
+    let echo = node("workloads/echo.py");
+    program(&bin, &format!("#!/bin/sh\nmkdir {mark:?} && exec {echo:?}\n"));
+    let flags = "-w echo --node-count 1 --time-limit 1 --seed 7 --test-count 2";
+    let failure = bench_cli::test_node(&bin, flags).expect_err("a second start, which fails").to_string();
+    let (failure, files) = failure.rsplit_once("\nThe files of the run: ").expect("a folder");
+    fs::remove_dir_all(files).expect("a removed folder");
+    assert!(failure.ends_with("--seed 8"), "{failure}");
+}
+
+#[test]
+fn the_format_does_not_change_the_exit_status() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for format in ["text", "json", "junit"] {
+        let flags = format!("-w echo --time-limit 1 --latency-dist uniform --format {format}");
+        let output = test(folder.path(), &node("workloads/echo.py"), &flags);
+        assert_eq!(output.status.code(), Some(255), "{format}");
+    }
 }
 
 /// Neither root nor any capability is needed.

@@ -15,7 +15,6 @@ use crate::cli::usage::UsageError;
 use crate::cli::{challenges, signals, typed};
 use crate::harness::workload::WorkloadKind;
 use crate::runner::{self, DATA_VARIABLE, RunError, Spec, TestedRun};
-use crate::spec::command::PROGRAM;
 use crate::spec::setting::Setting;
 use crate::spec::settings::{Faults, Latency, NodeCommand, Settings};
 use crate::terminal::count;
@@ -97,22 +96,16 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
         args: SoakArgs,
     }
     let bin = bin.as_ref();
-    let failure = |problem: String| NodeFailure(problem);
     let words = ["soak".into(), "--bin".into(), bin.as_os_str().to_owned()].into_iter();
     let flags = Flags::try_parse_from(words.chain(flags.split_whitespace().map(Into::into)));
-    let flags = flags.map_err(|error| failure(error.to_string()))?;
-    let search = search(&flags.args, bin).map_err(|error| failure(format!("{error:#}")))?;
-    let ended = search.run(&mut |_| ()).map_err(|error| failure(error.to_string()))?;
+    let flags = flags.map_err(|error| NodeFailure(error.to_string()))?;
+    let search = search(&flags.args, bin).map_err(|error| NodeFailure(format!("{error:#}")))?;
+    let ended = search.run(&mut |_| ()).map_err(|error| NodeFailure(error.to_string()))?;
     let Some(found) = ended.found else { return Ok(()) };
-    let folder = tempfile::tempdir().map_err(|error| failure(error.to_string()))?;
+    let folder = tempfile::tempdir().map_err(|error| NodeFailure(error.to_string()))?;
     let spec = search.spec(&found.smallest.trial, folder.path());
     let result = runner::run_as_specified(&spec);
-    Err(failure(format!(
-        "{}\nThe files of the run: {}\nTo repeat it: {}",
-        problem(&spec, &result).trim(),
-        folder.keep().display(),
-        command(&spec, PROGRAM)
-    )))
+    Err(NodeFailure::of_run(&problem(&spec, &result), &spec, folder))
 }
 
 /// The search that these flags ask for.
@@ -227,6 +220,7 @@ mod tests {
     use super::*;
     use crate::campaign::soak::program::Trial;
     use crate::cli::test::TestArgs;
+    use crate::spec::command::PROGRAM;
     use crate::spec::settings::LatencyDistribution;
 
     fn searched(flags: &str) -> Search {

@@ -4,9 +4,12 @@ use std::ffi::OsString;
 use std::fmt;
 use std::path::Path;
 
-use super::{EarlyExit, explained, write_page};
+use tempfile::TempDir;
+
+use super::{EarlyExit, PlannedTest, command, explained, write_page};
 use crate::harness::checker::Validity;
-use crate::runner;
+use crate::runner::{self, Spec};
+use crate::spec::command::PROGRAM;
 
 /// Tests a node as `bench-cli test` does with these flags, for use in a Rust project's own tests.
 ///
@@ -33,7 +36,7 @@ fn test_program(bin: &Path, flags: &str) -> Result<(), NodeFailure> {
     let own = flags.split_whitespace().map(OsString::from);
     let arguments: Vec<OsString> = ["--bin".into(), bin.into()].into_iter().chain(own).collect();
     let refused = |refusal: EarlyExit| NodeFailure(refusal.text);
-    for mut spec in super::tests(&arguments).map_err(refused)?.into_iter().map(|test| test.spec) {
+    for mut spec in super::tests(&arguments).map_err(refused)?.iter().flat_map(PlannedTest::runs) {
         let folder = tempfile::tempdir().map_err(|error| NodeFailure(error.to_string()))?;
         spec.directory = folder.path().to_owned();
         spec.verbosity.silent = true;
@@ -48,11 +51,7 @@ fn test_program(bin: &Path, flags: &str) -> Result<(), NodeFailure> {
             }
             Err(error) => error.to_string(),
         };
-        return Err(NodeFailure(format!(
-            "{}\nThe files of the run: {}",
-            problem.trim(),
-            folder.keep().display()
-        )));
+        return Err(NodeFailure::of_run(&problem, &spec, folder));
     }
     Ok(())
 }
@@ -61,6 +60,14 @@ fn test_program(bin: &Path, flags: &str) -> Result<(), NodeFailure> {
 #[derive(thiserror::Error)]
 #[error("{0}")]
 pub struct NodeFailure(pub(in crate::cli) String);
+
+impl NodeFailure {
+    /// The problem of a run, with the command that repeats it. Keeps the folder with its files.
+    pub(in crate::cli) fn of_run(problem: &str, spec: &Spec, folder: TempDir) -> NodeFailure {
+        let (problem, command, folder) = (problem.trim(), command(spec, PROGRAM), folder.keep());
+        NodeFailure(format!("{problem}\nTo repeat it: {command}\nThe files of the run: {}", folder.display()))
+    }
+}
 
 /// As its text, so that a failed test shows whole lines.
 impl fmt::Debug for NodeFailure {

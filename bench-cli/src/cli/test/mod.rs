@@ -102,6 +102,13 @@ impl PlannedTest {
         })?;
         let (format, count) = (args.format, args.test_count);
         let spec = args.spec().map_err(|error| format!("{error:#}"))?;
+        if !latency::is_maelstroms(spec.settings.latency) {
+            let text = format!(
+                "The run broke: there is no {} distribution with a mean of 0; give --latency, or --latency-dist constant\n",
+                spec.settings.latency.distribution
+            );
+            return Err(EarlyExit { text, status: CRASHED });
+        }
         Ok(PlannedTest { challenge, arguments, spec, count, format })
     }
 
@@ -144,14 +151,7 @@ fn show(tests: &[PlannedTest]) -> u8 {
         if let Some((_, flags)) = test.challenge.filter(|_| tests.len() > 1) {
             println!("Run {number} of {}: {flags}", tests.len());
         }
-        let Spec { settings, clock, seed, .. } = &test.spec;
-        if !latency::is_maelstroms(settings.latency) {
-            println!(
-                "The run broke: there is no {} distribution with a mean of 0; give --latency, or --latency-dist constant",
-                settings.latency.distribution
-            );
-            return CRASHED;
-        }
+        let Spec { clock, seed, .. } = &test.spec;
         if *clock == ClockKind::Simulated {
             println!("Nodes run in simulated time, seed {seed}. With --real-time, they run in real time.");
         }
@@ -213,6 +213,24 @@ fn show_run(spec: &Spec) -> Result<TestedRun, u8> {
             return Err(if error.is_runners() { FAILED_STATUS } else { CRASHED });
         }
     };
+    show_results(spec, &finished);
+    let verdict = match finished.validity {
+        Validity::Valid => "Everything looks good! ヽ(‘ー`)ノ",
+        Validity::Unknown => "Errors occurred during analysis, but no anomalies found. ಠ~ಠ",
+        Validity::Invalid => "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻",
+    };
+    if finished.validity != Validity::Valid {
+        repeat();
+    }
+    println!("\n\n{verdict}");
+    match finished.validity {
+        Validity::Valid => Ok(finished),
+        other => Err(other.exit_status()),
+    }
+}
+
+/// Prints the results of a run with its faults and warnings, and writes its plots and its page.
+fn show_results(spec: &Spec, finished: &TestedRun) {
     if spec.plots == Plots::Drawn
         && let Err(error) =
             plot::store::write(&finished.history, spec.settings.workload.name(), &finished.directory)
@@ -220,16 +238,11 @@ fn show_run(spec: &Spec) -> Result<TestedRun, u8> {
         println!("WARN There are no plots of this run: {error:#}");
     }
     println!("{}", outcome::on_screen(&finished.results.pretty(), &finished.directory));
-    let verdict = match finished.validity {
-        Validity::Valid => "Everything looks good! ヽ(‘ー`)ノ",
-        Validity::Unknown => "Errors occurred during analysis, but no anomalies found. ಠ~ಠ",
-        Validity::Invalid => "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻",
-    };
-    let chatter = outcome::chatter(spec, &finished).unwrap_or_default();
-    for paragraph in outcome::problems(&finished, &chatter) {
+    let chatter = outcome::chatter(spec, finished).unwrap_or_default();
+    for paragraph in outcome::problems(finished, &chatter) {
         println!("\n{paragraph}");
     }
-    match write_page(spec, &finished) {
+    match write_page(spec, finished) {
         Ok(path) => println!("\nMessage by message: {}", path.display()),
         Err(error) => println!("\nWARN {} cannot be written: {error}", run_page::FILE),
     }
@@ -256,14 +269,6 @@ fn show_run(spec: &Spec) -> Result<TestedRun, u8> {
         && let Some(warning) = finished.lateness.warning(spec.settings.latency.mean)
     {
         println!("\n{warning}");
-    }
-    if finished.validity != Validity::Valid {
-        repeat();
-    }
-    println!("\n\n{verdict}");
-    match finished.validity {
-        Validity::Valid => Ok(finished),
-        other => Err(other.exit_status()),
     }
 }
 
