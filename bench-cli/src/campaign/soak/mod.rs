@@ -14,15 +14,15 @@ pub use case::Case;
 pub use verdict::{CaseFailure, Passed};
 
 use std::ops::Range;
-use std::sync::{Mutex, mpsc};
+use std::sync::{Arc, Mutex, mpsc};
 
 use node::StrategyKind;
 
 /// How many reductions are tried at most before a failing case is reported as it is.
 const REDUCTIONS: usize = 300;
 
-/// Checks the cases numbered `numbers`, several at a time, and hands each result on as it comes. Ends early
-/// if `take` returns false.
+/// Checks the cases numbered `numbers`, several at a time, and hands their results on in that order. Ends
+/// early if `take` returns false.
 pub fn run(
     numbers: Range<u64>,
     jobs: usize,
@@ -37,31 +37,32 @@ pub fn run(
     in_parallel(jobs, numbers, check, |(case, verdict)| take(case, verdict));
 }
 
-/// Does the same with each item, several at a time, and hands each result on as it comes. Ends early if
-/// `take` returns false.
+/// Works on several items at a time, and hands the results on in the order of the items. So the seed decides
+/// what a search finds, whichever run ends first. Ends early if `take` returns false.
 fn in_parallel<I: Send, R: Send>(
     jobs: usize,
     items: impl Iterator<Item = I> + Send,
     work: impl Fn(I) -> R + Sync,
     take: impl FnMut(R) -> bool,
 ) {
-    let (items, work) = (&Mutex::new(items), &work);
     let (sender, results) = mpsc::channel();
+    // Each item reserves the place of its result. Without a receiver, no further item begins.
+    let items = items.map_while(move |item| {
+        let (place, result) = mpsc::channel();
+        sender.send(result).ok().map(|()| (item, place))
+    });
+    // The sender ends with the last thread that has it.
+    let (items, work) = (Arc::new(Mutex::new(items.fuse())), &work);
     std::thread::scope(|scope| {
-        for _ in 0..jobs {
-            let sender = sender.clone();
+        for items in std::iter::repeat_n(items, jobs) {
             scope.spawn(move || {
                 let next = || items.lock().ok()?.next();
-                while let Some(item) = next() {
-                    if sender.send(work(item)).is_err() {
-                        return;
-                    }
+                while let Some((item, place)) = next() {
+                    let _ = place.send(work(item));
                 }
             });
         }
-        drop(sender);
-        // Without a receiver, the threads end after their present items.
-        results.into_iter().all(take);
+        results.into_iter().map_while(|result| result.recv().ok()).all(take);
     });
 }
 
@@ -233,5 +234,23 @@ mod tests {
         assert!(matches!(failure, CaseFailure::OverBudget { budget: 0, .. }), "{failure}");
         assert_eq!(reduced.settings.node_count, 2, "{reduced:?}");
         assert!(!reduced.settings.message_faults.any(), "{reduced:?}");
+    }
+
+    #[test]
+    fn results_keep_their_order_if_the_first_item_takes_longest() {
+        // Item 0 ends only when the other thread has finished item 1.
+        let meeting = std::sync::Barrier::new(2);
+        let work = |item: u64| {
+            if item == 0 || item == 2 {
+                meeting.wait();
+            }
+            item
+        };
+        let mut taken = Vec::new();
+        in_parallel(2, 0.., work, |item| {
+            taken.push(item);
+            item < 3
+        });
+        assert_eq!(taken, [0, 1, 2, 3]);
     }
 }
