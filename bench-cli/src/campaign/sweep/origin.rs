@@ -2,11 +2,12 @@
 //! folder has one, and so have what shards are merged into and a sweep of the user's node.
 
 use std::fs;
-use std::hash::{DefaultHasher, Hasher as _};
+use std::hash::Hasher as _;
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
 use serde::{Deserialize, Serialize};
+use siphasher::sip::SipHasher13;
 
 use super::folder::{ORIGIN_FILE, read_toml, replace_file};
 use crate::spec::shard::Shard;
@@ -33,9 +34,9 @@ pub struct Origin {
     pub is_whole: bool,
 }
 
-/// A digest of these programs.
+/// A digest of these programs. Folders keep it, so it must stay the same with every version of Rust.
 pub(super) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
-    let mut digest = DefaultHasher::new();
+    let mut digest = SipHasher13::new();
     for program in programs {
         let bytes = fs::read(program).with_context(|| format!("cannot read {}", program.display()))?;
         digest.write(&bytes);
@@ -117,5 +118,17 @@ impl Origin {
             );
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn digests_are_those_of_the_first_release() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, "a program").unwrap();
+        assert_eq!(digest(&[file.path(), file.path()]).unwrap(), "9982fdc17bf57b9c");
     }
 }
