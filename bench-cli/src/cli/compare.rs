@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::bail;
@@ -12,7 +12,8 @@ use super::output;
 use super::sweep::read;
 use crate::analysis::compare::{NEGLIGIBLE, Question, compare};
 use crate::analysis::{Series, names};
-use crate::campaign::sweep::{CSV_FILE, Recorded};
+use crate::campaign::sweep::Recorded;
+use crate::campaign::sweep::folder::csv_of;
 use crate::plot;
 use crate::record::RunRecord;
 use crate::report::comparison::{self, Comparison, Shown};
@@ -140,11 +141,6 @@ fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 
         let _ = write!(text, "\n  {first}: {before}; {other}: {after}");
     }
     text
-}
-
-/// The CSV of a sweep that is given by its folder, or by the CSV itself.
-pub(super) fn csv_of(path: &Path) -> PathBuf {
-    if path.is_dir() { path.join(CSV_FILE) } else { path.to_owned() }
 }
 
 /// Names of sweeps: their folders', or their whole paths if some folders have the same.

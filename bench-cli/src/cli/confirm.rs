@@ -6,15 +6,16 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use super::artifacts::{self, CONFIRMATION};
-use super::description::{random_seed, seed_in};
-use super::engine::{EngineArgs, engine_help};
-use super::limits::LimitArgs;
+use super::flags::description::{random_seed, seed_in};
+use super::flags::engine::{EngineArgs, engine_help};
+use super::flags::limits::LimitArgs;
+use super::flags::runs::RunArgs;
 use super::output;
-use super::runs::RunArgs;
+use super::output::artifacts::{self, CONFIRMATION};
+use super::output::typed;
 use super::signals::INTERRUPTED;
-use super::sweep::{self, read};
-use super::typed;
+use super::sweep::derived::{measure_derived, refuse_the_folder_of};
+use super::sweep::read;
 use crate::analysis::{Series, Warning};
 use crate::campaign::confirm;
 use crate::campaign::sweep::CSV_FILE;
@@ -66,7 +67,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let recommended = confirm::recommended(&recorded, &limits)?;
     let directory = args.out.clone().unwrap_or_else(|| recorded.csv.with_file_name("confirm"));
     let itself = "the sweep that recommends, which cannot confirm itself";
-    sweep::refuse_the_folder_of(&recorded.csv, &directory, itself)?;
+    refuse_the_folder_of(&recorded.csv, &directory, itself)?;
     if !args.force && directory.join(CSV_FILE).exists() {
         confirm::refuse_older_runs(&recorded, &read(&directory)?)?;
     }
@@ -74,7 +75,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     (spec.engine, _) = args.engine.choose(Some(spec.engine))?;
     spec.grid.repetitions = args.repetitions;
     spec.seed = seed_in(&directory, !args.force, random_seed)?;
-    let records = sweep::measure_derived(&spec, Some(&directory), args.force, &args.runs, &args.engine)?;
+    let records = measure_derived(&spec, Some(&directory), args.force, &args.runs, &args.engine)?;
     let Some(records) = records else { return Ok(ExitCode::from(INTERRUPTED)) };
 
     let series = Series::group(&records);

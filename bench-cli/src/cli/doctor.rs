@@ -7,8 +7,8 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::Args;
 
-use super::description::{ParameterArgs, ProgramArgs};
-use super::engine::{EngineArgs, engine_help};
+use super::flags::description::{ParameterArgs, ProgramArgs};
+use super::flags::engine::{EngineArgs, engine_help};
 use super::usage::UsageError;
 use crate::campaign::sweep::refuse_impossible;
 use crate::engine::locate::Places;

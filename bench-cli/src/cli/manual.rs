@@ -6,8 +6,9 @@ use anyhow::Context as _;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
 
+use super::output::typed;
 use super::usage::UsageError;
-use super::{Cli, test, typed};
+use super::{Cli, test};
 use crate::spec::command::PROGRAM;
 use crate::terminal;
 

@@ -5,10 +5,11 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use super::artifacts;
-use super::limits::LimitArgs;
-use super::output::{self, Extent, FormatArgs};
-use super::typed;
+use super::flags::display::{Extent, FormatArgs};
+use super::flags::limits::LimitArgs;
+use super::output;
+use super::output::artifacts;
+use super::output::typed;
 use crate::campaign::merge::{self, Missing};
 use crate::campaign::sweep::folder;
 use crate::record::RunRecord;

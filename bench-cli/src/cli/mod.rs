@@ -1,41 +1,38 @@
 //! The command line: flags in, exit status out.
+//!
+//! Each command has the module of its name; `help`, `man` and `completions` are in `manual`. They share:
+//!
+//! | module | what it is |
+//! |---|---|
+//! | `flags` | flags of several commands, and the specs and options that they make |
+//! | `output` | progress, tables, files, and commands to paste |
+//! | `usage`, `signals` | errors in a command line; Ctrl-C |
 
-mod artifacts;
-mod build;
-mod challenges;
 pub mod check;
 pub mod compare;
 pub mod confirm;
-mod description;
 pub mod doctor;
-mod engine;
-pub mod limits;
-mod live;
+mod flags;
 mod manual;
 pub mod merge;
 mod output;
 pub mod parity;
 pub mod plot;
-mod progress;
-mod recorded;
-mod runs;
 pub mod serve;
-pub mod settings;
-mod shard;
 mod signals;
 pub mod simulate;
-mod slurm;
 pub mod soak;
 pub mod sweep;
 pub mod test;
 pub mod tune;
-mod typed;
 mod usage;
 
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
+pub use self::flags::{limits, settings};
+use self::output::typed;
 use crate::engine::programs::{self, NODE_COMMAND};
 use crate::supervise::guard::{self, Guard};
 use crate::supervise::init;
@@ -106,7 +103,7 @@ pub fn run() -> ExitCode {
     if let Some(status) = run_as_child() {
         return status;
     }
-    usage::warn_of_dashes();
+    usage::warn_of_dashes(manual::flags);
     let cli = Cli::try_parse().unwrap_or_else(|error| usage::with_tip(error).exit());
     let result = match cli.command {
         Command::Test | Command::Node => unreachable!("run_as_child has executed it"),
@@ -151,7 +148,7 @@ pub fn run_as_child() -> Option<ExitCode> {
     }
     // `test` parses its flags as Maelstrom does, "--" and all, so clap must not touch them.
     if command == "test" {
-        usage::warn_of_dashes();
+        usage::warn_of_dashes(manual::flags);
         return Some(guarded(|| test::main(arguments)));
     }
     (command == guard::COMMAND).then(|| {

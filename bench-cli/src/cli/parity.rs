@@ -6,17 +6,18 @@ use std::process::ExitCode;
 use anyhow::ensure;
 use clap::Args;
 
-use super::artifacts::{self, PARITY_CSV, PARITY_TEXT};
-use super::compare::csv_of;
-use super::description::seed_in;
-use super::engine::{EngineArgs, engine_help};
+use super::flags::description::seed_in;
+use super::flags::engine::{EngineArgs, engine_help};
+use super::flags::runs::RunArgs;
 use super::output;
-use super::runs::RunArgs;
+use super::output::artifacts::{self, PARITY_CSV, PARITY_TEXT};
 use super::signals::INTERRUPTED;
-use super::sweep::{self, read};
+use super::sweep::derived::{measure_derived, refuse_the_folder_of};
+use super::sweep::read;
 use super::usage::one_of;
 use crate::analysis::parity::Parity;
 use crate::campaign::parity::{Nodes, Reference};
+use crate::campaign::sweep::folder::csv_of;
 use crate::record::RunRecord;
 use crate::report::parity as report;
 use crate::spec::EngineKind;
@@ -119,13 +120,13 @@ impl ParityArgs {
         spec.grid.repetitions = self.repetitions.unwrap_or(spec.grid.repetitions);
         if let Some((csv, out)) = self.recorded.as_ref().zip(self.out.as_ref()) {
             let itself = "the sweep to compare with, which cannot be compared with itself";
-            sweep::refuse_the_folder_of(&csv_of(csv), out, itself)?;
+            refuse_the_folder_of(&csv_of(csv), out, itself)?;
         }
         spec.seed = match (self.seed, &self.out) {
             (Some(seed), _) => seed,
             (None, Some(out)) => seed_in(out, !self.force, || spec.seed)?,
             (None, None) => spec.seed,
         };
-        sweep::measure_derived(&spec, self.out.as_deref(), self.force, &self.runs, &self.engine)
+        measure_derived(&spec, self.out.as_deref(), self.force, &self.runs, &self.engine)
     }
 }

@@ -7,13 +7,17 @@ use anyhow::{Context as _, ensure};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
-use super::artifacts::{COMPARISON, LATENCY_FIT};
 use super::compare::{self, CompareArgs};
-use super::limits::LimitArgs;
-use super::output::{self, AxisArgs, Extent, FormatArgs, Outputs};
+use super::flags::display::{AxisArgs, Extent, FormatArgs};
+use super::flags::limits::LimitArgs;
+use super::output;
+use super::output::artifacts::{COMPARISON, LATENCY_FIT};
+use super::output::files::Outputs;
+use super::output::files::{draw_figures, write_all};
 use super::usage::UsageError;
 use crate::analysis::Series;
 use crate::campaign::sweep::Recorded;
+use crate::campaign::sweep::folder::csv_of;
 use crate::plot::page::{self, Page};
 use crate::plot::{self, Content, Recommended};
 use crate::record::RunRecord;
@@ -124,8 +128,8 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
             plot::write(&args.draw(content)?, file)?;
             println!("drew {}", file.display());
         }
-        None if args.paper.given() => output::draw_figures(content, &outputs)?,
-        None => output::write_all(sweep, &outputs, &args.formats)?,
+        None if args.paper.given() => draw_figures(content, &outputs)?,
+        None => write_all(sweep, &outputs, &args.formats)?,
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -155,7 +159,7 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
              one by itself"
         )
     );
-    let beside_last = csvs.last().map(|last| compare::csv_of(last).with_file_name(COMPARISON));
+    let beside_last = csvs.last().map(|last| csv_of(last).with_file_name(COMPARISON));
     compare::run(&CompareArgs {
         csvs: csvs.to_vec(),
         format: compare::DifferencesFormat::Text,

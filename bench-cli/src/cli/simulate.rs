@@ -9,9 +9,9 @@ use anyhow::bail;
 use clap::Args;
 use node::StrategyKind;
 
-use super::artifacts;
+use super::flags::settings::SettingsArgs;
+use super::output::artifacts;
 use super::output::prose_width;
-use super::settings::SettingsArgs;
 use crate::campaign::soak::{Case, CaseFailure};
 use crate::campaign::sweep::CSV_FILE;
 use crate::engine::simulated::{SimulatedRun, Storage};
@@ -20,7 +20,7 @@ use crate::harness::{history_file, results};
 use crate::record::StableLatencies;
 use crate::report::run_page::{self, RunPage, Sent};
 use crate::spec::durations::{DefaultUnit, parse_duration};
-use crate::spec::file;
+use crate::spec::parameter::strategy;
 use crate::spec::settings::Settings;
 use crate::terminal::count;
 use crate::wrap;
@@ -40,7 +40,7 @@ Exit status: 0 if the run is valid; 1 if it is not, if --check finds a fault, or
 unknown whether the run is valid, or if the flags are wrong.")]
 pub struct SimulateArgs {
     /// The node's strategy: tree, hub or direct
-    #[arg(long, value_name = "NAME", default_value = "hub", value_parser = file::strategy)]
+    #[arg(long, value_name = "NAME", default_value = "hub", value_parser = strategy)]
     strategy: StrategyKind,
     /// The node's batch timeout
     #[arg(long, aliases = ["batch-timeouts", "timeout"], value_name = "TIME", default_value = "300ms")]

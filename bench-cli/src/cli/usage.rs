@@ -6,7 +6,6 @@ use std::process::ExitCode;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use super::manual;
 use crate::runner::program::{build_instead, is_executable, on_path};
 pub(super) use crate::spec::command::UsageError;
 use crate::spec::shell;
@@ -70,11 +69,11 @@ pub(super) fn node_command(bin: &str, more: &[String]) -> Option<(String, String
 }
 
 /// Warns of words that begin with a wrong dash, such as `-jobs` or `–jobs` from a web page, if the command
-/// has this long flag. `test` would give them to the node.
-pub(super) fn warn_of_dashes() {
+/// has this long flag. `test` would give them to the node. `flags` returns those of a command.
+pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
     let words: Vec<String> =
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    for (word, flag) in with_wrong_dash(&words, manual::flags) {
+    for (word, flag) in with_wrong_dash(&words, flags) {
         eprintln!("warning: {word} is not the flag --{flag}, which begins with two hyphens");
     }
 }

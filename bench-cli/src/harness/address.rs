@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::services::Service;
+use super::settings::named;
 
 /// A node, by its place in the list of nodes.
 pub use node::PeerId as NodeId;
@@ -32,3 +32,19 @@ impl fmt::Display for Address {
         }
     }
 }
+
+/// A service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Service {
+    /// A linearizable key-value store.
+    LinKv,
+    /// A sequentially consistent key-value store: reads may be stale.
+    SeqKv,
+    /// An eventually consistent key-value store, in which the last write wins: updates may be lost.
+    LwwKv,
+    /// A source of ascending timestamps.
+    LinTso,
+}
+
+named!(Service, "service",
+    LinKv => "lin-kv", SeqKv => "seq-kv", LwwKv => "lww-kv", LinTso => "lin-tso");

@@ -101,8 +101,3 @@ pub(super) const REQUIRED: [&str; 5] =
 pub(super) fn is_header(fields: &StringRecord) -> bool {
     fields.iter().any(|field| field.eq_ignore_ascii_case(REQUIRED[0]))
 }
-
-/// Whether the column of this name has numbers.
-pub(super) fn is_number(name: &str) -> bool {
-    all().iter().any(|column| column.is_number() && name.eq_ignore_ascii_case(column.name))
-}

@@ -3,7 +3,7 @@
 
 use csv::{ReaderBuilder, StringRecord, Trim};
 
-use super::layout;
+use super::columns;
 
 /// How far down the names of the columns are looked for.
 const MOST_LINES_ABOVE: usize = 20;
@@ -91,7 +91,7 @@ impl<'a> Table<'a> {
         };
         let mut rows = self.rows();
         let names = rows.next().map(|header| header.fields).unwrap_or_default();
-        let numbers: Vec<bool> = names.iter().map(layout::is_number).collect();
+        let numbers: Vec<bool> = names.iter().map(columns::is_number).collect();
         rows.any(|row| row.fields.iter().zip(&numbers).any(|(field, number)| *number && is_decimal(field)))
     }
 }

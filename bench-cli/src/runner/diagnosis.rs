@@ -10,10 +10,10 @@ use super::error_report::ErrorReport;
 use super::failures::{Failures, failures, silenced};
 use super::output_tail::OutputTail;
 use super::refused::Refused;
+use crate::harness::address::Service;
 use crate::harness::checker::story::list;
 use crate::harness::checker::{Report, Validity};
 use crate::harness::history::History;
-use crate::harness::services::Service;
 
 /// How many lines are shown.
 const SHOWN: usize = 5;

@@ -125,3 +125,20 @@ impl From<io::Error> for RunError {
         RunError::Io(error)
     }
 }
+
+/// Why a node did not answer `init`.
+#[derive(Debug)]
+pub struct Refusal {
+    /// Why the node was refused.
+    pub error: RunError,
+    /// The last warning about the node's output.
+    pub warning: Option<String>,
+    /// Whether the node may have waited for another node, none of which was there.
+    pub may_await_others: bool,
+}
+
+impl From<RunError> for Box<Refusal> {
+    fn from(error: RunError) -> Box<Refusal> {
+        Box::new(Refusal { error, warning: None, may_await_others: false })
+    }
+}

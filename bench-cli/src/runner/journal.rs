@@ -275,7 +275,7 @@ fn has_together(body: &Json, key: &str, value: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::harness::services::Service;
+    use crate::harness::address::Service;
     use serde_json::json;
 
     /// Notes that a node's message was delivered at this time, and what a service answered.

@@ -6,6 +6,7 @@
 use std::io;
 use std::time::Duration;
 
+pub use super::error::Refusal;
 use super::json::{self, Body};
 use super::log::{Log, Verbosity};
 use super::store::Store;
@@ -16,23 +17,6 @@ use crate::harness::results::Plots;
 use crate::harness::workload::WorkloadKind;
 use crate::spec::settings::{Concurrency, Latency, LatencyDistribution, NodeCommand, Settings};
 use crate::supervise::orphans;
-
-/// Why a node did not answer `init`.
-#[derive(Debug)]
-pub struct Refusal {
-    /// Why the node was refused.
-    pub error: RunError,
-    /// The last warning about the node's output.
-    pub warning: Option<String>,
-    /// Whether the node may have waited for another node, none of which was there.
-    pub may_await_others: bool,
-}
-
-impl From<RunError> for Box<Refusal> {
-    fn from(error: RunError) -> Box<Refusal> {
-        Box::new(Refusal { error, warning: None, may_await_others: false })
-    }
-}
 
 /// Starts the node as the first of nodes with these names. Returns how long it took to answer `init`.
 ///

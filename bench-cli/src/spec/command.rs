@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use super::file::NO_BATCH_TIMEOUT;
 use super::limits::Limits;
 use super::node::Node;
+use super::parameter::NO_BATCH_TIMEOUT;
 use super::parameter::Parameter;
 use super::setting::Setting;
 use super::settings::Settings;

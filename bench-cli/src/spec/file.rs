@@ -16,7 +16,7 @@ use super::engine::EngineKind;
 use super::limits::Limits;
 use super::list::Choice;
 use super::node::Node;
-use super::parameter::Parameter;
+use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::setting::Setting;
 use super::settings::Settings;
 use super::sweep::{Grid, SweepSpec};
@@ -25,14 +25,8 @@ use crate::text;
 
 /// The file of a sweep's folder that describes it.
 pub const SPEC_FILE: &str = "sweep.toml";
-/// The parameter that is the node's batch timeout.
-pub const BATCH_TIMEOUT: &str = "batch_timeout";
-/// The parameter that is the strategy of this repository's node.
-pub const STRATEGY: &str = "strategy";
 /// The batch timeouts of a sweep that names none.
 pub const DEFAULT_BATCH_TIMEOUTS: &str = "50,100,150,300,500,800";
-/// The value of [`BATCH_TIMEOUT`] for a node that has none.
-pub const NO_BATCH_TIMEOUT: &str = "none";
 /// The repetitions of a sweep that names none.
 pub const DEFAULT_REPETITIONS: u32 = 3;
 
@@ -292,20 +286,6 @@ pub fn parameters(grid: &Grid) -> BTreeMap<String, ValueList> {
         parameters.entry(BATCH_TIMEOUT.to_owned()).or_insert_with(none);
     }
     parameters
-}
-
-/// The strategy of this name.
-///
-/// # Errors
-/// If there is none; the message lists them.
-pub fn strategy(text: &str) -> Result<StrategyKind, String> {
-    let named = |strategy: &StrategyKind| strategy.name().eq_ignore_ascii_case(text.trim());
-    StrategyKind::ALL.into_iter().find(named).ok_or_else(|| {
-        format!(
-            "choose from {}; other nodes take --bin",
-            StrategyKind::ALL.map(StrategyKind::name).join(", ")
-        )
-    })
 }
 
 #[cfg(test)]

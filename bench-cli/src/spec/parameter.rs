@@ -4,12 +4,20 @@ use std::hash::{Hash, Hasher};
 
 use anyhow::{Context as _, Error, bail, ensure};
 
+use node::StrategyKind;
+
 use super::durations::DefaultUnit;
-use super::file::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, STRATEGY, strategy};
 use super::list::{self, Choice};
 use super::run::RunSpec;
 use super::setting::{Kind, Setting, spaced};
 use super::value::Value;
+
+/// The parameter that is the node's batch timeout.
+pub const BATCH_TIMEOUT: &str = "batch_timeout";
+/// The value of [`BATCH_TIMEOUT`] for a node that has none.
+pub const NO_BATCH_TIMEOUT: &str = "none";
+/// The parameter that is the strategy of this repository's node.
+pub const STRATEGY: &str = "strategy";
 
 /// The parameter that somebody may have meant by a name that is not one, as the end of an error message.
 pub(super) fn did_you_mean(name: &str) -> String {
@@ -268,6 +276,20 @@ fn shown(value: &Value) -> String {
         Value::Duration(duration) => format!("{} ms", duration.as_millis()),
         _ => value.to_string(),
     }
+}
+
+/// The strategy of this name.
+///
+/// # Errors
+/// If there is none; the message lists them.
+pub fn strategy(text: &str) -> Result<StrategyKind, String> {
+    let named = |strategy: &StrategyKind| strategy.name().eq_ignore_ascii_case(text.trim());
+    StrategyKind::ALL.into_iter().find(named).ok_or_else(|| {
+        format!(
+            "choose from {}; other nodes take --bin",
+            StrategyKind::ALL.map(StrategyKind::name).join(", ")
+        )
+    })
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
 
-use super::file::BATCH_TIMEOUT;
+use super::parameter::BATCH_TIMEOUT;
 use super::value::Value;
 
 /// The parameters of one run, for placeholders: each name with its value and the value as it was typed.

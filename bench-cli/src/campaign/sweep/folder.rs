@@ -9,7 +9,6 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context as _, ensure};
 use serde::de::DeserializeOwned;
 
-use super::kept_node::COPY_FOLDER;
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::RunRecord;
 use crate::record::csv_file::{self, Rows};
@@ -29,6 +28,14 @@ pub const RUNS_FOLDER: &str = "runs";
 
 /// The folder of a sweep's folder in which each shard has its own.
 pub const SHARDS_FOLDER: &str = "shards";
+
+/// The folder in a sweep's folder that has the copy of the user's node while the sweep is running.
+pub const COPY_FOLDER: &str = "node-copy";
+
+/// The CSV of a sweep that is given by its folder, or by the CSV itself.
+pub fn csv_of(path: &Path) -> PathBuf {
+    if path.is_dir() { path.join(CSV_FILE) } else { path.to_owned() }
+}
 
 /// The folder of a shard of the sweep in `folder`.
 pub fn shard_folder(folder: &Path, shard: Shard) -> PathBuf {
@@ -67,7 +74,7 @@ impl Recorded {
     /// # Errors
     /// As [`Recorded::read`].
     pub fn rows(path: &Path) -> anyhow::Result<Recorded> {
-        let csv = if path.is_dir() { path.join(CSV_FILE) } else { path.to_owned() };
+        let csv = csv_of(path);
         ensure!(
             path.exists(),
             "{} does not exist; name the folder of a sweep or its {CSV_FILE}",

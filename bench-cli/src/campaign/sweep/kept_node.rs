@@ -13,12 +13,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::bail;
 
+use super::folder::COPY_FOLDER;
 use super::origin::digest;
 use crate::runner::program::on_path;
 use crate::spec::settings::NodeCommand;
-
-/// The folder in a sweep's folder that has the copy while the sweep is running.
-pub const COPY_FOLDER: &str = "node-copy";
 
 /// The user's node. All clones share it, since a search is many sweeps.
 #[derive(Clone, Debug, Default)]

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::campaign::sweep::folder::spec_in;
 use crate::campaign::sweep::{CSV_FILE, RUNS_FOLDER, Recorded};
-use crate::cli::artifacts::{REPORT, SUMMARY};
+use crate::cli::output::artifacts::{REPORT, SUMMARY};
 use crate::record::csv_file;
 use crate::record::distribution::LATENCIES_FILE;
 use crate::report::index::Listed;

@@ -10,9 +10,11 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::SoakArgs;
 use crate::campaign::soak::program::{EndedSearch, FoundFailure, Search, Step};
+use crate::cli::flags::challenges;
+use crate::cli::output::typed;
+use crate::cli::signals;
 use crate::cli::test::{NodeFailure, command, explained, settings_of, write_page};
 use crate::cli::usage::UsageError;
-use crate::cli::{challenges, signals, typed};
 use crate::harness::workload::WorkloadKind;
 use crate::runner::{self, DATA_VARIABLE, RunError, Spec, TestedRun};
 use crate::spec::setting::Setting;

@@ -10,9 +10,9 @@ use clap::{Arg, ArgAction, Parser};
 
 use super::formats::TestFormat;
 use crate::cli::HELP_WIDTH;
-use crate::cli::challenges;
-use crate::cli::description::random_seed;
-use crate::cli::settings::{self, SettingsArgs};
+use crate::cli::flags::challenges;
+use crate::cli::flags::description::random_seed;
+use crate::cli::flags::settings::{self, SettingsArgs};
 use crate::harness::results::Plots;
 use crate::runner::{ClockKind, OutputKill, Spec, Verbosity};
 use crate::spec::setting::Setting;

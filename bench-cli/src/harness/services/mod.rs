@@ -20,30 +20,14 @@ use serde_json::{Value as Json, json};
 use self::eventual::Eventual;
 use self::key_value::{evaluate, field};
 use self::sequential::Sequential;
-use super::address::{Address, NodeId};
+use super::address::{Address, NodeId, Service};
 use super::delays::DeliveryTiming;
 use super::message_counts::MessageCounts;
 use super::network::{Delivery, Lost, Network};
 use super::payload::Payload;
 use super::rng_streams::{Purpose, RngStream};
-use crate::harness::settings::{Latency, named};
+use crate::harness::settings::Latency;
 use crate::json::Object;
-
-/// A service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Service {
-    /// A linearizable key-value store.
-    LinKv,
-    /// A sequentially consistent key-value store: reads may be stale.
-    SeqKv,
-    /// An eventually consistent key-value store, in which the last write wins: updates may be lost.
-    LwwKv,
-    /// A source of ascending timestamps.
-    LinTso,
-}
-
-named!(Service, "service",
-    LinKv => "lin-kv", SeqKv => "seq-kv", LwwKv => "lww-kv", LinTso => "lin-tso");
 
 /// What the services know.
 #[derive(Debug)]

@@ -9,7 +9,8 @@ use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
 use crate::record::{Figures, RunRecord, Validity};
 use crate::spec::durations::milliseconds;
-use crate::spec::{Node, file, shell};
+use crate::spec::parameter::strategy;
+use crate::spec::{Node, shell};
 
 /// A column with its own way to write and to read fields.
 fn column(
@@ -81,7 +82,7 @@ pub(super) fn outcome() -> Vec<Column> {
             "text",
             |record| record.strategy().map_or("", StrategyKind::name).into(),
             |record, text| {
-                record.run.strategy = if text.is_empty() { None } else { Some(file::strategy(text)?) };
+                record.run.strategy = if text.is_empty() { None } else { Some(strategy(text)?) };
                 Ok(())
             },
         ),

@@ -3,10 +3,10 @@
 use node::Time;
 
 use super::{Manner, Message, check, ms, run, settings};
+use crate::harness::address::Service;
 use crate::harness::address::{Address, ClientId, NodeId};
 use crate::harness::history::{Function, Kind};
 use crate::harness::run::Run;
-use crate::harness::services::Service;
 use crate::harness::settings::{Latency, LatencyDistribution, Settings};
 
 #[test]

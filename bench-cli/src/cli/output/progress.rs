@@ -9,21 +9,10 @@ use super::artifacts;
 use super::live::LiveReport;
 use crate::analysis::Figure;
 use crate::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
+use crate::cli::flags::display::Detail;
 use crate::engine::Phase;
 use crate::record::RunRecord;
 use crate::terminal::{self, are, count};
-
-/// How much progress to show.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Detail {
-    /// No progress.
-    Quiet,
-    /// Each run's end.
-    #[default]
-    Runs,
-    /// Also each run's phases, unless bars show them.
-    Phases,
-}
 
 /// The terminal as a sweep's observer.
 pub struct Screen {
@@ -48,7 +37,7 @@ impl Screen {
     }
 
     /// The same, with a report that is kept up to date.
-    pub(super) fn with_report(self, live: LiveReport) -> Screen {
+    pub(crate) fn with_report(self, live: LiveReport) -> Screen {
         Screen { live: Some(live), ..self }
     }
 
@@ -106,7 +95,7 @@ impl Screen {
     }
 
     /// A run begins.
-    pub(super) fn started(&mut self, index: usize, name: &str) {
+    pub(crate) fn started(&mut self, index: usize, name: &str) {
         let mut bar = ProgressBar::hidden().with_style(run_style()).with_prefix(name.to_owned());
         if self.has_bars() {
             bar = terminal::bars().insert_before(&self.sweep, bar);
@@ -125,7 +114,7 @@ impl Screen {
     }
 
     /// A run has ended.
-    pub(super) fn completed(&mut self, index: usize, record: &RunRecord) {
+    pub(crate) fn completed(&mut self, index: usize, record: &RunRecord) {
         let name = self.remove(index).map(|bar| bar.prefix()).unwrap_or_default();
         self.sweep.inc(1);
         let (done, all) = (self.sweep.position(), self.sweep.length().unwrap_or_default());
@@ -218,7 +207,7 @@ fn describe(record: &RunRecord) -> String {
 }
 
 /// How many of these runs execute in parallel.
-pub(super) fn at_once(jobs: Jobs, runs: usize) -> String {
+pub(crate) fn at_once(jobs: Jobs, runs: usize) -> String {
     match jobs.now {
         None if runs > 1 => "the first one alone, to see how many can run in parallel".to_owned(),
         now => format!("{} at a time", now.unwrap_or(jobs.most).get().min(runs)),

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::artifacts::REPORT;
-use super::limits::LimitArgs;
-use super::output::Outputs;
+use super::files::Outputs;
 use crate::analysis::Series;
 use crate::campaign::sweep::folder::replace_file;
 use crate::campaign::sweep::{CSV_FILE, Recorded};
+use crate::cli::flags::limits::LimitArgs;
 use crate::report::{Progress, Report, Sweep, page};
 
 /// The least time between two pages.
@@ -19,17 +19,17 @@ const SHARE: u32 = 20;
 
 /// Keeps `report.html` up to date.
 #[derive(Debug)]
-pub(super) struct LiveReport {
+pub(crate) struct LiveReport {
     directory: PathBuf,
     limits: LimitArgs,
     /// How many runs belong to the sweep.
-    pub(super) planned: usize,
+    pub(crate) planned: usize,
     next: Option<Instant>,
 }
 
 impl LiveReport {
     /// The report in `directory`.
-    pub(super) fn new(directory: &Path, limits: &LimitArgs) -> LiveReport {
+    pub(crate) fn new(directory: &Path, limits: &LimitArgs) -> LiveReport {
         LiveReport { directory: directory.to_owned(), limits: limits.clone(), planned: 0, next: None }
     }
 
@@ -37,7 +37,7 @@ impl LiveReport {
     ///
     /// # Errors
     /// If the records cannot be read or the report not be written. The sweep does not depend on it.
-    pub(super) fn update(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn update(&mut self) -> anyhow::Result<()> {
         let began = Instant::now();
         if self.next.is_some_and(|next| began < next) {
             return Ok(());

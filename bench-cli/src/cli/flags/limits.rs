@@ -34,7 +34,7 @@ pub struct LimitArgs {
 }
 
 /// The challenges and their limits, for the help of `--limit`.
-pub(super) fn challenges() -> String {
+pub(crate) fn challenges() -> String {
     let challenges = Limits::CHALLENGES.map(|limits| limits.to_string());
     format!("Limits of a challenge: {}", challenges.join(" or "))
 }
@@ -68,7 +68,7 @@ impl LimitArgs {
 
 /// Says why the limits of challenges were not checked: in which conditions the runs differ. `None` if they do
 /// not.
-pub(super) fn why_no_verdict(series: &[Series<'_>]) -> Option<String> {
+pub(crate) fn why_no_verdict(series: &[Series<'_>]) -> Option<String> {
     let mut records = series.iter().flat_map(|series| &series.records);
     let other = records.find(|record| Conditions::of(record.settings()) != Conditions::Challenge)?;
     if !other.settings().workload.has_stable_latencies() {

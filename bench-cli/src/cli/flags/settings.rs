@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::bail;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 
-use super::usage::UsageError;
+use crate::cli::usage::UsageError;
 use crate::spec::durations::{DefaultUnit, parse_duration};
 use crate::spec::file::ValueList;
 use crate::spec::setting::Setting;
@@ -46,7 +46,7 @@ const HEADING: &str = "Network, workload and faults";
 const COMMON: [&str; 6] = ["node_count", "rate", "time_limit", "latency", "nemesis", "workload"];
 
 /// Changes the flags' heading in the help of a command that takes lists.
-pub(super) fn with_lists(arg: Arg) -> Arg {
+pub(crate) fn with_lists(arg: Arg) -> Arg {
     match arg.get_help_heading() {
         Some(HEADING) => arg.help_heading(format!("{HEADING} (also lists, such as 5,25)")),
         _ => arg,
@@ -54,7 +54,7 @@ pub(super) fn with_lists(arg: Arg) -> Arg {
 }
 
 /// A flag with its help, in a command with these defaults.
-pub(super) fn described(arg: Arg, setting: &Setting, default: &Settings) -> Arg {
+pub(crate) fn described(arg: Arg, setting: &Setting, default: &Settings) -> Arg {
     let short = setting.help.split_once("; ").map_or(setting.help, |(short, _)| short);
     let with_default = |help: &str| format!("{help} [default: {}]", setting.text_of(default));
     arg.help(with_default(short)).long_help(with_default(setting.help))
@@ -104,7 +104,7 @@ impl Args for SettingsArgs {
 }
 
 /// A duration above 0 for a flag; a number without a unit is in this one.
-pub(super) fn positive(text: &str, unit: DefaultUnit) -> Result<std::time::Duration, String> {
+pub(crate) fn positive(text: &str, unit: DefaultUnit) -> Result<std::time::Duration, String> {
     let duration = parse_duration(text, unit).map_err(|error| error.to_string())?;
     if duration.is_zero() { Err("it must be more than 0".to_owned()) } else { Ok(duration) }
 }

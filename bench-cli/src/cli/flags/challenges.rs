@@ -5,12 +5,12 @@ use std::ffi::OsString;
 use clap::{Args as _, Command, FromArgMatches as _};
 
 use super::settings::SettingsArgs;
-use super::usage::UsageError;
 use crate::analysis::published;
+use crate::cli::usage::UsageError;
 use crate::edn::Value;
 use crate::harness::address::Address;
+use crate::harness::address::Service;
 use crate::harness::checker;
-use crate::harness::services::Service;
 use crate::harness::workload::WorkloadKind;
 use crate::runner::TestedRun;
 use crate::runner::journal::Message;
@@ -18,10 +18,10 @@ use crate::spec::Limits;
 use crate::spec::file::{SpecFile, ValueList};
 
 /// A line for each run: the name of its challenge, and its flags.
-pub(super) const LIST: &str = include_str!("../../data/challenges.txt");
+pub(crate) const LIST: &str = include_str!("../../../data/challenges.txt");
 
 /// The error if neither a challenge nor a workload is given.
-pub(super) fn nothing_to_test() -> UsageError {
+pub(crate) fn nothing_to_test() -> UsageError {
     let workloads = WorkloadKind::ALL.iter().map(|workload| workload.name()).collect::<Vec<_>>().join(", ");
     UsageError::new(format!(
         "say what to test: a challenge, such as --challenge 3b, or a workload: -w {workloads}"
@@ -29,7 +29,7 @@ pub(super) fn nothing_to_test() -> UsageError {
 }
 
 /// The value of `--challenge` among the arguments, and the others.
-pub(super) fn named_in(arguments: &[OsString]) -> Option<(String, Vec<OsString>)> {
+pub(crate) fn named_in(arguments: &[OsString]) -> Option<(String, Vec<OsString>)> {
     let own = arguments.iter().take_while(|word| *word != "--");
     let place = own.clone().position(|word| word.to_string_lossy().starts_with("--challenge"))?;
     let mut rest = arguments.to_vec();
@@ -46,7 +46,7 @@ pub(super) fn named_in(arguments: &[OsString]) -> Option<(String, Vec<OsString>)
 ///
 /// # Errors
 /// If there is none; the message lists all.
-pub(super) fn by_name(name: &str) -> Result<(&'static str, Vec<&'static str>), String> {
+pub(crate) fn by_name(name: &str) -> Result<(&'static str, Vec<&'static str>), String> {
     let runs = LIST.lines().filter_map(|line| line.split_once(' '));
     let (names, flags): (Vec<_>, Vec<_>) = runs.filter(|(own, _)| own.eq_ignore_ascii_case(name)).unzip();
     let name = names.first().ok_or_else(|| {
@@ -59,7 +59,7 @@ pub(super) fn by_name(name: &str) -> Result<(&'static str, Vec<&'static str>), S
 ///
 /// # Errors
 /// If there is no such challenge.
-pub(super) fn description(name: &str) -> Result<SpecFile, String> {
+pub(crate) fn description(name: &str) -> Result<SpecFile, String> {
     let (name, runs) = by_name(name)?;
     let command = SettingsArgs::augment_args(Command::new("challenge").no_binary_name(true));
     let flags = runs.last().into_iter().flat_map(|flags| flags.split_whitespace());
@@ -74,7 +74,7 @@ pub(super) fn description(name: &str) -> Result<SpecFile, String> {
 
 /// Whether a valid run passes the challenge, in words: some challenges also limit messages and latencies.
 /// `official` has the challenge's flags that the run did not have.
-pub(super) fn verdict(name: &str, run: &TestedRun, official: &str) -> (bool, String) {
+pub(crate) fn verdict(name: &str, run: &TestedRun, official: &str) -> (bool, String) {
     let last_reads = run.results.at(&[":workload", ":final-reads"]).and_then(Value::items);
     if last_reads.is_some_and(<[Value]>::is_empty) {
         return (
@@ -95,7 +95,7 @@ pub(super) fn verdict(name: &str, run: &TestedRun, official: &str) -> (bool, Str
 
 /// Whether several nodes sent nothing to each other or to a service, in a workload that is about what they
 /// share.
-pub(super) fn never_exchanged(workload: WorkloadKind, nodes: usize, results: &Value) -> bool {
+pub(crate) fn never_exchanged(workload: WorkloadKind, nodes: usize, results: &Value) -> bool {
     let sent = results.at(&[":net", ":servers", ":send-count"]).and_then(Value::as_int);
     nodes > 1 && sent == Some(0) && !matches!(workload, WorkloadKind::Echo | WorkloadKind::UniqueIds)
 }

@@ -8,16 +8,16 @@ use clap::{ArgAction, Args};
 use node::StrategyKind;
 
 use super::challenges;
+use super::display::AxisArgs;
 use super::engine::EngineArgs;
 use super::limits::LimitArgs;
-use super::output::AxisArgs;
 use super::settings::SettingsArgs;
-use super::usage::UsageError;
 use crate::campaign::sweep::folder;
+use crate::cli::usage::UsageError;
 use crate::spec::Parameter;
-use crate::spec::file::{
-    self, BATCH_TIMEOUT, DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, STRATEGY, SpecFile, ValueList,
-};
+use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile, ValueList};
+use crate::spec::parameter::strategy;
+use crate::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use crate::spec::template::{ArgsTemplate, EnvTemplate};
 use crate::spec::{EngineKind, SweepSpec};
 
@@ -53,7 +53,7 @@ pub struct DescriptionArgs {
     #[command(flatten)]
     node: NodeArgs,
     #[command(flatten)]
-    pub(super) engine: EngineArgs,
+    pub(crate) engine: EngineArgs,
     /// Seed from which those of all runs follow [default: chosen at random; 1 with
     /// --shard]
     #[arg(long, value_name = "N", hide_short_help = true)]
@@ -62,12 +62,12 @@ pub struct DescriptionArgs {
 
 /// The flag of parameters.
 #[derive(Clone, Debug, Args)]
-pub(super) struct ParameterArgs {
+pub(crate) struct ParameterArgs {
     /// Another parameter, such as fanout=1..=5
     ///
     /// Its values are numbers, words, durations or ranges, as in period=50ms,1s. Repeatable.
     #[arg(long = "param", value_name = "NAME=LIST", value_parser = parameter)]
-    pub(super) parameters: Vec<(String, ValueList)>,
+    pub(crate) parameters: Vec<(String, ValueList)>,
 }
 
 /// The flags of the node.
@@ -75,7 +75,7 @@ pub(super) struct ParameterArgs {
 pub struct NodeArgs {
     /// Strategies of the bundled node: tree, hub, direct
     #[arg(long, value_name = "LIST", conflicts_with = "bin", value_delimiter = ',', action = ArgAction::Set)]
-    #[arg(value_parser = file::strategy, long_help = strategies_help("hub"))]
+    #[arg(value_parser = strategy, long_help = strategies_help("hub"))]
     strategy: Vec<StrategyKind>,
     #[command(flatten)]
     program: ProgramArgs,
@@ -86,7 +86,7 @@ pub struct NodeArgs {
 
 /// The flags of the node's program.
 #[derive(Clone, Debug, Args)]
-pub(super) struct ProgramArgs {
+pub(crate) struct ProgramArgs {
     /// Your node, a program [default: the bundled node]
     ///
     /// It speaks Maelstrom's protocol on its standard input and output.
@@ -104,10 +104,10 @@ pub(super) struct ProgramArgs {
 }
 
 /// The help of `--seed` for a command without `--shard`.
-pub(super) const SEED_HELP: &str = "Seed from which those of all runs follow [default: chosen at random]";
+pub(crate) const SEED_HELP: &str = "Seed from which those of all runs follow [default: chosen at random]";
 
 /// All about `--batch-timeout`, for a command with this default.
-pub(super) fn timeouts_help(default: &str) -> String {
+pub(crate) fn timeouts_help(default: &str) -> String {
     format!(
         "Batch timeouts: how long a node collects values before it forwards them. A list of durations and ranges, such as \
          25,50,100..=400:50 or 0.5s. Numbers are milliseconds. `none` is for a node without a batch timeout.\n\n\
@@ -116,13 +116,13 @@ pub(super) fn timeouts_help(default: &str) -> String {
 }
 
 /// All about `--strategy`, for a command with this default.
-pub(super) fn strategies_help(default: &str) -> String {
+pub(crate) fn strategies_help(default: &str) -> String {
     format!("Strategies of the bundled node: a list of tree, hub and direct [default: {default}]")
 }
 
 impl ProgramArgs {
     /// The node with this label.
-    pub(super) fn node(&self, label: Option<String>) -> NodeTable {
+    pub(crate) fn node(&self, label: Option<String>) -> NodeTable {
         let ProgramArgs { bin, node_args, node_env } = self.clone();
         NodeTable { bin, label, args: node_args, env: node_env }
     }
@@ -151,7 +151,7 @@ impl DescriptionArgs {
     ///
     /// # Errors
     /// If the file cannot be read, or what it and the flags say is not a sweep.
-    pub(super) fn resolve(
+    pub(crate) fn resolve(
         &self,
         settings: &SettingsArgs,
         limits: &LimitArgs,
@@ -170,7 +170,7 @@ impl DescriptionArgs {
     ///
     /// # Errors
     /// If the file cannot be read, or the engine is not there.
-    pub(super) fn file(
+    pub(crate) fn file(
         &self,
         settings: &SettingsArgs,
         limits: &LimitArgs,
@@ -219,7 +219,7 @@ impl DescriptionArgs {
 ///
 /// # Errors
 /// If what the file says is not a sweep.
-pub(super) fn complete(
+pub(crate) fn complete(
     file: SpecFile,
     directory: &Path,
     resumes: bool,
@@ -234,12 +234,12 @@ pub(super) fn complete(
 ///
 /// # Errors
 /// If the description there cannot be read.
-pub(super) fn seed_in(directory: &Path, resumes: bool, default: impl FnOnce() -> u64) -> anyhow::Result<u64> {
+pub(crate) fn seed_in(directory: &Path, resumes: bool, default: impl FnOnce() -> u64) -> anyhow::Result<u64> {
     let there = if resumes { folder::spec_in(directory)? } else { None };
     Ok(there.map_or_else(default, |spec| spec.seed))
 }
 
 /// A seed that differs from one sweep to the next, small enough to type.
-pub(super) fn random_seed() -> u64 {
+pub(crate) fn random_seed() -> u64 {
     u64::from(jiff::Timestamp::now().as_nanosecond() as u32)
 }

@@ -8,7 +8,7 @@ use crate::spec::shell;
 
 /// The program as the user typed it, quoted for a shell, since it need not be on `PATH`. Files have its bare
 /// name, since their readers have it elsewhere.
-pub(super) fn program() -> String {
+pub(crate) fn program() -> String {
     let first = std::env::args_os().next();
     let given = first.map_or_else(|| PROGRAM.to_owned(), |program| program.to_string_lossy().into_owned());
     shell::quote(&given).into_owned()
@@ -16,7 +16,7 @@ pub(super) fn program() -> String {
 
 /// A command that begins with the bare name, with the program as it is typed here. If the command only works
 /// in the directory `start`, it changes to that first.
-pub(super) fn as_typed(text: &str, start: Option<&Path>) -> String {
+pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
     let Some(start) = start else { return with_program(text, &program()) };
     // A relative path would begin there, too; a bare name is found on `PATH`.
     let program = std::env::args_os().next().map_or_else(|| PROGRAM.into(), PathBuf::from);
@@ -26,7 +26,7 @@ pub(super) fn as_typed(text: &str, start: Option<&Path>) -> String {
 }
 
 /// A sentence in which commands may be named, with the program as it is typed here.
-pub(super) fn within(text: &str) -> String {
+pub(crate) fn within(text: &str) -> String {
     ["", "("].iter().fold(text.to_owned(), |text, before| {
         text.replace(&format!(" {before}{PROGRAM} "), &format!(" {before}{} ", program()))
     })
@@ -40,7 +40,7 @@ fn with_program(text: &str, program: &str) -> String {
 }
 
 /// The commands to type after this process has ended early.
-pub(super) struct Commands {
+pub(crate) struct Commands {
     /// The command that resumes.
     pub resume: String,
     /// The command that starts over and replaces the earlier results.
@@ -61,12 +61,12 @@ impl Commands {
 
 /// The command that resumes these words' work in `directory`: the same words without `--force`, with --out if
 /// they name no folder.
-pub(super) fn resume(words: &[String], directory: &Path) -> String {
+pub(crate) fn resume(words: &[String], directory: &Path) -> String {
     shell::join(&with_place(less(words, &["--force"]), directory))
 }
 
 /// The words of this process's command with the program's bare name.
-pub(super) fn own_words() -> Vec<String> {
+pub(crate) fn own_words() -> Vec<String> {
     let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
     std::iter::once(PROGRAM.to_owned()).chain(words).collect()
 }

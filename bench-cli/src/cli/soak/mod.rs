@@ -12,12 +12,12 @@ use indicatif::{ProgressBar, ProgressStyle};
 use node::StrategyKind;
 
 pub use self::program::search_node;
-use super::settings::{SettingsArgs, positive};
-use super::typed;
+use super::flags::settings::{SettingsArgs, positive};
+use super::output::typed;
 use crate::campaign::soak::{self, Case, CaseFailure, Passed};
 use crate::report::summary;
 use crate::spec::durations::DefaultUnit;
-use crate::spec::file;
+use crate::spec::parameter::strategy;
 use crate::spec::setting::Setting;
 use crate::stats::median::Spread;
 use crate::supervise::process;
@@ -60,7 +60,7 @@ pub struct SoakArgs {
     #[arg(long, value_name = "N", default_value_t = 0)]
     seed: u64,
     /// Strategies to choose from [default: all]
-    #[arg(long, value_name = "LIST", value_delimiter = ',', action = ArgAction::Set, value_parser = file::strategy)]
+    #[arg(long, value_name = "LIST", value_delimiter = ',', action = ArgAction::Set, value_parser = strategy)]
     strategy: Vec<StrategyKind>,
     /// Number of parallel runs [default: one per core]
     #[arg(long, value_name = "N")]

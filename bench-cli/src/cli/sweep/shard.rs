@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 
-use super::progress::Screen;
+use crate::cli::output::progress::Screen;
 use crate::record::csv_file;
 use crate::spec::shard::Shard;
 use crate::supervise::stop::{Stop, StopSignal};

@@ -7,13 +7,13 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use clap::Args;
 
+use super::display::Detail;
+use super::display::Extent;
 use super::engine::EngineArgs;
-use super::output::Extent;
-use super::progress::Detail;
 use super::settings::positive;
-use super::signals;
-use super::usage::{UsageError, one_of};
 use crate::campaign::sweep::{Existing, Keep, Options};
+use crate::cli::signals;
+use crate::cli::usage::{UsageError, one_of};
 use crate::spec::durations::{self, DefaultUnit};
 
 /// The flags that say how runs are executed.
@@ -59,7 +59,7 @@ pub struct PlaceArgs {
 
 impl PlaceArgs {
     /// Whether the user gave a place.
-    pub(super) fn given(&self) -> bool {
+    pub(crate) fn given(&self) -> bool {
         self.name.is_some() || self.out.is_some()
     }
 
@@ -67,7 +67,7 @@ impl PlaceArgs {
     ///
     /// # Errors
     /// If the name is not a plain folder name.
-    pub(super) fn directory(&self, command: &str) -> anyhow::Result<PathBuf> {
+    pub(crate) fn directory(&self, command: &str) -> anyhow::Result<PathBuf> {
         if let Some(out) = &self.out {
             return Ok(out.clone());
         }
@@ -86,7 +86,7 @@ const KEEP: [(&str, Keep); 3] = [("all", Keep::All), ("failed", Keep::Failed), (
 impl RunArgs {
     /// How the runs of a sweep into `directory` are executed. From now on signals stop it, and the first one
     /// prints `notice`.
-    pub(super) fn options(
+    pub(crate) fn options(
         &self,
         directory: &Path,
         existing: Existing,
@@ -106,7 +106,7 @@ impl RunArgs {
     }
 
     /// The flags as another process takes them, less those about what is printed.
-    pub(super) fn words(&self) -> Vec<String> {
+    pub(crate) fn words(&self) -> Vec<String> {
         let mut words = Vec::new();
         let mut flag = |name: &str, value: String| words.extend([format!("--{name}"), value]);
         if let Some(jobs) = self.jobs {
@@ -125,11 +125,11 @@ impl RunArgs {
     }
 
     /// How much of the results is printed.
-    pub(super) fn extent(&self) -> Extent {
+    pub(crate) fn extent(&self) -> Extent {
         Extent::of(self.verbose)
     }
 
-    pub(super) fn detail(&self) -> Detail {
+    pub(crate) fn detail(&self) -> Detail {
         match (self.quiet, self.verbose) {
             (true, _) => Detail::Quiet,
             (false, true) => Detail::Phases,

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use anyhow::{Context as _, bail};
 
-use super::progress::Screen;
+use crate::cli::output::progress::Screen;
 
 /// Runs a command line in a shell, as it would run if it were typed before the sweep.
 ///

@@ -1,5 +1,7 @@
 //! `bench-cli check`: checks a recorded history as Maelstrom does.
 
+mod recorded;
+
 use std::fs;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -7,7 +9,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::Args;
 
-use super::recorded::RecordedRun;
+use self::recorded::RecordedRun;
 use crate::harness::checker::{self, Validity};
 use crate::harness::results;
 use crate::harness::workload::{ConsistencyModels, WorkloadKind};

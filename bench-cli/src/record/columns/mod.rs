@@ -166,6 +166,11 @@ pub(super) fn blank() -> RunRecord {
     RunRecord { run: RunSpec::of(EngineKind::Maelstrom, Node::Bundled), measured }
 }
 
+/// Whether the column of this name has numbers.
+pub(super) fn is_number(name: &str) -> bool {
+    all().iter().any(|column| column.is_number() && name.eq_ignore_ascii_case(column.name))
+}
+
 #[cfg(test)]
 mod tests {
     use std::path::Path;

@@ -11,29 +11,29 @@ use crate::plot;
 use crate::spec::file::SPEC_FILE;
 
 /// The page with everything.
-pub(super) const REPORT: &str = "report.html";
+pub(crate) const REPORT: &str = "report.html";
 /// The rows as JSON.
-pub(super) const JSON: &str = "sweep.json";
+pub(crate) const JSON: &str = "sweep.json";
 /// The tables for a README.
-pub(super) const SUMMARY: &str = "summary.md";
+pub(crate) const SUMMARY: &str = "summary.md";
 /// The medians of each configuration.
-pub(super) const SETTINGS: &str = "summary.csv";
+pub(crate) const SETTINGS: &str = "summary.csv";
 /// The results of `bench-cli confirm`.
-pub(super) const CONFIRMATION: &str = "confirm.md";
+pub(crate) const CONFIRMATION: &str = "confirm.md";
 /// The comparison with another engine, for people.
-pub(super) const PARITY_TEXT: &str = "parity.txt";
+pub(crate) const PARITY_TEXT: &str = "parity.txt";
 /// The same for programs.
-pub(super) const PARITY_CSV: &str = "parity.csv";
+pub(crate) const PARITY_CSV: &str = "parity.csv";
 /// The plot of several sweeps, next to the last of them.
-pub(super) const COMPARISON: &str = "comparison.svg";
+pub(crate) const COMPARISON: &str = "comparison.svg";
 /// The plot of the fits; each series also has one of its own.
-pub(super) const LATENCY_FIT: &str = "latency-fit";
+pub(crate) const LATENCY_FIT: &str = "latency-fit";
 /// The formats of every plot.
-pub(super) const PICTURE_FORMATS: [&str; 2] = ["svg", "png"];
+pub(crate) const PICTURE_FORMATS: [&str; 2] = ["svg", "png"];
 
 /// The folder of figures for a paper, and their formats.
-pub(super) const FIGURES: &str = "figures";
-pub(super) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
+pub(crate) const FIGURES: &str = "figures";
+pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 
 /// All artifacts except the plots of a sweep.
 const OTHERS: [&str; 8] =
@@ -70,7 +70,7 @@ fn found(folder: &Path) -> io::Result<Vec<PathBuf>> {
 ///
 /// # Errors
 /// If it is such a folder, or cannot be read.
-pub(super) fn refuse_strangers(folder: &Path) -> anyhow::Result<()> {
+pub(crate) fn refuse_strangers(folder: &Path) -> anyhow::Result<()> {
     if [CSV_FILE, SPEC_FILE].iter().any(|name| folder.join(name).exists()) {
         return Ok(());
     }
@@ -87,7 +87,7 @@ pub(super) fn refuse_strangers(folder: &Path) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// If one cannot be written.
-pub(super) fn write<'a>(
+pub(crate) fn write<'a>(
     folder: &Path,
     files: impl IntoIterator<Item = (&'a str, impl AsRef<[u8]>)>,
 ) -> anyhow::Result<()> {
@@ -102,7 +102,7 @@ pub(super) fn write<'a>(
 ///
 /// # Errors
 /// If something cannot be removed.
-pub(super) fn remove(folder: &Path) -> anyhow::Result<()> {
+pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     for file in found(folder).with_context(|| format!("cannot read {}", folder.display()))? {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
     }

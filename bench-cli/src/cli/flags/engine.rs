@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::ensure;
 use clap::Args;
 
-use super::usage::{UsageError, one_of};
+use crate::cli::usage::{UsageError, one_of};
 use crate::engine::locate::Places;
 use crate::engine::programs::Programs;
 use crate::runner::probe;
@@ -18,14 +18,14 @@ pub struct EngineArgs {
     /// maelstrom, simulated, embedded or auto
     #[arg(long, value_parser = one_of(&ENGINES), ignore_case = true, hide_possible_values = true)]
     #[arg(long_help = engine_help("that of --spec, else auto"))]
-    pub(super) engine: Option<EngineChoice>,
+    pub(crate) engine: Option<EngineChoice>,
     /// Maelstrom's script, folder or jar [default: MAELSTROM, then PATH, then ./maelstrom/maelstrom]
     #[arg(long, value_name = "PATH", hide_short_help = true)]
-    pub(super) maelstrom: Option<PathBuf>,
+    pub(crate) maelstrom: Option<PathBuf>,
 }
 
 /// All about `--engine`, for a command with this default.
-pub(super) fn engine_help(default: &str) -> String {
+pub(crate) fn engine_help(default: &str) -> String {
     format!(
         "What executes the runs: `maelstrom`; bench-cli in simulated time (`simulated`) or in real time (`embedded`); or \
          `auto`, which is Maelstrom if it is found, else simulated time if the node can run in it, else real time.\n\n\
@@ -49,7 +49,7 @@ impl EngineArgs {
     ///
     /// # Errors
     /// If it is Maelstrom, and that is not found, or `--maelstrom` names what the engine does not use.
-    pub(super) fn choose(&self, described: Option<EngineKind>) -> anyhow::Result<(EngineKind, String)> {
+    pub(crate) fn choose(&self, described: Option<EngineKind>) -> anyhow::Result<(EngineKind, String)> {
         let asked = self.engine.unwrap_or(described);
         if let Some(kind @ (EngineKind::Embedded | EngineKind::Simulated)) = asked {
             let useless = || format!("--maelstrom has no effect with --engine {kind}; leave it out");
@@ -78,7 +78,7 @@ impl EngineArgs {
     ///
     /// # Errors
     /// If the node cannot run on the engine that was asked for.
-    pub(super) fn of_node(&self, spec: &mut SweepSpec, why: String) -> anyhow::Result<String> {
+    pub(crate) fn of_node(&self, spec: &mut SweepSpec, why: String) -> anyhow::Result<String> {
         if spec.engine != EngineKind::Simulated || spec.node == Node::Bundled {
             return Ok(why);
         }
@@ -92,7 +92,7 @@ impl EngineArgs {
     }
 
     /// The flag that says where Maelstrom is, as a process in another directory takes it.
-    pub(super) fn place_of_maelstrom(&self) -> io::Result<Vec<String>> {
+    pub(crate) fn place_of_maelstrom(&self) -> io::Result<Vec<String>> {
         let absolute = self.maelstrom.as_ref().map(std::path::absolute).transpose()?;
         let words = |path: PathBuf| vec!["--maelstrom".to_owned(), path.display().to_string()];
         Ok(absolute.map(words).unwrap_or_default())
@@ -102,7 +102,7 @@ impl EngineArgs {
     ///
     /// # Errors
     /// If the path of this program is not known.
-    pub(super) fn programs(&self) -> anyhow::Result<Programs> {
+    pub(crate) fn programs(&self) -> anyhow::Result<Programs> {
         Ok(Programs::of_process()?.with_maelstrom(self.maelstrom.clone()))
     }
 }

@@ -1,31 +1,34 @@
 //! `bench-cli sweep`: flags to a description, the sweep, its tables and plots.
 
+mod build;
+pub(super) mod derived;
+mod dry_run;
+mod shard;
+mod slurm;
+
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context as _, anyhow, bail, ensure};
+use anyhow::{anyhow, bail};
 use clap::Args;
 
-use super::artifacts;
-use super::build;
-use super::description::{self, DescriptionArgs, random_seed};
-use super::engine::EngineArgs;
-use super::limits::LimitArgs;
-use super::live::LiveReport;
-use super::output::{self, FormatArgs};
-use super::progress::{Screen, at_once, rounded};
-use super::runs::{PlaceArgs, RunArgs};
-use super::settings::{self, SettingsArgs};
-use super::shard::{self, ShardChoice};
+use self::shard::ShardChoice;
+use self::slurm::ClusterArgs;
+use super::flags::description::{self, DescriptionArgs, random_seed};
+use super::flags::display::FormatArgs;
+use super::flags::limits::LimitArgs;
+use super::flags::runs::{PlaceArgs, RunArgs};
+use super::flags::settings::{self, SettingsArgs};
+use super::output;
+use super::output::artifacts;
+use super::output::live::LiveReport;
+use super::output::progress::Screen;
+use super::output::typed::Commands;
 use super::signals::{self, INTERRUPTED};
-use super::slurm::{self, ClusterArgs};
-use super::typed::Commands;
-use super::usage::UsageError;
 use crate::analysis::Threshold;
 use crate::campaign::sweep::{self, CSV_FILE, CannotResume, Ended, Existing, Options, Recorded, folder};
-use crate::engine::Engine;
 use crate::record::RunRecord;
-use crate::spec::{RunSpec, SweepSpec, shell};
+use crate::spec::{SweepSpec, shell};
 use crate::supervise::stop::Stop;
 use crate::terminal::{are, count};
 
@@ -152,7 +155,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         sweep::validate(&spec, &options)?;
         artifacts::refuse_strangers(&directory)?;
         let left = sweep::left(&spec, &options).map_err(|error| with_restart(error, &commands))?;
-        return print_plan(&spec, left, &options);
+        return dry_run::print_plan(&spec, left, &options);
     }
     screen.note(&format!("engine: {} ({why})", spec.engine));
     if let Some(sampled) = spec.sampled() {
@@ -241,97 +244,10 @@ pub(super) fn measure(
     })
 }
 
-/// Executes a sweep that a command derived from another one, for its records. `None` if it was interrupted;
-/// then the user knows how to resume it. Without an output folder, nothing is kept.
-///
-/// # Errors
-/// As [`measure`].
-pub(super) fn measure_derived(
-    spec: &SweepSpec,
-    out: Option<&Path>,
-    force: bool,
-    runs: &RunArgs,
-    engine: &EngineArgs,
-) -> anyhow::Result<Option<Vec<RunRecord>>> {
-    let passing = tempfile::tempdir().context("cannot make a temporary folder")?;
-    let directory = out.unwrap_or(passing.path());
-    let existing = if force { Existing::Replace } else { Existing::Resume };
-    let options = runs.options(directory, existing, engine, signals::STOPPING)?;
-    let commands = Commands::new(std::env::args_os(), directory);
-    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands)?;
-    if ended.stopped {
-        match out {
-            Some(_) => eprintln!("interrupted; to resume:\n  {}", commands.resume),
-            None => eprintln!("interrupted; with --out DIR finished runs are saved, and can be resumed"),
-        }
-        return Ok(None);
-    }
-    Ok(Some(ended.records))
-}
-
 /// The error with the command that replaces the sweep in the way, if that helps. The library's errors name
 /// the flag, not the whole command, which `make` hides.
 fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
     if error.is::<CannotResume>() { anyhow!("{error:#}:\n  {}", commands.restart) } else { error }
-}
-
-/// Prints the commands of a sweep: of the runs that are `left`, or of all.
-fn print_plan(spec: &SweepSpec, left: Option<Vec<RunSpec>>, options: &Options) -> anyhow::Result<ExitCode> {
-    /// Nobody reads the commands of more runs.
-    const MOST: usize = 1000;
-    if left.as_ref().is_some_and(Vec::is_empty) {
-        eprintln!("all runs are done already; nothing was done");
-        return Ok(ExitCode::SUCCESS);
-    }
-    let (runs, all) = match (left, options.shard) {
-        (Some(left), _) => (left.iter().take(MOST).cloned().collect(), left.len()),
-        (None, None) => (spec.first_runs(MOST)?, spec.run_count()),
-        (None, shard) => spec.runs_of(shard).map(|runs| (runs.clone(), runs.len()))?,
-    };
-    runs.iter().try_for_each(|run| run.settings.workload.validate(&run.settings))?;
-    let commands = sweep::commands(spec, &runs, options)?;
-    for ((name, command), run) in commands.iter().zip(&runs) {
-        match command {
-            Some(command) => println!("{command}"),
-            None => println!("{name}: inside bench-cli, with the seed {}", run.seed.unwrap_or_default()),
-        }
-    }
-    let engine = Engine::new(spec.engine, &options.programs)?;
-    let jobs = options.jobs_of(&engine, &spec.node);
-    let each = if runs.len() < all {
-        // The first runs have the first values only.
-        let mut some = spec.clone();
-        some.grid.sample = Some(MOST as u32);
-        sweep::expected_duration(&engine, &some.first_runs(MOST)?)
-    } else {
-        sweep::expected_duration(&engine, &runs)
-    };
-    let duration = jobs.duration(all, each);
-    if let Some(sampled) = spec.sampled() {
-        eprintln!("sample: {sampled}");
-    }
-    if runs.len() < all {
-        eprintln!("these are the first {} runs", runs.len());
-    }
-    eprintln!(
-        "{}, {}, would take about {}; nothing was done",
-        count(all, "run"),
-        at_once(jobs, all),
-        rounded(duration)
-    );
-    Ok(ExitCode::SUCCESS)
-}
-
-/// Refuses to write into the folder of the sweep with which the new runs are compared. `sweep` describes that
-/// sweep for the error.
-///
-/// # Errors
-/// If it is that folder.
-pub(super) fn refuse_the_folder_of(csv: &Path, directory: &Path, sweep: &str) -> anyhow::Result<()> {
-    let same = directory.join(CSV_FILE).canonicalize().ok() == csv.canonicalize().ok();
-    let out = directory.display();
-    ensure!(!same, UsageError::new(format!("--out {out} is the folder of {sweep}; give another folder")));
-    Ok(())
 }
 
 /// Reads a sweep, given by its folder or its CSV, and warns of what is odd about it.

@@ -1,0 +1,103 @@
+//! What commands print and write. This file prints the tables and recommendations of a sweep.
+
+pub mod artifacts;
+pub mod files;
+pub mod live;
+pub mod progress;
+pub mod typed;
+
+use std::path::{Component, Path};
+
+use self::files::{Outputs, write_all};
+use super::flags::display::{Extent, FormatArgs};
+use super::flags::limits::{self, LimitArgs};
+use super::signals;
+use crate::analysis::Series;
+use crate::campaign::sweep::{CSV_FILE, Ended};
+use crate::report::advice::{self, Answer, Described};
+use crate::report::{Sweep, brief, summary};
+use crate::terminal;
+use crate::wrap;
+
+/// The whole path of a folder.
+fn absolute(folder: &Path) -> String {
+    std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned()).display().to_string()
+}
+
+/// Prints the tables of a sweep, draws its plots and writes its report.
+///
+/// # Errors
+/// If a file cannot be written.
+pub fn conclude(
+    ended: &Ended,
+    directory: &Path,
+    extent: Extent,
+    limits: &LimitArgs,
+    formats: &FormatArgs,
+) -> anyhow::Result<()> {
+    signals::nothing_runs();
+    let Ended { records, spec, .. } = ended;
+    if records.is_empty() {
+        return Ok(());
+    }
+    let limits = limits.for_series(&Series::group(records), Some(spec));
+    let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
+    print(sweep, directory, extent);
+    write_all(sweep, &Outputs::next_to(&directory.join(CSV_FILE)), formats)
+}
+
+/// Prints the tables of a sweep, and which configurations meet the limits.
+pub fn print(sweep: Sweep<'_>, folder: &Path, extent: Extent) {
+    let Sweep { records, spec, limits, .. } = sweep;
+    let series = Series::group(records);
+    let why_no_verdict = limits::why_no_verdict(&series).filter(|_| limits.is_empty());
+    match extent {
+        Extent::Files => return,
+        Extent::Brief => print!("{}", brief::text(sweep, folder, width())),
+        Extent::Full => println!("{}", summary::text(sweep, folder, prose_width()).trim_end()),
+    }
+    let here = std::env::current_dir().ok();
+    let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
+    // `.` is another folder where the command is pasted later.
+    let is_named = folder.components().any(|part| matches!(part, Component::Normal(_)));
+    let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
+    let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
+    let mut answers = advice::answers(&series, limits, described);
+    if extent == Extent::Brief {
+        // Who has no good configuration yet needs the next step most.
+        let unmet = answers.iter_mut().find(|answer| !answer.is_met && !answer.next.is_empty());
+        if let Some((_, command)) = unmet.map(|answer| answer.next.remove(0)) {
+            println!("next: {}", typed::as_typed(&command, start.as_deref()));
+        }
+        return why_no_verdict.iter().for_each(|why| print!("{}", wrap::wrapped(why, width())));
+    }
+    for answer in answers {
+        println!("\n{}", on_the_terminal(answer, start.as_deref()));
+    }
+    why_no_verdict.iter().for_each(|why| println!("\n{why}"));
+    println!();
+}
+
+/// The columns of a line of text.
+pub(super) fn width() -> usize {
+    terminal::columns().map_or(brief::WIDEST, |columns| columns.min(brief::WIDEST))
+}
+
+/// The columns of a line of prose. Unlimited in a pipe, where scripts expect one line for each sentence.
+pub(super) fn prose_width() -> usize {
+    terminal::columns().map_or(usize::MAX, |columns| columns.min(brief::WIDEST))
+}
+
+/// An answer as text, with commands that can be pasted, which no line break divides. They work in the
+/// directory
+/// `start`, if not here.
+pub(super) fn on_the_terminal(mut answer: Answer, start: Option<&Path>) -> String {
+    for (_, command) in &mut answer.next {
+        *command = typed::as_typed(command, start);
+    }
+    let lines = |line: &str| match line.strip_prefix("    ") {
+        Some(_) => format!("{line}\n"),
+        None => wrap::wrapped(line, prose_width()),
+    };
+    answer.to_string().lines().map(lines).collect::<String>().trim_end().to_owned()
+}

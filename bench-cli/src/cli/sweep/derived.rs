@@ -1,0 +1,56 @@
+//! Sweeps that `confirm` and `parity` derive from another one.
+
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+
+use super::measure;
+use crate::campaign::sweep::{CSV_FILE, Existing};
+use crate::cli::flags::engine::EngineArgs;
+use crate::cli::flags::runs::RunArgs;
+use crate::cli::output::progress::Screen;
+use crate::cli::output::typed::Commands;
+use crate::cli::signals::{self};
+use crate::cli::usage::UsageError;
+use crate::record::RunRecord;
+use crate::spec::SweepSpec;
+
+/// Executes a sweep that a command derived from another one, for its records. `None` if it was interrupted;
+/// then the user knows how to resume it. Without an output folder, nothing is kept.
+///
+/// # Errors
+/// As [`measure`].
+pub(crate) fn measure_derived(
+    spec: &SweepSpec,
+    out: Option<&Path>,
+    force: bool,
+    runs: &RunArgs,
+    engine: &EngineArgs,
+) -> anyhow::Result<Option<Vec<RunRecord>>> {
+    let passing = tempfile::tempdir().context("cannot make a temporary folder")?;
+    let directory = out.unwrap_or(passing.path());
+    let existing = if force { Existing::Replace } else { Existing::Resume };
+    let options = runs.options(directory, existing, engine, signals::STOPPING)?;
+    let commands = Commands::new(std::env::args_os(), directory);
+    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands)?;
+    if ended.stopped {
+        match out {
+            Some(_) => eprintln!("interrupted; to resume:\n  {}", commands.resume),
+            None => eprintln!("interrupted; with --out DIR finished runs are saved, and can be resumed"),
+        }
+        return Ok(None);
+    }
+    Ok(Some(ended.records))
+}
+
+/// Refuses to write into the folder of the sweep with which the new runs are compared. `sweep` describes that
+/// sweep for the error.
+///
+/// # Errors
+/// If it is that folder.
+pub(crate) fn refuse_the_folder_of(csv: &Path, directory: &Path, sweep: &str) -> anyhow::Result<()> {
+    let same = directory.join(CSV_FILE).canonicalize().ok() == csv.canonicalize().ok();
+    let out = directory.display();
+    ensure!(!same, UsageError::new(format!("--out {out} is the folder of {sweep}; give another folder")));
+    Ok(())
+}

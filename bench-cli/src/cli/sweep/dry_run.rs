@@ -1,0 +1,60 @@
+//! `--dry-run`: the commands of a sweep, and how long it would take.
+
+use std::process::ExitCode;
+
+use crate::campaign::sweep::{self, Options};
+use crate::cli::output::progress::{at_once, rounded};
+use crate::engine::Engine;
+use crate::spec::{RunSpec, SweepSpec};
+use crate::terminal::count;
+
+/// Prints the commands of a sweep: of the runs that are `left`, or of all.
+pub(super) fn print_plan(
+    spec: &SweepSpec,
+    left: Option<Vec<RunSpec>>,
+    options: &Options,
+) -> anyhow::Result<ExitCode> {
+    /// Nobody reads the commands of more runs.
+    const MOST: usize = 1000;
+    if left.as_ref().is_some_and(Vec::is_empty) {
+        eprintln!("all runs are done already; nothing was done");
+        return Ok(ExitCode::SUCCESS);
+    }
+    let (runs, all) = match (left, options.shard) {
+        (Some(left), _) => (left.iter().take(MOST).cloned().collect(), left.len()),
+        (None, None) => (spec.first_runs(MOST)?, spec.run_count()),
+        (None, shard) => spec.runs_of(shard).map(|runs| (runs.clone(), runs.len()))?,
+    };
+    runs.iter().try_for_each(|run| run.settings.workload.validate(&run.settings))?;
+    let commands = sweep::commands(spec, &runs, options)?;
+    for ((name, command), run) in commands.iter().zip(&runs) {
+        match command {
+            Some(command) => println!("{command}"),
+            None => println!("{name}: inside bench-cli, with the seed {}", run.seed.unwrap_or_default()),
+        }
+    }
+    let engine = Engine::new(spec.engine, &options.programs)?;
+    let jobs = options.jobs_of(&engine, &spec.node);
+    let each = if runs.len() < all {
+        // The first runs have the first values only.
+        let mut some = spec.clone();
+        some.grid.sample = Some(MOST as u32);
+        sweep::expected_duration(&engine, &some.first_runs(MOST)?)
+    } else {
+        sweep::expected_duration(&engine, &runs)
+    };
+    let duration = jobs.duration(all, each);
+    if let Some(sampled) = spec.sampled() {
+        eprintln!("sample: {sampled}");
+    }
+    if runs.len() < all {
+        eprintln!("these are the first {} runs", runs.len());
+    }
+    eprintln!(
+        "{}, {}, would take about {}; nothing was done",
+        count(all, "run"),
+        at_once(jobs, all),
+        rounded(duration)
+    );
+    Ok(ExitCode::SUCCESS)
+}
