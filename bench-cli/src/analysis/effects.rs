@@ -133,7 +133,7 @@ impl Effects {
         if parameters.len() < 2 {
             return None;
         }
-        let values: Vec<Values<'_>> = parameters.iter().map(|one| values(one, &runs)).collect();
+        let values: Vec<Levels<'_>> = parameters.iter().map(|one| values(one, &runs)).collect();
         let most = most_levels(&values.iter().map(BTreeMap::len).collect::<Vec<_>>());
         // The neighbours of a word are others by chance.
         if parameters.iter().zip(&values).any(|(one, values)| values.len() > most && !one.is_numeric(&runs)) {
@@ -180,9 +180,9 @@ impl Effects {
 }
 
 /// The values of a parameter in rising order, each with a run that has it.
-type Values<'a> = BTreeMap<Option<Value>, &'a RunSpec>;
+type Levels<'a> = BTreeMap<Option<Value>, &'a RunSpec>;
 
-fn values<'a>(parameter: &Parameter, runs: &[&'a RunSpec]) -> Values<'a> {
+fn values<'a>(parameter: &Parameter, runs: &[&'a RunSpec]) -> Levels<'a> {
     runs.iter().map(|run| (parameter.of(run), *run)).collect()
 }
 
@@ -200,7 +200,7 @@ fn most_levels(values: &[usize]) -> usize {
 }
 
 /// A run for each level: for each value, or for as many neighbouring values as it takes.
-fn levels<'a>(values: &Values<'a>, most: usize) -> Vec<&'a RunSpec> {
+fn levels<'a>(values: &Levels<'a>, most: usize) -> Vec<&'a RunSpec> {
     let (runs, count) = (values.values().copied().collect::<Vec<_>>(), values.len().min(most));
     let first = |level: usize| (level * runs.len()).div_ceil(count);
     (0..count).map(|level| runs[usize::midpoint(first(level), first(level + 1) - 1)]).collect()

@@ -3,7 +3,7 @@
 use crate::record::{Quantile, RunRecord};
 use crate::spec::Parameter;
 use crate::spec::names::distinct;
-use crate::spec::setting::{Kind, Setting};
+use crate::spec::setting::{Setting, ValueKind};
 use crate::spec::settings::Settings;
 use crate::spec::value::Value;
 
@@ -44,7 +44,7 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
     let values = |setting: &Setting| {
         let label = |record: &&RunRecord| match setting.kind {
             // A word alone does not say what it is of.
-            Kind::Word => {
+            ValueKind::Word => {
                 format!("{} {}", setting.name.replace('_', " "), setting.text_of(record.settings()))
             }
             _ => setting.label_of(record.settings()),

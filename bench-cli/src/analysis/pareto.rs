@@ -28,22 +28,22 @@ pub const CONFIDENCE: f64 = 0.95;
 
 /// The latency that is weighed against messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Latency {
+pub enum FrontLatency {
     /// The median stable latency.
     Median,
     /// The maximum stable latency.
     Max,
 }
 
-impl Latency {
+impl FrontLatency {
     /// Both latencies.
-    pub const ALL: [Latency; 2] = [Latency::Median, Latency::Max];
+    pub const ALL: [FrontLatency; 2] = [FrontLatency::Median, FrontLatency::Max];
 
     /// Its figure.
     pub const fn figure(self) -> Figure {
         match self {
-            Latency::Median => Figure::P50,
-            Latency::Max => Figure::Max,
+            FrontLatency::Median => Figure::P50,
+            FrontLatency::Max => Figure::Max,
         }
     }
 }
@@ -59,10 +59,10 @@ pub struct Fronts {
 
 impl Fronts {
     /// Whether it is on the front of messages and this latency.
-    pub const fn of(self, latency: Latency) -> bool {
+    pub const fn of(self, latency: FrontLatency) -> bool {
         match latency {
-            Latency::Median => self.median,
-            Latency::Max => self.max,
+            FrontLatency::Median => self.median,
+            FrontLatency::Max => self.max,
         }
     }
 

@@ -31,7 +31,7 @@ impl Tolerance {
 #[derive(Clone, Debug, PartialEq)]
 pub struct MedianRatio<'a> {
     /// The first recorded run of the configuration.
-    pub setting: &'a RunRecord,
+    pub configuration: &'a RunRecord,
     /// The figure that is compared.
     pub figure: Figure,
     /// Over the recorded runs.
@@ -90,7 +90,7 @@ impl<'a> Parity<'a> {
                 let limit = if figure == Figure::MsgsPerOp { tolerance.messages } else { tolerance.latency };
                 let ratio = |Pair { before, after }: Pair| {
                     Some(MedianRatio {
-                        setting: recorded.at(before.x).next()?,
+                        configuration: recorded.at(before.x).next()?,
                         figure,
                         recorded: Spread::of(before.ys.iter().copied())?,
                         measured: Spread::of(after.ys.iter().copied())?,
@@ -104,7 +104,7 @@ impl<'a> Parity<'a> {
         }
         // The figures of a configuration are next to each other.
         let name = |record: &RunRecord| record.strategy().map_or("", StrategyKind::name);
-        ratios.sort_by_key(|one| (name(one.setting), one.setting.run.batch_timeout));
+        ratios.sort_by_key(|one| (name(one.configuration), one.configuration.run.batch_timeout));
         Parity { ratios, tolerance }
     }
 

@@ -17,31 +17,31 @@ use crate::stats::median::Spread;
 /// A threshold. A sweep in which its condition holds anywhere fails.
 #[derive(Clone, Debug)]
 pub struct Threshold {
-    scope: Scope,
+    scope: Aggregation,
     column: &'static Column,
-    comparison: Comparison,
+    comparison: Operator,
     value: Value,
 }
 
 /// Whether a point's median or every run is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Scope {
+enum Aggregation {
     /// The median of each point.
     Medians,
     /// Each run.
     EveryRun,
 }
 
-/// The prefix of [`Scope::EveryRun`].
+/// The prefix of [`Aggregation::EveryRun`].
 const EVERY_RUN: &str = "every:";
 
 /// The sign of a comparison, and how a value that fits is ordered to the threshold's.
-type Comparison = (&'static str, fn(Ordering) -> bool);
+type Operator = (&'static str, fn(Ordering) -> bool);
 
 const UNEQUAL: &str = "!=";
 
 /// Every comparison. Longer signs come first, so that `>` does not match the beginning of `>=`.
-const COMPARISONS: [Comparison; 6] = [
+const COMPARISONS: [Operator; 6] = [
     (">=", Ordering::is_ge),
     ("<=", Ordering::is_le),
     ("==", Ordering::is_eq),
@@ -80,7 +80,7 @@ impl Threshold {
             Cell::Flag(flag) => Some(Value::word(flag)),
             Cell::Text(text) => Some(Value::Word(text)),
         };
-        if self.scope == Scope::EveryRun {
+        if self.scope == Aggregation::EveryRun {
             let run = |record: &&RunRecord| format!("{}, repetition {}", name(record), record.run.repetition);
             return series.records.iter().filter_map(|record| Some((run(record), value(record)?))).collect();
         }
@@ -108,8 +108,8 @@ impl FromStr for Threshold {
     fn from_str(text: &str) -> Result<Threshold, String> {
         let example = "a threshold is COLUMN COMPARISON VALUE, such as 'msgs_per_op > 2'";
         let (scope, rest) = match text.trim().strip_prefix(EVERY_RUN) {
-            Some(rest) => (Scope::EveryRun, rest),
-            None => (Scope::Medians, text.trim()),
+            Some(rest) => (Aggregation::EveryRun, rest),
+            None => (Aggregation::Medians, text.trim()),
         };
         let at = rest
             .find(['<', '>', '=', '!'])
@@ -140,7 +140,7 @@ impl FromStr for Threshold {
             _ if column.is_number() => {
                 return Err(format!("{value:?} is not a number, which {name} is compared with; {example}"));
             }
-            _ if scope == Scope::Medians => {
+            _ if scope == Aggregation::Medians => {
                 return Err(format!(
                     "{name} has no median; compare every run: '{EVERY_RUN}{name} != {value}'"
                 ));
@@ -154,7 +154,7 @@ impl FromStr for Threshold {
 /// The threshold as it is parsed.
 impl fmt::Display for Threshold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let scope = if self.scope == Scope::EveryRun { EVERY_RUN } else { "" };
+        let scope = if self.scope == Aggregation::EveryRun { EVERY_RUN } else { "" };
         write!(f, "{scope}{} {} {}", self.column.name, self.comparison.0, self.value)
     }
 }

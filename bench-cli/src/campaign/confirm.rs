@@ -3,7 +3,7 @@
 use anyhow::{Context as _, ensure};
 
 use super::sweep::Recorded;
-use crate::analysis::advice::BestSetting;
+use crate::analysis::advice::BestConfiguration;
 use crate::analysis::{Advice, Series};
 use crate::spec::command::UsageError;
 use crate::spec::{Limits, RunSpec, SweepSpec};
@@ -14,7 +14,7 @@ use crate::terminal::{are, count};
 ///
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
-pub fn recommended(sweep: &Recorded, limits: &[Limits]) -> anyhow::Result<Vec<BestSetting>> {
+pub fn recommended(sweep: &Recorded, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
     let (series, csv) = (Series::group(&sweep.records), sweep.csv.display());
     ensure!(
         series.iter().all(|one| one.settings == series[0].settings),
@@ -25,7 +25,7 @@ pub fn recommended(sweep: &Recorded, limits: &[Limits]) -> anyhow::Result<Vec<Be
         UsageError::new("set limits: --limit 3d, or your own, such as --max-latency 500ms")
     );
     let of_limits = limits.iter().flat_map(|limits| Advice::on(&series, *limits).recommended());
-    let recommended: Vec<BestSetting> = of_limits.collect();
+    let recommended: Vec<BestConfiguration> = of_limits.collect();
     ensure!(
         !recommended.is_empty(),
         "nothing in {csv} reliably meets the limits; bench-cli plot {csv} says what to measure next"
@@ -37,7 +37,7 @@ pub fn recommended(sweep: &Recorded, limits: &[Limits]) -> anyhow::Result<Vec<Be
 ///
 /// # Errors
 /// If the sweep has no description, and its records do not say what arguments the node has at other timeouts.
-pub fn sweep_of(sweep: &Recorded, recommended: &[BestSetting]) -> anyhow::Result<SweepSpec> {
+pub fn sweep_of(sweep: &Recorded, recommended: &[BestConfiguration]) -> anyhow::Result<SweepSpec> {
     let series = Series::group(&sweep.records);
     let records = recommended.iter().flat_map(|best| best.assessed.runs(&series));
     let runs: Vec<&RunSpec> = records.map(|record| &record.run).collect();

@@ -73,7 +73,7 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
         described(shards.iter().map(PathBuf::as_path).chain([out].into_iter().filter(|_| !replace)))?;
     let mut parts = Vec::new();
     for path in shards {
-        parts.extend(Part::read(path, out, described.as_ref())?);
+        parts.extend(SweepPart::read(path, out, described.as_ref())?);
     }
     // Some shards may have had no run since the sweep was extended. Of equal ones, the first one counts.
     let Some(widest) = parts.iter().rev().max_by_key(|part| part.spec.run_count()) else {
@@ -91,7 +91,7 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     let doubled = of_shards.len() - recorded(&of_shards).len();
     let mut earlier = Vec::new();
     if !records.is_empty() {
-        let there = Part::of_records(out, records, described.as_ref())?;
+        let there = SweepPart::of_records(out, records, described.as_ref())?;
         widest.refuse_other(&there).context("--force replaces what is there")?;
         earlier = there.records;
     }
@@ -138,7 +138,7 @@ fn has_begun(csv: &str) -> bool {
 }
 
 /// A folder with a part of a sweep.
-struct Part {
+struct SweepPart {
     folder: PathBuf,
     spec: SweepSpec,
     /// None of a sweep that was not divided.
@@ -147,10 +147,10 @@ struct Part {
     torn_line: Option<usize>,
 }
 
-impl Part {
+impl SweepPart {
     /// Reads a shard; `None` if it was stopped before it could say what it is. Its logs are named relative to
     /// `out`. If it has no description, it is of the sweep `described`.
-    fn read(folder: &Path, out: &Path, described: Option<&SweepSpec>) -> anyhow::Result<Option<Part>> {
+    fn read(folder: &Path, out: &Path, described: Option<&SweepSpec>) -> anyhow::Result<Option<SweepPart>> {
         let csv = folder.join(CSV_FILE);
         let text = text::read(&csv)
             .with_context(|| format!("cannot read {}: is that the folder of a shard?", csv.display()))?;
@@ -160,7 +160,7 @@ impl Part {
             false => Rows { torn_line: (!text.is_empty()).then_some(1), ..Rows::default() },
         };
         records.iter_mut().for_each(|record| relocate_log(record, folder, out));
-        Ok(Some(Part { torn_line, ..Part::of_records(folder, records, described)? }))
+        Ok(Some(SweepPart { torn_line, ..SweepPart::of_records(folder, records, described)? }))
     }
 
     /// A folder whose records are known.
@@ -168,18 +168,18 @@ impl Part {
         folder: &Path,
         mut records: Vec<RunRecord>,
         described: Option<&SweepSpec>,
-    ) -> anyhow::Result<Part> {
+    ) -> anyhow::Result<SweepPart> {
         let spec = spec_in(folder)?.or_else(|| described.cloned()).with_context(|| {
             format!("{} has no {SPEC_FILE}, and its runs do not say how others are made", folder.display())
         })?;
         let origin = Origin::read(folder)?;
         label(&mut records, &spec);
         add_distributions(&mut records, folder);
-        Ok(Part { folder: folder.to_owned(), spec, origin, records, torn_line: None })
+        Ok(SweepPart { folder: folder.to_owned(), spec, origin, records, torn_line: None })
     }
 
     /// Refuses a part of another sweep or another build, by name. A smaller one may have been extended.
-    fn refuse_other(&self, other: &Part) -> anyhow::Result<()> {
+    fn refuse_other(&self, other: &SweepPart) -> anyhow::Result<()> {
         let is_smaller = other.spec.run_count() < self.spec.run_count();
         let differing = differences(&other.spec, &self.spec, is_smaller);
         let differing: Vec<String> =
@@ -210,7 +210,7 @@ impl Part {
 }
 
 /// The division that all parts are of; `None` if there are several, or a part is not a shard.
-fn division(parts: &[Part]) -> Option<u32> {
+fn division(parts: &[SweepPart]) -> Option<u32> {
     let mut counts = parts.iter().map(|part| part.origin.as_ref()?.shard.map(Shard::count));
     let first = counts.next()??;
     counts.all(|count| count == Some(first)).then_some(first)

@@ -18,7 +18,7 @@ const RECORDED: &str = include_str!("../../data/maelstrom-runs.csv");
 
 /// Which of the recorded runs of real Maelstrom to compare with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Nodes {
+pub enum RecordedNodes {
     /// Those of the tutorial's own node, in Go.
     Article,
     /// Those of this repository's node with the same protocol.
@@ -44,11 +44,11 @@ impl Reference {
     ///
     /// # Errors
     /// If they cannot be read, which would be a slip in this program.
-    pub fn built_in(nodes: Nodes) -> anyhow::Result<Reference> {
+    pub fn built_in(nodes: RecordedNodes) -> anyhow::Result<Reference> {
         let (other, name) = match nodes {
-            Nodes::Article => ("tree", "the tutorial's node in Go"),
-            Nodes::Tree => ("article", "this repository's tree"),
-            Nodes::Both => ("", "the tutorial's node in Go and this repository's tree"),
+            RecordedNodes::Article => ("tree", "the tutorial's node in Go"),
+            RecordedNodes::Tree => ("article", "this repository's tree"),
+            RecordedNodes::Both => ("", "the tutorial's node in Go and this repository's tree"),
         };
         let mut records = csv_file::parse(RECORDED)?.records;
         records.retain(|record| record.run.parameters.iter().all(|(_, value)| *value != Value::word(other)));
@@ -106,7 +106,8 @@ mod tests {
     #[test]
     fn every_recorded_timeout_has_runs_of_both_nodes() {
         let runs = |reference| Reference::built_in(reference).unwrap().records;
-        let (article, tree, both) = (runs(Nodes::Article), runs(Nodes::Tree), runs(Nodes::Both));
+        let (article, tree, both) =
+            (runs(RecordedNodes::Article), runs(RecordedNodes::Tree), runs(RecordedNodes::Both));
         assert_eq!((article.len(), tree.len(), both.len()), (30, 67, 97));
         for records in [article, tree] {
             for timeout in [25, 50, 100, 200, 400, 600, 800].map(Duration::from_millis) {
@@ -117,7 +118,7 @@ mod tests {
 
     #[test]
     fn the_same_settings_are_measured_with_strategies_or_a_program() {
-        let reference = Reference::built_in(Nodes::Both).unwrap();
+        let reference = Reference::built_in(RecordedNodes::Both).unwrap();
         let bundled = reference.sweep(EngineKind::Simulated, None).unwrap();
         assert_eq!(bundled.run_count(), 7 * 7);
         assert_eq!(bundled.first_run().unwrap().strategy, Some(StrategyKind::Tree));

@@ -16,7 +16,7 @@ use super::sweep::derived::{measure_derived, refuse_the_folder_of};
 use super::sweep::read;
 use super::usage::one_of;
 use crate::analysis::parity::Parity;
-use crate::campaign::parity::{Nodes, Reference};
+use crate::campaign::parity::{RecordedNodes, Reference};
 use crate::campaign::sweep::folder::csv_of;
 use crate::record::RunRecord;
 use crate::report::parity as report;
@@ -58,7 +58,7 @@ pub struct ParityArgs {
     /// The recorded runs to compare with: those of the tutorial's own node, in Go, of this repository's node
     /// with the same protocol (--strategy tree), or of both
     #[arg(long, value_parser = one_of(&NODES), default_value = "both")]
-    reference: Nodes,
+    reference: RecordedNodes,
     /// The folder or CSV of another sweep to compare with, instead of the recorded runs
     #[arg(long, value_name = "SWEEP", conflicts_with = "reference")]
     recorded: Option<PathBuf>,
@@ -81,7 +81,8 @@ pub struct ParityArgs {
 }
 
 /// The values of `--reference`.
-const NODES: [(&str, Nodes); 3] = [("article", Nodes::Article), ("tree", Nodes::Tree), ("both", Nodes::Both)];
+const NODES: [(&str, RecordedNodes); 3] =
+    [("article", RecordedNodes::Article), ("tree", RecordedNodes::Tree), ("both", RecordedNodes::Both)];
 
 /// Runs the command.
 ///

@@ -272,10 +272,10 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
 
 /// Prints the recommendation, its evidence, and the command that repeats it.
 fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, limits: &Limits) {
-    let Recommendation { setting, sweep } = recommendation;
+    let Recommendation { configuration, sweep } = recommendation;
     println!("\nrecommended: {}", in_words(sweep, searched));
     print_sentence(&format!("  meets {limits} with 95 % confidence for one more run"));
-    print_sentence(&format!("  {}: {}", sweep.engine, advice::describe(setting)));
+    print_sentence(&format!("  {}: {}", sweep.engine, advice::describe(configuration)));
     println!("  to repeat it: {}", typed::as_typed(&sweep.command(None), None));
     let timeout = sweep.grid.values(&Parameter::BatchTimeout).first();
     if let Some(ms) = timeout.and_then(|one| one.value.size()).filter(|_| sweep.node != Node::Bundled) {

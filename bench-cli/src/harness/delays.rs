@@ -54,7 +54,7 @@ use super::settings::Noise;
 /// A distribution of durations: for each of [`SHARES`], the duration in microseconds that this share does not
 /// exceed. Both rise.
 #[derive(Debug, Deserialize)]
-pub struct Distribution([u64; SHARES.len()]);
+pub struct DelayDistribution([u64; SHARES.len()]);
 
 /// The shares that every distribution is given for, in millionths.
 const SHARES: [u64; 13] = [
@@ -62,7 +62,7 @@ const SHARES: [u64; 13] = [
     1_000_000,
 ];
 
-impl Distribution {
+impl DelayDistribution {
     /// The time that is a random duration after `start`. Between two quantiles all durations are equally
     /// likely.
     pub fn after(&self, start: Time, rng: &mut RngStream) -> Time {
@@ -82,9 +82,9 @@ impl Distribution {
 #[derive(Debug, Deserialize)]
 pub struct HostDelays {
     /// How much longer than requested a thread that delivers messages sleeps.
-    pub overshoot: Distribution,
+    pub overshoot: DelayDistribution,
     /// From a node's deadline until it acts.
-    pub timer: Distribution,
+    pub timer: DelayDistribution,
     quiet: StageDelays,
     crowded: StageDelays,
 }
@@ -93,12 +93,12 @@ pub struct HostDelays {
 #[derive(Debug, Deserialize)]
 pub struct StageDelays {
     /// From a message's delivery until the node's sleeping reader has it.
-    pub stdin: Distribution,
+    pub stdin: DelayDistribution,
     /// From then until the sleeping node acts.
-    pub wakeup: Distribution,
+    pub wakeup: DelayDistribution,
     /// From then until the first message that the node sends is on the network: the node's work, the pipe and
     /// the reader at its other end.
-    pub stdout: Distribution,
+    pub stdout: DelayDistribution,
 }
 
 impl HostDelays {
@@ -157,7 +157,7 @@ pub struct DeliveryTiming {
     /// 99 ms for a message of 100 ms.
     pub take_delay: Duration,
     /// How much longer than requested a sleep takes.
-    pub overshoot: Option<&'static Distribution>,
+    pub overshoot: Option<&'static DelayDistribution>,
 }
 
 impl DeliveryTiming {
@@ -178,8 +178,8 @@ impl DeliveryTiming {
 /// below 1 ms is proportional to the lateness's distribution function, and the share of intervals above
 /// 2/rate gives its tail. Measured on 23,268 intervals of 12 recorded runs. Their mean lateness was 0.31 ms
 /// (0.06 to 0.70 ms in single runs), which lowers the rate from 100 op/s to 97.
-pub static DISPATCH_LATENESS: Distribution =
-    Distribution([50, 65, 80, 110, 170, 250, 400, 800, 1_800, 3_000, 10_000, 19_000, 20_000]);
+pub static DISPATCH_LATENESS: DelayDistribution =
+    DelayDistribution([50, 65, 80, 110, 170, 250, 400, 800, 1_800, 3_000, 10_000, 19_000, 20_000]);
 
 /// The part of [`DISPATCH_LATENESS`] that applies at a rate, in operations per second.
 ///
@@ -196,7 +196,7 @@ mod tests {
     use super::*;
     use crate::harness::rng_streams::Purpose;
 
-    fn sample(distribution: &Distribution) -> Vec<Duration> {
+    fn sample(distribution: &DelayDistribution) -> Vec<Duration> {
         let mut rng = RngStream::new(1, Purpose::Dispatch);
         let mut sample: Vec<Duration> =
             (0..100_000).map(|_| Duration::from_nanos(distribution.nanos(&mut rng))).collect();
@@ -204,7 +204,7 @@ mod tests {
         sample
     }
 
-    fn of_stages(stages: &StageDelays) -> [&Distribution; 3] {
+    fn of_stages(stages: &StageDelays) -> [&DelayDistribution; 3] {
         [&stages.stdin, &stages.wakeup, &stages.stdout]
     }
 

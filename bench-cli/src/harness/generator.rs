@@ -12,18 +12,18 @@ use std::time::Duration;
 use node::Time;
 
 use super::delays::{DISPATCH_LATENESS, dispatch_lateness_share};
-use super::partition::Kind;
+use super::partition::PartitionKind;
 use super::rng_streams::{Purpose, RngStream};
 use super::targets::Targets;
 use crate::harness::settings::{Fault, Settings};
 
 /// The next thing to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum Due {
     /// A free client performs the workload's next operation.
     Operate,
     /// The nemesis cuts links.
-    StartPartition(Kind),
+    StartPartition(PartitionKind),
     /// The nemesis heals the network.
     StopPartition,
     /// The nemesis kills nodes.
@@ -140,7 +140,7 @@ impl Generator {
     }
 
     /// The next step. A step that is due now counts as done: the caller must do it.
-    pub fn step(&mut self, now: Time, client_is_free: bool, nemesis_is_free: bool) -> Step {
+    pub fn step(&mut self, now: Time, client_is_free: bool, nemesis_is_free: bool) -> Due {
         self.blocked |= !client_is_free;
         let client = if client_is_free { self.clients.next.max(now) } else { Time::NEVER };
         let fault = self.partitions.next.min(self.processes.next);
@@ -148,7 +148,7 @@ impl Generator {
         let at = client.min(nemesis);
         if at == Time::NEVER {
             let is_waiting = self.has_operations() || !nemesis_is_free;
-            return if is_waiting { Step::Blocked } else { Step::Exhausted };
+            return if is_waiting { Due::Blocked } else { Due::Exhausted };
         }
         let is_nemesis = match nemesis.cmp(&client) {
             Ordering::Less => true,
@@ -158,10 +158,10 @@ impl Generator {
         };
         if at >= self.start_limit(at) {
             // Whoever is busy now may have something to do before the limit.
-            return if client_is_free && nemesis_is_free { Step::Exhausted } else { Step::Blocked };
+            return if client_is_free && nemesis_is_free { Due::Exhausted } else { Due::Blocked };
         }
         if at > now {
-            return Step::Wait(at);
+            return Due::Wait(at);
         }
         match is_nemesis {
             false => self.take_operation(now),
@@ -170,7 +170,7 @@ impl Generator {
         }
     }
 
-    fn take_operation(&mut self, now: Time) -> Step {
+    fn take_operation(&mut self, now: Time) -> Due {
         // The driver's own lateness is not part of the model. Unless the operation had to wait for a client,
         // the next interval is counted from this operation's planned time.
         let from = if self.blocked { now } else { self.clients.next };
@@ -180,31 +180,31 @@ impl Generator {
         if let Some(left) = self.operations_left {
             self.limit_operations(left - 1);
         }
-        Step::Operate
+        Due::Operate
     }
 
-    fn take_partition(&mut self, now: Time) -> Step {
+    fn take_partition(&mut self, now: Time) -> Due {
         self.partitions.advance(now, &mut self.nemesis_rng);
         self.partitioned = !self.partitioned;
         if self.partitioned {
-            Step::StartPartition(Kind::ALL[self.nemesis_rng.index(Kind::ALL.len())])
+            Due::StartPartition(PartitionKind::ALL[self.nemesis_rng.index(PartitionKind::ALL.len())])
         } else {
-            Step::StopPartition
+            Due::StopPartition
         }
     }
 
     /// One of the kinds at random; each begins and ends in turn.
-    fn take_process_fault(&mut self, now: Time) -> Step {
+    fn take_process_fault(&mut self, now: Time) -> Due {
         self.processes.advance(now, &mut self.process_rng);
         let kind = self.process_rng.index(self.process_faults.len());
         let (fault, ends) = &mut self.process_faults[kind];
         let ends = std::mem::replace(ends, !*ends);
         let mut targets = || Targets::ALL[self.process_rng.index(Targets::ALL.len())];
         match (*fault, ends) {
-            (Fault::Pause, false) => Step::Pause(targets()),
-            (Fault::Pause, true) => Step::Resume,
-            (_, false) => Step::Kill(targets()),
-            (_, true) => Step::Start,
+            (Fault::Pause, false) => Due::Pause(targets()),
+            (Fault::Pause, true) => Due::Resume,
+            (_, false) => Due::Kill(targets()),
+            (_, true) => Due::Start,
         }
     }
 }
@@ -219,13 +219,13 @@ mod tests {
     }
 
     /// All steps, each with its time, if a client is always free.
-    fn steps(settings: &Settings, start: Time) -> Vec<(Time, Step)> {
+    fn steps(settings: &Settings, start: Time) -> Vec<(Time, Due)> {
         let mut generator = Generator::new(settings, 9);
         let (mut now, mut all) = (start, Vec::new());
         loop {
             match generator.step(now, true, true) {
-                Step::Wait(at) => now = at,
-                Step::Exhausted => return all,
+                Due::Wait(at) => now = at,
+                Due::Exhausted => return all,
                 step => all.push((now, step)),
             }
         }
@@ -258,17 +258,17 @@ mod tests {
     fn partitions_start_and_stop_in_turn_at_their_own_pace() {
         let nemesis = Nemesis { faults: Faults::partition(), interval: seconds(4) };
         let settings = Settings { nemesis, time_limit: seconds(4_000), rate: 0.1, ..Settings::default() };
-        let faults: Vec<Step> = steps(&settings, Time::ZERO)
+        let faults: Vec<Due> = steps(&settings, Time::ZERO)
             .into_iter()
             .map(|(_, step)| step)
-            .filter(|step| matches!(step, Step::StartPartition(_) | Step::StopPartition))
+            .filter(|step| matches!(step, Due::StartPartition(_) | Due::StopPartition))
             .collect();
         assert!((930..1070).contains(&faults.len()), "{}", faults.len());
         for (i, fault) in faults.iter().enumerate() {
-            assert_eq!(*fault == Step::StopPartition, i % 2 == 1);
+            assert_eq!(*fault == Due::StopPartition, i % 2 == 1);
         }
-        for &kind in Kind::ALL {
-            let count = faults.iter().filter(|&&fault| fault == Step::StartPartition(kind)).count();
+        for &kind in PartitionKind::ALL {
+            let count = faults.iter().filter(|&&fault| fault == Due::StartPartition(kind)).count();
             assert!((90..160).contains(&count), "{kind:?} was chosen {count} times");
         }
     }
@@ -276,9 +276,9 @@ mod tests {
     #[test]
     fn without_a_free_client_operations_wait_and_are_not_lost() {
         let mut generator = Generator::new(&Settings::default(), 1);
-        assert_eq!(generator.step(Time::ZERO, false, true), Step::Blocked);
+        assert_eq!(generator.step(Time::ZERO, false, true), Due::Blocked);
         let later = Time::from_nanos(5_000_000_000);
-        assert_eq!(generator.step(later, true, true), Step::Operate);
+        assert_eq!(generator.step(later, true, true), Due::Operate);
         // The limit runs from the first operation, not from the first question.
         assert_eq!(generator.start_limit(later), later + seconds(20));
     }
@@ -287,11 +287,11 @@ mod tests {
     fn busy_clients_do_not_end_the_phase_if_no_more_faults_come() {
         let nemesis = Nemesis { faults: Faults::partition(), interval: seconds(4_000) };
         let mut generator = Generator::new(&Settings { nemesis, ..Settings::default() }, 1);
-        while generator.step(Time::ZERO, true, true) != Step::Operate {}
-        while let Step::StartPartition(_) = generator.step(Time::ZERO, false, true) {}
-        assert_eq!(generator.step(Time::ZERO, false, true), Step::Blocked);
-        assert_eq!(generator.step(Time::ZERO + seconds(1), true, true), Step::Operate);
-        assert_eq!(generator.step(Time::ZERO + seconds(20), true, true), Step::Exhausted);
+        while generator.step(Time::ZERO, true, true) != Due::Operate {}
+        while let Due::StartPartition(_) = generator.step(Time::ZERO, false, true) {}
+        assert_eq!(generator.step(Time::ZERO, false, true), Due::Blocked);
+        assert_eq!(generator.step(Time::ZERO + seconds(1), true, true), Due::Operate);
+        assert_eq!(generator.step(Time::ZERO + seconds(20), true, true), Due::Exhausted);
     }
 
     #[test]
@@ -301,9 +301,9 @@ mod tests {
         let (mut now, mut operations) = (Time::ZERO, 0);
         loop {
             match generator.step(now, true, true) {
-                Step::Wait(at) => now = at,
-                Step::Operate => operations += 1,
-                step => break assert_eq!((step, operations), (Step::Exhausted, 2)),
+                Due::Wait(at) => now = at,
+                Due::Operate => operations += 1,
+                step => break assert_eq!((step, operations), (Due::Exhausted, 2)),
             }
         }
     }
@@ -311,7 +311,7 @@ mod tests {
     #[test]
     fn a_rate_of_zero_has_no_operations() {
         let mut generator = Generator::new(&Settings { rate: 0.0, ..Settings::default() }, 1);
-        assert_eq!(generator.step(Time::ZERO, true, true), Step::Exhausted);
+        assert_eq!(generator.step(Time::ZERO, true, true), Due::Exhausted);
     }
 
     #[test]
@@ -319,19 +319,19 @@ mod tests {
         let faults = Faults::of([Fault::Kill, Fault::Pause]);
         let nemesis = Nemesis { faults, interval: seconds(4) };
         let settings = Settings { nemesis, time_limit: seconds(4_000), rate: 0.1, ..Settings::default() };
-        let steps: Vec<Step> = steps(&settings, Time::ZERO).into_iter().map(|(_, step)| step).collect();
+        let steps: Vec<Due> = steps(&settings, Time::ZERO).into_iter().map(|(_, step)| step).collect();
         let mut total = 0;
-        let is_kill: fn(&Step) -> bool = |step| matches!(step, Step::Kill(_));
-        let is_pause: fn(&Step) -> bool = |step| matches!(step, Step::Pause(_));
-        for (begins, ends) in [(is_kill, Step::Start), (is_pause, Step::Resume)] {
-            let of_kind: Vec<&Step> = steps.iter().filter(|step| begins(step) || **step == ends).collect();
+        let is_kill: fn(&Due) -> bool = |step| matches!(step, Due::Kill(_));
+        let is_pause: fn(&Due) -> bool = |step| matches!(step, Due::Pause(_));
+        for (begins, ends) in [(is_kill, Due::Start), (is_pause, Due::Resume)] {
+            let of_kind: Vec<&Due> = steps.iter().filter(|step| begins(step) || **step == ends).collect();
             assert!(of_kind.iter().enumerate().all(|(i, step)| begins(step) == (i % 2 == 0)));
             assert!((430..570).contains(&of_kind.len()), "{}", of_kind.len());
             total += of_kind.len();
         }
         assert!((930..1070).contains(&total), "{total}");
         for &targets in Targets::ALL {
-            let count = steps.iter().filter(|&&step| step == Step::Kill(targets)).count();
+            let count = steps.iter().filter(|&&step| step == Due::Kill(targets)).count();
             assert!((20..70).contains(&count), "{targets:?} was chosen {count} times");
         }
     }
@@ -340,9 +340,9 @@ mod tests {
     fn a_busy_nemesis_delays_faults_and_not_operations() {
         let nemesis = Nemesis { faults: Faults::of([Fault::Kill]), interval: seconds(1) };
         let mut generator = Generator::new(&Settings { nemesis, ..Settings::default() }, 1);
-        assert_eq!(generator.step(Time::ZERO, true, false), Step::Operate);
-        assert!(matches!(generator.step(Time::ZERO, true, true), Step::Kill(_)));
+        assert_eq!(generator.step(Time::ZERO, true, false), Due::Operate);
+        assert!(matches!(generator.step(Time::ZERO, true, true), Due::Kill(_)));
         let mut idle = Generator::new(&Settings { nemesis, rate: 0.0, ..Settings::default() }, 1);
-        assert_eq!(idle.step(Time::ZERO, true, false), Step::Blocked);
+        assert_eq!(idle.step(Time::ZERO, true, false), Due::Blocked);
     }
 }

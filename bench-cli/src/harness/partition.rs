@@ -9,7 +9,7 @@ pub type Grudge = Vec<(NodeId, Vec<NodeId>)>;
 
 /// The kinds of partition that jepsen's combined nemesis chooses from. All are equally likely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum PartitionKind {
     /// One node is alone.
     One,
     /// Less than a third of the nodes is split from the rest.
@@ -20,22 +20,22 @@ pub enum Kind {
     MajoritiesRing,
 }
 
-named!(Kind, "partition",
+named!(PartitionKind, "partition",
     One => "one", MinorityThird => "minority-third", Majority => "majority",
     MajoritiesRing => "majorities-ring");
 
-impl Kind {
+impl PartitionKind {
     /// A random partition of this kind among `nodes` nodes.
     pub fn grudge(self, nodes: usize, rng: &mut RngStream) -> Grudge {
         let mut order: Vec<NodeId> = (0..nodes as u32).map(NodeId).collect();
-        if self == Kind::MajoritiesRing {
+        if self == PartitionKind::MajoritiesRing {
             return if nodes <= 5 { ring(order, rng) } else { woven_majorities(nodes, rng) };
         }
         rng.shuffle(&mut order);
         let small = match self {
-            Kind::One => 1,
-            Kind::MinorityThird => nodes.saturating_sub(1) / 3,
-            Kind::Majority | Kind::MajoritiesRing => nodes / 2,
+            PartitionKind::One => 1,
+            PartitionKind::MinorityThird => nodes.saturating_sub(1) / 3,
+            PartitionKind::Majority | PartitionKind::MajoritiesRing => nodes / 2,
         };
         split(&order, small)
     }
@@ -116,22 +116,22 @@ mod tests {
 
     #[test]
     fn clean_splits_have_the_right_sides() {
-        assert_eq!(sizes(&Kind::One.grudge(5, &mut rng())), [1, 1, 1, 1, 4]);
-        assert_eq!(sizes(&Kind::MinorityThird.grudge(5, &mut rng())), [1, 1, 1, 1, 4]);
-        assert_eq!(sizes(&Kind::Majority.grudge(5, &mut rng())), [2, 2, 2, 3, 3]);
-        assert_eq!(sizes(&Kind::MinorityThird.grudge(3, &mut rng())), [0, 0, 0]);
+        assert_eq!(sizes(&PartitionKind::One.grudge(5, &mut rng())), [1, 1, 1, 1, 4]);
+        assert_eq!(sizes(&PartitionKind::MinorityThird.grudge(5, &mut rng())), [1, 1, 1, 1, 4]);
+        assert_eq!(sizes(&PartitionKind::Majority.grudge(5, &mut rng())), [2, 2, 2, 3, 3]);
+        assert_eq!(sizes(&PartitionKind::MinorityThird.grudge(3, &mut rng())), [0, 0, 0]);
     }
 
     #[test]
     fn in_a_ring_everyone_sees_a_majority() {
         for nodes in 2..30 {
-            let grudge = Kind::MajoritiesRing.grudge(nodes, &mut rng());
+            let grudge = PartitionKind::MajoritiesRing.grudge(nodes, &mut rng());
             assert_eq!(grudge.len(), nodes);
             for (node, dropped) in &grudge {
                 assert!(nodes - dropped.len() >= majority(nodes), "{nodes} nodes: {grudge:?}");
                 assert!(!dropped.contains(node));
             }
         }
-        assert_eq!(sizes(&Kind::MajoritiesRing.grudge(5, &mut rng())), [2; 5]);
+        assert_eq!(sizes(&PartitionKind::MajoritiesRing.grudge(5, &mut rng())), [2; 5]);
     }
 }

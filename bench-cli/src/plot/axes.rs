@@ -6,7 +6,7 @@
 use plotters::coord::ranged1d::Ranged as _;
 use plotters::coord::types::RangedCoordf64;
 
-use super::canvas::{Canvas, Point, regular, text_width};
+use super::canvas::{Canvas, Position, regular, text_width};
 use super::style::{GRID, INK, MUTED};
 use crate::stats::median::Spread;
 
@@ -171,7 +171,7 @@ pub struct Axes {
 
 impl Axes {
     /// Where a point is; one beyond the axes is moved to the chart's edge.
-    pub fn at(&self, x: f64, y: f64) -> Point {
+    pub fn at(&self, x: f64, y: f64) -> Position {
         let place = |start: i32, length: i32, share: f64| {
             f64::from(start) + f64::from(length) * share.clamp(0.0, 1.0)
         };

@@ -12,7 +12,7 @@ use super::style::{BOLD, Colour, FAMILIES, INK, LINE, Look, Marker, REGULAR, WHI
 use crate::markup::escape;
 
 /// A place, from the upper left corner.
-pub type Point = (f64, f64);
+pub type Position = (f64, f64);
 
 /// The radius of a point.
 pub const RADIUS: f64 = 4.2;
@@ -74,7 +74,7 @@ impl Canvas {
     }
 
     /// Adds a note for a point. Only viewers of the SVG see it.
-    pub fn note(&mut self, (x, y): Point, note: &Note) {
+    pub fn note(&mut self, (x, y): Position, note: &Note) {
         let run = note.run.as_ref().map(|run| format!(" data-run=\"{}\"", escape(run))).unwrap_or_default();
         let text = escape(&note.text);
         let _ = write!(
@@ -89,9 +89,9 @@ impl Canvas {
     }
 
     /// Draws a marker with a white rim, which keeps overlapping points apart.
-    pub fn marker(&mut self, (x, y): Point, look: Look, radius: f64) {
+    pub fn marker(&mut self, (x, y): Position, look: Look, radius: f64) {
         // All markers cover about the same area.
-        let corners: &[Point] = match look.marker {
+        let corners: &[Position] = match look.marker {
             Marker::Circle => {
                 return self.element(format_args!(
                     "circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"{:.2}\" fill=\"{}\" stroke=\"white\" stroke-width=\"1.1\"",
@@ -104,14 +104,14 @@ impl Canvas {
             Marker::Triangle => &[(0.0, -1.3), (1.2, 0.85), (-1.2, 0.85)],
         };
         for (colour, radius) in [(WHITE, radius + 1.1), (look.colour, radius)] {
-            let moved: Vec<Point> =
+            let moved: Vec<Position> =
                 corners.iter().map(|(dx, dy)| (x + dx * radius, y + dy * radius)).collect();
             self.fill(&moved, colour, 1.0);
         }
     }
 
     /// Draws a ring that a marker fits into: a configuration on the Pareto front.
-    pub fn ring(&mut self, (x, y): Point) {
+    pub fn ring(&mut self, (x, y): Position) {
         let radius = RADIUS + 2.8;
         self.element(format_args!(
             "circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"{radius}\" fill=\"none\" stroke=\"{INK}\" stroke-width=\"1.2\""
@@ -119,7 +119,7 @@ impl Canvas {
     }
 
     /// Draws a star with a white rim: a recommended configuration.
-    pub fn star(&mut self, (x, y): Point) {
+    pub fn star(&mut self, (x, y): Position) {
         const RADIUS: f64 = 9.0;
         for (colour, radius) in [(WHITE, RADIUS + 3.0), (INK, RADIUS)] {
             let corner = |place: i32| {
@@ -132,7 +132,7 @@ impl Canvas {
     }
 
     /// Draws a line of corners, dashed if the look is.
-    pub fn path(&mut self, corners: &[Point], look: Look, width: f64) {
+    pub fn path(&mut self, corners: &[Position], look: Look, width: f64) {
         let dash =
             look.dash.map(|(dash, gap)| format!(" stroke-dasharray=\"{dash} {gap}\"")).unwrap_or_default();
         self.element(format_args!(
@@ -143,23 +143,23 @@ impl Canvas {
     }
 
     /// Draws a solid line of corners.
-    pub fn line(&mut self, corners: &[Point], colour: Colour, width: f64) {
+    pub fn line(&mut self, corners: &[Position], colour: Colour, width: f64) {
         self.path(corners, Look { colour, marker: Marker::Circle, dash: None }, width);
     }
 
     /// Fills the area between two corners.
-    pub fn shade(&mut self, [(x, y), (right, bottom)]: [Point; 2], colour: Colour, opacity: f64) {
+    pub fn shade(&mut self, [(x, y), (right, bottom)]: [Position; 2], colour: Colour, opacity: f64) {
         self.fill(&[(x, y), (right, y), (right, bottom), (x, bottom)], colour, opacity);
     }
 
     /// Fills a polygon with these corners.
-    pub fn fill(&mut self, corners: &[Point], colour: Colour, opacity: f64) {
+    pub fn fill(&mut self, corners: &[Position], colour: Colour, opacity: f64) {
         let opacity = if opacity < 1.0 { format!(" fill-opacity=\"{opacity}\"") } else { String::new() };
         self.element(format_args!("polygon points=\"{}\" fill=\"{colour}\"{opacity}", list(corners)));
     }
 
     /// Draws a cross with a white rim: a result of others.
-    pub fn cross(&mut self, (x, y): Point) {
+    pub fn cross(&mut self, (x, y): Position) {
         const ARM: f64 = 4.0;
         for (colour, width) in [(WHITE, 3.4), (INK, 1.6)] {
             for arm in [ARM, -ARM] {
@@ -170,7 +170,7 @@ impl Canvas {
 }
 
 /// Corners as SVG lists them.
-fn list(corners: &[Point]) -> String {
+fn list(corners: &[Position]) -> String {
     corners.iter().map(|(x, y)| format!("{x:.1},{y:.1}")).collect::<Vec<_>>().join(" ")
 }
 

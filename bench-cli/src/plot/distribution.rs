@@ -30,8 +30,9 @@ const MOST_CURVES: usize = 7;
 /// # Errors
 /// If the latencies of no run are known.
 pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
-    let panel = |series| Panel::of(series, recommended);
-    let panels: Vec<Panel<'_>> = series.iter().map(panel).filter(|panel| !panel.curves.is_empty()).collect();
+    let panel = |series| DistributionPanel::of(series, recommended);
+    let panels: Vec<DistributionPanel<'_>> =
+        series.iter().map(panel).filter(|panel| !panel.curves.is_empty()).collect();
     ensure!(!panels.is_empty(), "latencies.csv is missing, or lacks the latencies of these runs");
     let layout = Layout {
         page,
@@ -49,8 +50,8 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let width = layout::width(page, screen.max(layout::FOOTER_WIDTH));
     let chart = (width + MARGIN) / columns - MARGIN - axes::LEFT;
     let chart = (chart, layout::height(page, chart, CHART.1));
-    let entry = |curve: &Curve<'_>| Entry::new(Symbol::Line(curve.look), &curve.label);
-    let entries = |panel: &Panel<'_>| {
+    let entry = |curve: &CumulativeCurve<'_>| Entry::new(Symbol::Line(curve.look), &curve.label);
+    let entries = |panel: &DistributionPanel<'_>| {
         let curves = panel.curves.iter().map(entry);
         let own = series.iter().filter(|series| series.name == panel.name);
         Legend::row(curves.chain(Recommended::entry(recommended, own)), axes::LEFT + chart.0)
@@ -81,14 +82,14 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
 }
 
 /// One series.
-struct Panel<'a> {
+struct DistributionPanel<'a> {
     name: String,
-    curves: Vec<Curve<'a>>,
+    curves: Vec<CumulativeCurve<'a>>,
 }
 
 /// One value on the series' axis.
 #[derive(Clone)]
-struct Curve<'a> {
+struct CumulativeCurve<'a> {
     label: String,
     look: Look,
     /// The median over runs of each percentile, in milliseconds.
@@ -96,15 +97,15 @@ struct Curve<'a> {
     recommended: Option<&'a Recommended>,
 }
 
-impl<'a> Panel<'a> {
-    fn of(series: &Series<'_>, recommended: &'a [Recommended]) -> Panel<'a> {
+impl<'a> DistributionPanel<'a> {
+    fn of(series: &Series<'_>, recommended: &'a [Recommended]) -> DistributionPanel<'a> {
         let points = series.by_x();
-        let known: Vec<Curve<'a>> = points
+        let known: Vec<CumulativeCurve<'a>> = points
             .iter()
             .filter_map(|point| {
                 let runs: Vec<&Distribution> =
                     series.at(point.x).filter_map(|record| record.measured.distribution.as_ref()).collect();
-                Some(Curve {
+                Some(CumulativeCurve {
                     label: point.label.clone(),
                     look: look(0, 1),
                     percentiles: medians(&runs)?,
@@ -115,8 +116,9 @@ impl<'a> Panel<'a> {
         let mut shown: BTreeSet<usize> = evenly_spaced(known.len(), MOST_CURVES).into_iter().collect();
         shown.extend((0..known.len()).filter(|&place| known[place].recommended.is_some()));
         let curves = shown.iter().enumerate();
-        let curves = curves.map(|(n, &place)| Curve { look: look(n, shown.len()), ..known[place].clone() });
-        Panel { name: series.name.clone(), curves: curves.collect() }
+        let curves =
+            curves.map(|(n, &place)| CumulativeCurve { look: look(n, shown.len()), ..known[place].clone() });
+        DistributionPanel { name: series.name.clone(), curves: curves.collect() }
     }
 
     /// The longest latency in milliseconds.

@@ -4,7 +4,7 @@ use anyhow::{bail, ensure};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Point, RADIUS, bold, regular, text_width};
+use super::canvas::{Canvas, Position, RADIUS, bold, regular, text_width};
 use super::layout::{self, Layout, MARGIN};
 use super::runs::{apart, nothing_to_draw, room};
 use super::style::{INK, Look, MUTED, Marker, PALE};
@@ -46,7 +46,7 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
         title: "Effects of the parameters",
         subtitle: &[
             &first_line,
-            "Small points: the median of each setting. Per cent: how much of the variance the parameter explains by itself; \
+            "Small points: the median of each configuration. Per cent: how much of the variance the parameter explains by itself; \
              noise: no more than chance does.",
         ],
         footer: layout::settings(series),
@@ -65,7 +65,8 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
             for (column, &place) in (0..).zip(&shown) {
                 let corner = (MARGIN + column * (width + MARGIN), top + row * height);
                 let y = if column == 0 { y.clone().titled(title(effects.figure)) } else { y.clone() };
-                let panel = Panel { main: &effects.parameters[place], term: &effects.terms[place], chart };
+                let panel =
+                    EffectPanel { main: &effects.parameters[place], term: &effects.terms[place], chart };
                 panel.draw(canvas, corner, y);
             }
         }
@@ -99,14 +100,14 @@ fn vertical(effects: &Effects) -> Axis {
 }
 
 /// One parameter's effect on one figure.
-struct Panel<'a> {
+struct EffectPanel<'a> {
     main: &'a Main,
     term: &'a Term,
     /// The chart's width and height.
     chart: (i32, i32),
 }
 
-impl Panel<'_> {
+impl EffectPanel<'_> {
     fn draw(&self, canvas: &mut Canvas, (left, top): (i32, i32), y: Axis) {
         let chart = left + axes::LEFT;
         canvas.write((chart, top + 14), &self.main.parameter.words(), bold(15), INK);
@@ -126,12 +127,12 @@ impl Panel<'_> {
             let x = self.x(place, level);
             level.medians.iter().map(move |median| (x, *median))
         });
-        let points: Vec<Point> = medians.map(|(x, median)| axes.at(x, median)).collect();
+        let points: Vec<Position> = medians.map(|(x, median)| axes.at(x, median)).collect();
         for place in apart(&points, room(Figure::LIMITED.len() * MOST)) {
             canvas.marker(points[place], Look { colour: PALE, ..look }, SETTING_RADIUS);
         }
         let average = |(place, level)| axes.at(self.x(place, level), level.mean);
-        let averages: Vec<Point> = self.main.levels.iter().enumerate().map(average).collect();
+        let averages: Vec<Position> = self.main.levels.iter().enumerate().map(average).collect();
         // Words have no order that a line could follow.
         if self.is_numeric() {
             canvas.path(&averages, look, 1.6);

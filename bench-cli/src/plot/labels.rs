@@ -1,7 +1,7 @@
 //! Labels next to points that cover neither each other nor the points.
 
 use super::axes::Axes;
-use super::canvas::{Canvas, Point, regular, text_width};
+use super::canvas::{Canvas, Position, regular, text_width};
 use super::style::{Colour, MUTED, WHITE};
 
 /// A rectangle in pixels.
@@ -29,7 +29,7 @@ impl Rect {
     }
 
     /// The point of the rectangle that is nearest to `(x, y)`.
-    fn nearest(&self, (x, y): Point) -> Point {
+    fn nearest(&self, (x, y): Position) -> Position {
         (x.clamp(self.left, self.left + self.width), y.clamp(self.top, self.top + self.height))
     }
 }
@@ -57,18 +57,18 @@ impl Labels {
     }
 
     /// Keeps labels off the surroundings of a point.
-    pub fn avoid(&mut self, (x, y): Point, radius: f64) {
+    pub fn avoid(&mut self, (x, y): Position, radius: f64) {
         let size = 2.0 * radius;
         self.points.push(Rect { left: x - radius, top: y - radius, width: size, height: size });
     }
 
     /// Keeps labels off a line of corners.
-    pub fn avoid_line(&mut self, corners: &[Point]) {
+    pub fn avoid_line(&mut self, corners: &[Position]) {
         self.lines.extend(corners.windows(2).flat_map(|pair| pieces(pair[0], pair[1])));
     }
 
     /// Writes a label that ends at this corner, its upper right one.
-    pub fn write_in_corner(&mut self, canvas: &mut Canvas, (right, top): Point, label: &str) {
+    pub fn write_in_corner(&mut self, canvas: &mut Canvas, (right, top): Position, label: &str) {
         const INSET: f64 = 6.0;
         let (width, height) = size(label, 13);
         let place = Rect { left: right - INSET - width, top: top + INSET, width, height };
@@ -81,7 +81,7 @@ impl Labels {
     pub fn write(
         &mut self,
         canvas: &mut Canvas,
-        (point, reach): (Point, f64),
+        (point, reach): (Position, f64),
         label: &str,
         font: i32,
         colour: Colour,
@@ -110,12 +110,12 @@ impl Labels {
     }
 
     /// The free place of this size that is nearest to a point, and no farther from it than `reach`.
-    fn place(&self, (x, y): Point, width: f64, height: f64, reach: f64) -> Option<Rect> {
+    fn place(&self, (x, y): Position, width: f64, height: f64, reach: f64) -> Option<Rect> {
         const DISTANCES: [f64; 11] = [7.0, 12.0, 18.0, 26.0, 36.0, 48.0, 62.0, 80.0, 100.0, 125.0, 150.0];
         /// What is as near to the point as this may be the point itself.
         const OWN: f64 = 7.0;
         // Right first, as one reads, then left, above, below and the corners.
-        const SIDES: [Point; 8] = [
+        const SIDES: [Position; 8] = [
             (1.0, 0.0),
             (-1.0, 0.0),
             (0.0, -1.0),
@@ -166,13 +166,13 @@ impl Labels {
 }
 
 /// Where the line that joins a point to its label ends; `None` if the label is so near that it needs none.
-fn leader(point: Point, label: &Rect) -> Option<Point> {
+fn leader(point: Position, label: &Rect) -> Option<Position> {
     let end = label.nearest(point);
     ((end.0 - point.0).hypot(end.1 - point.1) > 10.0).then_some(end)
 }
 
 /// Squares along a line.
-fn pieces(from: Point, to: Point) -> Vec<Rect> {
+fn pieces(from: Position, to: Position) -> Vec<Rect> {
     const STEP: f64 = 5.0;
     let steps = ((to.0 - from.0).hypot(to.1 - from.1) / STEP).ceil().max(1.0);
     let piece = |step: u32| {
@@ -184,7 +184,7 @@ fn pieces(from: Point, to: Point) -> Vec<Rect> {
 }
 
 /// The width and the height of a label.
-fn size(label: &str, font: i32) -> Point {
+fn size(label: &str, font: i32) -> Position {
     (text_width(label, regular(font)), f64::from(font) * 1.05)
 }
 

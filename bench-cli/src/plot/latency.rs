@@ -6,12 +6,12 @@ use anyhow::{bail, ensure};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Point, RADIUS, bold, regular};
+use super::canvas::{Canvas, Position, RADIUS, bold, regular};
 use super::labels::Labels;
 use super::layout::{self, Layout, MARGIN};
 use super::legend::{Legend, sample};
 use super::recommended::{self, Recommended};
-use super::runs::{self, Run, note, nothing_to_draw};
+use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::style::{self, INK, Look, MUTED};
 use crate::analysis::{Fit, FitError, Series};
 use crate::record::{Quantile, RunRecord};
@@ -42,7 +42,7 @@ const ROW_GAP: i32 = 18;
 /// # Errors
 /// If no run is ok.
 pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
-    let panels: Vec<Panel<'_>> = series.iter().map(Panel::of).collect();
+    let panels: Vec<LatencyPanel<'_>> = series.iter().map(LatencyPanel::of).collect();
     if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
         bail!(nothing_to_draw(series));
     }
@@ -115,7 +115,7 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
 }
 
 /// The two axes that hold every run, both from 0, in milliseconds.
-fn axes_around(panels: &[Panel<'_>]) -> (Axis, Axis) {
+fn axes_around(panels: &[LatencyPanel<'_>]) -> (Axis, Axis) {
     let runs = || panels.iter().flat_map(|panel| &panel.curves).flat_map(|curve| &curve.runs);
     let x = runs().map(|run| run.at.0).fold(0.0, f64::max);
     let y = runs().map(|run| run.at.1).fold(0.0, f64::max);
@@ -123,28 +123,28 @@ fn axes_around(panels: &[Panel<'_>]) -> (Axis, Axis) {
 }
 
 /// One series.
-struct Panel<'a> {
+struct LatencyPanel<'a> {
     title: String,
     series: &'a Series<'a>,
-    curves: Vec<Curve<'a>>,
+    curves: Vec<FittedCurve<'a>>,
 }
 
 /// One quantile of one series.
-struct Curve<'a> {
+struct FittedCurve<'a> {
     quantile: Quantile,
-    runs: Vec<Run<'a>>,
+    runs: Vec<RunPoint<'a>>,
     fit: Result<Fit, FitError>,
 }
 
-impl<'a> Panel<'a> {
-    fn of(series: &'a Series<'_>) -> Panel<'a> {
+impl<'a> LatencyPanel<'a> {
+    fn of(series: &'a Series<'_>) -> LatencyPanel<'a> {
         let ok = series.records.iter().filter(|record| record.is_ok()).count();
         let runs = match series.records.len() {
             all if all == ok => count(all, "run"),
             all => format!("{ok} of {} ok", count(all, "run")),
         };
-        let curves = DRAWN.into_iter().map(|quantile| Curve::of(series, quantile)).collect();
-        Panel { title: format!("{} ({runs})", series.name), series, curves }
+        let curves = DRAWN.into_iter().map(|quantile| FittedCurve::of(series, quantile)).collect();
+        LatencyPanel { title: format!("{} ({runs})", series.name), series, curves }
     }
 
     fn draw_chart(&self, canvas: &mut Canvas, axes: &Axes, room: usize) {
@@ -200,11 +200,11 @@ impl<'a> Panel<'a> {
     }
 }
 
-impl<'a> Curve<'a> {
-    fn of(series: &'a Series<'_>, quantile: Quantile) -> Curve<'a> {
+impl<'a> FittedCurve<'a> {
+    fn of(series: &'a Series<'_>, quantile: Quantile) -> FittedCurve<'a> {
         let runs = series.runs(|record| record.latency(quantile).map(milliseconds));
-        let runs = runs.map(|(at, record)| Run { at, record }).collect();
-        Curve { quantile, runs, fit: Fit::of(series, quantile) }
+        let runs = runs.map(|(at, record)| RunPoint { at, record }).collect();
+        FittedCurve { quantile, runs, fit: Fit::of(series, quantile) }
     }
 
     fn look(&self) -> Look {
@@ -243,7 +243,7 @@ impl<'a> Curve<'a> {
         let Range { start, end } = self.range();
         let xs = || (0..=STEPS).map(|step| start + (end - start) * f64::from(step) / f64::from(STEPS));
         let edge = |x: f64, sign: f64| axes.at(x, fit.at(x) + sign * fit.band_margin(x));
-        let outline: Vec<Point> =
+        let outline: Vec<Position> =
             xs().map(|x| edge(x, 1.0)).chain(xs().rev().map(|x| edge(x, -1.0))).collect();
         canvas.fill(&outline, self.look().colour, 0.16);
     }
@@ -311,7 +311,7 @@ mod tests {
     fn a_line_is_solid_where_it_fits_alone() {
         let max = |records: &[RunRecord]| {
             let series = Series::group(records);
-            let panel = Panel::of(&series[0]);
+            let panel = LatencyPanel::of(&series[0]);
             (panel.curves[0].straight(), panel.curves[0].linear())
         };
         assert_eq!(max(&swept(|timeout| timeout + 100)), (200.0..1000.0, "200–1000".to_owned()));

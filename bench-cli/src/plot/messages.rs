@@ -6,13 +6,13 @@ use anyhow::ensure;
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Point, RADIUS};
+use super::canvas::{Canvas, Position, RADIUS};
 use super::labels::Labels;
 use super::layout::{self, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::multiples::multiples;
 use super::recommended::{self, Recommended};
-use super::runs::{self, Run, note, nothing_to_draw};
+use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::style::{self, Look};
 use crate::analysis::{Figure, Series};
 use crate::model::MessageModel;
@@ -28,7 +28,7 @@ const STEPS: u32 = 200;
 /// # Errors
 /// If no run is ok.
 pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
-    let panels: Vec<Vec<Curve<'_>>> = multiples(series).into_iter().map(curves).collect();
+    let panels: Vec<Vec<MessageCurve<'_>>> = multiples(series).into_iter().map(curves).collect();
     let all = || panels.iter().flatten();
     ensure!(all().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
     let has_models = all().any(|curve| curve.model.is_some());
@@ -46,7 +46,7 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let title = format!("Messages against {}", series[0].axis.words());
     let layout = Layout { page, title: &title, subtitle, footer: layout::settings(series) };
     let (x, y) = axes_around(&all().collect::<Vec<_>>(), series[0].axis_title());
-    let entries = |panel: &Vec<Curve<'_>>| {
+    let entries = |panel: &Vec<MessageCurve<'_>>| {
         let curves = panel.iter().map(|curve| curve.entry(has_models));
         Legend::column(curves.chain(Recommended::entry(recommended, panel.iter().map(|curve| curve.series))))
     };
@@ -72,12 +72,12 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
 }
 
 /// The curves of one panel.
-fn curves<'a>(series: &'a [Series<'_>]) -> Vec<Curve<'a>> {
-    series.iter().zip(style::of_series(series)).map(|(series, look)| Curve::of(series, look)).collect()
+fn curves<'a>(series: &'a [Series<'_>]) -> Vec<MessageCurve<'a>> {
+    series.iter().zip(style::of_series(series)).map(|(series, look)| MessageCurve::of(series, look)).collect()
 }
 
 /// The axes that hold every run, and the models at the longest timeout.
-fn axes_around(curves: &[&Curve<'_>], title: String) -> (Axis, Axis) {
+fn axes_around(curves: &[&MessageCurve<'_>], title: String) -> (Axis, Axis) {
     let runs = || curves.iter().flat_map(|curve| &curve.runs).map(|run| run.at);
     let longest = runs().map(|at| at.0).fold(0.0, f64::max);
     let models = curves.iter().filter_map(|curve| Some(at_ms(curve.model.as_ref()?, longest)));
@@ -91,17 +91,17 @@ fn at_ms(model: &MessageModel, timeout: f64) -> f64 {
 }
 
 /// A series and its model.
-struct Curve<'a> {
+struct MessageCurve<'a> {
     series: &'a Series<'a>,
     look: Look,
-    runs: Vec<Run<'a>>,
+    runs: Vec<RunPoint<'a>>,
     model: Option<MessageModel>,
 }
 
-impl<'a> Curve<'a> {
-    fn of(series: &'a Series<'_>, look: Look) -> Curve<'a> {
-        let runs = Run::all(series, Figure::MsgsPerOp);
-        Curve { series, look, runs, model: series.message_model() }
+impl<'a> MessageCurve<'a> {
+    fn of(series: &'a Series<'_>, look: Look) -> MessageCurve<'a> {
+        let runs = RunPoint::all(series, Figure::MsgsPerOp);
+        MessageCurve { series, look, runs, model: series.message_model() }
     }
 
     /// Its entry in the legend, which says so if it has no model but others have.
@@ -112,7 +112,7 @@ impl<'a> Curve<'a> {
     }
 
     /// Draws the runs, and the line of the model or else of medians, which is returned.
-    fn draw(&self, canvas: &mut Canvas, axes: &Axes, room: usize) -> Vec<Point> {
+    fn draw(&self, canvas: &mut Canvas, axes: &Axes, room: usize) -> Vec<Position> {
         let (line, width) = match &self.model {
             Some(model) => {
                 let points = axes.x.steps(STEPS).map(|x| (x, at_ms(model, x)));

@@ -68,13 +68,13 @@ impl<'a> Content<'a> {
 }
 
 /// A plot: its file name without the extension, what it shows, and the function that draws it.
-pub type Picture = (&'static str, &'static str, fn(Content<'_>) -> anyhow::Result<String>);
+pub type PlotKind = (&'static str, &'static str, fn(Content<'_>) -> anyhow::Result<String>);
 
 /// The name of the plot of effects, which needs two parameters.
 pub const EFFECTS: &str = "effects";
 
 /// Every plot of a sweep.
-pub const PICTURES: [Picture; 5] = [
+pub const PICTURES: [PlotKind; 5] = [
     ("latency-fit", "Latency with fitted lines", latency::draw),
     ("msgs-per-op", "Messages per operation", messages::draw),
     ("frontier", "Messages per operation against latency", frontier::draw),

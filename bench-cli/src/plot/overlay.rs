@@ -8,7 +8,7 @@ use super::canvas::{Canvas, Note, RADIUS};
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::page::Page;
-use super::runs::{self, Run, note};
+use super::runs::{self, RunPoint, note};
 use super::style::{self, Look};
 use crate::analysis::{Figure, Series};
 use crate::record::RunRecord;
@@ -28,9 +28,9 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
     let series = sweeps.iter().flat_map(|(sweep, series)| {
         series.iter().map(move |series| (format!("{} ({sweep})", series.name), series))
     });
-    let curves: Vec<Curve<'_>> = series
+    let curves: Vec<SweepCurve<'_>> = series
         .zip(style::of_series(all()))
-        .map(|((name, series), look)| Curve::of(name, series, look))
+        .map(|((name, series), look)| SweepCurve::of(name, series, look))
         .collect();
     if curves.iter().all(|curve| curve.charts.iter().all(Vec::is_empty)) {
         bail!("there is nothing to draw: no run of these sweeps is ok");
@@ -43,7 +43,7 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
         subtitle: &["Points are runs; lines join the medians.", runs::summarised(sizes, room)],
         footer: layout::settings(all()),
     };
-    let legend = Legend::column(curves.iter().map(Curve::entry));
+    let legend = Legend::column(curves.iter().map(SweepCurve::entry));
     let x_title = all().next().map_or_else(String::new, Series::axis_title);
     let size = (
         FIGURES.len() as i32 * (axes::LEFT + CHART.0 + MARGIN) - MARGIN,
@@ -66,7 +66,7 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
 /// The title and the axes of each chart. Both latencies share an axis, so that they can be compared. The
 /// vertical axes are logarithmic: equal distances are equal ratios, and a slow series leaves room for the
 /// others.
-fn charts(curves: &[Curve<'_>], top: i32, x_title: &str) -> [(String, Axes); FIGURES.len()] {
+fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes); FIGURES.len()] {
     let values = |figures: &[Figure]| -> Vec<(f64, f64)> {
         let places = (0..FIGURES.len()).filter(|&place| figures.contains(&FIGURES[place]));
         places
@@ -93,18 +93,18 @@ fn charts(curves: &[Curve<'_>], top: i32, x_title: &str) -> [(String, Axes); FIG
 }
 
 /// A series of one of the sweeps.
-struct Curve<'a> {
+struct SweepCurve<'a> {
     name: String,
     series: &'a Series<'a>,
     look: Look,
     /// The runs as each chart shows them.
-    charts: [Vec<Run<'a>>; FIGURES.len()],
+    charts: [Vec<RunPoint<'a>>; FIGURES.len()],
 }
 
-impl<'a> Curve<'a> {
-    fn of(name: String, series: &'a Series<'_>, look: Look) -> Curve<'a> {
-        let charts = FIGURES.map(|figure| Run::all(series, figure));
-        Curve { name, series, look, charts }
+impl<'a> SweepCurve<'a> {
+    fn of(name: String, series: &'a Series<'_>, look: Look) -> SweepCurve<'a> {
+        let charts = FIGURES.map(|figure| RunPoint::all(series, figure));
+        SweepCurve { name, series, look, charts }
     }
 
     fn entry(&self) -> Entry {

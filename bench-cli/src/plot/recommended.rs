@@ -1,10 +1,10 @@
 //! The configurations that a sweep recommends, each marked by a star.
 
 use super::axes::Axes;
-use super::canvas::{Canvas, Point};
+use super::canvas::{Canvas, Position};
 use super::labels::Labels;
 use super::legend::{Entry, Symbol};
-use super::runs::{self, Run};
+use super::runs::{self, RunPoint};
 use super::style::INK;
 use crate::analysis::{Advice, Figure, Series};
 use crate::spec::Limits;
@@ -57,7 +57,7 @@ impl Recommended {
     }
 
     /// Marks the configuration at a point, and names it where there is room.
-    pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Point) {
+    pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Position) {
         labels.avoid(at, 9.0);
         labels.write(canvas, (at, f64::INFINITY), &self.label, 13, INK);
         canvas.star(at);
@@ -71,16 +71,16 @@ pub fn mark(
     axes: &Axes,
     mut labels: Labels,
     all: &[Recommended],
-    groups: &[(&Series<'_>, &[Run<'_>])],
+    groups: &[(&Series<'_>, &[RunPoint<'_>])],
 ) {
     /// Of so many points, some are enough to keep labels off all of them.
     const MANY: usize = 500;
     let points = groups.iter().flat_map(|(_, runs)| *runs).map(|run| axes.at(run.at.0, run.at.1));
-    let points: Vec<Point> = points.collect();
+    let points: Vec<Position> = points.collect();
     runs::apart(&points, MANY).into_iter().for_each(|place| labels.avoid(points[place], 4.0));
     for one in all {
         let Some((_, runs)) = groups.iter().find(|(series, _)| series.name == one.series) else { continue };
-        let own: Vec<Run<'_>> = runs.iter().filter(|run| run.at.0 == one.x).copied().collect();
+        let own: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == one.x).copied().collect();
         if let Some(&at) = runs::medians(axes, &own).first() {
             one.draw(canvas, &mut labels, at);
         }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::axes::Axes;
-use super::canvas::{Canvas, Note, Point};
+use super::canvas::{Canvas, Note, Position};
 use super::style::Look;
 use crate::analysis::{Figure, Series, names};
 use crate::record::RunRecord;
@@ -16,18 +16,18 @@ const MOST: usize = 1500;
 
 /// A run as a point.
 #[derive(Clone, Copy, Debug)]
-pub struct Run<'a> {
+pub struct RunPoint<'a> {
     /// Its place on the axes.
     pub at: (f64, f64),
     /// The run.
     pub record: &'a RunRecord,
 }
 
-impl<'a> Run<'a> {
+impl<'a> RunPoint<'a> {
     /// The runs of a series that have this value, for a logarithmic axis, which has no 0.
-    pub fn all(series: &'a Series<'_>, figure: Figure) -> Vec<Run<'a>> {
+    pub fn all(series: &'a Series<'_>, figure: Figure) -> Vec<RunPoint<'a>> {
         let runs = series.runs(|record| figure.of(record).filter(|&value| value > 0.0));
-        runs.map(|(at, record)| Run { at, record }).collect()
+        runs.map(|(at, record)| RunPoint { at, record }).collect()
     }
 }
 
@@ -47,12 +47,12 @@ pub fn summarised(groups: impl IntoIterator<Item = usize>, room: usize) -> &'sta
 
 /// The places of the points to draw: all if there is room for them, else one in each cell of a grid, so that
 /// the outline of all of them stays.
-pub fn apart(points: &[Point], room: usize) -> Vec<usize> {
+pub fn apart(points: &[Position], room: usize) -> Vec<usize> {
     let mut kept: Vec<usize> = (0..points.len()).collect();
     let mut cell = 1.0;
     while kept.len() > room {
         let mut taken = HashSet::new();
-        let cell_of = |(x, y): Point| ((x / cell) as i32, (y / cell) as i32);
+        let cell_of = |(x, y): Position| ((x / cell) as i32, (y / cell) as i32);
         kept.retain(|&place| taken.insert(cell_of(points[place])));
         cell *= 2.0;
     }
@@ -60,7 +60,7 @@ pub fn apart(points: &[Point], room: usize) -> Vec<usize> {
 }
 
 /// The medians of runs at each place on the horizontal axis.
-pub fn medians(axes: &Axes, runs: &[Run<'_>]) -> Vec<Point> {
+pub fn medians(axes: &Axes, runs: &[RunPoint<'_>]) -> Vec<Position> {
     let points: Vec<(f64, f64)> = runs.iter().map(|run| run.at).collect();
     let median = |group: &Group| Some(axes.at(group.x, Spread::of(group.ys.iter().copied())?.median));
     Groups::of(&points).as_slice().iter().filter_map(median).collect()
@@ -71,10 +71,10 @@ pub fn draw(
     canvas: &mut Canvas,
     axes: &Axes,
     (look, radius, room): (Look, f64, usize),
-    runs: &[Run<'_>],
+    runs: &[RunPoint<'_>],
     note: impl Fn(&RunRecord) -> Note,
 ) {
-    let points: Vec<Point> = runs.iter().map(|run| axes.at(run.at.0, run.at.1)).collect();
+    let points: Vec<Position> = runs.iter().map(|run| axes.at(run.at.0, run.at.1)).collect();
     for place in apart(&points, room) {
         canvas.marker(points[place], look, radius);
         canvas.note(points[place], &note(runs[place].record));
@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn of_points_that_cover_each_other_one_stays_and_so_do_those_far_away() {
-        let mut points: Vec<Point> =
+        let mut points: Vec<Position> =
             (0..10_000).map(|place| (f64::from(place % 100), f64::from(place / 100))).collect();
         points.push((40_000.0, 90_000.0));
         let kept = apart(&points, 50);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 
-use super::layout::{self, Layout};
+use super::layout::{self, ColumnPlaces};
 use super::parameter_columns::{self, ParameterColumns};
 use super::table::{Row, Table};
 use super::{RunRecord, columns};
@@ -280,12 +280,13 @@ pub fn parse(text: &str) -> anyhow::Result<Rows> {
     let table = Table::find(text, &layout::REQUIRED)
         .map_err(|column| anyhow!("no line has the names of its columns: there is no column {column:?}"))?;
     let (mut rows, mut is_recased) = (Rows::default(), false);
-    let mut columns: Option<Layout> = None;
+    let mut columns: Option<ColumnPlaces> = None;
     let mut lines = table.rows().peekable();
     while let Some(Row { line, fields }) = lines.next() {
         let Some(columns) = columns.as_ref().filter(|_| !layout::is_header(&fields)) else {
             // Files that were joined have several.
-            let of_rest = Layout::of(fields.iter()).map_err(|problem| anyhow!("line {line}: {problem}"))?;
+            let of_rest =
+                ColumnPlaces::of(fields.iter()).map_err(|problem| anyhow!("line {line}: {problem}"))?;
             rows.more.extend(of_rest.more().map(str::to_owned));
             columns = Some(of_rest);
             continue;

@@ -11,7 +11,7 @@ use std::path::Path;
 
 use csv::StringRecord;
 
-use super::layout::Layout;
+use super::layout::ColumnPlaces;
 use super::parameter_columns::ParameterColumns;
 use super::table::Table;
 use super::{RunRecord, cell, columns};
@@ -119,7 +119,9 @@ fn lines(text: &str) -> (Vec<(RunSpec, Distribution)>, usize) {
     let place = |percent| names.iter().position(|name| name.eq_ignore_ascii_case(&format!("p{percent}")));
     let percentiles: Vec<usize> = (0..PERCENTILES).filter_map(place).collect();
     let others: Vec<usize> = (0..names.len()).filter(|place| !percentiles.contains(place)).collect();
-    let Ok(layout) = Layout::of(others.iter().map(|&place| &names[place])) else { return (Vec::new(), 0) };
+    let Ok(layout) = ColumnPlaces::of(others.iter().map(|&place| &names[place])) else {
+        return (Vec::new(), 0);
+    };
     let line = |fields: &StringRecord| {
         let at = |places: &[usize]| places.iter().map(|&place| fields.get(place)).collect::<Option<Vec<_>>>();
         let record = layout.read(&at(&others)?.into(), &table).ok()?;

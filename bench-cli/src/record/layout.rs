@@ -9,7 +9,7 @@ use super::table::Table;
 use super::{RunRecord, localized, parameter_columns};
 
 /// Which columns the fields of a file's lines are of.
-pub(super) struct Layout {
+pub(super) struct ColumnPlaces {
     /// In the order of [`all`], since some fields are read by what those before them say.
     fixed: Vec<(usize, &'static Column)>,
     parameters: Vec<(usize, String)>,
@@ -19,12 +19,12 @@ pub(super) struct Layout {
     day_first: OnceCell<Option<bool>>,
 }
 
-impl Layout {
+impl ColumnPlaces {
     /// That of a file whose columns have these names.
     ///
     /// # Errors
     /// If two have the same name.
-    pub(super) fn of<'a>(names: impl Iterator<Item = &'a str> + Clone) -> Result<Layout, String> {
+    pub(super) fn of<'a>(names: impl Iterator<Item = &'a str> + Clone) -> Result<ColumnPlaces, String> {
         let named: Vec<(usize, &str)> = names.enumerate().filter(|(_, name)| !name.is_empty()).collect();
         let twice =
             named.iter().find(|(place, name)| named.iter().any(|(at, other)| at < place && other == name));
@@ -40,7 +40,7 @@ impl Layout {
         // Some programs write all names in capitals.
         let restored =
             |name: &str| if name.starts_with("PARAM_") { name.to_lowercase() } else { name.to_owned() };
-        Ok(Layout {
+        Ok(ColumnPlaces {
             fixed: all().iter().filter_map(place).collect(),
             parameters: parameters.map(|(place, name)| (*place, restored(name))).collect(),
             width: named.last().map_or(0, |(place, _)| place + 1),

@@ -99,7 +99,7 @@ pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Figures> {
 /// If they are not the complete results of a run of this workload.
 pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, String> {
     let Value::Map(_) = results else { return Err("it is not a map".to_owned()) };
-    let validity = Field::of(results, &[":valid?"]).validity()?;
+    let validity = ResultField::of(results, &[":valid?"]).validity()?;
     if results.get(":workload").is_none()
         && let Some(error) = results.get(":error")
     {
@@ -113,10 +113,10 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
         let complaints = vec![format!("Maelstrom cannot check this run: {reason}")];
         return Ok(Figures { validity, complaints, ..Figures::default() });
     }
-    let count = |path: &[&str]| Field::of(results, path).count();
-    let ratio = |path: &[&str]| Field::of(results, path).optional(Field::ratio);
+    let count = |path: &[&str]| ResultField::of(results, path).count();
+    let ratio = |path: &[&str]| ResultField::of(results, path).optional(ResultField::ratio);
     // Without its verdict the workload's other figures would be those of something else.
-    Field::of(results, &[":workload", ":valid?"]).validity()?;
+    ResultField::of(results, &[":workload", ":valid?"]).validity()?;
     let mut figures = Figures {
         validity,
         complaints: complaints(results),
@@ -134,7 +134,7 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
         figures.lost_count = count(&[":workload", ":lost-count"])?;
         figures.never_read_count = count(&[":workload", ":never-read-count"])?;
         figures.stable =
-            Field::of(results, &[":workload", ":stable-latencies"]).optional(Field::latencies)?;
+            ResultField::of(results, &[":workload", ":stable-latencies"]).optional(ResultField::latencies)?;
         // The figures that everything else rests on must agree with each other.
         if figures.stable.is_some() != (figures.stable_count > 0) {
             return Err(":stable-latencies and :stable-count in :workload contradict each other".to_owned());
@@ -147,14 +147,14 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
 }
 
 /// A value and the path of keys that led to it, for messages.
-struct Field<'a> {
+struct ResultField<'a> {
     path: String,
     value: Option<&'a Value>,
 }
 
-impl<'a> Field<'a> {
-    fn of(root: &'a Value, path: &[&str]) -> Field<'a> {
-        Field { path: path.join(" "), value: root.at(path) }
+impl<'a> ResultField<'a> {
+    fn of(root: &'a Value, path: &[&str]) -> ResultField<'a> {
+        ResultField { path: path.join(" "), value: root.at(path) }
     }
 
     fn wrong(&self, expected: &str) -> String {
@@ -199,7 +199,7 @@ impl<'a> Field<'a> {
     fn latencies(self) -> Result<StableLatencies, String> {
         let quantile = |keys: [&str; 2]| {
             let value = self.value.and_then(|map| keys.iter().find_map(|&key| map.get(key)));
-            let field = Field { path: format!("{} {}", self.path, keys[0]), value };
+            let field = ResultField { path: format!("{} {}", self.path, keys[0]), value };
             field.count().map(Duration::from_millis)
         };
         let latencies = StableLatencies {

@@ -131,7 +131,7 @@ fn best(advice: &Advice) -> Vec<String> {
 
 /// A configuration and what one more run of it should measure.
 pub fn describe(assessed: &Assessed) -> String {
-    format!("{}: {}", assessed.setting(), expected(assessed))
+    format!("{}: {}", assessed.configuration(), expected(assessed))
 }
 
 /// What one more run of a configuration should measure. Two runs say so little of their scatter that a margin

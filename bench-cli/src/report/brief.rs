@@ -109,7 +109,7 @@ fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, wid
     let name = limits.short();
     match advice.best(Figure::MsgsPerOp) {
         Some(assessed) => {
-            let _ = writeln!(text, "{name}: {} passes with the fewest messages:", assessed.setting());
+            let _ = writeln!(text, "{name}: {} passes with the fewest messages:", assessed.configuration());
             text.push_str(&wrapped(&format!("  {}", expected(assessed)), width));
         }
         None => {

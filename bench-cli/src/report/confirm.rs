@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use super::sheet::Sheet;
 use super::{markdown, summary};
-use crate::analysis::advice::{BestSetting, Predicted};
+use crate::analysis::advice::{BestConfiguration, Predicted};
 use crate::analysis::{Figure, Series, Warning};
 use crate::record::RunRecord;
 use crate::spec::names::distinct;
@@ -14,13 +14,13 @@ use crate::terminal::count;
 /// A recommended configuration, and the runs that were made to confirm it.
 #[derive(Clone, Debug)]
 pub struct Confirmation<'a> {
-    recommended: &'a BestSetting,
+    recommended: &'a BestConfiguration,
     runs: Vec<&'a RunRecord>,
 }
 
 impl<'a> Confirmation<'a> {
     /// The recommendation with the runs of its configuration among `series`.
-    pub fn new(recommended: &'a BestSetting, series: &[Series<'a>]) -> Confirmation<'a> {
+    pub fn new(recommended: &'a BestConfiguration, series: &[Series<'a>]) -> Confirmation<'a> {
         Confirmation { recommended, runs: recommended.assessed.runs(series) }
     }
 
@@ -40,10 +40,10 @@ impl<'a> Confirmation<'a> {
 pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
     let mut sheet = Sheet::new(&["recommended", "figure", "predicted", "measured"]);
     for confirmation in confirmations {
-        let BestSetting { limits, aim, assessed } = confirmation.recommended;
+        let BestConfiguration { limits, aim, assessed } = confirmation.recommended;
         let runs = count(confirmation.runs.len(), "run");
         let below = format!("{} of {runs} below limits", confirmation.below());
-        let titles = [format!("{}, {}:", limits.short(), aim), assessed.setting(), below];
+        let titles = [format!("{}, {}:", limits.short(), aim), assessed.configuration(), below];
         sheet.rows.extend(titles.into_iter().zip(Figure::LIMITED).map(|(title, figure)| {
             let decimals = figure.decimals();
             let predicted = assessed.figure(figure).map(|Predicted { mean, margin }| {
@@ -87,7 +87,7 @@ mod tests {
     use crate::record::tests::example;
     use crate::spec::Limits;
 
-    fn recommended() -> Vec<BestSetting> {
+    fn recommended() -> Vec<BestConfiguration> {
         let records = [(100, 1), (100, 2), (200, 1), (200, 2)].map(|(timeout, run)| example(timeout, run));
         Advice::on(&Series::group(&records), Limits::CHALLENGES[0]).recommended()
     }

@@ -17,15 +17,15 @@ use crate::stats::median::Spread;
 /// If a number is infinite, which JSON cannot express and no record of a CSV has.
 pub fn json(records: &[RunRecord]) -> anyhow::Result<String> {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
-    let objects: Vec<Object<'_>> = records.iter().map(|record| Object(record, &parameters)).collect();
+    let objects: Vec<JsonRecord<'_>> = records.iter().map(|record| JsonRecord(record, &parameters)).collect();
     Ok(serde_json::to_string_pretty(&objects)? + "\n")
 }
 
-struct Object<'a>(&'a RunRecord, &'a ParameterColumns);
+struct JsonRecord<'a>(&'a RunRecord, &'a ParameterColumns);
 
-impl Serialize for Object<'_> {
+impl Serialize for JsonRecord<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Object(record, parameters) = self;
+        let JsonRecord(record, parameters) = self;
         serializer.collect_map(columns::names(parameters).zip(columns::cells(record, parameters)))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::Progress;
+use super::RunsDone;
 use super::html::{self, escape};
 use super::page::{heading, progress};
 use crate::record::RunRecord;
@@ -94,7 +94,7 @@ fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Str
     };
     let planned = planned.unwrap_or(records.len());
     if is_running {
-        let so_far = progress(Progress { done: records.len(), planned });
+        let so_far = progress(RunsDone { done: records.len(), planned });
         return format!("{so_far}<p>{ok} ok{failed}</p>\n");
     }
     let missing = match planned.saturating_sub(records.len()) {

@@ -55,7 +55,7 @@ pub struct Sweep<'a> {
 
 /// The contents of a report.
 #[derive(Clone, Copy, Debug)]
-pub struct Report<'a> {
+pub struct SweepReport<'a> {
     /// The title of the page: the name of the sweep's folder.
     pub title: &'a str,
     /// The whole path of that folder, which the page's commands extend from wherever they are pasted.
@@ -67,12 +67,12 @@ pub struct Report<'a> {
     /// The plots, in the order in which they are shown.
     pub pictures: &'a [Picture],
     /// How far the sweep has come; `None` if it has ended.
-    pub progress: Option<Progress>,
+    pub progress: Option<RunsDone>,
 }
 
 /// How many runs of a sweep have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Progress {
+pub struct RunsDone {
     /// The runs that have ended.
     pub done: usize,
     /// All runs of the sweep.

@@ -7,7 +7,7 @@ use super::advice::{self, Answer, Described};
 use super::failures::{self, FailureGroup};
 use super::html::{self, escape, prose};
 use super::summary::{self, Part};
-use super::{Picture, Progress, Report, Sweep, runs};
+use super::{Picture, RunsDone, Sweep, SweepReport, runs};
 use crate::analysis::warning::Subject;
 use crate::analysis::{Series, Warning, names};
 use crate::record::RunRecord;
@@ -26,7 +26,7 @@ const MOST_BYTES: usize = 2_000_000;
 const REFRESH: u32 = 3;
 
 /// The page.
-pub fn page(report: &Report<'_>) -> String {
+pub fn page(report: &SweepReport<'_>) -> String {
     let heading = heading(report.sweep.records);
     let (first, others): (Vec<&Picture>, Vec<&Picture>) =
         report.pictures.iter().partition(|picture| picture.name.ends_with(FIRST_PICTURE));
@@ -72,7 +72,7 @@ pub(super) fn heading(records: &[RunRecord]) -> String {
 }
 
 /// How far a sweep has come, as a bar.
-pub(super) fn progress(Progress { done, planned }: Progress) -> String {
+pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> String {
     format!(
         "<p class=\"progress\"><progress value=\"{done}\" max=\"{}\"></progress> running: {done} of {}</p>\n",
         planned.max(1),
@@ -104,12 +104,12 @@ fn parameters(records: &[RunRecord]) -> String {
 }
 
 /// A command of the page, which works wherever it is pasted.
-fn pasted(report: &Report<'_>, command: &str) -> String {
+fn pasted(report: &SweepReport<'_>, command: &str) -> String {
     let start = report.sweep.spec.and_then(|spec| spec.start(Path::new(report.folder)));
     escape(&start.map_or_else(|| command.to_owned(), |start| command::from(&start, command)))
 }
 
-fn run(report: &Report<'_>) -> String {
+fn run(report: &SweepReport<'_>) -> String {
     let Sweep { records, spec, .. } = report.sweep;
     let of = |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
     let began = || records.iter().filter_map(|record| record.measured.started_at);
@@ -133,7 +133,7 @@ fn run(report: &Report<'_>) -> String {
 }
 
 /// How to run the sweep again.
-fn repeat(report: &Report<'_>) -> String {
+fn repeat(report: &SweepReport<'_>) -> String {
     let heading = "<h3>To repeat it</h3>\n";
     if report.sweep.spec.is_none() {
         return format!(
@@ -145,7 +145,7 @@ fn repeat(report: &Report<'_>) -> String {
     format!("{heading}<pre><code>{}</code></pre>\n", pasted(report, &command))
 }
 
-fn figures(report: &Report<'_>) -> String {
+fn figures(report: &SweepReport<'_>) -> String {
     let mut html = String::new();
     let series = Series::group_on(report.sweep.axis, report.sweep.records);
     for Part { title, sheet, legend, remarks } in summary::parts(&series, report.sweep.limits) {
@@ -160,7 +160,7 @@ fn figures(report: &Report<'_>) -> String {
     html
 }
 
-fn advice(report: &Report<'_>) -> Option<String> {
+fn advice(report: &SweepReport<'_>) -> Option<String> {
     let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(report.folder) });
     let answers = advice::answers(&Series::group(report.sweep.records), report.sweep.limits, sweep);
     let mut html = String::new();
@@ -232,12 +232,12 @@ mod tests {
     use crate::record::tests::example;
     use crate::spec::{EngineKind, Limits};
 
-    fn report<'a>(records: &'a [RunRecord]) -> Report<'a> {
+    fn report<'a>(records: &'a [RunRecord]) -> SweepReport<'a> {
         limited(records, &[])
     }
 
-    fn limited<'a>(records: &'a [RunRecord], limits: &'a [Limits]) -> Report<'a> {
-        Report {
+    fn limited<'a>(records: &'a [RunRecord], limits: &'a [Limits]) -> SweepReport<'a> {
+        SweepReport {
             title: "a <sweep>",
             folder: "/sweeps/a",
             csv: "half.csv",
@@ -256,7 +256,7 @@ mod tests {
         let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
         spec.grid.repetitions = 1;
         let limits = [Limits::CHALLENGES[1]];
-        let mut report = Report { pictures: &[picture], ..limited(&records, &limits) };
+        let mut report = SweepReport { pictures: &[picture], ..limited(&records, &limits) };
         report.sweep.spec = Some(&spec);
         let page = page(&report);
         for part in [
@@ -280,7 +280,7 @@ mod tests {
         let records: Vec<RunRecord> = (1..=3000).map(timeout).collect();
         let svg = format!("<svg width=\"1\">{}</svg>", "x".repeat(MOST_BYTES));
         let picture = Picture { name: "large".to_owned(), caption: "Large".to_owned(), svg };
-        let page = page(&Report { pictures: &[picture], ..report(&records) });
+        let page = page(&SweepReport { pictures: &[picture], ..report(&records) });
         assert!(page.len() < 1_000_000, "{}", page.len());
         for part in
             ["1000 of 3000, evenly spaced; half.csv has all", "hub 1 ms #1", "hub 3000 ms #1", "./large.svg"]
@@ -347,7 +347,7 @@ mod tests {
         });
         let records = [record, example(200, 1)];
         let limits = [Limits { name: attack, msgs_per_op: Some(1.0), median: None, max: None }];
-        let page = page(&Report { title: attack, csv: attack, ..limited(&records, &limits) });
+        let page = page(&SweepReport { title: attack, csv: attack, ..limited(&records, &limits) });
         assert!(page.contains("&lt;script&gt;alert"));
         assert!(!page.contains("<script>alert") && !page.contains("<img"), "{page}");
         assert_eq!(page.matches("<script>").count(), 1);
@@ -376,7 +376,7 @@ mod tests {
         };
         let pictures = ["latency-fit", "frontier"].map(picture);
         let limits = [Limits::CHALLENGES[0]];
-        let page = page(&Report { pictures: &pictures, ..limited(&records, &limits) });
+        let page = page(&SweepReport { pictures: &pictures, ..limited(&records, &limits) });
         let places: Vec<usize> = ["failed", "advice", "frontier", "figures", "pictures", "runs", "run"]
             .iter()
             .map(|id| page.find(&format!("<h2 id=\"{id}\">")).unwrap())
@@ -393,8 +393,8 @@ mod tests {
 
     #[test]
     fn the_page_of_a_running_sweep_loads_itself_again() {
-        let progress = Some(Progress { done: 1, planned: 18 });
-        let page = page(&Report { progress, ..report(&[example(100, 1)]) });
+        let progress = Some(RunsDone { done: 1, planned: 18 });
+        let page = page(&SweepReport { progress, ..report(&[example(100, 1)]) });
         assert!(page.contains("<meta http-equiv=\"refresh\" content=\"3\">"), "{page}");
         assert!(page.contains("running: 1 of 18 runs"), "{page}");
     }

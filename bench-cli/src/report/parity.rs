@@ -29,8 +29,8 @@ pub fn text<'a>(
         let decimals = one.figure.decimals();
         let interval = one.interval.map(|(low, high)| summary::range(&(low..=high), 3));
         vec![
-            one.setting.strategy().map_or("", StrategyKind::name).to_owned(),
-            format!("{} ms", one.setting.batch_timeout_ms().unwrap_or_default()),
+            one.configuration.strategy().map_or("", StrategyKind::name).to_owned(),
+            format!("{} ms", one.configuration.batch_timeout_ms().unwrap_or_default()),
             one.figure.label().to_owned(),
             summary::spread(Some(one.recorded), decimals),
             one.runs.0.to_string(),
@@ -74,7 +74,7 @@ pub fn csv(Parity { ratios, .. }: &Parity<'_>) -> anyhow::Result<String> {
 
 /// A line of `parity.csv`: the columns' names and the fields.
 fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
-    let MedianRatio { setting, recorded, measured, runs, interval, .. } = one;
+    let MedianRatio { configuration, recorded, measured, runs, interval, .. } = one;
     let quantity = match one.figure {
         Figure::MsgsPerOp => "msgs_op",
         Figure::P50 => "p50_ms",
@@ -82,7 +82,7 @@ fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
         Figure::Max => "max_ms",
     };
     vec![
-        ("batch_timeout_ms", Cell::Count(setting.batch_timeout_ms().unwrap_or_default())),
+        ("batch_timeout_ms", Cell::Count(configuration.batch_timeout_ms().unwrap_or_default())),
         ("quantity", quantity.into()),
         ("recorded", Cell::Number(recorded.median)),
         ("recorded_min", Cell::Number(recorded.min)),
@@ -95,7 +95,7 @@ fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
         ("ratio", Cell::Number(one.ratio())),
         ("tolerance", Cell::Number(one.limit)),
         ("within", Cell::Flag(one.is_within())),
-        ("strategy", setting.strategy().map_or("", StrategyKind::name).into()),
+        ("strategy", configuration.strategy().map_or("", StrategyKind::name).into()),
         ("ratio_low", interval.map_or(Cell::Empty, |(low, _)| Cell::Number(low))),
         ("ratio_high", interval.map_or(Cell::Empty, |(_, high)| Cell::Number(high))),
     ]
@@ -108,11 +108,11 @@ mod tests {
     use crate::analysis::parity::Tolerance;
     use crate::stats::median::Spread;
 
-    fn ratio(setting: &RunRecord, measured: f64) -> MedianRatio<'_> {
+    fn ratio(configuration: &RunRecord, measured: f64) -> MedianRatio<'_> {
         let spread = |median| Spread { median, min: median - 10.0, max: median + 10.0 };
         let (recorded, measured) = (spread(400.0), spread(measured));
         let (figure, runs, interval, limit) = (Figure::Max, (3, 7), None, 0.1);
-        MedianRatio { setting, figure, recorded, measured, runs, interval, limit }
+        MedianRatio { configuration, figure, recorded, measured, runs, interval, limit }
     }
 
     fn parity<'a>(ratios: impl Into<Vec<MedianRatio<'a>>>) -> Parity<'a> {

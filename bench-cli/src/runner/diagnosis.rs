@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::error_report::ErrorReport;
 use super::failures::{Failures, failures, silenced};
 use super::output_tail::OutputTail;
-use super::refused::Refused;
+use super::refused::RefusedLine;
 use crate::harness::address::Service;
 use crate::harness::checker::story::list;
 use crate::harness::checker::{Report, Validity};
@@ -21,11 +21,11 @@ const SHOWN: usize = 5;
 const TEXT: usize = 200;
 
 /// The names and the last lines of a run's nodes, in order.
-type Nodes = [(String, OutputTail)];
+type NodeTails = [(String, OutputTail)];
 
 /// What may explain everything else, a paragraph for each: errors that nodes reported, and lines after which
 /// nothing more was read from a node. Empty if there is nothing of this kind.
-pub(super) fn cause(history: &History, nodes: &Nodes, refused: &[(String, Refused)]) -> String {
+pub(super) fn cause(history: &History, nodes: &NodeTails, refused: &[(String, RefusedLine)]) -> String {
     let mut paragraphs = Vec::new();
     let errors = nodes.iter().filter_map(|(name, tail)| Some((name, ErrorReport::first(&tail.stderr)?)));
     let errors: Vec<_> = errors.collect();
@@ -34,7 +34,7 @@ pub(super) fn cause(history: &History, nodes: &Nodes, refused: &[(String, Refuse
         paragraphs.push(format!("{names} reported an error on STDERR: {first}"));
     }
     for (place, (_, line)) in refused.iter().enumerate() {
-        let is_same = |(_, other): &&(String, Refused)| discriminant(other) == discriminant(line);
+        let is_same = |(_, other): &&(String, RefusedLine)| discriminant(other) == discriminant(line);
         if refused[..place].iter().any(|earlier| is_same(&earlier)) {
             continue;
         }
@@ -60,7 +60,7 @@ pub(super) fn cause(history: &History, nodes: &Nodes, refused: &[(String, Refuse
 
 /// Describes the operations that failed, and quotes the last lines of a node that failed. Empty if nothing
 /// failed.
-pub(super) fn diagnose(history: &History, report: &Report, nodes: &Nodes) -> String {
+pub(super) fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String {
     let mut text = String::new();
     let mut suspect = None;
     for Failures { function, count, first, error, misunderstood } in failures(history) {
@@ -154,7 +154,7 @@ mod tests {
     use crate::harness::{checker, history_file, settings::Settings};
 
     /// The cause and the diagnosis of a node that does not answer a read, and wrote this.
-    fn said(tail: OutputTail, refused: &[(String, Refused)]) -> [String; 2] {
+    fn said(tail: OutputTail, refused: &[(String, RefusedLine)]) -> [String; 2] {
         let events = "{:index 0, :time 0, :type :invoke, :process 0, :f :read, :value nil, :final? true}\n\
                       {:index 1, :time 1, :type :info, :process 0, :f :read, :value nil, :final? true, :error :net-timeout}";
         let mut history = history_file::read_edn_of(events, WorkloadKind::GCounter).expect("a history");
@@ -185,10 +185,10 @@ mod tests {
 
     #[test]
     fn a_line_that_ended_the_reading_is_the_cause() {
-        let line = |node: &str, line: Refused| (node.to_owned(), line);
-        let late = || Refused::Late("broadcast", std::time::Duration::from_secs(5));
+        let line = |node: &str, line: RefusedLine| (node.to_owned(), line);
+        let late = || RefusedLine::Late("broadcast", std::time::Duration::from_secs(5));
         let refused =
-            [line("n2", late()), line("n1", Refused::NotJson("got 5".to_owned())), line("n1", late())];
+            [line("n2", late()), line("n1", RefusedLine::NotJson("got 5".to_owned())), line("n1", late())];
         let [cause, _] = said(stdout("got 5"), &refused);
         let paragraphs: Vec<&str> = cause.split("\n\n").collect();
         let [late, prints] = *paragraphs else { panic!("{cause}") };

@@ -94,7 +94,7 @@ fn reports(stderr: &str) -> Vec<ErrorReport> {
     let lines: Vec<&str> = stderr.lines().collect();
     let start = |number: usize| {
         let before = if number == 0 { "" } else { lines[number - 1] };
-        Start::of(before, lines[number]).map(|start| number - usize::from(start == Start::Before))
+        ReportStart::of(before, lines[number]).map(|start| number - usize::from(start == ReportStart::Before))
     };
     let mut starts: Vec<usize> = (0..lines.len()).filter_map(start).collect();
     starts.push(lines.len());
@@ -103,16 +103,16 @@ fn reports(stderr: &str) -> Vec<ErrorReport> {
 
 /// Where a report begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Start {
+pub(super) enum ReportStart {
     /// With the line.
     Here,
     /// With the line before it, which is the error. The line is the first frame of its stack.
     Before,
 }
 
-impl Start {
+impl ReportStart {
     /// Whether a report begins with a line or the one before it.
-    pub(super) fn of(before: &str, line: &str) -> Option<Start> {
+    pub(super) fn of(before: &str, line: &str) -> Option<ReportStart> {
         let is_within = before.starts_with([' ', '\t']);
         let is_first = is_fatal_in_go(line)
             || line == RACE
@@ -121,10 +121,10 @@ impl Start {
             // Errors of syntax have no other heading.
             || is_file_of_python(line) && !is_within && !before.starts_with(TRACEBACK);
         if is_first {
-            return Some(Start::Here);
+            return Some(ReportStart::Here);
         }
         let has_heading = !before.is_empty() && !is_within && !before.starts_with("Caused by: ");
-        (has_heading && is_frame(line)).then_some(Start::Before)
+        (has_heading && is_frame(line)).then_some(ReportStart::Before)
     }
 }
 

@@ -34,7 +34,7 @@ impl From<&str> for Body {
 
 /// A message that a node wrote.
 #[derive(Debug, PartialEq)]
-pub struct Line<'a> {
+pub struct NodeMessage<'a> {
     /// The name of the sender, as the message has it.
     pub src: Cow<'a, str>,
     /// The name of the receiver.
@@ -73,12 +73,12 @@ struct Envelope<'a> {
 ///
 /// # Errors
 /// If Maelstrom would not take the line for a message.
-pub fn parse_line(line: &str) -> Result<Line<'_>, BadLine> {
+pub fn parse_line(line: &str) -> Result<NodeMessage<'_>, BadLine> {
     if !may_be_too_deep(line)
         && let Ok(envelope) = serde_json::from_str::<Envelope<'_>>(line)
         && envelope.body.get().starts_with('{')
     {
-        return Ok(Line { src: envelope.src, dest: envelope.dest, body: envelope.body.get().into() });
+        return Ok(NodeMessage { src: envelope.src, dest: envelope.dest, body: envelope.body.get().into() });
     }
     let Json::Object(fields) = first_value(line)? else {
         return Err(BadLine::Malformed("the message is not an object".to_owned()));
@@ -87,7 +87,7 @@ pub fn parse_line(line: &str) -> Result<Line<'_>, BadLine> {
 }
 
 /// The message with these fields.
-fn from_fields(mut message: Object) -> Result<Line<'static>, BadLine> {
+fn from_fields(mut message: Object) -> Result<NodeMessage<'static>, BadLine> {
     let mut problems = Vec::new();
     let mut name = |key: &str| match message.remove(key) {
         Some(Json::String(name)) => name,
@@ -119,7 +119,7 @@ fn from_fields(mut message: Object) -> Result<Line<'static>, BadLine> {
     }
     problems.extend(message.keys().map(|key| format!("the key {key:?} is not allowed")));
     if problems.is_empty() {
-        return Ok(Line { src: src.into(), dest: dest.into(), body: body.as_str().into() });
+        return Ok(NodeMessage { src: src.into(), dest: dest.into(), body: body.as_str().into() });
     }
     Err(BadLine::Malformed(problems.join("; ")))
 }
@@ -164,7 +164,7 @@ impl Payload for Body {
     fn elements(&self, msg_id: u64, field: &str) -> Option<Vec<Element>> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
-        struct Read<'a> {
+        struct ReadReply<'a> {
             r#type: &'a str,
             in_reply_to: u64,
             #[serde(default, rename = "msg_id")]
@@ -172,7 +172,7 @@ impl Payload for Body {
             messages: Option<Vec<u32>>,
             value: Option<Vec<u32>>,
         }
-        let read: Read<'_> = serde_json::from_str(&self.0).ok()?;
+        let read: ReadReply<'_> = serde_json::from_str(&self.0).ok()?;
         let elements = match (field, read.messages, read.value) {
             ("messages", Some(elements), None) | ("value", None, Some(elements)) => elements,
             _ => return None,
@@ -307,7 +307,7 @@ mod tests {
     #[test]
     fn lines_are_read_as_maelstrom_reads_them() {
         let body = |line: &str| match parse_line(line) {
-            Ok(Line { src, dest, body }) => {
+            Ok(NodeMessage { src, dest, body }) => {
                 assert_eq!((src.as_ref(), dest.as_ref()), ("n0", "c1"), "{line}");
                 body.0.to_string()
             }
@@ -362,7 +362,7 @@ mod tests {
         #[test]
         fn any_line_is_a_message_or_an_error(line in arbitrary_line()) {
             match parse_line(&line) {
-                Ok(Line { src, dest, body }) => {
+                Ok(NodeMessage { src, dest, body }) => {
                     let Ok(Json::Object(fields)) = first_value(&line) else { panic!("{line} is not an object") };
                     let slow = from_fields(fields).expect("a message");
                     prop_assert_eq!((slow.src, slow.dest), (src, dest));

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use jiff::ZonedDateTime;
 
-use super::refused::Refused;
+use super::refused::RefusedLine;
 use crate::harness::history::{History, Op};
 use crate::harness::history_file;
 
@@ -41,7 +41,7 @@ pub(super) struct Log {
     pub(super) verbosity: Verbosity,
     warnings: usize,
     last_warning: Option<String>,
-    refused: Vec<(String, Refused)>,
+    refused: Vec<(String, RefusedLine)>,
 }
 
 impl Log {
@@ -61,12 +61,12 @@ impl Log {
     }
 
     /// The nodes whose stdout is no longer read, each with the reason.
-    pub(super) fn refused(&self) -> &[(String, Refused)] {
+    pub(super) fn refused(&self) -> &[(String, RefusedLine)] {
         &self.refused
     }
 
     /// Warns that nothing more is read from a node.
-    pub(super) fn refuse(&mut self, node: &str, line: &Refused) -> io::Result<()> {
+    pub(super) fn refuse(&mut self, node: &str, line: &RefusedLine) -> io::Result<()> {
         self.warn(&format!(
             "Node {node} {}\n{}\nAs under Maelstrom, nothing more is read from this node's STDOUT.",
             line.what(),

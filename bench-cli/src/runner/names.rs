@@ -6,14 +6,14 @@ use crate::harness::address::{Address, ClientId, NodeId};
 
 /// The nodes' names. A client's is `c` and its number.
 #[derive(Debug)]
-pub(super) struct Names {
+pub(super) struct AddressBook {
     names: Vec<String>,
     by_name: FxHashMap<String, NodeId>,
 }
 
-impl Names {
-    pub(super) fn new(names: &[String]) -> Names {
-        Names { names: names.to_vec(), by_name: names.iter().cloned().zip((0..).map(NodeId)).collect() }
+impl AddressBook {
+    pub(super) fn new(names: &[String]) -> AddressBook {
+        AddressBook { names: names.to_vec(), by_name: names.iter().cloned().zip((0..).map(NodeId)).collect() }
     }
 
     /// All nodes, in order.
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn addresses_and_names_are_the_same_both_ways() {
-        let names = Names::new(&["n0".to_owned(), "c\"x".to_owned()]);
+        let names = AddressBook::new(&["n0".to_owned(), "c\"x".to_owned()]);
         for name in ["n0", "c\"x", "c12", "lin-kv"] {
             let address = names.address(name).expect("an address");
             assert_eq!(names.name(address), name);

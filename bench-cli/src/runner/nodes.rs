@@ -11,7 +11,7 @@ use rustix::process::Signal;
 use super::clock::Clock;
 use super::error::RunError;
 use super::output_tail::OutputTail;
-use super::process::Process;
+use super::process::NodeProcess;
 use super::simulated::{SimulatedProcess, Workers};
 use crate::harness::address::NodeId;
 
@@ -22,7 +22,7 @@ const LONGEST_WAIT: Duration = Duration::from_millis(50);
 /// The processes of all nodes of a run.
 pub(super) struct Nodes {
     /// `None` until a node's process starts, and while it is dead.
-    processes: Vec<Option<Process>>,
+    processes: Vec<Option<NodeProcess>>,
     /// Comes after the processes, whose end it waits for.
     workers: Workers,
 }
@@ -39,7 +39,7 @@ impl Nodes {
     }
 
     /// Adds the process of a node.
-    pub(super) fn add(&mut self, node: NodeId, process: Process) {
+    pub(super) fn add(&mut self, node: NodeId, process: NodeProcess) {
         self.processes[node.index()] = Some(process);
     }
 
@@ -49,7 +49,7 @@ impl Nodes {
     }
 
     /// The nodes that have processes.
-    pub(super) fn started(&self) -> impl Iterator<Item = (NodeId, &Process)> {
+    pub(super) fn started(&self) -> impl Iterator<Item = (NodeId, &NodeProcess)> {
         (0..).map(NodeId).zip(&self.processes).filter_map(|(node, process)| Some((node, process.as_ref()?)))
     }
 
@@ -111,7 +111,7 @@ impl Nodes {
     }
 
     /// The process of a node.
-    pub(super) fn process(&mut self, node: NodeId) -> &mut Process {
+    pub(super) fn process(&mut self, node: NodeId) -> &mut NodeProcess {
         self.processes[node.index()].as_mut().expect("only a node that runs is sent messages, or has pipes")
     }
 
@@ -122,6 +122,6 @@ impl Nodes {
 
     /// The node's last lines; empty without a process.
     pub(super) fn output_tail(&self, node: NodeId) -> OutputTail {
-        self.processes[node.index()].as_ref().map(Process::output_tail).unwrap_or_default()
+        self.processes[node.index()].as_ref().map(NodeProcess::output_tail).unwrap_or_default()
     }
 }

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use super::error_report::{ErrorReport, Start, is_fatal_in_go};
-use super::refused::Refused;
+use super::error_report::{ErrorReport, ReportStart, is_fatal_in_go};
+use super::refused::RefusedLine;
 
 /// How many of the last lines of each stream are kept, as in Maelstrom.
 const KEPT_LINES: usize = 32;
@@ -23,7 +23,7 @@ pub struct OutputTail {
     /// The last lines on stderr.
     pub stderr: String,
     /// The line after which nothing more was read from stdout.
-    pub(super) refused: Option<Refused>,
+    pub(super) refused: Option<RefusedLine>,
 }
 
 impl OutputTail {
@@ -46,7 +46,7 @@ impl OutputTail {
 
     /// What to do if the rest of the node's output is ignored.
     pub fn remedy(&self) -> Option<&'static str> {
-        self.refused.as_ref().map(Refused::advice)
+        self.refused.as_ref().map(RefusedLine::advice)
     }
 
     /// The error that ended the node, if its runtime reported one: the decisive line and its place.
@@ -74,9 +74,9 @@ impl LastLines {
         // Of several errors, the first may have caused the others, unless the last one ends the program.
         // Messages are no reports.
         let may_start = (self.report.is_empty() || is_fatal_in_go(&shown)) && !shown.starts_with('{');
-        let start = may_start.then(|| Start::of(before, &shown)).flatten();
+        let start = may_start.then(|| ReportStart::of(before, &shown)).flatten();
         if let Some(start) = start {
-            self.report = if start == Start::Before { vec![before.to_owned()] } else { Vec::new() };
+            self.report = if start == ReportStart::Before { vec![before.to_owned()] } else { Vec::new() };
             self.since = self.report.len();
         }
         if start.is_some() || !self.report.is_empty() {

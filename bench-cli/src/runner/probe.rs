@@ -81,7 +81,7 @@ pub fn simulates(node: &NodeCommand) -> Result<(), String> {
 
 /// A fault of a node on trial.
 #[derive(Debug)]
-pub struct Fault {
+pub struct ProbeFault {
     /// What the node did.
     pub what: String,
     /// What to do about it, if that is known.
@@ -93,7 +93,7 @@ pub struct Fault {
 ///
 /// # Errors
 /// If the node cannot be set up, or ends.
-pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<Fault>, RunError> {
+pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<ProbeFault>, RunError> {
     let settings = Settings {
         workload,
         concurrency: Concurrency::PerNode(4),
@@ -104,9 +104,9 @@ pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<Fa
     start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log| {
         let history = driver::drive_main_phase(spec, store, log)?;
         if let Some((_, line)) = log.refused().first() {
-            return Ok(vec![Fault { what: format!("it {}", line.what()), remedy: Some(line.advice()) }]);
+            return Ok(vec![ProbeFault { what: format!("it {}", line.what()), remedy: Some(line.advice()) }]);
         }
-        Ok(unanswered(&history).into_iter().map(|what| Fault { what, remedy: None }).collect())
+        Ok(unanswered(&history).into_iter().map(|what| ProbeFault { what, remedy: None }).collect())
     })?
 }
 

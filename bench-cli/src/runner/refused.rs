@@ -12,7 +12,7 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Why a line has no receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Refused {
+pub(super) enum RefusedLine {
     /// It is empty.
     Empty,
     /// It begins with a byte order mark.
@@ -35,63 +35,65 @@ pub(super) enum Refused {
     Unwanted(String),
 }
 
-impl Refused {
+impl RefusedLine {
     /// Why the line is not a message.
-    pub(super) fn because(line: &str, problem: &BadLine) -> Refused {
+    pub(super) fn because(line: &str, problem: &BadLine) -> RefusedLine {
         let shown = shortened(line);
         match problem {
-            _ if line.trim().is_empty() => Refused::Empty,
-            _ if line.starts_with(BYTE_ORDER_MARK) => Refused::ByteOrderMark,
-            BadLine::NotJson(NotJson::Syntax(error)) if error.is_eof() => Refused::Unfinished(shown),
-            BadLine::NotJson(_) => Refused::NotJson(shown),
-            BadLine::Malformed(reason) => Refused::Malformed(reason.clone(), shown),
+            _ if line.trim().is_empty() => RefusedLine::Empty,
+            _ if line.starts_with(BYTE_ORDER_MARK) => RefusedLine::ByteOrderMark,
+            BadLine::NotJson(NotJson::Syntax(error)) if error.is_eof() => RefusedLine::Unfinished(shown),
+            BadLine::NotJson(_) => RefusedLine::NotJson(shown),
+            BadLine::Malformed(reason) => RefusedLine::Malformed(reason.clone(), shown),
         }
     }
 
     /// What the node did: a predicate.
     pub(super) fn what(&self) -> String {
         match self {
-            Refused::Empty => "printed an empty line to STDOUT".to_owned(),
-            Refused::ByteOrderMark => {
+            RefusedLine::Empty => "printed an empty line to STDOUT".to_owned(),
+            RefusedLine::ByteOrderMark => {
                 "printed a byte order mark to STDOUT: an invisible character before the message".to_owned()
             }
-            Refused::Unfinished(line) | Refused::NotJson(line) => {
+            RefusedLine::Unfinished(line) | RefusedLine::NotJson(line) => {
                 format!("printed a line to STDOUT which was not well-formed JSON: {line}")
             }
-            Refused::Malformed(reason, line) => {
+            RefusedLine::Malformed(reason, line) => {
                 format!("printed a malformed message to STDOUT ({reason}): {line}")
             }
-            Refused::Sender(name) => format!("sent a message as {name:?}, which is not on the network"),
-            Refused::Receiver(name, line) => {
+            RefusedLine::Sender(name) => format!("sent a message as {name:?}, which is not on the network"),
+            RefusedLine::Receiver(name, line) => {
                 format!("sent a message to {name:?}, which is not on the network: {line}")
             }
-            Refused::Late(request, timeout) | Refused::Resumed(request, timeout) => {
+            RefusedLine::Late(request, timeout) | RefusedLine::Resumed(request, timeout) => {
                 let timeout = humantime::format_duration(*timeout);
                 let stopped =
-                    if let Refused::Resumed(..) = self { "was stopped by --nemesis, and " } else { "" };
+                    if let RefusedLine::Resumed(..) = self { "was stopped by --nemesis, and " } else { "" };
                 format!("{stopped}answered {request} after more than {timeout}, when its client had left")
             }
-            Refused::Unwanted(line) => format!("sent a message to a client that had left: {line}"),
+            RefusedLine::Unwanted(line) => format!("sent a message to a client that had left: {line}"),
         }
     }
 
     /// What to do about it.
     pub(super) fn advice(&self) -> &'static str {
         match self {
-            Refused::Empty | Refused::NotJson(_) => {
+            RefusedLine::Empty | RefusedLine::NotJson(_) => {
                 "Print only messages to STDOUT, and everything else to STDERR."
             }
-            Refused::ByteOrderMark => "Write UTF-8 without it. In C#, that is new UTF8Encoding(false).",
-            Refused::Unfinished(_) => {
+            RefusedLine::ByteOrderMark => "Write UTF-8 without it. In C#, that is new UTF8Encoding(false).",
+            RefusedLine::Unfinished(_) => {
                 "The line ends before its message does. Write each message as one line, with a newline only at its end."
             }
-            Refused::Malformed(..) => {
+            RefusedLine::Malformed(..) => {
                 r#"A message has the form {"src": "n1", "dest": "c2", "body": {"type": …}}."#
             }
-            Refused::Sender(_) | Refused::Receiver(..) => "The names of all nodes are in node_ids of init.",
-            Refused::Late(..) => "Answer a client first, and wait for other nodes after that.",
-            Refused::Resumed(..) => "That is no fault of the node. Give a shorter --nemesis-interval.",
-            Refused::Unwanted(_) => "Answer each request once.",
+            RefusedLine::Sender(_) | RefusedLine::Receiver(..) => {
+                "The names of all nodes are in node_ids of init."
+            }
+            RefusedLine::Late(..) => "Answer a client first, and wait for other nodes after that.",
+            RefusedLine::Resumed(..) => "That is no fault of the node. Give a shorter --nemesis-interval.",
+            RefusedLine::Unwanted(_) => "Answer each request once.",
         }
     }
 }
@@ -124,7 +126,7 @@ mod tests {
                 "has the form",
             ),
         ] {
-            let refused = Refused::because(line, &json::parse_line(line).expect_err("not a message"));
+            let refused = RefusedLine::because(line, &json::parse_line(line).expect_err("not a message"));
             assert!(refused.what().contains(what) && refused.advice().contains(advice), "{refused:?}");
         }
     }

@@ -20,7 +20,7 @@ pub struct HastyResends {
 }
 
 /// A request with the same content, by a hash.
-type Content = u64;
+type RequestContent = u64;
 
 impl Journal {
     /// The requests that nodes repeated to other nodes before a round trip of this length was over, if they
@@ -39,12 +39,12 @@ impl Journal {
             _ => None,
         });
         let messages: Vec<_> = messages.collect();
-        let mut arrivals: FxHashMap<(NodeId, Content), Vec<u64>> = FxHashMap::default();
+        let mut arrivals: FxHashMap<(NodeId, RequestContent), Vec<u64>> = FxHashMap::default();
         for (message, dest, content) in &messages {
             let (Some(content), Some(at)) = (content, message.delivered) else { continue };
             arrivals.entry((*dest, *content)).or_default().push(at);
         }
-        let mut last_sent: FxHashMap<(NodeId, NodeId, Content), u64> = FxHashMap::default();
+        let mut last_sent: FxHashMap<(NodeId, NodeId, RequestContent), u64> = FxHashMap::default();
         let mut hasty = Vec::new();
         for &(message, dest, content) in &messages {
             let (src, now) = (message.src, message.sent);
@@ -65,7 +65,7 @@ impl Journal {
 }
 
 /// What a request contains besides its `msg_id`. `None` if it has none, and so expects no answer.
-fn content(body: &str) -> Option<Content> {
+fn content(body: &str) -> Option<RequestContent> {
     let (before, after) = body.split_once("\"msg_id\":")?;
     let mut hasher = FxHasher::default();
     hasher.write(before.as_bytes());

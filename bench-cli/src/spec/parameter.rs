@@ -9,7 +9,7 @@ use node::StrategyKind;
 use super::durations::DefaultUnit;
 use super::list::{self, Choice};
 use super::run::RunSpec;
-use super::setting::{Kind, Setting, spaced};
+use super::setting::{Setting, ValueKind, spaced};
 use super::value::Value;
 
 /// The parameter that is the node's batch timeout.
@@ -218,7 +218,7 @@ impl Parameter {
     /// The unit of its numbers; empty if they have none.
     pub fn unit(&self, run: &RunSpec) -> &'static str {
         match (self, self.of(run)) {
-            (Parameter::Setting(setting), _) if setting.kind == Kind::Seconds => "s",
+            (Parameter::Setting(setting), _) if setting.kind == ValueKind::Seconds => "s",
             (Parameter::Setting(setting), _) if setting.unit == "1/s" => "1/s",
             (_, Some(Value::Duration(_))) => "ms",
             _ => "",

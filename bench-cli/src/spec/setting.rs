@@ -43,7 +43,7 @@ pub struct Setting {
     /// The column's unit.
     pub unit: &'static str,
     /// What kind of value it has, and so how lists of it are written.
-    pub kind: Kind,
+    pub kind: ValueKind,
     /// The value for which the CSV has an empty field.
     pub left_empty: Option<&'static str>,
     /// The placeholder in its flag's help.
@@ -64,7 +64,7 @@ pub struct Setting {
 
 /// How a setting's values are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum ValueKind {
     /// A whole number.
     Count,
     /// A number.
@@ -133,10 +133,10 @@ macro_rules! setting {
             ..Setting {
                 name: $name,
                 column: $name,
-                unit: Kind::$kind.unit(),
-                kind: Kind::$kind,
+                unit: ValueKind::$kind.unit(),
+                kind: ValueKind::$kind,
                 left_empty: None,
-                value_name: Kind::$kind.value_name(),
+                value_name: ValueKind::$kind.value_name(),
                 help: $help,
                 engines: EngineKind::ALL,
                 scope: Scope::All,
@@ -159,23 +159,23 @@ macro_rules! setting {
     (@value $duration:ident, $value:expr) => { Value::Duration($value) };
 }
 
-impl Kind {
+impl ValueKind {
     const fn unit(self) -> &'static str {
         match self {
-            Kind::Count => "number",
-            Kind::Number => "ratio",
-            Kind::Milliseconds => "ms",
-            Kind::Seconds => "s",
-            Kind::Word | Kind::Set => "text",
+            ValueKind::Count => "number",
+            ValueKind::Number => "ratio",
+            ValueKind::Milliseconds => "ms",
+            ValueKind::Seconds => "s",
+            ValueKind::Word | ValueKind::Set => "text",
         }
     }
 
     const fn value_name(self) -> &'static str {
         match self {
-            Kind::Count => "N",
-            Kind::Number => "FRACTION",
-            Kind::Milliseconds | Kind::Seconds => "TIME",
-            Kind::Word | Kind::Set => "NAME",
+            ValueKind::Count => "N",
+            ValueKind::Number => "FRACTION",
+            ValueKind::Milliseconds | ValueKind::Seconds => "TIME",
+            ValueKind::Word | ValueKind::Set => "NAME",
         }
     }
 }
@@ -255,7 +255,7 @@ impl Setting {
     /// A value as it is typed.
     pub fn text(&self, value: &Value) -> String {
         match (value, self.kind) {
-            (Value::Duration(duration), Kind::Seconds) => durations::typed(*duration),
+            (Value::Duration(duration), ValueKind::Seconds) => durations::typed(*duration),
             _ => value.to_string(),
         }
     }
@@ -276,8 +276,8 @@ impl Setting {
     /// If a part cannot be read or is out of range.
     pub fn parse_list(&self, text: &str) -> Result<Vec<Value>, InvalidSetting> {
         let values: Vec<Value> = match self.kind {
-            Kind::Word => text.split(',').map(|word| Value::word(word.trim())).collect(),
-            Kind::Set => vec![Value::word(text.replace(',', "+"))],
+            ValueKind::Word => text.split(',').map(|word| Value::word(word.trim())).collect(),
+            ValueKind::Set => vec![Value::word(text.replace(',', "+"))],
             _ => {
                 let read = list::choices(text, self.default_unit()).and_then(|choices| {
                     // Of durations the list has refused them.
@@ -309,10 +309,10 @@ impl Setting {
         let is_default = value == (self.get)(&Settings::default());
         let may_differ = self.engines.contains(&EngineKind::Maelstrom) && self.scope.includes(settings);
         let text = match (&value, self.kind) {
-            (Value::Duration(duration), Kind::Seconds) => duration.as_secs_f64().to_string(),
+            (Value::Duration(duration), ValueKind::Seconds) => duration.as_secs_f64().to_string(),
             (Value::Duration(duration), _) => duration.as_millis().to_string(),
             // Maelstrom separates some names only at commas between spaces.
-            (Value::Word(set), Kind::Set) => set.replace('+', " , "),
+            (Value::Word(set), ValueKind::Set) => set.replace('+', " , "),
             _ => value.to_string(),
         };
         ((may_differ || !is_default) && text != "none").then_some(text)
@@ -324,7 +324,7 @@ impl Setting {
     /// If it is not a value of this setting.
     pub fn apply_cell(&self, settings: &mut Settings, cell: &str) -> Result<(), InvalidSetting> {
         let value = match (self.kind, self.default_unit()) {
-            (Kind::Word | Kind::Set, _) => Value::word(cell),
+            (ValueKind::Word | ValueKind::Set, _) => Value::word(cell),
             (_, Some(unit)) => {
                 let duration = parse_duration(cell, unit);
                 Value::Duration(duration.map_err(|error| InvalidSetting(error.to_string()))?)
@@ -347,8 +347,8 @@ impl Setting {
     /// The unit of its durations.
     const fn default_unit(&self) -> Option<DefaultUnit> {
         match self.kind {
-            Kind::Seconds => Some(DefaultUnit::Seconds),
-            Kind::Milliseconds => Some(DefaultUnit::Milliseconds),
+            ValueKind::Seconds => Some(DefaultUnit::Seconds),
+            ValueKind::Milliseconds => Some(DefaultUnit::Milliseconds),
             _ => None,
         }
     }

@@ -50,7 +50,7 @@ pub async fn supervise(
 ) -> io::Result<Exit> {
     let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
     // Its drop ends the group on every way out, even a panic.
-    let group = Group::led_by(child.id().expect("nobody has waited for it"));
+    let group = ProcessGroup::led_by(child.id().expect("nobody has waited for it"));
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let deadline = sleep(deadline);
@@ -90,12 +90,12 @@ pub fn children_cpu() -> Duration {
 
 /// A process group, killed when dropped. The guard kills it if this process is killed.
 #[derive(Debug)]
-pub struct Group(Pid);
+pub struct ProcessGroup(Pid);
 
-impl Group {
+impl ProcessGroup {
     /// The group of a child that was just started with `process_group(0)`.
-    pub fn led_by(child: u32) -> Group {
-        let group = Group(Pid::from_raw(child.cast_signed()).expect("no process has the number 0"));
+    pub fn led_by(child: u32) -> ProcessGroup {
+        let group = ProcessGroup(Pid::from_raw(child.cast_signed()).expect("no process has the number 0"));
         guard::report('+', group.0);
         log::debug!("started {group}");
         group
@@ -119,13 +119,13 @@ impl Group {
     }
 }
 
-impl fmt::Display for Group {
+impl fmt::Display for ProcessGroup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "process group {}", self.0.as_raw_nonzero())
     }
 }
 
-impl Drop for Group {
+impl Drop for ProcessGroup {
     fn drop(&mut self) {
         log::debug!("ending {self}");
         let _ = self.signal(Signal::KILL);
@@ -134,7 +134,7 @@ impl Drop for Group {
 }
 
 /// Ends a group by SIGTERM and, after [`GRACE`] or at [`Stop::Now`], by SIGKILL.
-async fn end(group: &Group, leader: &mut Child, stop: &mut StopSignal) {
+async fn end(group: &ProcessGroup, leader: &mut Child, stop: &mut StopSignal) {
     if stop.current() < Stop::Now && group.signal(Signal::TERM).is_ok() {
         tokio::select! {
             () = stop.at_least(Stop::Now) => {}
@@ -146,7 +146,7 @@ async fn end(group: &Group, leader: &mut Child, stop: &mut StopSignal) {
 }
 
 /// Returns when no process of the group is left.
-async fn gone(group: &Group, leader: &mut Child) {
+async fn gone(group: &ProcessGroup, leader: &mut Child) {
     // Without a wait, the leader would stay in the group as a zombie.
     let _ = leader.wait().await;
     while group.exists() {

@@ -16,7 +16,7 @@ const AIMS: [(Figure, &str); 2] = [(Figure::MsgsPerOp, "fewest messages"), (Figu
 
 /// A configuration that a sweep recommends.
 #[derive(Clone, Debug, PartialEq)]
-pub struct BestSetting {
+pub struct BestConfiguration {
     /// The limits that it meets.
     pub limits: Limits,
     /// What it is best for.
@@ -62,9 +62,9 @@ impl Advice {
 
     /// The recommendations: the configurations that reliably meet the limits with the fewest messages, and
     /// with the lowest latency. Empty if none reliably meets them.
-    pub fn recommended(&self) -> Vec<BestSetting> {
+    pub fn recommended(&self) -> Vec<BestConfiguration> {
         let best = |(figure, aim)| {
-            Some(BestSetting { limits: self.limits, aim, assessed: self.best(figure)?.clone() })
+            Some(BestConfiguration { limits: self.limits, aim, assessed: self.best(figure)?.clone() })
         };
         AIMS.into_iter().filter_map(best).collect()
     }

@@ -73,7 +73,7 @@ pub struct Predicted {
 
 impl Assessed {
     /// The series and the value, for people.
-    pub fn setting(&self) -> String {
+    pub fn configuration(&self) -> String {
         format!("{} at {}", self.series, self.label)
     }
 

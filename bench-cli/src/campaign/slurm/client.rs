@@ -13,7 +13,7 @@ use anyhow::{Context as _, ensure};
 /// A program of Slurm refuses what it was asked to do, in its own words.
 #[derive(Debug, thiserror::Error)]
 #[error("{program} refuses: {words}")]
-pub struct Refused {
+pub struct SlurmError {
     program: &'static str,
     /// The words, in one line.
     pub words: String,
@@ -86,7 +86,7 @@ pub fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result<Submit
     let said = output(SBATCH, sbatch.arg(script))?;
     let (job, cluster) = said.trim().split_once(';').unwrap_or((said.trim(), ""));
     let cluster = Some(cluster.to_owned()).filter(|cluster| !cluster.is_empty());
-    let refused = |_| Refused { program: SBATCH, words: one_line(&said) };
+    let refused = |_| SlurmError { program: SBATCH, words: one_line(&said) };
     Ok(Submitted { job: job.parse().map_err(refused)?, cluster })
 }
 
@@ -102,7 +102,7 @@ pub(super) fn on(cluster: Option<&str>) -> Option<String> {
 pub fn find_sbatch() -> anyhow::Result<()> {
     match output(SBATCH, Command::new(SBATCH).arg("--version")) {
         // Whether it accepts a script is seen when it gets one.
-        Err(error) if !error.is::<Refused>() => Err(error),
+        Err(error) if !error.is::<SlurmError>() => Err(error),
         _ => Ok(()),
     }
 }
@@ -152,7 +152,7 @@ fn output(program: &'static str, command: &mut Command) -> anyhow::Result<String
     })?;
     log::debug!("{:?} has ended: {}", command.get_args().collect::<Vec<&OsStr>>(), output.status);
     let words = || one_line(&String::from_utf8_lossy(&output.stderr));
-    ensure!(output.status.success(), Refused { program, words: words() });
+    ensure!(output.status.success(), SlurmError { program, words: words() });
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 

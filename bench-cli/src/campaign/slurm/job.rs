@@ -10,7 +10,7 @@ use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
 /// The jobs of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Jobs {
+pub struct SlurmJobs {
     /// The number of shards that the sweep is divided into.
     pub shards: u32,
     /// The array; task I executes shard I.
@@ -22,13 +22,13 @@ pub struct Jobs {
     pub cluster: Option<String>,
 }
 
-impl Jobs {
+impl SlurmJobs {
     /// The jobs of the sweep in `folder`, if it ever had any.
     ///
     /// # Errors
     /// If their file cannot be read.
-    pub fn read(folder: &Path) -> anyhow::Result<Option<Jobs>> {
-        read_toml(&Layout(folder).jobs())
+    pub fn read(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
+        read_toml(&SlurmPaths(folder).jobs())
     }
 
     /// Writes them.
@@ -36,7 +36,7 @@ impl Jobs {
     /// # Errors
     /// If they cannot be written.
     pub(super) fn write(&self, folder: &Path) -> anyhow::Result<()> {
-        replace_file(&Layout(folder).jobs(), &toml::to_string(self)?)
+        replace_file(&SlurmPaths(folder).jobs(), &toml::to_string(self)?)
     }
 
     /// Their tasks, those that have ended some time ago excepted.
@@ -61,9 +61,9 @@ impl Jobs {
 
 /// Where things are in the folder of a sweep.
 #[derive(Clone, Copy, Debug)]
-pub struct Layout<'a>(pub &'a Path);
+pub struct SlurmPaths<'a>(pub &'a Path);
 
-impl Layout<'_> {
+impl SlurmPaths<'_> {
     /// The folder of what belongs to Slurm.
     pub fn slurm(self) -> PathBuf {
         self.0.join("slurm")

@@ -22,9 +22,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 
-use self::client::{Refused, Task};
-pub use self::job::{Jobs, Layout};
-use self::rows::Rows;
+use self::client::{SlurmError, Task};
+pub use self::job::{SlurmJobs, SlurmPaths};
+use self::rows::ShardRows;
 use self::script::Scripts;
 use super::sweep::folder::replace_file;
 use super::sweep::origin::Origin;
@@ -44,8 +44,8 @@ const QUEUE_PAUSE: (Duration, Duration) = (Duration::from_secs(4), Duration::fro
 ///
 /// # Errors
 /// If Slurm does not say.
-pub fn active_jobs(folder: &Path) -> anyhow::Result<Option<Jobs>> {
-    let Some(jobs) = Jobs::read(folder)? else { return Ok(None) };
+pub fn active_jobs(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
+    let Some(jobs) = SlurmJobs::read(folder)? else { return Ok(None) };
     let tasks = jobs.tasks()?;
     Ok(tasks.iter().any(|task| !task.is_over()).then_some(jobs))
 }
@@ -57,7 +57,7 @@ pub struct ClusterSweep<'a> {
     spec: &'a SweepSpec,
     /// How many shards it has.
     pub shards: u32,
-    rows: Rows,
+    rows: ShardRows,
     /// How many rows the shards have.
     pub known: usize,
     /// The shards with runs that are still to be executed, and how many those are.
@@ -82,7 +82,7 @@ impl<'a> ClusterSweep<'a> {
             shards as usize <= runs,
             "the sweep has {has}, too few for {shards} shards; give --shards {runs} or fewer"
         );
-        let mut rows = Rows::new(folder, shards);
+        let mut rows = ShardRows::new(folder, shards);
         let records = match existing {
             Existing::Replace => Vec::new(),
             Existing::Resume | Existing::RetryFailed => {
@@ -105,8 +105,8 @@ impl<'a> ClusterSweep<'a> {
     ///
     /// # Errors
     /// If Slurm refuses, or a file cannot be written. No job is left then.
-    pub fn submit(&self, scripts: &Scripts) -> anyhow::Result<Jobs> {
-        let layout = Layout(self.folder);
+    pub fn submit(&self, scripts: &Scripts) -> anyhow::Result<SlurmJobs> {
+        let layout = SlurmPaths(self.folder);
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
         folder::write_spec(self.folder, self.spec, true)?;
@@ -117,7 +117,7 @@ impl<'a> ClusterSweep<'a> {
             .map_err(|error| explain(error, &layout))
             .inspect_err(|_| client::cancel(&array))?;
         let cluster = array.cluster.clone();
-        let jobs = Jobs { shards: self.shards, array: array.job, merge: merge.job, cluster };
+        let jobs = SlurmJobs { shards: self.shards, array: array.job, merge: merge.job, cluster };
         jobs.write(self.folder).inspect_err(|_| [&merge, &array].into_iter().for_each(client::cancel))?;
         Ok(jobs)
     }
@@ -133,7 +133,7 @@ impl<'a> ClusterSweep<'a> {
     /// If the observer fails.
     pub fn follow(
         &mut self,
-        jobs: &Jobs,
+        jobs: &SlurmJobs,
         options: &Options,
         observer: &mut impl Observer,
     ) -> anyhow::Result<bool> {
@@ -163,7 +163,7 @@ impl<'a> ClusterSweep<'a> {
                         is_over = tasks.iter().all(Task::is_over);
                         let now = count_states(tasks.iter().filter(|task| task.job == jobs.array));
                         if now != states && !now.is_empty() {
-                            let logs = Layout(self.folder).slurm();
+                            let logs = SlurmPaths(self.folder).slurm();
                             observer
                                 .on(Event::Noted(&format!("tasks: {now}; their logs: {}", logs.display())))?;
                         }
@@ -207,7 +207,7 @@ fn refuse_others(folder: &Path, shards: u32) -> anyhow::Result<()> {
     if folder.join(CSV_FILE).exists() && Origin::read(folder)?.is_none_or(|there| there.is_whole) {
         bail!("{} has a sweep that was not made in shards; give another --out or --name", folder.display());
     }
-    if let Some(jobs) = Jobs::read(folder)?.filter(|jobs| jobs.shards != shards) {
+    if let Some(jobs) = SlurmJobs::read(folder)?.filter(|jobs| jobs.shards != shards) {
         bail!(
             "{} is divided into {}; give --shards {}, another --out or --name, or --force to replace it",
             folder.display(),
@@ -219,10 +219,10 @@ fn refuse_others(folder: &Path, shards: u32) -> anyhow::Result<()> {
 }
 
 /// Slurm's refusal of a script, with what helps.
-fn explain(error: anyhow::Error, layout: &Layout<'_>) -> anyhow::Error {
-    let remedy = match error.downcast_ref::<Refused>() {
+fn explain(error: anyhow::Error, layout: &SlurmPaths<'_>) -> anyhow::Error {
+    let remedy = match error.downcast_ref::<SlurmError>() {
         None => return error,
-        Some(Refused { words, .. }) if words.contains("array") => {
+        Some(SlurmError { words, .. }) if words.contains("array") => {
             "give fewer --shards; scontrol show config says how many an array may have (MaxArraySize - 1)"
                 .to_owned()
         }

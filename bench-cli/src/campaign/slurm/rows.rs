@@ -12,17 +12,17 @@ use crate::spec::shard::Shard;
 
 /// Reads a shard's file only if its length has changed.
 #[derive(Debug)]
-pub(super) struct Rows {
+pub(super) struct ShardRows {
     files: Vec<(PathBuf, u64)>,
     /// A run that is repeated since it failed has another number of attempts.
     seen: HashSet<(RunSpec, u32)>,
 }
 
-impl Rows {
+impl ShardRows {
     /// Those of a sweep in `folder` with so many shards; none is read yet.
-    pub(super) fn new(folder: &Path, shards: u32) -> Rows {
+    pub(super) fn new(folder: &Path, shards: u32) -> ShardRows {
         let csv = |shard| shard_folder(folder, shard).join(CSV_FILE);
-        Rows { files: Shard::all(shards).map(|shard| (csv(shard), 0)).collect(), seen: HashSet::new() }
+        ShardRows { files: Shard::all(shards).map(|shard| (csv(shard), 0)).collect(), seen: HashSet::new() }
     }
 
     /// The rows that have come since the last call. A file that cannot be read is one that a shard is just

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use super::Layout;
+use super::SlurmPaths;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::shell;
 
@@ -64,7 +64,7 @@ impl Scripts {
         let name = self.folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let mut text = format!("#!/bin/bash\n# Written by bench-cli sweep --on slurm. {purpose}\n");
         // Slurm replaces %a and the like.
-        let logs = Layout(&self.folder).slurm().display().to_string().replace('%', "%%");
+        let logs = SlurmPaths(&self.folder).slurm().display().to_string().replace('%', "%%");
         let own = [
             format!("--job-name={job}-{name}"),
             format!("--chdir={}", self.working_directory.display()),

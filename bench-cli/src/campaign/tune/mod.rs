@@ -79,7 +79,7 @@ pub struct TuneResult {
 #[derive(Clone, Debug)]
 pub struct Recommendation {
     /// The configuration, by the runs that decided.
-    pub setting: Assessed,
+    pub configuration: Assessed,
     /// The sweep of this configuration alone.
     pub sweep: SweepSpec,
 }
@@ -121,7 +121,7 @@ pub const fn check_runs(engine: EngineKind) -> u32 {
 // The largest part of a budget for the first look at everything.
 const FIRST_LOOK: f64 = 0.33;
 /// Configurations of the first look without a budget, unless words alone make more.
-const FIRST_SETTINGS: usize = 120;
+const FIRST_CONFIGURATIONS: usize = 120;
 
 impl TuneSpec {
     /// The sweep to search: simulated if the node can be.
@@ -162,7 +162,7 @@ impl TuneSpec {
         // What a user's node costs is not known yet; it may need a core.
         let likely = parallel.now.map_or(jobs.min(cores().get()), NonZeroUsize::get);
         let first_look = |budget: Budget| (FIRST_LOOK * budget.runs(likely, each) as f64) as usize;
-        let most = self.budget.map_or(FIRST_SETTINGS, first_look).max(1);
+        let most = self.budget.map_or(FIRST_CONFIGURATIONS, first_look).max(1);
         let first = Space::of(&search).coarse(most).len();
         Ok(Outlook {
             engine: search.engine,
@@ -186,7 +186,7 @@ pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> 
     // In virtual time repetitions cost next to nothing.
     let most = if outlook.engine.leaves_files(&spec.sweep.node) { 8 } else { 20 };
     let race = Race::new(Space::of(&spec.search()), spec.limits, spec.minimize, most);
-    let mut search = Search { spec, options: options.clone(), outlook, race, checks: Vec::new(), ends: None };
+    let mut search = Tuner { spec, options: options.clone(), outlook, race, checks: Vec::new(), ends: None };
     if let Some(Budget::Time(time)) = spec.budget {
         search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()?));
     }
@@ -221,7 +221,7 @@ pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> 
 }
 
 /// A search in progress.
-struct Search<'a> {
+struct Tuner<'a> {
     spec: &'a TuneSpec,
     options: Options,
     outlook: Outlook,
@@ -241,7 +241,7 @@ enum Check {
     Interrupted,
 }
 
-impl Search<'_> {
+impl Tuner<'_> {
     /// Runs what the race asks for, until it settles.
     fn race(&mut self, observer: &mut impl Observer) -> anyhow::Result<Ending> {
         loop {
@@ -435,7 +435,7 @@ impl Search<'_> {
         };
         if assessed.verdict == Verdict::Pass || is_proof {
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
-            return Ok(Check::Confirmed(Box::new(Recommendation { setting: assessed, sweep })));
+            return Ok(Check::Confirmed(Box::new(Recommendation { configuration: assessed, sweep })));
         }
         if is_undecided {
             return Ok(Check::Unfinished);

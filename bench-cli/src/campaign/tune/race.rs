@@ -21,7 +21,7 @@
 
 use std::collections::HashMap;
 
-use super::space::{Point, Space};
+use super::space::{Configuration, Space};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::{Advice, Figure, Series};
 use crate::record::RunRecord;
@@ -45,7 +45,7 @@ const STEPS: (f64, f64) = (0.003, 0.04);
 /// A configuration with its runs.
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
-    pub point: Point,
+    pub point: Configuration,
     pub records: Vec<RunRecord>,
     /// The verdict and predictions, from its runs and those of its neighbours.
     pub assessed: Option<Assessed>,
@@ -66,7 +66,7 @@ pub(super) enum Next {
     /// More runs of these candidates, so that each has as many as it says.
     Repeat(Vec<(usize, u32)>),
     /// Run each of these new candidates once.
-    Try(Vec<Point>),
+    Try(Vec<Configuration>),
     /// Nothing: no further run would find a better configuration.
     Settled,
 }
@@ -80,12 +80,12 @@ pub(super) struct Race {
     most: u32,
     pub candidates: Vec<Candidate>,
     places: HashMap<RunSpec, usize>,
-    noise: Option<Noise>,
+    noise: Option<RunScatter>,
 }
 
 /// The scatter of one run of the minimised figure relative to its mean, over all candidates.
 #[derive(Clone, Copy, Debug)]
-struct Noise {
+struct RunScatter {
     relative: f64,
     degrees_of_freedom: f64,
 }
@@ -100,7 +100,7 @@ impl Race {
     ///
     /// # Errors
     /// If the node's arguments cannot be made for one.
-    pub(super) fn enter(&mut self, points: Vec<Point>) -> anyhow::Result<Vec<usize>> {
+    pub(super) fn enter(&mut self, points: Vec<Configuration>) -> anyhow::Result<Vec<usize>> {
         let mut entered = Vec::new();
         for point in points {
             let run = self.space.run(&point, 1)?;
@@ -133,7 +133,7 @@ impl Race {
         };
         let groups = Groups::of(&self.candidates.iter().enumerate().flat_map(value).collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
-        self.noise = groups.relative_noise().map(|relative| Noise { relative, degrees_of_freedom });
+        self.noise = groups.relative_noise().map(|relative| RunScatter { relative, degrees_of_freedom });
     }
 
     /// The verdicts on all candidates.
@@ -258,9 +258,9 @@ impl Race {
     }
 
     /// Points that halve gaps between candidates next to each other, the most promising first.
-    fn halved(&self) -> Vec<Point> {
+    fn halved(&self) -> Vec<Configuration> {
         let leader = self.leader();
-        let mut gaps: Vec<(f64, Point)> = Vec::new();
+        let mut gaps: Vec<(f64, Configuration)> = Vec::new();
         for axis in self.space.numeric() {
             for line in self.lines(axis) {
                 for pair in line.windows(2) {
@@ -302,8 +302,9 @@ impl Race {
 
     /// The candidates in lines along an axis: those of a line differ in nothing else.
     fn lines(&self, axis: usize) -> Vec<Vec<usize>> {
-        let same =
-            |a: &Point, b: &Point| a.iter().zip(b).enumerate().all(|(at, (a, b))| at == axis || a == b);
+        let same = |a: &Configuration, b: &Configuration| {
+            a.iter().zip(b).enumerate().all(|(at, (a, b))| at == axis || a == b)
+        };
         let mut lines: Vec<Vec<usize>> = Vec::new();
         for place in 0..self.candidates.len() {
             let point = &self.candidates[place].point;
@@ -353,8 +354,8 @@ impl Race {
         self.limits.figures().into_iter().map(ratio).fold(0.0, f64::max)
     }
 
-    fn new_points(&self, points: Vec<Point>) -> Vec<Point> {
-        let mut new: Vec<Point> = Vec::new();
+    fn new_points(&self, points: Vec<Configuration>) -> Vec<Configuration> {
+        let mut new: Vec<Configuration> = Vec::new();
         for point in points {
             if !new.contains(&point) && self.candidates.iter().all(|one| one.point != point) {
                 new.push(point);
@@ -454,7 +455,7 @@ mod tests {
         let tried = |noise: f64| {
             let (mut race, _) = race(below(600), hub_and_others);
             race.most = 8;
-            race.noise = Some(Noise { relative: noise, degrees_of_freedom: 20.0 });
+            race.noise = Some(RunScatter { relative: noise, degrees_of_freedom: 20.0 });
             race.finest()
         };
         assert_eq!(tried(0.001), FINE);

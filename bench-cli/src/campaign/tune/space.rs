@@ -10,7 +10,7 @@ use crate::spec::{Parameter, RunSpec, SweepSpec};
 use crate::stats::spacing::evenly_spaced;
 
 /// A configuration: a value for each axis of a [`Space`], in the axes' order.
-pub(super) type Point = Vec<Choice>;
+pub(super) type Configuration = Vec<Choice>;
 
 /// The most values of a numeric parameter that the search begins with.
 const COARSE: usize = 5;
@@ -19,7 +19,7 @@ const LARGEST: usize = 4096;
 
 /// A parameter that has several values.
 #[derive(Clone, Debug)]
-struct Axis {
+struct Dimension {
     parameter: Parameter,
     /// As the user gave them; numbers and durations by size.
     values: Vec<Choice>,
@@ -32,18 +32,18 @@ struct Axis {
 pub(super) struct Space {
     /// The sweep over all values that were given.
     sweep: SweepSpec,
-    axes: Vec<Axis>,
+    axes: Vec<Dimension>,
 }
 
-impl Axis {
-    fn new(parameter: Parameter, mut values: Vec<Choice>) -> Axis {
+impl Dimension {
+    fn new(parameter: Parameter, mut values: Vec<Choice>) -> Dimension {
         let kind = std::mem::discriminant(&values[0].value);
         let is_numeric =
             values.iter().all(|one| one.value.size().is_some() && std::mem::discriminant(&one.value) == kind);
         if is_numeric {
             values.sort_by(|a, b| a.value.cmp(&b.value));
         }
-        Axis { parameter, values, is_numeric }
+        Dimension { parameter, values, is_numeric }
     }
 
     /// The values to begin with: words all, numbers coarsely, with both ends.
@@ -91,7 +91,8 @@ impl Space {
     /// The space of a sweep's grid: its parameters that have several values.
     pub(super) fn of(sweep: &SweepSpec) -> Space {
         let several = sweep.grid.axes.iter().filter(|(_, values)| values.len() > 1);
-        let axes = several.map(|(parameter, values)| Axis::new(parameter.clone(), values.clone())).collect();
+        let axes =
+            several.map(|(parameter, values)| Dimension::new(parameter.clone(), values.clone())).collect();
         Space { sweep: sweep.clone(), axes }
     }
 
@@ -103,7 +104,7 @@ impl Space {
     /// The configurations to begin with: every word, and numbers as coarsely as it takes to have `most` of
     /// them. Where both ends of each number make more, they are all taken, or a sample if they are more
     /// than [`LARGEST`].
-    pub(super) fn coarse(&self, most: usize) -> Vec<Point> {
+    pub(super) fn coarse(&self, most: usize) -> Vec<Configuration> {
         let lengths = |values: usize| -> Vec<usize> {
             self.axes.iter().map(|axis| axis.coarse(values).len()).collect()
         };
@@ -116,7 +117,7 @@ impl Space {
         };
         let axes: Vec<Vec<&Choice>> = self.axes.iter().map(|axis| axis.coarse(values)).collect();
         let lengths = lengths(values);
-        let point = |place: usize| -> Point {
+        let point = |place: usize| -> Configuration {
             let along = coordinates(&lengths, place);
             axes.iter().zip(along).map(|(values, place)| values[place].clone()).collect()
         };
@@ -124,7 +125,12 @@ impl Space {
     }
 
     /// The point in the middle between two that differ along one axis.
-    pub(super) fn between(&self, axis: usize, low: &Point, high: &Point) -> Option<Point> {
+    pub(super) fn between(
+        &self,
+        axis: usize,
+        low: &Configuration,
+        high: &Configuration,
+    ) -> Option<Configuration> {
         let mut point = low.clone();
         point[axis] = self.axes[axis].between(&low[axis], &high[axis])?;
         Some(point)
@@ -132,8 +138,12 @@ impl Space {
 
     /// The points that differ from `point` along one axis by one step: another word, or the next number to
     /// either side of those that were given or tried.
-    pub(super) fn around<'a>(&self, point: &Point, tried: impl Iterator<Item = &'a Point>) -> Vec<Point> {
-        let tried: Vec<&Point> = tried.collect();
+    pub(super) fn around<'a>(
+        &self,
+        point: &Configuration,
+        tried: impl Iterator<Item = &'a Configuration>,
+    ) -> Vec<Configuration> {
+        let tried: Vec<&Configuration> = tried.collect();
         let mut around = Vec::new();
         for (place, axis) in self.axes.iter().enumerate() {
             let known = axis.values.iter().chain(tried.iter().map(|point| &point[place]));
@@ -160,10 +170,10 @@ impl Space {
     /// The sweep of some points' values, each point measured `repetitions` times.
     pub(super) fn sweep_of<'a>(
         &self,
-        points: impl Iterator<Item = &'a Point>,
+        points: impl Iterator<Item = &'a Configuration>,
         repetitions: u32,
     ) -> SweepSpec {
-        let points: Vec<&Point> = points.collect();
+        let points: Vec<&Configuration> = points.collect();
         let mut sweep = self.sweep.clone();
         sweep.grid.repetitions = repetitions;
         for (place, axis) in self.axes.iter().enumerate() {
@@ -182,7 +192,7 @@ impl Space {
     ///
     /// # Errors
     /// If the node's arguments cannot be made.
-    pub(super) fn run(&self, point: &Point, repetition: u32) -> anyhow::Result<RunSpec> {
+    pub(super) fn run(&self, point: &Configuration, repetition: u32) -> anyhow::Result<RunSpec> {
         let sweep = self.sweep_of(std::iter::once(point), 1);
         let run = RunSpec { repetition, ..sweep.first_run()?.identity() };
         Ok(RunSpec { seed: sweep.engine.takes_seed().then(|| run.seed_from(sweep.seed)), ..run })

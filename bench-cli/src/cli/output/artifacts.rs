@@ -17,7 +17,7 @@ pub(crate) const JSON: &str = "sweep.json";
 /// The tables for a README.
 pub(crate) const SUMMARY: &str = "summary.md";
 /// The medians of each configuration.
-pub(crate) const SETTINGS: &str = "summary.csv";
+pub(crate) const SUMMARY_CSV: &str = "summary.csv";
 /// The results of `bench-cli confirm`.
 pub(crate) const CONFIRMATION: &str = "confirm.md";
 /// The comparison with another engine, for people.
@@ -37,7 +37,7 @@ pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 
 /// All artifacts except the plots of a sweep.
 const OTHERS: [&str; 8] =
-    [REPORT, JSON, SUMMARY, SETTINGS, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
+    [REPORT, JSON, SUMMARY, SUMMARY_CSV, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
 
 /// Whether a file of this name is made from the `sweep.csv` next to it.
 fn is_artifact(name: &str) -> bool {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use super::artifacts::{
-    FIGURE_FORMATS, FIGURES, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SETTINGS, SUMMARY,
+    FIGURE_FORMATS, FIGURES, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
 };
 use super::{absolute, width};
 use crate::analysis::Series;
@@ -15,7 +15,7 @@ use crate::cli::flags::display::FormatArgs;
 use crate::plot::{self, Content, Recommended};
 use crate::record::RunRecord;
 use crate::record::distribution::LATENCIES_FILE;
-use crate::report::{self, Picture, Report, Sweep};
+use crate::report::{self, Picture, Sweep, SweepReport};
 use crate::spec::names::plain_name;
 use crate::spec::{Limits, Parameter};
 use crate::wrap;
@@ -83,7 +83,7 @@ pub fn write_all(sweep: Sweep<'_>, outputs: &Outputs, formats: &FormatArgs) -> a
     };
     let Outputs { title, csv, .. } = outputs;
     let folder = outputs.whole_folder();
-    let report = Report { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
+    let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
     write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
     let written = write_texts(&report, outputs, formats)?;
     let has_latencies = records.iter().any(|record| record.measured.distribution.is_some());
@@ -98,11 +98,15 @@ pub fn write_all(sweep: Sweep<'_>, outputs: &Outputs, formats: &FormatArgs) -> a
 }
 
 /// Writes the report and the other `formats`. Returns the names of the files.
-fn write_texts(report: &Report<'_>, outputs: &Outputs, formats: &FormatArgs) -> anyhow::Result<Vec<String>> {
+fn write_texts(
+    report: &SweepReport<'_>,
+    outputs: &Outputs,
+    formats: &FormatArgs,
+) -> anyhow::Result<Vec<String>> {
     let records = report.sweep.records;
     let mut files = vec![(REPORT, report::page::page(report))];
     files.push((SUMMARY, report::markdown::summary(report.sweep)));
-    files.push((SETTINGS, report::data::summary(records)?));
+    files.push((SUMMARY_CSV, report::data::summary(records)?));
     if formats.has_json() || outputs.file(JSON).exists() {
         files.push((JSON, report::data::json(records)?));
     }

@@ -10,7 +10,7 @@ use crate::analysis::Series;
 use crate::campaign::sweep::folder::replace_file;
 use crate::campaign::sweep::{CSV_FILE, Recorded};
 use crate::cli::flags::limits::LimitArgs;
-use crate::report::{Progress, Report, Sweep, page};
+use crate::report::{RunsDone, Sweep, SweepReport, page};
 
 /// The least time between two pages.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -47,7 +47,7 @@ impl LiveReport {
         let outputs = Outputs::next_to(&csv);
         let spec = spec.as_ref();
         let limits = self.limits.for_series(&Series::group(&records), spec);
-        let page = page::page(&Report {
+        let page = page::page(&SweepReport {
             title: &outputs.title,
             folder: &outputs.whole_folder(),
             csv: CSV_FILE,
@@ -58,7 +58,7 @@ impl LiveReport {
                 limits: &limits,
             },
             pictures: &[],
-            progress: Some(Progress { done: records.len(), planned: self.planned }),
+            progress: Some(RunsDone { done: records.len(), planned: self.planned }),
         });
         self.next = Some(began + PAUSE.max(SHARE * began.elapsed()));
         replace_file(&self.directory.join(REPORT), &page)

@@ -9,7 +9,7 @@ use clap::Parser;
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::SoakArgs;
-use crate::campaign::soak::program::{EndedSearch, FoundFailure, Search, Step};
+use crate::campaign::soak::program::{EndedSearch, FoundFailure, Search, SearchStage};
 use crate::cli::flags::challenges;
 use crate::cli::output::typed;
 use crate::cli::signals;
@@ -32,8 +32,8 @@ pub(super) fn run(args: &SoakArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let bar = ProgressBar::no_length().with_style(style.expect("the template is well-formed"));
     let started = Instant::now();
     let ended = search.run(&mut |step| match step {
-        Step::Search => bar.inc(1),
-        Step::Reduce(failing) => {
+        SearchStage::Search => bar.inc(1),
+        SearchStage::Reduce(failing) => {
             bar.set_message(format!("; one fails, making it smaller: {}", size(failing.failure.operations)));
         }
     });
@@ -93,13 +93,13 @@ pub(super) fn run(args: &SoakArgs, bin: &Path) -> anyhow::Result<ExitCode> {
 pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
     #[derive(Parser)]
     #[command(args_override_self = true)]
-    struct Flags {
+    struct SearchFlags {
         #[command(flatten)]
         args: SoakArgs,
     }
     let bin = bin.as_ref();
     let words = ["soak".into(), "--bin".into(), bin.as_os_str().to_owned()].into_iter();
-    let flags = Flags::try_parse_from(words.chain(flags.split_whitespace().map(Into::into)));
+    let flags = SearchFlags::try_parse_from(words.chain(flags.split_whitespace().map(Into::into)));
     let flags = flags.map_err(|error| NodeFailure(error.to_string()))?;
     let search = search(&flags.args, bin).map_err(|error| NodeFailure(format!("{error:#}")))?;
     let ended = search.run(&mut |_| ()).map_err(|error| NodeFailure(error.to_string()))?;

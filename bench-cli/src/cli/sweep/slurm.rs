@@ -12,7 +12,7 @@ use super::build;
 use super::{SweepArgs, exit_status};
 use crate::campaign::merge;
 use crate::campaign::slurm::script::{self, Scripts};
-use crate::campaign::slurm::{ClusterSweep, Layout, active_jobs, client};
+use crate::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client};
 use crate::campaign::sweep::folder::ORIGIN_FILE;
 use crate::campaign::sweep::{self, CSV_FILE, Ended, Existing, Options, SHARDS_FOLDER, folder};
 use crate::cli::flags::description::random_seed;
@@ -145,7 +145,7 @@ fn print_scripts(args: &SweepArgs, options: &Options, sweep: &ClusterSweep<'_>) 
         return Ok(());
     }
     let scripts = scripts(args, options, sweep.shards)?;
-    let layout = Layout(&options.directory);
+    let layout = SlurmPaths(&options.directory);
     print!("{}", scripts.array(&numbers));
     println!("\n{}", scripts.merge().trim_end());
     eprintln!(
@@ -182,7 +182,7 @@ fn scripts(args: &SweepArgs, options: &Options, shards: u32) -> anyhow::Result<S
 fn remove(directory: &Path) -> anyhow::Result<()> {
     artifacts::remove(directory)?;
     let own = [CSV_FILE, LATENCIES_FILE, ORIGIN_FILE, SPEC_FILE].map(|name| directory.join(name));
-    let own = own.into_iter().chain(Layout(directory).of_slurm()).chain([directory.join(SHARDS_FOLDER)]);
+    let own = own.into_iter().chain(SlurmPaths(directory).of_slurm()).chain([directory.join(SHARDS_FOLDER)]);
     for path in own.filter(|path| path.exists()) {
         let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
         removed.with_context(|| format!("cannot remove {}", path.display()))?;

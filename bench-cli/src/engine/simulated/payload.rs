@@ -11,7 +11,7 @@ use crate::json::{self, Object};
 
 /// The body of a message. Small, because messages move through several queues on their way.
 #[derive(Clone, Debug)]
-pub(super) enum Body {
+pub(super) enum TypedBody {
     /// From a client to a node.
     Request { request: node::Request, msg_id: u64 },
     /// From a node to a client: the values that a read lists, or an error.
@@ -20,11 +20,11 @@ pub(super) enum Body {
     Peer(PeerMessage),
 }
 
-const _: () = assert!(size_of::<Body>() <= 40);
+const _: () = assert!(size_of::<TypedBody>() <= 40);
 
-impl Body {
+impl TypedBody {
     /// A node's reply, with the log that has the values of a read.
-    pub(super) fn reply_to(in_reply_to: u64, reply: Reply, log: Option<LogId>) -> Body {
+    pub(super) fn reply_to(in_reply_to: u64, reply: Reply, log: Option<LogId>) -> TypedBody {
         let reply = match reply {
             Reply::ReadOk { len } => Ok(log.map(|log| ReadValue { log, len: len as u32 })),
             Reply::Error { code, text } => {
@@ -33,59 +33,61 @@ impl Body {
             }
             Reply::InitOk | Reply::TopologyOk | Reply::BroadcastOk => Ok(None),
         };
-        Body::Reply { reply, in_reply_to }
+        TypedBody::Reply { reply, in_reply_to }
     }
 
     /// The body as a process would write it. `history` has the values of reads.
     pub(super) fn to_json(&self, history: &History) -> String {
         match self {
-            Body::Request { request: node::Request::Init { .. }, .. } => r#"{"type":"init"}"#.to_owned(),
-            Body::Request { request: node::Request::Topology, .. } => r#"{"type":"topology"}"#.to_owned(),
-            Body::Request { request: node::Request::Broadcast(value), .. } => {
+            TypedBody::Request { request: node::Request::Init { .. }, .. } => r#"{"type":"init"}"#.to_owned(),
+            TypedBody::Request { request: node::Request::Topology, .. } => {
+                r#"{"type":"topology"}"#.to_owned()
+            }
+            TypedBody::Request { request: node::Request::Broadcast(value), .. } => {
                 format!(r#"{{"type":"broadcast","message":{}}}"#, json!(value))
             }
-            Body::Request { request: node::Request::Read, .. } => r#"{"type":"read"}"#.to_owned(),
-            Body::Reply { reply: Ok(None), .. } => r#"{"type":"ok"}"#.to_owned(),
-            Body::Reply { reply: Ok(Some(read)), .. } => {
+            TypedBody::Request { request: node::Request::Read, .. } => r#"{"type":"read"}"#.to_owned(),
+            TypedBody::Reply { reply: Ok(None), .. } => r#"{"type":"ok"}"#.to_owned(),
+            TypedBody::Reply { reply: Ok(Some(read)), .. } => {
                 let values = history.values(*read).iter().map(|value| json::from_edn(&history.edn(*value)));
                 json!({"type": "read_ok", "messages": values.collect::<Json>()}).to_string()
             }
-            Body::Reply { reply: Err(error), .. } => match **error {
+            TypedBody::Reply { reply: Err(error), .. } => match **error {
                 Answer::Error { code: Some(code), .. } => format!(r#"{{"type":"error","code":{code}}}"#),
                 _ => r#"{"type":"error"}"#.to_owned(),
             },
-            Body::Peer(message) => node::wire::peer_body(message),
+            TypedBody::Peer(message) => node::wire::peer_body(message),
         }
     }
 }
 
-impl Payload for Body {
-    fn init(node: NodeId, names: &[String], msg_id: u64) -> Body {
+impl Payload for TypedBody {
+    fn init(node: NodeId, names: &[String], msg_id: u64) -> TypedBody {
         let request = node::Request::Init { me: node, nodes: names.len() as u32 };
-        Body::Request { request, msg_id }
+        TypedBody::Request { request, msg_id }
     }
 
-    fn request(call: &Call, msg_id: u64) -> Body {
+    fn request(call: &Call, msg_id: u64) -> TypedBody {
         let request = match call.fields.get("message").and_then(Json::as_i64) {
             Some(value) => node::Request::Broadcast(value.into()),
             None if call.kind == "topology" => node::Request::Topology,
             None => node::Request::Read,
         };
-        Body::Request { request, msg_id }
+        TypedBody::Request { request, msg_id }
     }
 
     fn in_reply_to(&self) -> Option<u64> {
         match self {
-            Body::Reply { in_reply_to, .. } => Some(*in_reply_to),
-            Body::Request { .. } | Body::Peer(_) => None,
+            TypedBody::Reply { in_reply_to, .. } => Some(*in_reply_to),
+            TypedBody::Request { .. } | TypedBody::Peer(_) => None,
         }
     }
 
     fn reply(self) -> Answer {
         match self {
-            Body::Reply { reply: Ok(read), .. } => Answer::Done(read.map(OpValue::Read)),
-            Body::Reply { reply: Err(error), .. } => *error,
-            Body::Request { .. } | Body::Peer(_) => unreachable!("only replies are asked for"),
+            TypedBody::Reply { reply: Ok(read), .. } => Answer::Done(read.map(OpValue::Read)),
+            TypedBody::Reply { reply: Err(error), .. } => *error,
+            TypedBody::Request { .. } | TypedBody::Peer(_) => unreachable!("only replies are asked for"),
         }
     }
 
@@ -93,7 +95,7 @@ impl Payload for Body {
         unreachable!("this repository's node uses no services")
     }
 
-    fn of_service(_body: &Json) -> Body {
+    fn of_service(_body: &Json) -> TypedBody {
         unreachable!("this repository's node uses no services")
     }
 }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use node::{Time, TimerQueue};
 
-use super::payload::Body;
+use super::payload::TypedBody;
 use crate::harness::address::{Address, NodeId};
 use crate::harness::delays::StageDelays;
 use crate::harness::rng_streams::{Purpose, RngStream};
@@ -34,7 +34,7 @@ pub(super) struct Outbound {
     /// When the network reads it.
     pub(super) at: Time,
     pub(super) dest: Address,
-    pub(super) body: Body,
+    pub(super) body: TypedBody,
 }
 
 impl Pipes {
@@ -55,7 +55,7 @@ impl Pipes {
         now: Time,
         node: NodeId,
         stages: &StageDelays,
-        messages: &mut Vec<(Address, Body)>,
+        messages: &mut Vec<(Address, TypedBody)>,
     ) {
         let pipe = &mut self.pipes[node.index()];
         if pipe.is_closed || messages.is_empty() {
@@ -126,7 +126,7 @@ mod tests {
     }
 
     fn write(pipes: &mut Pipes, now: Time, node: u32, clients: impl IntoIterator<Item = u32>) {
-        let read = |client| (Address::Client(ClientId(client)), Body::request(&Call::plain("read"), 1));
+        let read = |client| (Address::Client(ClientId(client)), TypedBody::request(&Call::plain("read"), 1));
         pipes.write(now, NodeId(node), stages(), &mut clients.into_iter().map(read).collect());
     }
 

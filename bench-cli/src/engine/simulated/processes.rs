@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 use node::{Node, STALL, Time, TimerQueue};
 
-use super::payload::Body;
+use super::payload::TypedBody;
 use crate::harness::address::{Address, NodeId};
 use crate::harness::delays::{HostDelays, RecentDeliveries, StageDelays};
 use crate::harness::rng_streams::{Purpose, RngStream};
@@ -15,7 +15,7 @@ use crate::harness::rng_streams::{Purpose, RngStream};
 /// All processes.
 #[derive(Debug)]
 pub(super) struct Processes {
-    processes: Vec<Process>,
+    processes: Vec<BundledProcess>,
     /// When each is launched, or wakes next.
     timers: TimerQueue<Time>,
     delays: &'static HostDelays,
@@ -24,7 +24,7 @@ pub(super) struct Processes {
 }
 
 #[derive(Debug)]
-struct Process {
+struct BundledProcess {
     /// `None` until the launch, and after a kill.
     node: Option<Node>,
     stdin: Stdin,
@@ -62,7 +62,7 @@ pub(super) struct Inbound {
     /// When the node can read it, if it is awake then.
     readable_at: Time,
     pub(super) src: Address,
-    pub(super) body: Body,
+    pub(super) body: TypedBody,
 }
 
 impl Processes {
@@ -77,7 +77,7 @@ impl Processes {
         for (at, node) in launches {
             timers.set(node.index(), at);
         }
-        let process = || Process { node: None, stdin: Stdin::default(), timer: None, paused_at: None };
+        let process = || BundledProcess { node: None, stdin: Stdin::default(), timer: None, paused_at: None };
         let processes = (0..nodes).map(|_| process()).collect();
         Processes {
             processes,
@@ -95,7 +95,7 @@ impl Processes {
 
     /// This node and its standard input, once it is launched.
     pub(super) fn awake(&mut self, id: NodeId) -> Option<(&mut Node, &mut Stdin)> {
-        let Process { node, stdin, .. } = &mut self.processes[id.index()];
+        let BundledProcess { node, stdin, .. } = &mut self.processes[id.index()];
         node.as_mut().map(|node| (node, stdin))
     }
 
@@ -150,7 +150,7 @@ impl Processes {
     }
 
     /// Writes a message to a launched node's standard input.
-    pub(super) fn deliver(&mut self, now: Time, id: NodeId, src: Address, body: Body) {
+    pub(super) fn deliver(&mut self, now: Time, id: NodeId, src: Address, body: TypedBody) {
         self.recent.on_delivery(now, id);
         let stages = self.stages(now);
         let process = &mut self.processes[id.index()];
@@ -176,7 +176,7 @@ impl Processes {
     /// Puts the node to sleep until the next message or its deadline.
     pub(super) fn sleep(&mut self, now: Time, id: NodeId, deadline: Option<Time>) {
         let stages = self.stages(now);
-        let Process { stdin, timer, .. } = &mut self.processes[id.index()];
+        let BundledProcess { stdin, timer, .. } = &mut self.processes[id.index()];
         let message = match stdin.messages.front() {
             Some(inbound) => stages.wakeup.after(inbound.readable_at, &mut self.rng),
             None => Time::NEVER,
@@ -221,7 +221,7 @@ mod tests {
     }
 
     fn deliver_read(processes: &mut Processes, now: Time) {
-        processes.deliver(now, ID, Address::Client(ClientId(0)), Body::request(&Call::plain("read"), 1));
+        processes.deliver(now, ID, Address::Client(ClientId(0)), TypedBody::request(&Call::plain("read"), 1));
     }
 
     fn read(processes: &mut Processes, now: Time) -> Option<(Inbound, bool)> {

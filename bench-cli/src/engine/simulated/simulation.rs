@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use node::{Incarnation, Node, Recovery, Reply, ReplyTo, Start, Time, Transmit, Values};
 
-use super::payload::{self, Body};
+use super::payload::{self, TypedBody};
 use super::pipes::{Outbound, Pipes};
 use super::processes::{Inbound, Processes};
 use crate::harness::address::{Address, ClientId, NodeId};
@@ -17,7 +17,7 @@ use crate::harness::launch;
 use crate::harness::message_counts::MessageCounts;
 use crate::harness::network::Delivery;
 use crate::harness::results::{self, Plots};
-use crate::harness::run::{Phase, ProcessAction, Run, SetupError};
+use crate::harness::run::{ProcessAction, Run, RunPhase, SetupError};
 use crate::record::{self, Figures, StableLatencies};
 use crate::runner::Journal;
 use crate::spec::settings::{Fault, Settings, node_names};
@@ -69,7 +69,7 @@ pub enum Storage {
 /// A run in virtual time.
 #[derive(Debug)]
 pub struct Simulation {
-    run: Run<Body>,
+    run: Run<TypedBody>,
     processes: Processes,
     pipes: Pipes,
     config: node::Config,
@@ -78,7 +78,7 @@ pub struct Simulation {
     /// The clients that the awake node has not answered yet, in the order of their requests.
     unanswered: VecDeque<ClientId>,
     /// What the awake node has written.
-    written: Vec<(Address, Body)>,
+    written: Vec<(Address, TypedBody)>,
     /// What each client is called. A constant name will do, because `unanswered` knows them.
     client_name: Arc<str>,
     /// Each node's values in the history, in the order in which its reads list them.
@@ -138,7 +138,7 @@ impl Simulation {
     pub fn run_to_end(&mut self) -> Result<(), SetupError> {
         while !self.run.is_over() && self.step(None) {}
         match self.run.phase() {
-            Phase::Failed(error) => Err(error.clone()),
+            RunPhase::Failed(error) => Err(error.clone()),
             _ => Ok(()),
         }
     }
@@ -215,7 +215,7 @@ impl Simulation {
     }
 
     /// Notes a message that is delivered now.
-    fn note(&mut self, way: (Address, Address), sent: Time, body: &Body) {
+    fn note(&mut self, way: (Address, Address), sent: Time, body: &TypedBody) {
         if let Some(journal) = &mut self.journal {
             let text = body.to_json(self.run.history());
             journal.deliver(way, (sent, self.now), text.into(), None);
@@ -245,16 +245,16 @@ impl Simulation {
         let values = &mut self.values[id.index()];
         while let Some((Inbound { src, body, .. }, is_late)) = stdin.poll(now) {
             match (body, src) {
-                (Body::Request { request, .. }, Address::Client(_))
+                (TypedBody::Request { request, .. }, Address::Client(_))
                     if is_late && !matches!(request, node::Request::Init { .. }) =>
                 {
                     node.on_late_request(now, request);
                 }
-                (Body::Request { request, msg_id }, Address::Client(client)) => {
+                (TypedBody::Request { request, msg_id }, Address::Client(client)) => {
                     self.unanswered.push_back(client);
                     node.on_request(now, ReplyTo { client: self.client_name.clone(), msg_id }, request);
                 }
-                (Body::Peer(message), Address::Node(from)) => {
+                (TypedBody::Peer(message), Address::Node(from)) => {
                     node.on_message(now, from, message);
                 }
                 _ => {}
@@ -271,7 +271,7 @@ impl Simulation {
         }
         while let Some(transmit) = node.poll_transmit() {
             self.written.extend(match transmit {
-                Transmit::ToPeer { to, message } => Some((Address::Node(to), Body::Peer(message))),
+                Transmit::ToPeer { to, message } => Some((Address::Node(to), TypedBody::Peer(message))),
                 Transmit::ToClient { to, reply } => {
                     if let Reply::ReadOk { len } = reply {
                         let history = self.run.history_mut();
@@ -282,7 +282,7 @@ impl Simulation {
                     }
                     // A node answers requests in the order in which it has read them.
                     let client = self.unanswered.pop_front().map(Address::Client);
-                    client.map(|client| (client, Body::reply_to(to.msg_id, reply, *values)))
+                    client.map(|client| (client, TypedBody::reply_to(to.msg_id, reply, *values)))
                 }
             });
         }
@@ -295,7 +295,7 @@ impl Simulation {
         self.values[id.index()] = None;
         let seed = self.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(u64::from(id.0));
         let mut node = Node::new(self.config, self.now, seed);
-        let is_first = matches!(self.run.phase(), Phase::Init(_));
+        let is_first = matches!(self.run.phase(), RunPhase::Init(_));
         let log = self.logs.as_ref().map(|logs| logs[id.index()].clone());
         if !is_first || log.is_some() {
             node.recover(Recovery {

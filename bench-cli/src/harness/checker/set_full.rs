@@ -90,7 +90,7 @@ pub fn quantile<T: Copy>(sorted: &[T], point: f64) -> Option<T> {
 
 /// The state of one value. Events are given by their indices.
 #[derive(Clone, Copy, Debug)]
-struct State {
+struct ValueState {
     element: Element,
     /// The invocation of its broadcast. Reads that completed before it do not count.
     added: u32,
@@ -108,7 +108,7 @@ struct State {
 const NEVER: u32 = u32::MAX;
 
 /// Successive reads of one process whose lists extend each other.
-struct Series {
+struct ReadSequence {
     /// `None` if the node replied without a list.
     log: Option<LogId>,
     reads: Vec<Read>,
@@ -121,7 +121,7 @@ struct Read {
     len: u32,
 }
 
-impl Series {
+impl ReadSequence {
     fn last(&self) -> Read {
         *self.reads.last().expect("a series begins with a read")
     }
@@ -133,20 +133,20 @@ pub fn check(history: &History) -> SetFull {
     for (number, series) in (0..).zip(series) {
         observe(history, &mut states, &series, number);
     }
-    let mut states: Vec<State> = states.into_values().collect();
+    let mut states: Vec<ValueState> = states.into_values().collect();
     states.sort_unstable_by_key(|state| state.element);
     summarise(history, states.iter())
 }
 
 /// Every value with its broadcast, and every series of reads.
-fn gather(history: &History) -> (FxHashMap<Element, State>, Vec<Series>) {
-    let mut states: FxHashMap<Element, State> = FxHashMap::default();
-    let mut series: Vec<Series> = Vec::new();
+fn gather(history: &History) -> (FxHashMap<Element, ValueState>, Vec<ReadSequence>) {
+    let mut states: FxHashMap<Element, ValueState> = FxHashMap::default();
+    let mut series: Vec<ReadSequence> = Vec::new();
     let mut current: FxHashMap<Process, usize> = FxHashMap::default();
     for (index, event) in (0..).zip(history.events()) {
         match (event.function, event.kind, &event.value) {
             (_, Kind::Invoke, &OpValue::Element(element)) => {
-                states.insert(element, State::added(element, index));
+                states.insert(element, ValueState::added(element, index));
             }
             (_, Kind::Ok, OpValue::Element(element)) => {
                 if let Some(state) = states.get_mut(element) {
@@ -159,12 +159,12 @@ fn gather(history: &History) -> (FxHashMap<Element, State>, Vec<Series>) {
                     _ => (None, 0),
                 };
                 let extended = current.get(&event.process).copied().filter(|&at| {
-                    let series: &Series = &series[at];
+                    let series: &ReadSequence = &series[at];
                     series.log == log && series.last().len <= len
                 });
                 let at = extended.unwrap_or_else(|| {
                     current.insert(event.process, series.len());
-                    series.push(Series { log, reads: Vec::new() });
+                    series.push(ReadSequence { log, reads: Vec::new() });
                     series.len() - 1
                 });
                 series[at].reads.push(Read { invoked: event.invocation, completed: index, len });
@@ -176,7 +176,12 @@ fn gather(history: &History) -> (FxHashMap<Element, State>, Vec<Series>) {
 }
 
 /// Records for every value which reads of a series saw it and which missed it.
-fn observe(history: &History, states: &mut FxHashMap<Element, State>, series: &Series, number: u32) {
+fn observe(
+    history: &History,
+    states: &mut FxHashMap<Element, ValueState>,
+    series: &ReadSequence,
+    number: u32,
+) {
     let log = series.log.map_or(&[][..], |log| history.log(log));
     let mut visited = 0;
     for (place, read) in series.reads.iter().enumerate() {
@@ -192,14 +197,14 @@ fn observe(history: &History, states: &mut FxHashMap<Element, State>, series: &S
     states.values_mut().filter(|state| state.listed_by != number).for_each(|state| state.miss(series.last()));
 }
 
-impl State {
+impl ValueState {
     /// The state when the broadcast of the value begins.
-    fn added(element: Element, index: u32) -> State {
-        State { element, added: index, known: NEVER, last_present: 0, last_absent: 0, listed_by: NEVER }
+    fn added(element: Element, index: u32) -> ValueState {
+        ValueState { element, added: index, known: NEVER, last_present: 0, last_absent: 0, listed_by: NEVER }
     }
 
     /// A series lists the value from its read at `place` on.
-    fn observe(&mut self, series: &Series, place: usize) {
+    fn observe(&mut self, series: &ReadSequence, place: usize) {
         let (without, with) = series.reads.split_at(place);
         // A node may list a value before its broadcast.
         if let Some(first) = with.iter().find(|read| read.completed > self.added) {
@@ -224,7 +229,7 @@ impl State {
     }
 }
 
-fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a State>) -> SetFull {
+fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>) -> SetFull {
     let time = |index: u32| history.event(index).time;
     let mut result = SetFull::default();
     let (mut stable_latencies, mut stale) = (Vec::new(), Vec::new());

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use super::set_full::SetFull;
-use super::story::{Moment, Picture, Row, Story, list};
+use super::story::{Diagram, Moment, Story, ValueRow, list};
 use super::validity::Validity;
 use crate::harness::history::{Element, History, Kind, OpValue, Process};
 use crate::harness::workload::Function;
@@ -87,15 +87,15 @@ fn last_reads(history: &History) -> Vec<LastRead> {
 }
 
 /// Which node lacks which of the first missing values.
-fn picture(history: &History, missing: &[Element], reads: &[LastRead]) -> Picture {
+fn picture(history: &History, missing: &[Element], reads: &[LastRead]) -> Diagram {
     const SHOWN: usize = 8;
     let missing = &missing[..missing.len().min(SHOWN)];
     let row = |read: &LastRead| {
         let cell = |value| if read.values.contains(value) { ("✓", false) } else { ("missing", true) };
         let values = missing.iter().map(cell).map(|(text, is_missing)| (text.to_owned(), is_missing));
-        Row { name: read.node.clone(), values: values.collect() }
+        ValueRow { name: read.node.clone(), values: values.collect() }
     };
     let values = missing.iter().map(|&value| (history.edn(value).to_string(), false)).collect();
-    let header = Row { name: "value".to_owned(), values };
-    Picture::Rows(std::iter::once(header).chain(reads.iter().map(row)).collect())
+    let header = ValueRow { name: "value".to_owned(), values };
+    Diagram::Rows(std::iter::once(header).chain(reads.iter().map(row)).collect())
 }

@@ -34,7 +34,7 @@ pub struct Story {
     /// The operations that prove it.
     pub moments: Vec<Moment>,
     /// What shows it best.
-    pub picture: Picture,
+    pub picture: Diagram,
     /// The values that a message about it contains.
     pub subjects: Vec<Json>,
     /// The last reads of the nodes that lack the value, if it is one of a set.
@@ -56,19 +56,19 @@ pub struct Moment {
 
 /// What shows a fault best.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub enum Picture {
+pub enum Diagram {
     /// The operations over time.
     #[default]
     Timeline,
     /// A cycle: each operation came before the next one, as its remark says, and the last before the first.
     Cycle,
     /// Rows of values, such as a log with its offsets.
-    Rows(Vec<Row>),
+    Rows(Vec<ValueRow>),
 }
 
 /// A row of values.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Row {
+pub struct ValueRow {
     /// Its name.
     pub name: String,
     /// The values, and whether each is part of the fault.

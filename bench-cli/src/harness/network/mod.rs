@@ -93,14 +93,14 @@ pub struct Network<M> {
 #[derive(Debug)]
 struct Inbox<M> {
     /// The messages that wait, in the order of their deadlines, and of their numbers if these are equal.
-    waiting: VecDeque<Message<M>>,
+    waiting: VecDeque<InFlight<M>>,
     /// The message that the delivery thread has taken, and its [`Delivery::due`].
-    taken: Option<(Time, Message<M>)>,
+    taken: Option<(Time, InFlight<M>)>,
     is_paused: bool,
 }
 
 #[derive(Debug)]
-struct Message<M> {
+struct InFlight<M> {
     deadline: Time,
     id: u64,
     src: Address,
@@ -145,10 +145,10 @@ impl<M: Clone> Network<M> {
         self.lose(now, dest, taken.into_iter().chain(waiting), why);
     }
 
-    fn lose(&mut self, at: Time, dest: NodeId, messages: impl IntoIterator<Item = Message<M>>, why: Loss) {
+    fn lose(&mut self, at: Time, dest: NodeId, messages: impl IntoIterator<Item = InFlight<M>>, why: Loss) {
         let dest = Address::Node(dest);
         let messages = messages.into_iter();
-        self.lost.extend(messages.map(|Message { src, sent, payload, .. }| Lost {
+        self.lost.extend(messages.map(|InFlight { src, sent, payload, .. }| Lost {
             src,
             dest,
             payload,
@@ -168,7 +168,7 @@ impl<M: Clone> Network<M> {
         let id = self.count_sent(src, Address::Node(dest));
         if matches!(src, Address::Node(_)) && self.faults.any() {
             if self.rng.chance(self.faults.loss) {
-                let message = Message { deadline: now, id, src, sent: now, payload };
+                let message = InFlight { deadline: now, id, src, sent: now, payload };
                 return self.lose(now, dest, [message], Loss::Chance);
             }
             if self.rng.chance(self.faults.duplication) {
@@ -183,7 +183,7 @@ impl<M: Clone> Network<M> {
             Address::Client(_) => now,
             Address::Node(_) | Address::Service(_) => self.latency.after(now, &mut self.rng),
         };
-        let message = Message { deadline, id, src, sent: now, payload };
+        let message = InFlight { deadline, id, src, sent: now, payload };
         let inbox = &mut self.inboxes[dest.index()];
         if inbox.taken.is_some() || inbox.is_paused {
             let key = (deadline, id);
@@ -214,7 +214,7 @@ impl<M: Clone> Network<M> {
         let dest = NodeId(self.wake_ups.due((now, u64::MAX))? as u32);
         let taken = self.inboxes[dest.index()].taken.take();
         let (due, message) = taken.expect("a delivery thread sleeps only when it has taken a message");
-        let Message { id, src, sent, payload, .. } = message;
+        let InFlight { id, src, sent, payload, .. } = message;
         match src {
             Address::Client(_) => {
                 self.counts.clients.received += 1;
@@ -233,7 +233,7 @@ impl<M: Clone> Network<M> {
     /// The message that a node gets next, whatever else is sent to it, if its delivery thread has taken one:
     /// when, its number, its sender and its content.
     pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &M)> {
-        let (_, Message { id, src, payload, .. }) = self.inboxes[node.index()].taken.as_ref()?;
+        let (_, InFlight { id, src, payload, .. }) = self.inboxes[node.index()].taken.as_ref()?;
         Some((self.wake_ups.get(node.index()).0, *id, *src, payload))
     }
 
@@ -279,12 +279,12 @@ impl<M: Clone> Network<M> {
         self.wake_ups.set(node.index(), Deadline::NEVER);
     }
 
-    fn is_cut_off(&self, node: NodeId, message: &Message<M>) -> bool {
+    fn is_cut_off(&self, node: NodeId, message: &InFlight<M>) -> bool {
         matches!(message.src, Address::Node(src) if self.cut_links.contains(&(src, node)))
     }
 
     /// The delivery thread takes this message, and sleeps until it is due.
-    fn take(&mut self, now: Time, free: Time, node: NodeId, message: Message<M>) {
+    fn take(&mut self, now: Time, free: Time, node: NodeId, message: InFlight<M>) {
         let wakes_from = after_whole_millis(now, message.deadline);
         let sleeps = wakes_from > now;
         let at = match self.timing.overshoot {

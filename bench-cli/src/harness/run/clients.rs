@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use node::Time;
 
-use super::{INIT_TIMEOUT, Phase, Run, SetupError, Unheard};
+use super::{INIT_TIMEOUT, Run, RunPhase, SetupError, Unheard};
 use crate::harness::address::{Address, ClientId, NodeId};
 use crate::harness::payload::{Payload, Reply, fields, short};
 use crate::json::Object;
@@ -205,9 +205,9 @@ impl<P: Payload> Run<P> {
             return self.fail(SetupError::Refused { node, rpc: request, answer });
         }
         match &mut self.phase {
-            Phase::Init(1) => self.begin_set_up(now),
-            Phase::SetUp(1) => self.phase = Phase::Main,
-            Phase::Init(left) | Phase::SetUp(left) => *left -= 1,
+            RunPhase::Init(1) => self.begin_set_up(now),
+            RunPhase::SetUp(1) => self.phase = RunPhase::Main,
+            RunPhase::Init(left) | RunPhase::SetUp(left) => *left -= 1,
             _ => {}
         }
     }

@@ -8,9 +8,9 @@ use node::Time;
 use super::Run;
 use crate::edn::Value;
 use crate::harness::address::{ClientId, NodeId};
-use crate::harness::generator::Step;
+use crate::harness::generator::Due;
 use crate::harness::history::{Kind, OpValue, Operation, Process};
-use crate::harness::partition::{Grudge, Kind as PartitionKind};
+use crate::harness::partition::{Grudge, PartitionKind};
 use crate::harness::payload::Payload;
 use crate::harness::settings::Fault;
 use crate::harness::targets::Targets;
@@ -42,7 +42,7 @@ enum ProcessState {
 
 /// The nemesis: one operation at a time.
 #[derive(Debug)]
-pub(super) struct Nemesis {
+pub(super) struct NemesisState {
     processes: Vec<ProcessState>,
     /// What the driver has not done yet.
     actions: VecDeque<(NodeId, ProcessAction)>,
@@ -51,7 +51,7 @@ pub(super) struct Nemesis {
     /// When nodes that died by themselves start again, or [`Time::NEVER`].
     restart: Time,
     /// What ends all faults after the time limit. Filled when that begins.
-    last: Option<VecDeque<Step>>,
+    last: Option<VecDeque<Due>>,
 }
 
 /// A start of killed nodes.
@@ -64,9 +64,9 @@ struct Starting {
     results: Vec<&'static str>,
 }
 
-impl Nemesis {
-    pub(super) fn new(nodes: usize) -> Nemesis {
-        Nemesis {
+impl NemesisState {
+    pub(super) fn new(nodes: usize) -> NemesisState {
+        NemesisState {
             processes: vec![ProcessState::Running; nodes],
             actions: VecDeque::new(),
             starting: None,
@@ -124,15 +124,15 @@ impl<P: Payload> Run<P> {
     }
 
     /// Performs one step of the nemesis.
-    pub(super) fn inject(&mut self, now: Time, step: Step) {
+    pub(super) fn inject(&mut self, now: Time, step: Due) {
         match step {
-            Step::StartPartition(kind) => self.start_partition(now, kind),
-            Step::StopPartition => self.stop_partition(now),
-            Step::Kill(targets) => self.change_processes(now, targets, ProcessAction::Kill),
-            Step::Pause(targets) => self.change_processes(now, targets, ProcessAction::Pause),
-            Step::Resume => self.change_processes(now, Targets::All, ProcessAction::Resume),
-            Step::Start => self.start_all(now),
-            Step::Operate | Step::Wait(_) | Step::Blocked | Step::Exhausted => {}
+            Due::StartPartition(kind) => self.start_partition(now, kind),
+            Due::StopPartition => self.stop_partition(now),
+            Due::Kill(targets) => self.change_processes(now, targets, ProcessAction::Kill),
+            Due::Pause(targets) => self.change_processes(now, targets, ProcessAction::Pause),
+            Due::Resume => self.change_processes(now, Targets::All, ProcessAction::Resume),
+            Due::Start => self.start_all(now),
+            Due::Operate | Due::Wait(_) | Due::Blocked | Due::Exhausted => {}
         }
     }
 
@@ -141,9 +141,9 @@ impl<P: Payload> Run<P> {
         let faults = self.settings.nemesis.faults;
         self.nemesis.last.get_or_insert_with(|| {
             let ends = [
-                (Fault::Partition, Step::StopPartition),
-                (Fault::Pause, Step::Resume),
-                (Fault::Kill, Step::Start),
+                (Fault::Partition, Due::StopPartition),
+                (Fault::Pause, Due::Resume),
+                (Fault::Kill, Due::Start),
             ];
             ends.into_iter().filter(|(fault, _)| faults.contains(*fault)).map(|(_, end)| end).collect()
         });

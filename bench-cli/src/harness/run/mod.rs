@@ -17,7 +17,7 @@ use std::time::Duration;
 use node::Time;
 
 use self::clients::{Client, Owner, Timeout};
-use self::faults::Nemesis;
+use self::faults::NemesisState;
 pub use self::faults::ProcessAction;
 use self::operations::Thread;
 pub use self::operations::Turn;
@@ -37,7 +37,7 @@ const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The phase of a run.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Phase {
+pub enum RunPhase {
     /// Nodes start and receive `init`. This many have not replied.
     Init(usize),
     /// Nodes receive the workload's own first request. This many have not replied.
@@ -133,10 +133,10 @@ pub struct Run<P> {
     next_thread: usize,
     generator: Generator,
     workload: Box<dyn Workload>,
-    nemesis: Nemesis,
+    nemesis: NemesisState,
     history: History,
     timeouts: VecDeque<Timeout>,
-    phase: Phase,
+    phase: RunPhase,
     /// When the phase itself must act, or [`Time::NEVER`].
     wake: Time,
     /// The origin of the history's times.
@@ -167,10 +167,10 @@ impl<P: Payload> Run<P> {
             next_thread: 0,
             workload: settings.workload.clients(&settings, &mut generator.rng),
             generator,
-            nemesis: Nemesis::new(nodes),
+            nemesis: NemesisState::new(nodes),
             history,
             timeouts: VecDeque::new(),
-            phase: Phase::Init(nodes),
+            phase: RunPhase::Init(nodes),
             wake: Time::NEVER,
             origin: Time::ZERO,
             settings,
@@ -184,13 +184,13 @@ impl<P: Payload> Run<P> {
     }
 
     /// The current phase.
-    pub fn phase(&self) -> &Phase {
+    pub fn phase(&self) -> &RunPhase {
         &self.phase
     }
 
     /// Whether the run is done or has failed.
     pub fn is_over(&self) -> bool {
-        matches!(self.phase, Phase::Done | Phase::Failed(_))
+        matches!(self.phase, RunPhase::Done | RunPhase::Failed(_))
     }
 
     /// The history so far.
@@ -220,7 +220,7 @@ impl<P: Payload> Run<P> {
 
     /// A node has started. It receives the messages that others have already sent, and `init`.
     pub fn handle_started(&mut self, now: Time, node: NodeId) {
-        let owner = if matches!(self.phase, Phase::Init(_)) {
+        let owner = if matches!(self.phase, RunPhase::Init(_)) {
             self.network.resume(now, node);
             Owner::Init(node)
         } else {
@@ -278,7 +278,8 @@ impl<P: Payload> Run<P> {
 
     /// Before this time, nodes get no messages but those that are on their way, whatever they do now.
     pub fn quiet_until(&mut self, now: Time) -> Time {
-        let is_planned = matches!(self.phase, Phase::Main | Phase::Recovery(_)) && self.free_threads > 0;
+        let is_planned =
+            matches!(self.phase, RunPhase::Main | RunPhase::Recovery(_)) && self.free_threads > 0;
         // Otherwise, a reply can make a client send its next request at once.
         if is_planned { self.next_timeout().min(now + self.settings.latency.shortest()) } else { now }
     }
@@ -327,10 +328,10 @@ impl<P: Payload> Run<P> {
     fn begin_set_up(&mut self, now: Time) {
         self.origin = now;
         let Some(call) = self.workload.set_up(&self.names) else {
-            self.phase = Phase::Main;
+            self.phase = RunPhase::Main;
             return;
         };
-        self.phase = Phase::SetUp(self.names.len());
+        self.phase = RunPhase::SetUp(self.names.len());
         for node in (0..self.names.len() as u32).map(NodeId) {
             let client = self.open_client(Owner::Setup(node));
             self.call(now, client, node, call.kind, |msg_id| P::request(&call, msg_id));
@@ -338,7 +339,7 @@ impl<P: Payload> Run<P> {
     }
 
     fn fail(&mut self, error: SetupError) {
-        self.phase = Phase::Failed(error);
+        self.phase = RunPhase::Failed(error);
         self.wake = Time::NEVER;
         self.timeouts.clear();
     }

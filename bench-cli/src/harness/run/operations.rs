@@ -3,10 +3,10 @@
 use node::Time;
 
 use super::clients::Owner;
-use super::{Phase, Run};
+use super::{Run, RunPhase};
 use crate::edn::Value;
 use crate::harness::address::{ClientId, NodeId};
-use crate::harness::generator::Step as Due;
+use crate::harness::generator::Due;
 use crate::harness::history::TIMED_OUT;
 use crate::harness::history::{Element, Kind, Op, OpValue, Operation, OperationError, Process};
 use crate::harness::payload::{Payload, Reply, error_meaning, short};
@@ -80,12 +80,12 @@ impl<P: Payload> Run<P> {
     }
 
     /// Does what is due in this phase. Returns the next phase if this one is over.
-    fn work(&mut self, now: Time) -> Option<Phase> {
+    fn work(&mut self, now: Time) -> Option<RunPhase> {
         self.wake = Time::NEVER;
         match self.phase {
-            Phase::Init(_) | Phase::SetUp(_) | Phase::Done | Phase::Failed(_) => None,
-            Phase::Main => self.operate(now).then_some(Phase::Draining),
-            Phase::Draining => {
+            RunPhase::Init(_) | RunPhase::SetUp(_) | RunPhase::Done | RunPhase::Failed(_) => None,
+            RunPhase::Main => self.operate(now).then_some(RunPhase::Draining),
+            RunPhase::Draining => {
                 let is_busy = self.free_threads < self.threads.len()
                     || !self.nemesis.is_free()
                     || self.nemesis.has_restart();
@@ -93,24 +93,24 @@ impl<P: Payload> Run<P> {
                     return None;
                 }
                 if self.workload.last(FinalTurn::default(), &mut self.generator.rng).is_none() {
-                    return Some(Phase::Done);
+                    return Some(RunPhase::Done);
                 }
-                self.end_faults(now).then(|| Phase::Recovery(now + self.settings.recovery))
+                self.end_faults(now).then(|| RunPhase::Recovery(now + self.settings.recovery))
             }
-            Phase::Recovery(until) if now < until => {
+            RunPhase::Recovery(until) if now < until => {
                 self.wake = until;
                 None
             }
-            Phase::Recovery(since) => {
+            RunPhase::Recovery(since) => {
                 let mut order: Vec<usize> = (0..self.threads.len()).collect();
                 self.generator.nemesis_rng.shuffle(&mut order);
-                Some(Phase::Final { since, order })
+                Some(RunPhase::Final { since, order })
             }
-            Phase::Final { since, ref mut order } => {
+            RunPhase::Final { since, ref mut order } => {
                 let order = std::mem::take(order);
                 let is_over = self.operate_last(now, since, &order);
-                self.phase = Phase::Final { since, order };
-                is_over.then_some(Phase::Done)
+                self.phase = RunPhase::Final { since, order };
+                is_over.then_some(RunPhase::Done)
             }
         }
     }

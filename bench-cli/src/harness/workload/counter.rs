@@ -182,8 +182,8 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<S
     let mut values: Vec<(String, bool)> =
         sums.iter().map(|(name, sum)| (format!("{name}: {sum}"), missing.contains(&name))).collect();
     values.push((format!("all: {total}"), false));
-    let own = Row { name: format!("{node} read"), values: vec![(value.to_string(), true)] };
-    let picture = Picture::Rows(vec![Row { name: "added at".to_owned(), values }, own]);
+    let own = ValueRow { name: format!("{node} read"), values: vec![(value.to_string(), true)] };
+    let picture = Diagram::Rows(vec![ValueRow { name: "added at".to_owned(), values }, own]);
     let missing = list(missing.iter());
     let details: [(&str, &dyn Display); 4] =
         [("node", &node), ("value", &value), ("accepted", &accepted), ("missing", &missing)];

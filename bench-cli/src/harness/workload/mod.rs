@@ -206,8 +206,10 @@ impl WorkloadKind {
             WorkloadKind::GSet => Box::new(set::Set::new(None, rng)),
             WorkloadKind::GCounter => Box::new(counter::Counter { shrinks: false }),
             WorkloadKind::PnCounter => Box::new(counter::Counter { shrinks: true }),
-            WorkloadKind::TxnListAppend => Box::new(txn::Transactions::new(txn::Store::Lists, settings)),
-            WorkloadKind::TxnRwRegister => Box::new(txn::Transactions::new(txn::Store::Registers, settings)),
+            WorkloadKind::TxnListAppend => Box::new(txn::Transactions::new(txn::KeyType::Lists, settings)),
+            WorkloadKind::TxnRwRegister => {
+                Box::new(txn::Transactions::new(txn::KeyType::Registers, settings))
+            }
             WorkloadKind::Kafka => Box::new(kafka::Kafka::new(settings)),
             WorkloadKind::LinKv => Box::new(lin_kv::LinKv::new(settings)),
         }
@@ -247,8 +249,8 @@ impl WorkloadKind {
             WorkloadKind::Echo => echo::check(history),
             WorkloadKind::UniqueIds => unique_ids::check(history),
             WorkloadKind::GCounter | WorkloadKind::PnCounter => counter::check(history),
-            WorkloadKind::TxnListAppend => txn::check(txn::Store::Lists, history, models),
-            WorkloadKind::TxnRwRegister => txn::check(txn::Store::Registers, history, models),
+            WorkloadKind::TxnListAppend => txn::check(txn::KeyType::Lists, history, models),
+            WorkloadKind::TxnRwRegister => txn::check(txn::KeyType::Registers, history, models),
             WorkloadKind::Kafka => kafka::check(history),
             WorkloadKind::LinKv => lin_kv::check(history),
         }

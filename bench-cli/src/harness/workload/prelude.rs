@@ -2,7 +2,7 @@
 
 pub(super) use super::{Caller, Errors, FinalTurn, Function, Step, Workload};
 pub(super) use crate::edn::Value;
-pub(super) use crate::harness::checker::story::{Moment, Picture, Row, Story, list, merged};
+pub(super) use crate::harness::checker::story::{Diagram, Moment, Story, ValueRow, list, merged};
 pub(super) use crate::harness::checker::{Validity, WorkloadResult};
 pub(super) use crate::harness::history::{History, Kind, Op, OpValue, Operation, Process};
 pub(super) use crate::harness::history_file;

@@ -9,10 +9,10 @@ use std::ops::Range;
 
 use anyhow::ensure;
 
-use self::curves::Curve;
+use self::curves::FrontierCurve;
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Note, Point};
+use super::canvas::{Canvas, Note, Position};
 use super::labels::Labels;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
@@ -20,7 +20,7 @@ use super::multiples::multiples;
 use super::recommended::Recommended;
 use super::runs::{self, nothing_to_draw};
 use super::style::{self, INK, MUTED};
-use crate::analysis::pareto::{self, Fronts, Latency};
+use crate::analysis::pareto::{self, FrontLatency, Fronts};
 use crate::analysis::published::{Published, best_known};
 use crate::analysis::{Figure, Series};
 use crate::model::Cluster;
@@ -65,14 +65,14 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
         for (series, legend) in scene.rows.iter().zip(&legends) {
             legend.draw(canvas, (MARGIN, top));
             top += legend.height();
-            for (place, which) in (0..).zip(Latency::ALL) {
+            for (place, which) in (0..).zip(FrontLatency::ALL) {
                 let (column, row) = (place % columns, place / columns);
                 let left = MARGIN + axes::LEFT + column * (axes::LEFT + chart.0 + MARGIN);
                 let top = top + CHART_TITLE + row * panel_height;
                 layout::chart_title(canvas, (left, top), &format!("{} {latency}", which.title()));
                 let axes = scene.axes(which, (left, top), chart);
                 let labels = Labels::within(&axes);
-                scene.draw_panel(&mut Panel { canvas, labels, axes, which, room }, series.clone());
+                scene.draw_panel(&mut FrontierPanel { canvas, labels, axes, which, room }, series.clone());
             }
             top += rows * panel_height;
         }
@@ -80,7 +80,7 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
 }
 
 /// What a panel shows of each latency.
-impl Latency {
+impl FrontLatency {
     /// The latency and the messages of a run on logarithmic axes: a latency of 0, which is less than half a
     /// millisecond, is at 1 ms.
     fn at(self, run: &RunRecord) -> (f64, f64) {
@@ -90,8 +90,8 @@ impl Latency {
 
     fn published(self, one: &Published) -> f64 {
         match self {
-            Latency::Median => one.median_ms,
-            Latency::Max => one.max_ms,
+            FrontLatency::Median => one.median_ms,
+            FrontLatency::Max => one.max_ms,
         }
     }
 
@@ -101,25 +101,25 @@ impl Latency {
 
     const fn title(self) -> &'static str {
         match self {
-            Latency::Median => "Median",
-            Latency::Max => "Maximum",
+            FrontLatency::Median => "Median",
+            FrontLatency::Max => "Maximum",
         }
     }
 }
 
 /// One of the two charts while it is drawn.
-struct Panel<'a> {
+struct FrontierPanel<'a> {
     canvas: &'a mut Canvas,
     labels: Labels,
     axes: Axes,
-    which: Latency,
+    which: FrontLatency,
     /// How many points each group of them may have.
     room: usize,
 }
 
 /// The contents of the plot.
 struct Scene<'a> {
-    curves: Vec<Curve<'a>>,
+    curves: Vec<FrontierCurve<'a>>,
     /// The curves of each row of panels.
     rows: Vec<Range<usize>>,
     /// The cluster whose models are drawn, if they apply and all runs had the same cluster.
@@ -140,12 +140,12 @@ impl<'a> Scene<'a> {
         // Rings around every point would tell nothing apart.
         let tells = standings.iter().filter_map(|standing| standing.fronts).any(is_beaten);
         standings.retain(|_| tells);
-        let mut curves: Vec<Curve<'a>> = Vec::new();
+        let mut curves: Vec<FrontierCurve<'a>> = Vec::new();
         let mut rows = Vec::new();
         for row in multiples(series) {
             let looks = row.iter().zip(style::of_series(row));
             let start = curves.len();
-            curves.extend(looks.map(|(series, look)| Curve::of(series, look, &standings)));
+            curves.extend(looks.map(|(series, look)| FrontierCurve::of(series, look, &standings)));
             rows.push(start..curves.len());
         }
         ensure!(curves.iter().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
@@ -173,7 +173,7 @@ impl<'a> Scene<'a> {
         if self.rows.len() > 1 {
             lines.push("Grey points are the medians of the series in other rows.".to_owned());
         }
-        if self.curves.iter().any(Curve::has_zero) {
+        if self.curves.iter().any(FrontierCurve::has_zero) {
             lines.push("Latencies of 0 are at 1 ms, since a logarithmic axis has no 0.".to_owned());
         }
         if self.cluster.is_some() {
@@ -199,7 +199,7 @@ impl<'a> Scene<'a> {
     }
 
     /// The axes that hold every point.
-    fn axes(&self, which: Latency, (left, top): (i32, i32), (width, height): (i32, i32)) -> Axes {
+    fn axes(&self, which: FrontLatency, (left, top): (i32, i32), (width, height): (i32, i32)) -> Axes {
         let runs = || self.curves.iter().flat_map(|curve| &curve.runs);
         let latencies = runs()
             .map(|run| which.at(run).0)
@@ -218,7 +218,7 @@ impl<'a> Scene<'a> {
         }
     }
 
-    fn draw_panel(&self, panel: &mut Panel<'_>, row: Range<usize>) {
+    fn draw_panel(&self, panel: &mut FrontierPanel<'_>, row: Range<usize>) {
         let own = &self.curves[row.clone()];
         panel.axes.draw(panel.canvas);
         // All that labels have to avoid comes before any label.
@@ -244,7 +244,7 @@ impl<'a> Scene<'a> {
 
 /// Outlines and fills the area in which configurations meet the limits, and names it at its upper right
 /// corner.
-fn draw_limits(panel: &mut Panel<'_>, limits: &Limits) {
+fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
     let axes = &panel.axes;
     let latency = panel.which.limit(limits);
     if latency.is_none() && limits.msgs_per_op.is_none() {
@@ -252,7 +252,7 @@ fn draw_limits(panel: &mut Panel<'_>, limits: &Limits) {
     }
     let latency = latency.unwrap_or(f64::INFINITY).min(axes.x.end);
     let msgs_per_op = limits.msgs_per_op.unwrap_or(f64::INFINITY).min(axes.y.end);
-    let corner: Point = axes.at(latency, msgs_per_op.max(axes.y.start));
+    let corner: Position = axes.at(latency, msgs_per_op.max(axes.y.start));
     let base = axes.at(axes.x.start, axes.y.start);
     panel.canvas.shade([(base.0, corner.1), (corner.0, base.1)], MUTED, 0.05);
     let edge = [(base.0, corner.1), corner, (corner.0, base.1)];
@@ -262,7 +262,7 @@ fn draw_limits(panel: &mut Panel<'_>, limits: &Limits) {
 }
 
 /// Draws a cross for each result, and keeps labels off them.
-fn draw_published(panel: &mut Panel<'_>, published: &[Published]) {
+fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     for one in published {
         let at = panel.axes.at(panel.which.published(one), one.msgs_per_op);
         panel.canvas.cross(at);
@@ -279,7 +279,7 @@ fn draw_published(panel: &mut Panel<'_>, published: &[Published]) {
 }
 
 /// Writes the name of every result where there is room.
-fn label_published(panel: &mut Panel<'_>, published: &[Published]) {
+fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     for one in published {
         let at = panel.axes.at(panel.which.published(one), one.msgs_per_op);
         panel.labels.write(panel.canvas, (at, f64::INFINITY), &one.name, 11, INK);

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use super::Panel;
-use crate::analysis::pareto::Latency;
+use super::FrontierPanel;
+use crate::analysis::pareto::FrontLatency;
 use crate::model::Cluster;
-use crate::plot::canvas::Point;
+use crate::plot::canvas::Position;
 use crate::plot::legend::Symbol;
 use crate::plot::style::{INK, Look, MUTED, Marker};
 use crate::spec::durations::milliseconds;
@@ -17,8 +17,8 @@ const STEPS: u32 = 240;
 pub(super) struct ModelCurve {
     name: &'static str,
     /// From left to right.
-    line: Vec<Point>,
-    hidden: Vec<Point>,
+    line: Vec<Position>,
+    hidden: Vec<Position>,
 }
 
 /// How opaque a band is.
@@ -30,14 +30,14 @@ pub(super) const SYMBOL: Symbol = Symbol::Model { look: LOOK, band: BAND };
 
 impl ModelCurve {
     /// Draws the curve, and keeps labels off it.
-    pub(super) fn draw(&self, panel: &mut Panel<'_>) {
+    pub(super) fn draw(&self, panel: &mut FrontierPanel<'_>) {
         let band: Vec<_> = self.line.iter().chain(self.hidden.iter().rev()).copied().collect();
         panel.canvas.fill(&band, MUTED, BAND);
         panel.labels.avoid_line(&self.line);
         panel.canvas.path(&self.line, LOOK, 1.3);
     }
 
-    pub(super) fn label(&self, panel: &mut Panel<'_>) {
+    pub(super) fn label(&self, panel: &mut FrontierPanel<'_>) {
         // From three quarters of the curve on, where both are apart, then towards its middle.
         let shares = [75, 80, 70, 85, 65, 90, 60, 95, 55, 50, 45, 40, 35, 30, 25, 20, 15, 10];
         let mut points = shares.iter().filter_map(|share| self.line.get(self.line.len() * share / 100));
@@ -46,23 +46,23 @@ impl ModelCurve {
 }
 
 /// The messages for a latency, with one hop and with two.
-pub(super) fn of(cluster: &Cluster, panel: &Panel<'_>) -> Vec<ModelCurve> {
+pub(super) fn of(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelCurve> {
     type Model<'a> = (&'static str, &'a dyn Fn(Duration) -> f64, &'a dyn Fn(Duration) -> Duration);
     let (which, axes) = (panel.which, &panel.axes);
     let hop = cluster.latency;
     let one_hop = |window| cluster.one_hop(window);
     let one_hop_latency = |window| match which {
-        Latency::Median => cluster.one_hop_median(window),
-        Latency::Max => hop + window,
+        FrontLatency::Median => cluster.one_hop_median(window),
+        FrontLatency::Max => hop + window,
     };
     let two_hops = |window| match which {
         // The median of windows that first values open is not that of a period.
-        Latency::Median => cluster.two_hops_on_a_period(window),
-        Latency::Max => cluster.two_hops(window),
+        FrontLatency::Median => cluster.two_hops_on_a_period(window),
+        FrontLatency::Max => cluster.two_hops(window),
     };
     let two_hops_latency = |window| match which {
-        Latency::Median => cluster.two_hops_median(window),
-        Latency::Max => 2 * hop + window,
+        FrontLatency::Median => cluster.two_hops_median(window),
+        FrontLatency::Max => 2 * hop + window,
     };
     let models: [Model<'_>; 2] =
         [("model, one hop", &one_hop, &one_hop_latency), ("model, two hops", &two_hops, &two_hops_latency)];

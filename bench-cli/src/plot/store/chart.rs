@@ -1,6 +1,6 @@
 //! A chart over time, with the faults of a run shaded.
 
-use super::operations::Operations;
+use super::operations::Timeline;
 use crate::plot::axes::{self, Axes, Axis};
 use crate::plot::layout::{Layout, MARGIN};
 use crate::plot::legend::{Entry, Legend, Symbol};
@@ -13,7 +13,7 @@ const CHART: (i32, i32) = (800, 340);
 const FAULTS: f64 = 26.0;
 
 /// Points of one kind.
-pub(super) struct Curve {
+pub(super) struct TimeCurve {
     pub(super) name: String,
     pub(super) look: Look,
     /// Seconds, each with a value.
@@ -23,10 +23,10 @@ pub(super) struct Curve {
 }
 
 /// Draws curves, and each kind of fault in a row of its own.
-pub(super) fn draw(title: &str, y: Axis, curves: &[Curve], operations: &Operations) -> String {
+pub(super) fn draw(title: &str, y: Axis, curves: &[TimeCurve], operations: &Timeline) -> String {
     let faults = operations.faults.iter();
     let faults = faults.map(|fault| Entry::new(Symbol::Area(fault.colour), fault.name));
-    let symbol = |curve: &Curve| match curve.is_joined {
+    let symbol = |curve: &TimeCurve| match curve.is_joined {
         true => Symbol::Series(curve.look),
         false => Symbol::Points(curve.look),
     };
@@ -46,7 +46,7 @@ pub(super) fn draw(title: &str, y: Axis, curves: &[Curve], operations: &Operatio
                 canvas.shade([(from, top + 2.0), (to, top + FAULTS)], fault.colour, 0.6);
             }
         }
-        for Curve { look, points, is_joined, .. } in curves {
+        for TimeCurve { look, points, is_joined, .. } in curves {
             let points: Vec<_> = points.iter().map(|&(at, value)| axes.at(at, value)).collect();
             if *is_joined {
                 canvas.path(&points, *look, 1.5);

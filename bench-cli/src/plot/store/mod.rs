@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::thread;
 
-use self::chart::Curve;
-use self::operations::{Operation, Operations};
+use self::chart::TimeCurve;
+use self::operations::{TimedOperation, Timeline};
 use super::axes::Axis;
 use super::style::{self, Colour, Look, Marker};
 use crate::harness::checker::set_full::quantile;
@@ -31,7 +31,7 @@ type Points = Vec<(f64, f64)>;
 /// # Errors
 /// If a plot cannot be rendered or written.
 pub fn write(history: &History, title: &str, store: &Path) -> anyhow::Result<()> {
-    let operations = Operations::of(history);
+    let operations = Timeline::of(history);
     let draw = |name: &str, svg: String| super::write(&svg, &store.join(name));
     // In simulated time, drawing one after the other would take as long as the run.
     thread::scope(|scope| {
@@ -45,20 +45,20 @@ pub fn write(history: &History, title: &str, store: &Path) -> anyhow::Result<()>
 }
 
 /// The axis for the latencies of these operations.
-fn latency_axis(operations: &Operations) -> Axis {
+fn latency_axis(operations: &Timeline) -> Axis {
     let latencies = operations.completed().map(|(_, latency)| latency.max(LEAST_LATENCY));
     Axis::logarithmic(latencies).titled("latency (ms)")
 }
 
 /// Each operation's latency over the time of its invocation.
-fn latency_raw(operations: &Operations, title: &str) -> String {
-    let point = |operation: &&Operation| Some((operation.invoked, operation.latency()?));
+fn latency_raw(operations: &Timeline, title: &str) -> String {
+    let point = |operation: &&TimedOperation| Some((operation.invoked, operation.latency()?));
     let curves = by_outcome(operations, false, |group| group.iter().filter_map(point).collect());
     chart::draw(&format!("{title} latency (raw)"), latency_axis(operations), &curves, operations)
 }
 
 /// Quantiles of latency in successive windows.
-fn latency_quantiles(operations: &Operations, title: &str) -> String {
+fn latency_quantiles(operations: &Timeline, title: &str) -> String {
     let mut by_function: BTreeMap<Function, Points> = BTreeMap::new();
     for (operation, latency) in operations.completed() {
         by_function.entry(operation.function).or_default().push((operation.invoked, latency));
@@ -66,7 +66,7 @@ fn latency_quantiles(operations: &Operations, title: &str) -> String {
     let mut curves = Vec::new();
     for (function, points) in by_function {
         let windows = windows(&points, operations.window());
-        curves.extend([0.5, 0.95, 0.99, 1.0].into_iter().zip(Quantile::ALL).map(|(share, name)| Curve {
+        curves.extend([0.5, 0.95, 0.99, 1.0].into_iter().zip(Quantile::ALL).map(|(share, name)| TimeCurve {
             name: format!("{} {share}", function.name()),
             look: Look { marker: marker(function), ..style::of(name) },
             points: windows.iter().filter_map(|(at, values)| Some((*at, quantile(values, share)?))).collect(),
@@ -77,7 +77,7 @@ fn latency_quantiles(operations: &Operations, title: &str) -> String {
 }
 
 /// Completed operations per second in successive windows.
-fn rate(operations: &Operations, title: &str) -> String {
+fn rate(operations: &Timeline, title: &str) -> String {
     let window = operations.window();
     let curves = by_outcome(operations, true, |group| {
         let completions = group.iter().filter_map(|operation| Some((operation.completed?, 0.0)));
@@ -91,15 +91,15 @@ fn rate(operations: &Operations, title: &str) -> String {
 
 /// A curve for each function and outcome of the clients' operations, in jepsen's colours.
 fn by_outcome(
-    operations: &Operations,
+    operations: &Timeline,
     is_joined: bool,
-    points: impl Fn(&[&Operation]) -> Points,
-) -> Vec<Curve> {
-    let mut groups: BTreeMap<(Function, Kind), Vec<&Operation>> = BTreeMap::new();
+    points: impl Fn(&[&TimedOperation]) -> Points,
+) -> Vec<TimeCurve> {
+    let mut groups: BTreeMap<(Function, Kind), Vec<&TimedOperation>> = BTreeMap::new();
     for operation in &operations.clients {
         groups.entry((operation.function, operation.outcome)).or_default().push(operation);
     }
-    let curve = |((function, outcome), group): ((Function, Kind), Vec<&Operation>)| {
+    let curve = |((function, outcome), group): ((Function, Kind), Vec<&TimedOperation>)| {
         let colour = match outcome {
             Kind::Ok => Colour(0x81, 0xbf, 0xfc),
             Kind::Fail => Colour(0xff, 0x1e, 0x90),
@@ -107,7 +107,7 @@ fn by_outcome(
         };
         let look = Look { colour, marker: marker(function), dash: None };
         let name = format!("{} {}", function.name(), outcome.name());
-        Curve { name, look, points: points(&group), is_joined }
+        TimeCurve { name, look, points: points(&group), is_joined }
     };
     groups.into_iter().map(curve).collect()
 }

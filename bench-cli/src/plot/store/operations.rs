@@ -10,7 +10,7 @@ const SECOND: f64 = 1e9;
 
 /// An operation of a client.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Operation {
+pub(super) struct TimedOperation {
     pub(super) function: Function,
     /// `Ok`, `Fail` or `Info`; `Invoke` if the history ends before.
     pub(super) outcome: Kind,
@@ -20,7 +20,7 @@ pub(super) struct Operation {
     pub(super) completed: Option<f64>,
 }
 
-impl Operation {
+impl TimedOperation {
     /// How long it took, in ms.
     pub(super) fn latency(&self) -> Option<f64> {
         Some((self.completed? - self.invoked) * 1e3)
@@ -45,21 +45,21 @@ pub(super) struct FaultRow {
 
 /// The operations of a run.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Operations {
+pub(super) struct Timeline {
     /// Those of clients, by invocation.
-    pub(super) clients: Vec<Operation>,
+    pub(super) clients: Vec<TimedOperation>,
     /// The faults of the run.
     pub(super) faults: Vec<FaultRow>,
     /// The time of the last event, in seconds.
     pub(super) end: f64,
 }
 
-impl Operations {
+impl Timeline {
     /// The operations of a history.
-    pub(super) fn of(history: &History) -> Operations {
+    pub(super) fn of(history: &History) -> Timeline {
         let seconds = |time: u64| time as f64 / SECOND;
         let end = history.events().last().map_or(0.0, |event| seconds(event.time));
-        let clients = history.operations().map(|(invocation, completion)| Operation {
+        let clients = history.operations().map(|(invocation, completion)| TimedOperation {
             function: invocation.function,
             outcome: completion.unwrap_or(invocation).kind,
             invoked: seconds(invocation.time),
@@ -75,11 +75,11 @@ impl Operations {
             FaultRow { name: fault.name(), colour, intervals }
         });
         let faults = faults.filter(|row| !row.intervals.is_empty()).collect();
-        Operations { clients: clients.collect(), faults, end }
+        Timeline { clients: clients.collect(), faults, end }
     }
 
     /// The operations that completed, with their latencies in ms.
-    pub(super) fn completed(&self) -> impl Iterator<Item = (&Operation, f64)> {
+    pub(super) fn completed(&self) -> impl Iterator<Item = (&TimedOperation, f64)> {
         self.clients.iter().filter_map(|operation| Some((operation, operation.latency()?)))
     }
 

@@ -11,7 +11,7 @@ use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};
 use super::parameter_columns::ParameterColumns;
 use super::{Measured, RunRecord};
-use crate::spec::setting::{Kind, Setting};
+use crate::spec::setting::{Setting, ValueKind};
 use crate::spec::settings::Settings;
 use crate::spec::value::Value;
 use crate::spec::{EngineKind, Node, RunSpec};
@@ -78,11 +78,11 @@ fn setting_cell(setting: &Setting, settings: &Settings) -> Cell {
         return Cell::Text(String::new());
     }
     match value {
-        Value::Number(number) => match setting.kind == Kind::Count {
+        Value::Number(number) => match setting.kind == ValueKind::Count {
             true => Cell::Count(number.get() as u64),
             false => Cell::Number(number.get()),
         },
-        Value::Duration(duration) => match setting.kind == Kind::Seconds {
+        Value::Duration(duration) => match setting.kind == ValueKind::Seconds {
             true => Cell::Number(duration.as_secs_f64()),
             false => Cell::Count(duration.as_millis() as u64),
         },

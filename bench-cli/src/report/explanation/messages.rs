@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 
-use super::{Row, performer, spread};
+use super::{StoryLine, performer, spread};
 use crate::harness::address::{Address, NodeId};
 use crate::harness::checker::story::{Story, list};
 use crate::harness::history::{Function, History, Kind, Op};
@@ -122,10 +122,10 @@ fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
 
 /// Where a value was lost: the last message with it to each of the first nodes that lack it, or the write by
 /// which a service lost it.
-pub(super) fn last_ones(history: &History, story: &Story, journal: &Journal) -> Vec<Row> {
+pub(super) fn last_ones(history: &History, story: &Story, journal: &Journal) -> Vec<StoryLine> {
     /// As many as the story has reads without the value.
     const SHOWN: usize = 2;
-    let last = spread::last_messages(history, story, journal).into_iter().take(SHOWN).map(|last| Row {
+    let last = spread::last_messages(history, story, journal).into_iter().take(SHOWN).map(|last| StoryLine {
         remark: last.remark(story),
         ..row(history.nodes(), &story.subjects, last.message)
     });
@@ -142,7 +142,7 @@ pub(super) fn last_ones(history: &History, story: &Story, journal: &Journal) -> 
     let key = &subjects[..subjects.len().saturating_sub(1)];
     let parts = [(subjects, ""), (key, "overwrote it: use cas instead")];
     let overwritten = overwritten.into_iter().flatten().zip(parts);
-    let overwritten = overwritten.map(|(message, (values, remark))| Row {
+    let overwritten = overwritten.map(|(message, (values, remark))| StoryLine {
         answer: String::new(),
         remark: remark.to_owned(),
         ..row(history.nodes(), values, message)
@@ -167,9 +167,9 @@ fn excerpt(body: &str, values: &[Json]) -> String {
     format!("{}{shown}{rest}", if start > 0 { "…" } else { "" })
 }
 
-fn row(names: &[String], values: &[Json], message: &Message) -> Row {
+fn row(names: &[String], values: &[Json], message: &Message) -> StoryLine {
     let excerpt = |body: &Arc<str>| excerpt(body, values);
-    Row {
+    StoryLine {
         began: message.sent,
         ended: message.delivered,
         who: format!("{} → {}", names[message.src.index()], address(names, message.dest)),

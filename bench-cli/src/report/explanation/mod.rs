@@ -10,7 +10,7 @@ use std::fmt::Write as _;
 
 pub(super) use self::messages::advice;
 pub(super) use self::page::section;
-use crate::harness::checker::story::{Moment, Picture, Story, list};
+use crate::harness::checker::story::{Diagram, Moment, Story, list};
 use crate::harness::history::{History, Kind};
 use crate::harness::injected::{self, FaultChange};
 use crate::harness::settings::Fault;
@@ -32,7 +32,7 @@ const LINES: usize = 15;
 
 /// A line of a story.
 #[derive(Default)]
-struct Row {
+struct StoryLine {
     /// Nanoseconds since operations began.
     began: u64,
     /// `None` if it never ended, or is a fault that was injected.
@@ -43,11 +43,11 @@ struct Row {
     remark: String,
 }
 
-impl Row {
-    fn of_moment(history: &History, moment: &Moment) -> Row {
+impl StoryLine {
+    fn of_moment(history: &History, moment: &Moment) -> StoryLine {
         let event = history.event(moment.operation);
         let node = history.nodes().first().map(|_| format!(" → {}", history.node_of(event.process)));
-        Row {
+        StoryLine {
             began: history.began(moment.operation),
             ended: (event.kind != Kind::Invoke).then_some(event.time),
             who: format!("client {}{}", event.process, node.unwrap_or_default()),
@@ -57,7 +57,7 @@ impl Row {
         }
     }
 
-    fn of_fault(change: &FaultChange) -> Row {
+    fn of_fault(change: &FaultChange) -> StoryLine {
         /// How many nodes of a partition's side are named.
         const NAMED: usize = 4;
         let nodes = list(change.nodes.iter());
@@ -71,7 +71,7 @@ impl Row {
             (Fault::Partition, true, many) => format!("the network is cut: {many} nodes from the others"),
             (Fault::Partition, false, _) => "the network is whole again".to_owned(),
         };
-        Row { began: change.time, who: "fault".to_owned(), what, ..Row::default() }
+        StoryLine { began: change.time, who: "fault".to_owned(), what, ..StoryLine::default() }
     }
 
     fn time(&self) -> String {
@@ -85,16 +85,16 @@ pub(super) fn begin(history: &History, story: &Story, journal: Option<&Journal>)
 }
 
 /// The operations of a story, and the messages that show where a value was lost.
-fn proofs(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<Row> {
-    let operations = story.moments.iter().map(|moment| Row::of_moment(history, moment));
+fn proofs(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<StoryLine> {
+    let operations = story.moments.iter().map(|moment| StoryLine::of_moment(history, moment));
     let messages = journal.into_iter().flat_map(|journal| messages::last_ones(history, story, journal));
     operations.chain(messages).collect()
 }
 
 /// The same, and between them the faults that were injected.
-fn rows(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<Row> {
+fn rows(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<StoryLine> {
     let mut rows = proofs(history, story, journal);
-    if story.picture != Picture::Cycle {
+    if story.picture != Diagram::Cycle {
         rows.sort_by_key(|row| row.began);
     }
     let times = || rows.iter().map(|row| row.began);
@@ -112,7 +112,7 @@ fn rows(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<Row>
     let counts = |&place: &usize| {
         changes[place].begins && (changes[place].fault == Fault::Kill || is_sum || place + 1 == before)
     };
-    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(Row::of_fault) {
+    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(StoryLine::of_fault) {
         let place = rows.iter().position(|row| row.began > fault.began).unwrap_or(rows.len());
         rows.insert(place, fault);
     }
@@ -137,7 +137,7 @@ pub fn text(history: &History, stories: &[Story], journal: Option<&Journal>) -> 
     let more = format!("{} {also}", story.more());
     end.extend(wrapped(more.trim(), "").into_iter().filter(|line| !line.is_empty()));
     let rows = rows(history, story, journal);
-    let widest = |text: fn(&Row) -> &str, most: usize| {
+    let widest = |text: fn(&StoryLine) -> &str, most: usize| {
         // Faults have one text, which may be longer.
         let operations = rows.iter().filter(|row| !row.answer.is_empty());
         operations.map(|row| text(row).chars().count()).filter(|width| *width <= most).max().unwrap_or(0)

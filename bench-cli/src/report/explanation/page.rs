@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use super::{Row, advice, picture, rows};
-use crate::harness::checker::story::{Picture, Story};
+use super::{StoryLine, advice, picture, rows};
+use crate::harness::checker::story::{Diagram, Story};
 use crate::harness::history::History;
 use crate::report::html::{self, escape, prose};
 use crate::runner::Journal;
@@ -13,9 +13,9 @@ pub fn section(history: &History, story: &Story, journal: Option<&Journal>, with
     let rows = rows(history, story, journal);
     let picture = match &story.picture {
         // The messages over time show it.
-        Picture::Timeline => String::new(),
-        Picture::Cycle => picture::cycle(&rows),
-        Picture::Rows(rows) => picture::values(rows),
+        Diagram::Timeline => String::new(),
+        Diagram::Cycle => picture::cycle(&rows),
+        Diagram::Rows(rows) => picture::values(rows),
     };
     let words = match with_words {
         true => {
@@ -28,7 +28,7 @@ pub fn section(history: &History, story: &Story, journal: Option<&Journal>, with
 }
 
 /// The operations of a fault. A click on a row shows its time.
-fn table(rows: &[Row]) -> String {
+fn table(rows: &[StoryLine]) -> String {
     let header =
         ["time", "took", "who", "what", "answer", ""].map(|name| (name, !["time", "took"].contains(&name)));
     let mut table = html::open("The operations that prove it", "", &header);

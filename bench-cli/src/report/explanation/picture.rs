@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::Row;
+use super::StoryLine;
 use crate::harness::checker::story;
 use crate::markup::escape;
 
@@ -19,7 +19,7 @@ fn line(text: &str) -> String {
 }
 
 /// Transactions below each other. An arrow leads from each to the one that it must have come before.
-pub(super) fn cycle(rows: &[Row]) -> String {
+pub(super) fn cycle(rows: &[StoryLine]) -> String {
     const LEFT: usize = 60;
     const STEP: usize = 92;
     let mut svg = String::new();
@@ -65,8 +65,8 @@ pub(super) fn cycle(rows: &[Row]) -> String {
 }
 
 /// Rows of values as a table.
-pub(super) fn values(rows: &[story::Row]) -> String {
-    let row = |row: &story::Row| {
+pub(super) fn values(rows: &[story::ValueRow]) -> String {
+    let row = |row: &story::ValueRow| {
         let cells = row.values.iter().map(|(text, is_told)| {
             let class = if *is_told { "text bad" } else { "text" };
             format!("<td class=\"{class}\">{}</td>", escape(text))

@@ -79,7 +79,7 @@ struct Messages {
 }
 
 /// A message as the page needs it.
-struct Shown<'a> {
+struct ShownMessage<'a> {
     from: usize,
     to: usize,
     sent: u64,
@@ -233,23 +233,23 @@ impl Lanes {
 }
 
 /// All messages that were sent while operations could run.
-fn sent<'a>(journal: &'a Journal, lanes: &Lanes) -> Vec<Shown<'a>> {
+fn sent<'a>(journal: &'a Journal, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
     let of_nodes = journal.messages().iter().map(|message| shown(message, Address::Node(message.src), lanes));
     let others = journal.others().iter().map(|message| shown(message, message.src, lanes));
     of_nodes.chain(others).flatten().collect()
 }
 
-fn shown<'a, S>(message: &'a Message<S>, src: Address, lanes: &Lanes) -> Option<Shown<'a>> {
+fn shown<'a, S>(message: &'a Message<S>, src: Address, lanes: &Lanes) -> Option<ShownMessage<'a>> {
     let end = message.delivered.or(message.lost.map(|(at, _)| at));
     let (from, to) = (lanes.place(src)?, lanes.place(message.dest)?);
     let (lost, body) = (message.lost.map(|(_, why)| why), (&*message.body).into());
     // Clients do not take part in the set-up, so their messages at its end are those of the first operations.
     let is_of_client = matches!((src, message.dest), (Address::Client(_), _) | (_, Address::Client(_)));
-    (end != Some(0) || is_of_client).then_some(Shown { from, to, sent: message.sent, end, lost, body })
+    (end != Some(0) || is_of_client).then_some(ShownMessage { from, to, sent: message.sent, end, lost, body })
 }
 
 /// The requests and answers that a history is about, if nothing else is known.
-fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<Shown<'a>> {
+fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
     let message = |event: &Op| {
         let client = lanes.of_process(event.process)?;
         let node = lanes.all[client].of;
@@ -266,7 +266,14 @@ fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<Shown<'a>> {
             Kind::Info => return None,
         };
         let time = event.time;
-        Some(Shown { from, to, sent: time, end: Some(time), lost: None, body: body.to_string().into() })
+        Some(ShownMessage {
+            from,
+            to,
+            sent: time,
+            end: Some(time),
+            lost: None,
+            body: body.to_string().into(),
+        })
     };
     history.events().iter().filter_map(message).collect()
 }

@@ -22,14 +22,14 @@ pub struct Sent<'a> {
     pub(super) journal: &'a Journal,
     nodes: &'a [String],
     /// The most frequent ones first.
-    kinds: Vec<Kind<'a>>,
+    kinds: Vec<MessageType<'a>>,
     /// How many operations clients began, at least one.
     operations: f64,
 }
 
 /// The messages of one type to nodes, or to one service.
 #[derive(Debug, PartialEq)]
-struct Kind<'a> {
+struct MessageType<'a> {
     name: &'a str,
     /// The service that got them; empty for nodes.
     to: &'static str,
@@ -44,18 +44,18 @@ struct Kind<'a> {
 }
 
 /// All types, the most frequent first.
-fn kinds<'a>(history: &History, journal: &'a Journal) -> Vec<Kind<'a>> {
-    let mut kinds: Vec<Kind<'a>> = Vec::new();
+fn kinds<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType<'a>> {
+    let mut kinds: Vec<MessageType<'a>> = Vec::new();
     let mut places: FxHashMap<(&str, &str), usize> = FxHashMap::default();
     let mut before: FxHashSet<(NodeId, NodeId, u64)> = FxHashSet::default();
     // When which node got which values, and by which type of message if another node sent them.
     let mut arrivals: Vec<(u64, NodeId, &str, Option<usize>)> = Vec::new();
     let is_set = history.workload().is_set();
     for message in journal.messages() {
-        let Content { name, hash, is_empty, is_answer } = Content::of(&message.body);
+        let MessageContent { name, hash, is_empty, is_answer } = MessageContent::of(&message.body);
         let to = if let Address::Service(service) = message.dest { service.name() } else { "" };
         let place = *places.entry((name, to)).or_insert_with(|| {
-            kinds.push(Kind { name, to, sent: 0, repeated: 0, known: 0, empty: 0, lost: 0 });
+            kinds.push(MessageType { name, to, sent: 0, repeated: 0, known: 0, empty: 0, lost: 0 });
             kinds.len() - 1
         });
         let kind = &mut kinds[place];
@@ -77,7 +77,7 @@ fn kinds<'a>(history: &History, journal: &'a Journal) -> Vec<Kind<'a>> {
             _ => None,
         }));
         arrivals.sort_by_key(|(at, ..)| *at);
-        let mut known = vec![Values::default(); history.nodes().len()];
+        let mut known = vec![SeenValues::default(); history.nodes().len()];
         for (_, node, body, place) in arrivals {
             let is_new = known[node.index()].add_all(body);
             if let Some(place) = place.filter(|_| !is_new) {
@@ -114,13 +114,13 @@ impl<'a> Sent<'a> {
     }
 }
 
-impl Kind<'_> {
+impl MessageType<'_> {
     fn title(&self) -> String {
         if self.to.is_empty() { self.name.to_owned() } else { format!("{} to {}", self.name, self.to) }
     }
 
     fn in_words(&self, operations: f64) -> String {
-        let Kind { sent, repeated, known, empty, lost, .. } = *self;
+        let MessageType { sent, repeated, known, empty, lost, .. } = *self;
         let share = |part: usize| (100.0 * part as f64 / sent as f64).round();
         let mut words = format!("{}: {:.1} per operation", self.title(), sent as f64 / operations);
         if share(empty) >= 50.0 {
@@ -192,16 +192,16 @@ fn pairs(names: &[String], journal: &Journal) -> String {
 }
 
 /// What a message says, apart from numbers that count messages.
-struct Content<'a> {
+struct MessageContent<'a> {
     name: &'a str,
     hash: u64,
     is_empty: bool,
     is_answer: bool,
 }
 
-impl Content<'_> {
-    fn of(body: &str) -> Content<'_> {
-        let mut content = Content { name: "?", hash: 0, is_empty: true, is_answer: false };
+impl MessageContent<'_> {
+    fn of(body: &str) -> MessageContent<'_> {
+        let mut content = MessageContent { name: "?", hash: 0, is_empty: true, is_answer: false };
         let mut hasher = FxHasher::default();
         let (mut field, mut is_counter) = ("", false);
         for token in Tokens(body) {
@@ -219,15 +219,15 @@ impl Content<'_> {
                 }
             }
         }
-        Content { hash: hasher.finish(), ..content }
+        MessageContent { hash: hasher.finish(), ..content }
     }
 }
 
 /// A set of small whole numbers.
 #[derive(Clone, Debug, Default)]
-struct Values(Vec<u64>);
+struct SeenValues(Vec<u64>);
 
-impl Values {
+impl SeenValues {
     /// Adds the values in a message. Returns whether it had any that was not there.
     fn add_all(&mut self, body: &str) -> bool {
         /// Larger numbers are no values of a workload, but times, for example.
@@ -345,8 +345,15 @@ mod tests {
         }
         let mut history = History::new(WorkloadKind::Broadcast);
         history.set_nodes(&["n0".to_owned(), "n1".to_owned()], 1);
-        let kind =
-            |name, sent, repeated, known, empty| Kind { name, to: "", sent, repeated, known, empty, lost: 0 };
+        let kind = |name, sent, repeated, known, empty| MessageType {
+            name,
+            to: "",
+            sent,
+            repeated,
+            known,
+            empty,
+            lost: 0,
+        };
         assert_eq!(kinds(&history, &journal), [kind("gossip", 3, 1, 2, 0), kind("gossip_ok", 2, 0, 0, 2)]);
         assert_eq!(
             Sent::of(&history, &journal).in_words(),

@@ -23,11 +23,11 @@ use super::json::{self, Body};
 use super::lateness::Lateness;
 use super::log::Log;
 use super::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS};
-use super::names::Names;
+use super::names::AddressBook;
 use super::node_log::{LONGEST_LOG, LogWrite};
 use super::nodes::Nodes;
 use super::output_tail::OutputTail;
-use super::process::{Host, LONGEST_LINE, Process};
+use super::process::{Host, LONGEST_LINE, NodeProcess};
 use super::signals::CaughtSignals;
 use super::simulated::Start;
 use super::store::Store;
@@ -36,7 +36,7 @@ use crate::harness::history::History;
 use crate::harness::launch;
 use crate::harness::message_counts::MessageCounts;
 use crate::harness::network::Delivery;
-use crate::harness::run::{Phase, ProcessAction, Run, SetupError};
+use crate::harness::run::{ProcessAction, Run, RunPhase, SetupError};
 use crate::harness::services::Served;
 use crate::harness::settings::Fault;
 
@@ -90,7 +90,7 @@ pub(super) fn initialise_first(spec: &Spec, store: &Store, log: &mut Log) -> Res
     let mut driver = Driver::new(spec, store, log, None)?;
     driver.launches = vec![(Duration::ZERO, NodeId(0))];
     let start = driver.now();
-    let outcome = driver.run_until(|phase| *phase != Phase::Init(spec.names.len()));
+    let outcome = driver.run_until(|phase| *phase != RunPhase::Init(spec.names.len()));
     let took = driver.now().saturating_since(start);
     driver.nodes.kill(driver.names.nodes());
     // Messages to nodes that are not there are never received.
@@ -105,7 +105,7 @@ pub(super) fn initialise_first(spec: &Spec, store: &Store, log: &mut Log) -> Res
 /// No process is left when this returns.
 pub(super) fn drive_main_phase(spec: &Spec, store: &Store, log: &mut Log) -> Result<History, RunError> {
     let mut driver = Driver::new(spec, store, log, None)?;
-    let outcome = driver.run_until(|phase| matches!(phase, Phase::Recovery(_)));
+    let outcome = driver.run_until(|phase| matches!(phase, RunPhase::Recovery(_)));
     driver.nodes.kill(driver.names.nodes());
     outcome.map(|_| driver.run.into_history())
 }
@@ -119,7 +119,7 @@ struct Driver<'a> {
     clock: Clock,
     /// `None` if signals end this process.
     signals: Option<CaughtSignals>,
-    names: Names,
+    names: AddressBook,
     nodes: Nodes,
     /// When to launch which node.
     launches: Vec<(Duration, NodeId)>,
@@ -154,7 +154,7 @@ impl<'a> Driver<'a> {
             run,
             clock: Clock::new(spec.clock),
             signals,
-            names: Names::new(&spec.names),
+            names: AddressBook::new(&spec.names),
             nodes: Nodes::new(count),
             launches: launch::schedule(count, spec.seed),
             starts: 0,
@@ -170,7 +170,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Starts a node's process, which begins to run at `at` in simulated time.
-    fn start(&mut self, node: NodeId, at: Time) -> Result<Process, RunError> {
+    fn start(&mut self, node: NodeId, at: Time) -> Result<NodeProcess, RunError> {
         // A node that was killed must not choose the same random numbers again.
         let seed = self.spec.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(self.starts);
         self.starts += 1;
@@ -183,7 +183,7 @@ impl<'a> Driver<'a> {
                 Host::Simulated { workers: self.nodes.workers(), start }
             }
         };
-        Process::start(&self.spec.node, &self.bin, log, host)
+        NodeProcess::start(&self.spec.node, &self.bin, log, host)
     }
 
     fn launch(&mut self, node: NodeId) -> Result<(), RunError> {
@@ -222,7 +222,7 @@ impl<'a> Driver<'a> {
 
     /// Launches the nodes, and runs until the run is over or this is true of its phase. Returns how long the
     /// set-up took.
-    fn run_until(&mut self, is_enough: impl Fn(&Phase) -> bool) -> Result<Duration, RunError> {
+    fn run_until(&mut self, is_enough: impl Fn(&RunPhase) -> bool) -> Result<Duration, RunError> {
         let start = self.now();
         if let Clock::Simulated(_) = self.clock {
             // All begin to run at the same time. Until their launches, nobody notices what they do.
@@ -245,20 +245,20 @@ impl<'a> Driver<'a> {
             self.deliver(now)?;
             self.log_events()?;
             let event = match self.run.phase() {
-                Phase::Failed(error) => return Err(self.set_up_error(error.clone())),
+                RunPhase::Failed(error) => return Err(self.set_up_error(error.clone())),
                 phase if is_enough(phase) => return Ok(set_up.unwrap_or_default()),
-                Phase::Done => break,
-                Phase::Main if set_up.is_none() => {
+                RunPhase::Done => break,
+                RunPhase::Main if set_up.is_none() => {
                     set_up = Some(now.saturating_since(start));
                     self.count_outputs(true)?;
                     OPERATIONS_BEGIN
                 }
-                Phase::Recovery(_) => RECOVERY_BEGINS,
-                Phase::Final { .. } => "Clients perform their last operations, for up to 10 s",
+                RunPhase::Recovery(_) => RECOVERY_BEGINS,
+                RunPhase::Final { .. } => "Clients perform their last operations, for up to 10 s",
                 _ => announced,
             };
             if event != announced {
-                if let Phase::Recovery(_) = self.run.phase() {
+                if let RunPhase::Recovery(_) = self.run.phase() {
                     self.count_outputs(false)?;
                 }
                 announced = event;

@@ -9,25 +9,25 @@ use crate::harness::address::{Address, NodeId};
 use crate::harness::run::Unheard;
 use crate::runner::failures::was_stopped;
 use crate::runner::json;
-use crate::runner::refused::Refused;
+use crate::runner::refused::RefusedLine;
 pub(super) use crate::runner::refused::shortened;
 
 impl Driver<'_> {
     /// Sends a line that a node wrote over the network. Returns the reason if that cannot be done: as in real
     /// Maelstrom, nothing more is read from the node then.
-    pub(super) fn on_line(&mut self, now: Time, id: NodeId, line: &str) -> io::Result<Option<Refused>> {
+    pub(super) fn on_line(&mut self, now: Time, id: NodeId, line: &str) -> io::Result<Option<RefusedLine>> {
         let message = match json::parse_line(line) {
             Ok(message) => message,
-            Err(problem) => return Ok(Some(Refused::because(line, &problem))),
+            Err(problem) => return Ok(Some(RefusedLine::because(line, &problem))),
         };
         if self.log.verbosity.sends {
             self.log.line(&format!(":send {}", shortened(line)))?;
         }
         let Some(src) = self.names.address(&message.src) else {
-            return Ok(Some(Refused::Sender(message.src.into_owned())));
+            return Ok(Some(RefusedLine::Sender(message.src.into_owned())));
         };
         let Some(dest) = self.names.address(&message.dest) else {
-            return Ok(Some(Refused::Receiver(message.dest.into_owned(), shortened(line))));
+            return Ok(Some(RefusedLine::Receiver(message.dest.into_owned(), shortened(line))));
         };
         if let Address::Client(_) = dest {
             self.journal.deliver((Address::Node(id), dest), (now, now), message.body.0.clone(), None);
@@ -45,11 +45,11 @@ impl Driver<'_> {
             Err(Unheard::Late { request, timeout }) => {
                 let sent = self.run.relative(now).saturating_sub(timeout.as_nanos() as u64);
                 Some(match was_stopped(self.run.history(), node, sent) {
-                    true => Refused::Resumed(request, timeout),
-                    false => Refused::Late(request, timeout),
+                    true => RefusedLine::Resumed(request, timeout),
+                    false => RefusedLine::Late(request, timeout),
                 })
             }
-            Err(Unheard::NoClient(_)) => Some(Refused::Unwanted(shortened(line))),
+            Err(Unheard::NoClient(_)) => Some(RefusedLine::Unwanted(shortened(line))),
         })
     }
 }

@@ -18,7 +18,7 @@ use super::lines::LineSplitter;
 use super::node_log::{LogWrite, NodeLog};
 use super::output_tail::{KEPT_BYTES, LastLines, OutputTail};
 use super::program::{self, Unrunnable};
-use super::refused::Refused;
+use super::refused::RefusedLine;
 use super::simulated::{SimulatedProcess, Start, Workers};
 use crate::spec::settings::NodeCommand;
 use crate::supervise::orphans;
@@ -29,12 +29,12 @@ pub(super) const LONGEST_LINE: usize = 128 << 20;
 const LONGEST_STDERR_LINE: usize = 64 << 10;
 
 /// A running node.
-pub(super) struct Process {
+pub(super) struct NodeProcess {
     execution: Execution,
     bin: PathBuf,
     stdout: Output,
     /// The line after which nothing more is read from stdout.
-    refused: Option<Refused>,
+    refused: Option<RefusedLine>,
     stderr: Output,
     log: NodeLog,
 }
@@ -91,14 +91,14 @@ impl Output {
     }
 }
 
-impl Process {
+impl NodeProcess {
     /// Starts a node whose stderr goes to the file `log_path`.
     pub(super) fn start(
         node: &NodeCommand,
         bin: &Path,
         log_path: PathBuf,
         mut host: Host<'_>,
-    ) -> Result<Process, RunError> {
+    ) -> Result<NodeProcess, RunError> {
         // The mark names the run by a path inside its store.
         let mark = orphans::mark(&log_path);
         let log = NodeLog::open(log_path)?;
@@ -125,7 +125,7 @@ impl Process {
             simtime::Error::NotSimulated(reason) => RunError::NotSimulated(reason),
         })?;
         let (stdout, stderr) = Default::default();
-        Ok(Process { execution, bin: bin.to_owned(), stdout, refused: None, stderr, log })
+        Ok(NodeProcess { execution, bin: bin.to_owned(), stdout, refused: None, stderr, log })
     }
 
     /// The pipes to wait for, in real time.
@@ -185,7 +185,7 @@ impl Process {
 
     /// Stops reading stdout after this line. The pipe stays open, so the node can write until the pipe is
     /// full, and then blocks.
-    pub(super) fn stop_reading(&mut self, after: Refused) {
+    pub(super) fn stop_reading(&mut self, after: RefusedLine) {
         self.refused = Some(after);
         if let Execution::Simulated(process) = &mut self.execution {
             process.ignore_stdout();

@@ -10,7 +10,7 @@ use rustix::io::{Errno, ioctl_fionbio};
 use rustix::process::Signal;
 use simtime::Stream;
 
-use crate::supervise::process::Group;
+use crate::supervise::process::ProcessGroup;
 
 /// How many bytes are read at once: the capacity of a pipe.
 const READ_BYTES: usize = 64 << 10;
@@ -19,7 +19,7 @@ const TURN_BYTES: usize = 1 << 20;
 
 /// A running program.
 pub(in crate::runner) struct RealProcess {
-    group: Group,
+    group: ProcessGroup,
     child: Child,
     /// `None` once the program has closed it.
     stdin: Option<OwnedFd>,
@@ -36,8 +36,13 @@ impl RealProcess {
         let mut child = command.spawn()?;
         let stdin = child.stdin.take().map(OwnedFd::from);
         let pipes = [child.stdout.take().map(OwnedFd::from), child.stderr.take().map(OwnedFd::from)];
-        let process =
-            RealProcess { group: Group::led_by(child.id()), child, stdin, outgoing: Vec::new(), pipes };
+        let process = RealProcess {
+            group: ProcessGroup::led_by(child.id()),
+            child,
+            stdin,
+            outgoing: Vec::new(),
+            pipes,
+        };
         for pipe in process.stdin.iter().chain(process.pipes.iter().flatten()) {
             ioctl_fionbio(pipe, true)?;
         }

@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use simtime::{Error, Output, Stream};
 
 pub(super) use self::timed_program::Start;
-use self::timed_program::{Progress, TimedProgram};
+use self::timed_program::{Activity, TimedProgram};
 use self::workers::Worker;
 pub(super) use self::workers::Workers;
 
@@ -28,7 +28,7 @@ pub(super) struct SimulatedProcess {
     /// What the program has written, and when others can read it.
     outbox: VecDeque<(Time, Output)>,
     /// The results of what it was told to do that have not been collected.
-    ahead: Vec<Receiver<Result<Progress, Error>>>,
+    ahead: Vec<Receiver<Result<Activity, Error>>>,
     /// When the program next acts by itself, or the first thing happens in `ahead` that others may notice.
     next_wake: Time,
     /// The number of the message that the program has been given in advance.
@@ -69,7 +69,7 @@ impl SimulatedProcess {
     fn act(
         &mut self,
         first: Time,
-        action: impl FnOnce(&mut TimedProgram) -> Result<Progress, Error> + Send + 'static,
+        action: impl FnOnce(&mut TimedProgram) -> Result<Activity, Error> + Send + 'static,
     ) {
         self.ahead.push(self.worker.act(action));
         self.next_wake = self.next_wake.min(first);
@@ -133,7 +133,7 @@ impl SimulatedProcess {
     fn collect(&mut self) -> Result<(), Error> {
         for result in self.ahead.drain(..) {
             let ended = |_| Err(Error::NotSimulated("the thread that executes it has ended".to_owned()));
-            let Progress { written, next_wake, status, unread } = result.recv().unwrap_or_else(ended)?;
+            let Activity { written, next_wake, status, unread } = result.recv().unwrap_or_else(ended)?;
             let is_read = |output: &Output| !(self.is_stdout_ignored && output.stream == Stream::Stdout);
             self.outbox.extend(written.into_iter().filter(|(_, output)| is_read(output)));
             (self.next_wake, self.status, self.unread) = (next_wake, status, unread);

@@ -54,7 +54,7 @@ pub(in crate::runner) struct Start {
 
 /// What a program has done.
 #[derive(Debug)]
-pub(super) struct Progress {
+pub(super) struct Activity {
     /// What it has written, and when others can read it.
     pub(super) written: Vec<(Time, Output)>,
     /// When it next acts by itself, or [`Time::NEVER`].
@@ -85,7 +85,7 @@ impl TimedProgram {
 
     /// Delivers a message at a time after which no earlier one comes, and lets the program handle it and all
     /// before.
-    pub(super) fn deliver(&mut self, at: Time, text: Vec<u8>) -> Result<Progress, Error> {
+    pub(super) fn deliver(&mut self, at: Time, text: Vec<u8>) -> Result<Activity, Error> {
         let readable_at = self.stages.stdin.after(at, &mut self.rng);
         let wakes_at = self.stages.wakeup.after(readable_at, &mut self.rng).max(self.now);
         self.inbox.push_back((wakes_at, text));
@@ -93,7 +93,7 @@ impl TimedProgram {
     }
 
     /// Lets the program handle everything that is due until then, one thing after the other.
-    pub(super) fn advance(&mut self, until: Time) -> Result<Progress, Error> {
+    pub(super) fn advance(&mut self, until: Time) -> Result<Activity, Error> {
         let mut written = Vec::new();
         while self.next_wake() <= until {
             self.now = self.now.max(self.next_wake());
@@ -104,7 +104,7 @@ impl TimedProgram {
                 self.now = self.now + HANDLING;
             }
         }
-        Ok(Progress {
+        Ok(Activity {
             written,
             next_wake: self.next_wake(),
             status: self.program.status(),
@@ -122,14 +122,14 @@ impl TimedProgram {
 
     /// Stops or resumes the program. One that is resumed notices that time has jumped, and finds all its
     /// messages.
-    pub(super) fn pause(&mut self, at: Time, is_paused: bool) -> Result<Progress, Error> {
+    pub(super) fn pause(&mut self, at: Time, is_paused: bool) -> Result<Activity, Error> {
         self.is_paused = is_paused;
         self.now = self.now.max(at);
         self.advance(self.now)
     }
 
     /// Kills the program between two outputs, after so many from now on.
-    pub(super) fn kill_after(&mut self, outputs: Option<u64>) -> Result<Progress, Error> {
+    pub(super) fn kill_after(&mut self, outputs: Option<u64>) -> Result<Activity, Error> {
         self.program.kill_after(outputs);
         self.advance(self.now)
     }

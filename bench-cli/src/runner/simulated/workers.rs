@@ -13,21 +13,21 @@ use crate::supervise::process::cores;
 /// All threads of a run.
 #[derive(Debug, Default)]
 pub(in crate::runner) struct Workers {
-    threads: Vec<(Sender<Job>, JoinHandle<()>)>,
+    threads: Vec<(Sender<WorkerTask>, JoinHandle<()>)>,
     /// How many programs have been started.
     started: usize,
 }
 
 /// What a thread does with its programs.
-type Job = Box<dyn FnOnce(&mut Programs) + Send>;
+type WorkerTask = Box<dyn FnOnce(&mut WorkerPrograms) + Send>;
 
 /// The programs of a thread, by their numbers.
-type Programs = HashMap<usize, TimedProgram>;
+type WorkerPrograms = HashMap<usize, TimedProgram>;
 
 /// The thread that executes a program. Dropping this kills the program, and waits for its end.
 #[derive(Debug)]
 pub(super) struct Worker {
-    jobs: Sender<Job>,
+    jobs: Sender<WorkerTask>,
     program: usize,
 }
 
@@ -37,12 +37,12 @@ impl Workers {
         let program = self.started;
         self.started += 1;
         if self.threads.len() < cores().get() {
-            let (jobs, received) = channel::<Job>();
+            let (jobs, received) = channel::<WorkerTask>();
             // Other runs, which execute at the same time, begin with other cores.
             let core = (std::process::id() as usize + self.threads.len()) % cores().get();
             let execute = move || {
                 stay_on(core);
-                let mut programs = Programs::new();
+                let mut programs = WorkerPrograms::new();
                 received.into_iter().for_each(|job| job(&mut programs));
             };
             let thread = std::thread::Builder::new().name("nodes".to_owned()).spawn(execute);
@@ -90,8 +90,8 @@ impl Drop for Worker {
 
 /// Gives a thread something to do. Returns where the result will be.
 fn send<T: Send + 'static>(
-    jobs: &Sender<Job>,
-    job: impl FnOnce(&mut Programs) -> T + Send + 'static,
+    jobs: &Sender<WorkerTask>,
+    job: impl FnOnce(&mut WorkerPrograms) -> T + Send + 'static,
 ) -> Receiver<T> {
     let (sender, result) = sync_channel(1);
     // If nobody waits for the result, the run has ended.

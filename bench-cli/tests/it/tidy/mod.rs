@@ -52,6 +52,10 @@ const PARSES_NAMES: [&str; 2] = ["spec", "record"];
 enum Rule {
     /// Modules import downwards only, in the order of [`LAYERS`].
     ImportsDownwards,
+    /// The modules of one folder do not import each other in a circle.
+    NoCircles,
+    /// No two structs, enums or traits have the same name.
+    OneNameOneType,
     /// `stats` imports nothing of ours.
     StatsAlone,
     /// Nothing below `cli` knows clap.
@@ -76,6 +80,8 @@ enum Rule {
     ShortSentences,
     /// Links in documents lead to files of the repository.
     LinksLeadToFiles,
+    /// The source files that documents name exist.
+    NamedFilesExist,
 }
 use Rule::*;
 
@@ -87,6 +93,8 @@ type Exception = (Rule, &'static str, &'static str);
 const EXCEPTIONS: &[Exception] = &[
     // `bench-cli test` prints the log of its run.
     (PrintsOnlyInCli, "bench-cli/src/runner/log.rs", "println!"),
+    // Both this and `spec::value::Value` are part of the released library.
+    (OneNameOneType, "bench-cli/src/edn/mod.rs", "Value"),
 ];
 
 /// What a rule found.
@@ -168,6 +176,47 @@ fn modules_import_downwards_only() {
                 .then(|| format!("imports {target}"))
         },
     );
+}
+
+/// The two modules of one folder between which a path leads, if it does not stay within one of them.
+fn neighbours(file: &File, path: &source::CodePath) -> Option<(String, String)> {
+    let target = path.absolute(file)?;
+    let depth = file.module.iter().zip(&target).position(|(own, other)| own != other)?;
+    Some((file.module[..=depth].join("::"), target[..=depth].join("::")))
+}
+
+#[test]
+fn neighbours_import_each_other_in_one_direction() {
+    let all = files().iter().flat_map(|file| file.paths.iter().filter_map(|path| neighbours(file, path)));
+    // Settings and histories name their workload, and the list of workloads is next to their code.
+    let imports: BTreeSet<(String, String)> = all.filter(|(_, to)| to != "harness::workload").collect();
+    let closes_circle = |(from, to): &&(String, String)| {
+        let (mut seen, mut next) = (BTreeSet::new(), vec![to]);
+        while let Some(module) = next.pop() {
+            next.extend(imports.iter().filter(|(a, b)| a == module && seen.insert(b)).map(|(_, b)| b));
+        }
+        seen.contains(from)
+    };
+    let circular: BTreeSet<_> = imports.iter().filter(closes_circle).collect();
+    let against = |file: &File, path: &source::CodePath| {
+        neighbours(file, path).filter(|pair| circular.contains(pair)).map(|(_, to)| format!("imports {to}"))
+    };
+    check_paths(NoCircles, |_| true, against);
+}
+
+#[test]
+fn each_type_has_a_name_of_its_own() {
+    let (mut names, mut violations) = (BTreeSet::new(), Vec::new());
+    for file in files().iter().rev() {
+        for (keyword, name) in file.paths.iter().zip(file.paths.iter().skip(1)) {
+            let is_type = ["struct", "enum", "trait"].iter().any(|word| keyword.starts_with(&[word]));
+            if is_type && !names.insert(&name.segments[0]) {
+                let path = format!("bench-cli/src/{}", file.path);
+                violations.push(Violation { path, what: name.segments[0].clone(), line: name.line });
+            }
+        }
+    }
+    check(OneNameOneType, &violations);
 }
 
 #[test]

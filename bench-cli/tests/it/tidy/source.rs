@@ -25,17 +25,20 @@ impl CodePath {
         self.segments.len() >= segments.len() && iter::zip(&self.segments, segments).all(|(a, b)| a == b)
     }
 
-    /// The top-level module that a `crate::` or `super::` path in `file` leads to; `None` for other paths.
-    pub fn target(&self, file: &File) -> Option<String> {
-        let supers = self.segments.iter().take_while(|segment| *segment == "super").count();
+    /// A `crate::` or `super::` path in `file`, from the crate's root; `None` for other paths.
+    pub fn absolute(&self, file: &File) -> Option<Vec<String>> {
         if self.segments[0] == "crate" {
-            return self.segments.get(1).cloned();
+            return Some(self.segments[1..].to_vec());
         }
-        let here: Vec<&String> = file.module.iter().chain(&self.within).collect();
-        if supers == 0 || supers > here.len() {
-            return None;
-        }
-        here[..here.len() - supers].first().copied().or(self.segments.get(supers)).cloned()
+        let supers = self.segments.iter().take_while(|segment| *segment == "super").count();
+        let here = [&file.module[..], &self.within].concat();
+        let kept = here.len().checked_sub(supers).filter(|_| supers > 0)?;
+        Some([&here[..kept], &self.segments[supers..]].concat())
+    }
+
+    /// The top-level module that such a path leads to.
+    pub fn target(&self, file: &File) -> Option<String> {
+        self.absolute(file)?.into_iter().next()
     }
 }
 

@@ -245,6 +245,19 @@ fn lines_of_documents_are_narrow() {
 }
 
 #[test]
+fn named_source_files_exist() {
+    let (sources, mut violations) = (super::rust_files(), Vec::new());
+    for (path, text) in documents() {
+        for name in text.split('`').filter(|name| name.ends_with(".rs") && !name.contains(' ')) {
+            if !sources.iter().any(|(source, _)| Path::new(source).ends_with(name)) {
+                violations.push(Violation { path: path.clone(), what: name.to_owned(), line: 0 });
+            }
+        }
+    }
+    check(Rule::NamedFilesExist, &violations);
+}
+
+#[test]
 fn links_lead_to_files() {
     let mut violations = Vec::new();
     for (path, text) in documents() {

@@ -2,7 +2,7 @@
 
 use crate::edn::Value;
 use crate::harness::checker::Validity;
-use crate::harness::history::{Kind as EventKind, Op};
+use crate::harness::history::{Kind, Op};
 use crate::harness::injected;
 use crate::harness::network::Loss;
 use crate::runner::journal::Message;
@@ -12,7 +12,7 @@ use crate::spec::settings::Settings;
 /// How a run failed.
 #[derive(Clone, Debug)]
 pub struct Failure {
-    pub(super) kind: Kind,
+    pub(super) kind: FailureKind,
     /// The operations of clients, without the last ones after the recovery. 0 if a node crashed.
     pub operations: usize,
     /// How often the network was cut, or nodes were killed or stopped.
@@ -21,7 +21,7 @@ pub struct Failure {
 
 /// What runs that fail in the same way have in common.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Kind {
+pub(super) enum FailureKind {
     /// The checker has proved these types of faults.
     Anomalies(Vec<String>),
     /// The run is invalid for another reason.
@@ -53,20 +53,20 @@ impl Failure {
         let finished = match run {
             Ok(finished) if finished.validity == Validity::Invalid => finished,
             Ok(_) => return Ok(None),
-            Err(RunError::Node { .. }) => return of_kind(Kind::Crash),
-            Err(RunError::SetUp { .. }) => return of_kind(Kind::SetUp),
+            Err(RunError::Node { .. }) => return of_kind(FailureKind::Crash),
+            Err(RunError::SetUp { .. }) => return of_kind(FailureKind::SetUp),
             Err(error) => return Err(error),
         };
         let time_limit = settings.time_limit.as_nanos() as u64;
         let is_operation =
-            |event: &&Op| event.kind == EventKind::Invoke && !event.is_final && event.time <= time_limit;
+            |event: &&Op| event.kind == Kind::Invoke && !event.is_final && event.time <= time_limit;
         let operations = finished.history.events().iter().filter(is_operation).count();
         let faults = injected::periods(&finished.history).len();
         let is_invalid = |part| finished.results.at(&[part, ":valid?"]) == Some(&Value::Bool(false));
         let anomalies: Vec<String> = finished.stories.iter().map(|story| story.kind.clone()).collect();
         let kind = match () {
-            () if is_invalid(":workload") && !anomalies.is_empty() => Kind::Anomalies(anomalies),
-            () if is_invalid(":workload") || is_invalid(":availability") => Kind::Invalid,
+            () if is_invalid(":workload") && !anomalies.is_empty() => FailureKind::Anomalies(anomalies),
+            () if is_invalid(":workload") || is_invalid(":availability") => FailureKind::Invalid,
             // A type of operation never succeeded, which may be chance.
             () => return Ok(None),
         };
@@ -75,13 +75,13 @@ impl Failure {
 
     /// Whether a node crashed, or could not be set up.
     pub fn is_crash(&self) -> bool {
-        matches!(self.kind, Kind::Crash | Kind::SetUp)
+        matches!(self.kind, FailureKind::Crash | FailureKind::SetUp)
     }
 
     /// Whether both are of one kind.
     pub(super) fn is_like(&self, other: &Failure) -> bool {
         match (&self.kind, &other.kind) {
-            (Kind::Anomalies(own), Kind::Anomalies(others)) => {
+            (FailureKind::Anomalies(own), FailureKind::Anomalies(others)) => {
                 others.first().is_some_and(|first| own.contains(first))
             }
             (own, other) => own == other,

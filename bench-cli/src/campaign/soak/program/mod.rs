@@ -86,7 +86,7 @@ pub struct Failing {
 
 /// What a search does now.
 #[derive(Clone, Copy, Debug)]
-pub enum Step<'a> {
+pub enum SearchStage<'a> {
     /// It looks for a run that fails.
     Search,
     /// It makes this smaller.
@@ -107,7 +107,7 @@ impl Search {
     ///
     /// # Errors
     /// If the program cannot be run, or not in simulated time, or if bench-cli cannot continue.
-    pub fn run(&self, watch: &mut dyn FnMut(Step<'_>)) -> Result<EndedSearch, RunError> {
+    pub fn run(&self, watch: &mut dyn FnMut(SearchStage<'_>)) -> Result<EndedSearch, RunError> {
         // Between two runs, too.
         let signals = CaughtSignals::catch()?;
         let began = Instant::now();
@@ -124,7 +124,7 @@ impl Search {
                 TrialOutcome::Unsteady => unsteady += 1,
                 TrialOutcome::Failed(_) => {}
             }
-            watch(Step::Search);
+            watch(SearchStage::Search);
         })?;
         let longest = began.elapsed() + REDUCTION;
         let most = self.time.map_or(longest, |time| time.min(longest));
@@ -139,7 +139,7 @@ impl Search {
         &self,
         first: &Failing,
         continues: &(dyn Fn() -> bool + Sync),
-        watch: &mut dyn FnMut(Step<'_>),
+        watch: &mut dyn FnMut(SearchStage<'_>),
     ) -> Failing {
         SEEDS.into_iter().fold(first.clone(), |smallest, seeds| {
             reduce(
@@ -147,7 +147,7 @@ impl Search {
                 |failing| self.simpler(failing),
                 |next: Trial, smallest| {
                     let trials = next.variants(seeds).take_while(|_| continues());
-                    let mut watch = |_: &TrialOutcome| watch(Step::Reduce(smallest));
+                    let mut watch = |_: &TrialOutcome| watch(SearchStage::Reduce(smallest));
                     // An error is not like the failure.
                     self.first_failing(trials, Some(&first.failure), &mut watch).ok()?
                 },

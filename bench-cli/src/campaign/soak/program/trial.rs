@@ -237,7 +237,7 @@ fn up_to<T: Copy>(rng: &mut RngStream, level: usize, choices: &[T]) -> T {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::soak::program::failure::{Failure, Kind};
+    use crate::campaign::soak::program::failure::{Failure, FailureKind};
     use crate::spec::settings::NodeCommand;
 
     fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {
@@ -278,14 +278,14 @@ mod tests {
             let failing = Failing { trial, failure: Failure { kind, operations: 9, faults: 0 } };
             search.simpler(&failing).iter().map(|trial| trial.settings.node_count).min()
         };
-        assert_eq!([Kind::Crash, Kind::Invalid].map(nodes), [Some(MOST_NODES), Some(1)]);
+        assert_eq!([FailureKind::Crash, FailureKind::Invalid].map(nodes), [Some(MOST_NODES), Some(1)]);
     }
 
     #[test]
     fn each_trial_becomes_the_smallest_in_few_steps() {
         let search = search(WorkloadKind::TxnListAppend, Fault::ALL);
         for number in 0..200 {
-            let failure = Failure { kind: Kind::Invalid, operations: 1_000, faults: 1 };
+            let failure = Failure { kind: FailureKind::Invalid, operations: 1_000, faults: 1 };
             let mut failing = Failing { trial: search.draw(number), failure };
             let mut steps = 0;
             while let Some(trial) = search.simpler(&failing).into_iter().next() {

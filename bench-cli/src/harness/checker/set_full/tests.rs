@@ -5,19 +5,19 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
-use super::{Quantiles, SetFull, Stale, State, check, summarise};
+use super::{Quantiles, SetFull, Stale, ValueState, check, summarise};
 use crate::edn::Value;
 use crate::harness::checker::Validity;
 use crate::harness::history::{Element, Function, History, Kind, Op, OpValue, Process};
 
 /// What jepsen does, word for word: one pass over the history that updates every value at every read.
 fn plain(history: &History) -> SetFull {
-    let mut states: BTreeMap<Element, State> = BTreeMap::new();
+    let mut states: BTreeMap<Element, ValueState> = BTreeMap::new();
     for (index, event) in history.events().iter().enumerate() {
         let index = index as u32;
         match (&event.value, event.kind) {
             (&OpValue::Element(element), Kind::Invoke) => {
-                states.insert(element, State::added(element, index));
+                states.insert(element, ValueState::added(element, index));
             }
             (OpValue::Element(element), Kind::Ok) => {
                 if let Some(state) = states.get_mut(element) {

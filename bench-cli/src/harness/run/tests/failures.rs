@@ -8,7 +8,7 @@ use crate::harness::checker::Validity;
 use crate::harness::history::{Function, Kind, Process};
 use crate::harness::payload::{Call, Payload as _, Reply};
 use crate::harness::run::clients::Owner;
-use crate::harness::run::{Phase, SetupError, Unheard};
+use crate::harness::run::{RunPhase, SetupError, Unheard};
 
 #[test]
 fn a_node_that_sends_nothing_loses_values() {
@@ -70,7 +70,7 @@ fn definite_errors_fail_and_others_leave_it_open() {
 fn a_node_that_does_not_initialise_ends_the_run() {
     let outcome = run(settings(3), Manner::Silent);
     assert_eq!(outcome.end, Time::ZERO + ms(10_000));
-    let Phase::Failed(error @ SetupError::Silent { .. }) = outcome.run.phase() else {
+    let RunPhase::Failed(error @ SetupError::Silent { .. }) = outcome.run.phase() else {
         panic!("{:?}", outcome.run.phase())
     };
     assert_eq!(error.to_string(), "expected node n0 to respond to init, but it did not within 10s");

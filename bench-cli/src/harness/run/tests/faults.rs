@@ -4,7 +4,7 @@ use node::Time;
 
 use super::{Manner, Message, answer, edn, ms, run, settings, two_good_nodes};
 use crate::harness::address::{Address, ClientId, NodeId};
-use crate::harness::generator::Step;
+use crate::harness::generator::Due;
 use crate::harness::history::{Function, Kind, Op, Process};
 use crate::harness::run::{ProcessAction, Run};
 use crate::harness::settings::{Faults, Nemesis, Settings};
@@ -28,7 +28,7 @@ fn partitions_heal_before_the_final_reads() {
 }
 
 /// Performs one step of the nemesis on two good nodes. Returns what their processes suffer.
-fn inject(run: &mut Run<Message>, step: Step) -> Vec<ProcessAction> {
+fn inject(run: &mut Run<Message>, step: Due) -> Vec<ProcessAction> {
     let mut actions = Vec::new();
     run.inject(Time::ZERO, step);
     while let Some((node, action)) = run.poll_process_action() {
@@ -45,7 +45,7 @@ fn inject(run: &mut Run<Message>, step: Step) -> Vec<ProcessAction> {
 #[test]
 fn a_killed_node_gets_nothing_until_its_restart() {
     let mut run = two_good_nodes();
-    run.inject(Time::ZERO, Step::Kill(Targets::All));
+    run.inject(Time::ZERO, Due::Kill(Targets::All));
     run.resume(Time::ZERO, NodeId(0));
     run.network.send(Time::ZERO, Address::Client(ClientId(0)), NodeId(0), Message::Gossip(1));
     assert_eq!(run.poll_delivery(Time::ZERO), None);
@@ -65,19 +65,19 @@ fn kills_and_pauses_are_recorded_as_jepsen_does() {
     let mut run = two_good_nodes();
     let mut done = Vec::new();
     for step in [
-        Step::Kill(Targets::All),
-        Step::Kill(Targets::All),
-        Step::Pause(Targets::All),
-        Step::Resume,
-        Step::Start,
+        Due::Kill(Targets::All),
+        Due::Kill(Targets::All),
+        Due::Pause(Targets::All),
+        Due::Resume,
+        Due::Start,
         // No node: a third of two is less than one.
-        Step::Pause(Targets::MinorityThird),
-        Step::Pause(Targets::All),
-        Step::Pause(Targets::All),
-        Step::Resume,
-        Step::Resume,
-        Step::Start,
-        Step::Kill(Targets::Some),
+        Due::Pause(Targets::MinorityThird),
+        Due::Pause(Targets::All),
+        Due::Pause(Targets::All),
+        Due::Resume,
+        Due::Resume,
+        Due::Start,
+        Due::Kill(Targets::Some),
     ] {
         done.push(inject(&mut run, step));
     }

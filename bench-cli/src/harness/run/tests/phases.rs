@@ -5,13 +5,13 @@ use node::Time;
 use super::{Manner, check, edn, ms, run, settings};
 use crate::harness::checker::{self, Validity};
 use crate::harness::history::{Function, Kind, Op, Process};
-use crate::harness::run::Phase;
+use crate::harness::run::RunPhase;
 use crate::harness::settings::{Concurrency, Faults, Latency, LatencyDistribution, Nemesis, Settings};
 
 #[test]
 fn a_good_node_passes_in_time() {
     let outcome = run(settings(3), Manner::Good);
-    assert_eq!(*outcome.run.phase(), Phase::Done);
+    assert_eq!(*outcome.run.phase(), RunPhase::Done);
     let report = check(&outcome);
     assert_eq!(report.validity(), Validity::Valid);
     let set = report.workload.set.as_ref().expect("a set");

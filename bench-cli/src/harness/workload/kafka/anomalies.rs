@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::operations::{Action, Operation, Operations, Placed};
+use super::operations::{LogAction, LogOperation, LogOperations, Placed};
 use crate::harness::workload::prelude::*;
 
 /// One anomaly.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Anomaly {
-    pub(super) fault: Fault,
+    pub(super) fault: LogFault,
     /// The messages that it happened to.
     pub(super) values: Vec<i64>,
     /// The operations that show it, by the indices of their completions.
@@ -23,7 +23,7 @@ pub(super) struct Anomaly {
 
 /// What is wrong.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Fault {
+pub(super) enum LogFault {
     /// An offset has several messages.
     SharedOffset { offset: i64, index: usize },
     /// A message has several offsets.
@@ -40,23 +40,23 @@ pub(super) enum Fault {
 }
 
 impl Anomaly {
-    fn new(fault: Fault, values: impl Into<Vec<i64>>, operations: impl Into<Vec<u32>>) -> Anomaly {
+    fn new(fault: LogFault, values: impl Into<Vec<i64>>, operations: impl Into<Vec<u32>>) -> Anomaly {
         Anomaly { fault, values: values.into(), operations: operations.into() }
     }
 
     /// How far it is from what is right, to show the greatest first.
     pub(super) fn size(&self) -> usize {
         match &self.fault {
-            Fault::SharedOffset { .. } => self.values.len(),
-            Fault::Repeated { offsets } => offsets.len(),
-            Fault::Jump { delta, .. } => delta.unsigned_abs() as usize,
-            Fault::Lost { .. } | Fault::Aborted | Fault::Early => 0,
+            LogFault::SharedOffset { .. } => self.values.len(),
+            LogFault::Repeated { offsets } => offsets.len(),
+            LogFault::Jump { delta, .. } => delta.unsigned_abs() as usize,
+            LogFault::Lost { .. } | LogFault::Aborted | LogFault::Early => 0,
         }
     }
 
     /// Whether a client missed messages.
     fn is_skip(&self) -> bool {
-        matches!(self.fault, Fault::Jump { delta: 2.., .. })
+        matches!(self.fault, LogFault::Jump { delta: 2.., .. })
     }
 }
 
@@ -92,7 +92,7 @@ struct LogEntry {
 
 /// One key's log.
 #[derive(Debug, Default)]
-struct Log {
+struct KeyLog {
     messages: FxHashMap<i64, LogEntry>,
     /// The messages in order: one for each offset.
     order: Vec<i64>,
@@ -100,7 +100,7 @@ struct Log {
     index: FxHashMap<i64, usize>,
 }
 
-impl Log {
+impl KeyLog {
     fn place(&mut self, (offset, value): Placed) -> &mut LogEntry {
         let message = self.messages.entry(value).or_default();
         if !message.offsets.contains(&offset) {
@@ -126,7 +126,7 @@ impl Log {
                 *places = Some((places.map_or(index, |(first, _)| first), index));
             }
             if values.len() > 1 {
-                shared.push(Anomaly::new(Fault::SharedOffset { offset, index }, values, []));
+                shared.push(Anomaly::new(LogFault::SharedOffset { offset, index }, values, []));
             }
         }
         shared
@@ -139,7 +139,7 @@ impl Log {
         let (start, end) = (*self.index.get(&from)?, *self.index.get(&to)?);
         let delta = end as i64 - start as i64;
         let skipped = self.order[..end].iter().skip(start + 1).take(SHOWN).copied().collect();
-        (delta != 1).then(|| Anomaly::new(Fault::Jump { delta, skipped }, [from, to], operations))
+        (delta != 1).then(|| Anomaly::new(LogFault::Jump { delta, skipped }, [from, to], operations))
     }
 
     /// The acknowledged messages that no poll saw, and those of them that are lost.
@@ -153,7 +153,11 @@ impl Log {
             if let (Some((index, last)), Some((later_index, later_reader))) = (message.places, latest)
                 && last <= later_index
             {
-                lost.push(Anomaly::new(Fault::Lost { index, later_index }, [value], [later_reader, writer]));
+                lost.push(Anomaly::new(
+                    LogFault::Lost { index, later_index },
+                    [value],
+                    [later_reader, writer],
+                ));
             }
         }
         unseen.sort_unstable();
@@ -173,22 +177,22 @@ impl Analysis {
     ///
     /// # Errors
     /// If a poll saw a message that nobody sent.
-    pub(super) fn of(operations: &Operations<'_>, history: &History) -> Result<Analysis, Invented> {
-        let mut logs: Vec<Log> = operations.keys.iter().map(|_| Log::default()).collect();
-        for Operation { index, kind, action, .. } in &operations.all {
+    pub(super) fn of(operations: &LogOperations<'_>, history: &History) -> Result<Analysis, Invented> {
+        let mut logs: Vec<KeyLog> = operations.keys.iter().map(|_| KeyLog::default()).collect();
+        for LogOperation { index, kind, action, .. } in &operations.all {
             match action {
-                &Action::Send { key, value, offset } => {
+                &LogAction::Send { key, value, offset } => {
                     logs[key].messages.entry(value).or_default().writer = Some((*index, *kind));
                     offset.map(|offset| logs[key].place((offset, value)));
                 }
-                Action::Poll(polled) => {
+                LogAction::Poll(polled) => {
                     for (key, messages) in polled {
                         for &placed in messages {
                             logs[*key].place(placed).reader.get_or_insert(*index);
                         }
                     }
                 }
-                Action::Assign(_) => {}
+                LogAction::Assign(_) => {}
             }
         }
         let mut analysis = Analysis::default();
@@ -198,7 +202,7 @@ impl Analysis {
             let repeated = repeated.map(|(&value, LogEntry { offsets, .. })| {
                 let mut offsets = offsets.clone();
                 offsets.sort_unstable();
-                Anomaly::new(Fault::Repeated { offsets }, [value], [])
+                Anomaly::new(LogFault::Repeated { offsets }, [value], [])
             });
             analysis.add("duplicate", key, repeated);
             let (unseen, lost) = log.unseen();
@@ -211,18 +215,18 @@ impl Analysis {
         for operation in &operations.all {
             let positions = positions.entry(operation.process).or_default();
             match &operation.action {
-                Action::Assign(keys) if operation.kind != Kind::Fail => {
+                LogAction::Assign(keys) if operation.kind != Kind::Fail => {
                     let keys: FxHashSet<usize> = keys.iter().copied().collect();
                     positions.polled.retain(|key, _| keys.contains(key));
                     positions.sent.retain(|key, _| keys.contains(key));
                 }
-                &Action::Send { key, value, .. } if operation.kind != Kind::Fail => {
+                &LogAction::Send { key, value, .. } if operation.kind != Kind::Fail => {
                     if let Some((last, before)) = positions.sent.insert(key, (value, operation.index)) {
                         let jump = logs[key].jump(last, value, &[before, operation.index]);
                         analysis.add("nonmonotonic-send", key, jump.filter(|jump| !jump.is_skip()));
                     }
                 }
-                Action::Poll(polled) => {
+                LogAction::Poll(polled) => {
                     for (key, messages) in polled {
                         let values: Vec<i64> = messages.iter().map(|(_, value)| *value).collect();
                         analysis.check_poll(*key, &logs[*key], &values, operation.index, history)?;
@@ -258,7 +262,7 @@ impl Analysis {
     fn check_poll(
         &mut self,
         key: usize,
-        log: &Log,
+        log: &KeyLog,
         values: &[i64],
         reader: u32,
         history: &History,
@@ -274,9 +278,9 @@ impl Analysis {
             let writer = log.messages.get(&value).and_then(|message| message.writer);
             let (writer, kind) = writer.ok_or(Invented { key, value, reader })?;
             if kind == Kind::Fail {
-                self.add("G1a", key, [Anomaly::new(Fault::Aborted, [value], [writer, reader])]);
+                self.add("G1a", key, [Anomaly::new(LogFault::Aborted, [value], [writer, reader])]);
             } else if history.event(writer).invocation > reader {
-                self.add("G1c-realtime", key, [Anomaly::new(Fault::Early, [value], [writer, reader])]);
+                self.add("G1c-realtime", key, [Anomaly::new(LogFault::Early, [value], [writer, reader])]);
             }
         }
         Ok(())

@@ -2,14 +2,14 @@
 
 use rustc_hash::FxHashMap;
 
-use super::operations::{Action, Operations, Placed};
+use super::operations::{LogAction, LogOperations, Placed};
 use crate::harness::workload::prelude::*;
 
 /// The longest time for which a process had missed a message when it began to poll.
 ///
 /// From poll to poll, what a process misses gets only older. So only the last poll counts before it sees more
 /// of a key or is assigned others.
-pub(super) fn worst(operations: &Operations<'_>, history: &History) -> Value {
+pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value {
     let time = |index: u32| history.event(index).time;
     // Each key's offsets that were higher than all before, with their times.
     let mut known: Vec<Vec<(i64, u64)>> = vec![Vec::new(); operations.keys.len()];
@@ -20,8 +20,8 @@ pub(super) fn worst(operations: &Operations<'_>, history: &History) -> Value {
             }
         };
         match &operation.action {
-            &Action::Send { key, offset: Some(offset), .. } => note(key, offset),
-            Action::Poll(polled) => polled.iter().for_each(|(key, messages)| {
+            &LogAction::Send { key, offset: Some(offset), .. } => note(key, offset),
+            LogAction::Poll(polled) => polled.iter().for_each(|(key, messages)| {
                 highest(messages).into_iter().for_each(|offset| note(*key, offset));
             }),
             _ => {}
@@ -42,12 +42,12 @@ pub(super) fn worst(operations: &Operations<'_>, history: &History) -> Value {
     for operation in operations.all.iter().filter(|operation| operation.kind == Kind::Ok) {
         let (offsets, last_poll) = processes.entry(operation.process).or_default();
         match &operation.action {
-            Action::Assign(keys) => {
+            LogAction::Assign(keys) => {
                 offsets.iter().for_each(|(key, offset)| note(operation.process, (*key, *offset), *last_poll));
                 *offsets = keys.iter().map(|key| (*key, offsets.get(key).copied().unwrap_or(-1))).collect();
                 *last_poll = None;
             }
-            Action::Poll(polled) => {
+            LogAction::Poll(polled) => {
                 for (key, messages) in polled {
                     let offset = offsets.entry(*key).or_insert(-1);
                     note(operation.process, (*key, *offset), *last_poll);
@@ -55,7 +55,7 @@ pub(super) fn worst(operations: &Operations<'_>, history: &History) -> Value {
                 }
                 *last_poll = Some(time(history.event(operation.index).invocation));
             }
-            Action::Send { .. } => {}
+            LogAction::Send { .. } => {}
         }
     }
     for (process, (offsets, last_poll)) in &processes {

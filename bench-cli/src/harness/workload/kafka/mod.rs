@@ -13,10 +13,10 @@ use std::time::Duration;
 use node::Time;
 use serde_json::{Value as Json, json};
 
-use self::anomalies::{Analysis, Anomaly, Fault, Invented};
-use self::operations::{Action, Operations};
+use self::anomalies::{Analysis, Anomaly, Invented, LogFault};
+use self::operations::{LogAction, LogOperations};
 use super::prelude::*;
-use super::txn::{Generator, MicroOperation};
+use super::txn::{MicroOperation, TxnGenerator};
 
 /// The longest time between two crashes, for one client.
 const LONGEST_WITHOUT_CRASH: Duration = Duration::from_secs(60);
@@ -31,8 +31,8 @@ type Offsets = BTreeMap<String, i64>;
 /// The clients: half of the operations send, the others poll. Sometimes one assigns keys or crashes.
 #[derive(Debug)]
 pub(super) struct Kafka {
-    generator: Generator,
-    threads: Vec<Thread>,
+    generator: TxnGenerator,
+    threads: Vec<KafkaClient>,
     next_crash: Time,
     /// The highest offset that is known of each key.
     known: Offsets,
@@ -41,7 +41,7 @@ pub(super) struct Kafka {
 }
 
 #[derive(Debug, Default)]
-struct Thread {
+struct KafkaClient {
     process: u32,
     /// The next offset of each assigned key.
     positions: Offsets,
@@ -55,8 +55,8 @@ impl Kafka {
     pub(super) fn new(settings: &Settings) -> Kafka {
         let threads = 0..settings.client_count() as u32;
         Kafka {
-            generator: Generator::new(settings),
-            threads: threads.map(|process| Thread { process, ..Thread::default() }).collect(),
+            generator: TxnGenerator::new(settings),
+            threads: threads.map(|process| KafkaClient { process, ..KafkaClient::default() }).collect(),
             next_crash: Time::ZERO,
             known: Offsets::new(),
             unseen: BTreeMap::new(),
@@ -64,7 +64,7 @@ impl Kafka {
     }
 
     /// The thread of a process. A new process has no assigned keys.
-    fn thread(&mut self, process: u32) -> &mut Thread {
+    fn thread(&mut self, process: u32) -> &mut KafkaClient {
         let number = process as usize % self.threads.len();
         let thread = &mut self.threads[number];
         if thread.process != process {
@@ -252,7 +252,7 @@ fn highest_offsets(messages: &Json) -> Result<Offsets, Malformed> {
 
 /// Checks that each log keeps its messages in one order, and that clients see all of them in that order.
 pub(super) fn check(history: &History) -> WorkloadResult {
-    let operations = Operations::of(history);
+    let operations = LogOperations::of(history);
     let mut analysis = match Analysis::of(&operations, history) {
         Ok(analysis) => analysis,
         Err(invented) => {
@@ -302,12 +302,12 @@ pub(super) fn check(history: &History) -> WorkloadResult {
 }
 
 /// A warning of offsets that real Maelstrom cannot check.
-fn too_high(operations: &Operations<'_>) -> Option<String> {
+fn too_high(operations: &LogOperations<'_>) -> Option<String> {
     /// Its checker has a place for each offset of each key from 0 on. So many need some gigabytes.
     const MOST: i64 = 500_000_000;
     let mut highest = vec![0_i64; operations.keys.len()];
     for operation in &operations.all {
-        if let Action::Send { key, offset: Some(offset), .. } = operation.action {
+        if let LogAction::Send { key, offset: Some(offset), .. } = operation.action {
             highest[key] = highest[key].max(offset);
         }
     }
@@ -324,7 +324,11 @@ fn ints(values: &[i64]) -> Vec<Value> {
 }
 
 /// The number of anomalies of one type, and the greatest of them.
-fn examples(history: &History, operations: &Operations<'_>, mut anomalies: Vec<(usize, Anomaly)>) -> Value {
+fn examples(
+    history: &History,
+    operations: &LogOperations<'_>,
+    mut anomalies: Vec<(usize, Anomaly)>,
+) -> Value {
     const SHOWN: usize = 8;
     let count = Value::Int(anomalies.len() as i64);
     anomalies.sort_by_key(|(_, anomaly)| std::cmp::Reverse(anomaly.size()));
@@ -346,18 +350,18 @@ fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
     let last = shown.pop().unwrap_or(Value::Nil);
     let first = shown.first().cloned().unwrap_or(Value::Nil);
     match fault {
-        Fault::SharedOffset { offset, index } => {
+        LogFault::SharedOffset { offset, index } => {
             vec![("offset", Value::Int(offset)), ("index", int(index)), ("values", Value::Set(ints(&values)))]
         }
-        Fault::Repeated { offsets } => {
+        LogFault::Repeated { offsets } => {
             vec![value, ("count", int(offsets.len())), ("offsets", Value::Vector(ints(&offsets)))]
         }
-        Fault::Lost { index, later_index } => {
+        LogFault::Lost { index, later_index } => {
             let indices = [("index", int(index)), ("max-read-index", int(later_index))];
             [&[value], &indices[..], &[("writer", last), ("max-read", first)]].concat()
         }
-        Fault::Aborted => vec![value, ("writer", first), ("reader", last)],
-        Fault::Early => {
+        LogFault::Aborted => vec![value, ("writer", first), ("reader", last)],
+        LogFault::Early => {
             let step = |kind| ("type", Value::keyword(kind));
             vec![
                 ("cycle", Value::Vector(vec![last.clone(), first, last])),
@@ -370,7 +374,7 @@ fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
                 ),
             ]
         }
-        Fault::Jump { delta, skipped } => {
+        LogFault::Jump { delta, skipped } => {
             let skipped = (delta > 1).then(|| ("skipped", Value::List(ints(&skipped))));
             let operations = match shown.is_empty() {
                 true => ("op", last),
@@ -385,7 +389,7 @@ fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
 /// The acknowledged messages that nobody polled: their number, and some of them.
 fn unseen_messages(
     history: &History,
-    operations: &Operations<'_>,
+    operations: &LogOperations<'_>,
     unseen: &BTreeMap<usize, Vec<i64>>,
 ) -> Value {
     const SHOWN: usize = 32;

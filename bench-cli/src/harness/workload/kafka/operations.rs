@@ -9,23 +9,23 @@ pub(super) type Placed = (i64, i64);
 
 /// All operations, and the names of their keys.
 #[derive(Debug, Default)]
-pub(super) struct Operations<'a> {
+pub(super) struct LogOperations<'a> {
     pub(super) keys: Vec<&'a str>,
-    pub(super) all: Vec<Operation>,
+    pub(super) all: Vec<LogOperation>,
 }
 
 /// A completed operation.
 #[derive(Debug)]
-pub(super) struct Operation {
+pub(super) struct LogOperation {
     /// The index of its completion.
     pub(super) index: u32,
     pub(super) process: u32,
     pub(super) kind: Kind,
-    pub(super) action: Action,
+    pub(super) action: LogAction,
 }
 
 #[derive(Debug)]
-pub(super) enum Action {
+pub(super) enum LogAction {
     Send {
         key: usize,
         value: i64,
@@ -37,9 +37,9 @@ pub(super) enum Action {
     Assign(Vec<usize>),
 }
 
-impl<'a> Operations<'a> {
-    pub(super) fn of(history: &'a History) -> Operations<'a> {
-        let mut operations = Operations::default();
+impl<'a> LogOperations<'a> {
+    pub(super) fn of(history: &'a History) -> LogOperations<'a> {
+        let mut operations = LogOperations::default();
         let mut numbers = FxHashMap::default();
         for (index, event) in (0..).zip(history.events()).filter(|(_, event)| event.kind != Kind::Invoke) {
             let mut key = |name: &'a Value| {
@@ -50,31 +50,31 @@ impl<'a> Operations<'a> {
                 })
             };
             if let (Process::Client(process), Some(action)) = (event.process, action(event, &mut key)) {
-                operations.all.push(Operation { index, process, kind: event.kind, action });
+                operations.all.push(LogOperation { index, process, kind: event.kind, action });
             }
         }
         operations
     }
 }
 
-fn action<'a>(event: &'a Op, key: &mut impl FnMut(&'a Value) -> usize) -> Option<Action> {
+fn action<'a>(event: &'a Op, key: &mut impl FnMut(&'a Value) -> usize) -> Option<LogAction> {
     let items = event.value.edn().items()?;
     if event.function == Function::Assign {
-        return Some(Action::Assign(items.iter().map(key).collect()));
+        return Some(LogAction::Assign(items.iter().map(key).collect()));
     }
     if event.lacks_messages() {
         // The process may have moved anywhere.
-        return Some(Action::Assign(Vec::new()));
+        return Some(LogAction::Assign(Vec::new()));
     }
     match items.first()?.items()? {
         [_, name, sent] => {
             let (offset, value) =
                 placed(sent).map_or((None, int(sent)), |(offset, value)| (Some(offset), value));
-            Some(Action::Send { key: key(name), value, offset })
+            Some(LogAction::Send { key: key(name), value, offset })
         }
         [_, Value::Map(polled)] => {
             let messages = |list: &Value| list.items().into_iter().flatten().filter_map(placed).collect();
-            Some(Action::Poll(polled.iter().map(|(name, list)| (key(name), messages(list))).collect()))
+            Some(LogAction::Poll(polled.iter().map(|(name, list)| (key(name), messages(list))).collect()))
         }
         _ => None,
     }

@@ -5,14 +5,14 @@ use std::fmt::Display;
 
 use serde_json::json;
 
-use super::anomalies::{Analysis, Anomaly, Fault, Invented};
-use super::operations::{Action, Operation, Operations};
+use super::anomalies::{Analysis, Anomaly, Invented, LogFault};
+use super::operations::{LogAction, LogOperation, LogOperations};
 use crate::harness::checker::Exceptions;
 use crate::harness::checker::story::CAUSES_FIRST;
 use crate::harness::workload::prelude::*;
 
 /// The stories of a history.
-pub(super) fn of(history: &History, operations: &Operations<'_>, analysis: &Analysis) -> Vec<Story> {
+pub(super) fn of(history: &History, operations: &LogOperations<'_>, analysis: &Analysis) -> Vec<Story> {
     // The messages of the faults so far. Another fault of the same ones is a consequence.
     let mut told: BTreeSet<(usize, i64)> = BTreeSet::new();
     let about = |kind: &str| {
@@ -43,7 +43,7 @@ pub(super) fn of(history: &History, operations: &Operations<'_>, analysis: &Anal
 }
 
 /// The story of a message that nobody sent.
-pub(super) fn of_invented(history: &History, operations: &Operations<'_>, invented: Invented) -> Story {
+pub(super) fn of_invented(history: &History, operations: &LogOperations<'_>, invented: Invented) -> Story {
     let Invented { key, value, reader } = invented;
     let teller = Teller::new(history, operations, key);
     let moments = vec![teller.moment(reader, value).remark("nobody sent it")];
@@ -63,7 +63,7 @@ fn when(anomaly: &Anomaly) -> i64 {
 /// The messages that clients should have got in another way.
 fn missed(anomaly: &Anomaly) -> &[i64] {
     match &anomaly.fault {
-        Fault::Jump { delta: 2.., skipped } => skipped,
+        LogFault::Jump { delta: 2.., skipped } => skipped,
         _ => &anomaly.values,
     }
 }
@@ -86,14 +86,14 @@ struct Seen {
 }
 
 impl Teller<'_> {
-    fn new<'a>(history: &'a History, operations: &Operations<'a>, key: usize) -> Teller<'a> {
+    fn new<'a>(history: &'a History, operations: &LogOperations<'a>, key: usize) -> Teller<'a> {
         let mut seen = Vec::new();
-        for &Operation { index, ref action, .. } in &operations.all {
+        for &LogOperation { index, ref action, .. } in &operations.all {
             match action {
-                &Action::Send { key: of, value, offset } if of == key => {
+                &LogAction::Send { key: of, value, offset } if of == key => {
                     seen.push(Seen { index, offset, value, is_sent: true });
                 }
-                Action::Poll(polled) => {
+                LogAction::Poll(polled) => {
                     let list = polled.iter().filter(|(of, _)| *of == key).flat_map(|(_, list)| list);
                     seen.extend(list.map(|&(offset, value)| Seen {
                         index,
@@ -110,16 +110,16 @@ impl Teller<'_> {
 
     fn tell(&self, anomaly: &Anomaly) -> Option<Story> {
         Some(match (&anomaly.fault, &anomaly.values[..], &anomaly.operations[..]) {
-            (Fault::SharedOffset { offset, .. }, values, _) => self.shared(*offset, values)?,
-            (Fault::Repeated { offsets }, &[value], _) => self.repeated(value, offsets)?,
-            (Fault::Lost { .. }, &[value], &[later, writer]) => self.lost(value, writer, later)?,
-            (Fault::Aborted, &[value], &[writer, reader]) => {
+            (LogFault::SharedOffset { offset, .. }, values, _) => self.shared(*offset, values)?,
+            (LogFault::Repeated { offsets }, &[value], _) => self.repeated(value, offsets)?,
+            (LogFault::Lost { .. }, &[value], &[later, writer]) => self.lost(value, writer, later)?,
+            (LogFault::Aborted, &[value], &[writer, reader]) => {
                 self.pair("refused-message", value, [writer, reader], "it is there")
             }
-            (Fault::Early, &[value], &[writer, reader]) => {
+            (LogFault::Early, &[value], &[writer, reader]) => {
                 self.pair("early-message", value, [reader, writer], "sent only now")
             }
-            (Fault::Jump { delta, skipped }, &[first, second], operations) => {
+            (LogFault::Jump { delta, skipped }, &[first, second], operations) => {
                 self.jump([first, second], *delta, skipped, operations)?
             }
             _ => return None,
@@ -303,7 +303,7 @@ impl Teller<'_> {
     }
 
     /// The log around these messages, as all clients together saw it.
-    fn picture(&self, values: &[i64]) -> Picture {
+    fn picture(&self, values: &[i64]) -> Diagram {
         const AROUND: usize = 4;
         let mut log: BTreeMap<i64, BTreeSet<i64>> = BTreeMap::new();
         for (offset, value) in self.seen.iter().filter_map(|seen| Some((seen.offset?, seen.value))) {
@@ -315,9 +315,9 @@ impl Teller<'_> {
         let offsets = part().map(|(offset, _)| (offset.to_string(), false)).collect();
         let messages = part().map(|(_, held)| (list(held.iter()), is_told(held))).collect();
         let name = format!("log {:?}", self.name);
-        Picture::Rows(vec![
-            Row { name: "offset".to_owned(), values: offsets },
-            Row { name, values: messages },
+        Diagram::Rows(vec![
+            ValueRow { name: "offset".to_owned(), values: offsets },
+            ValueRow { name, values: messages },
         ])
     }
 }

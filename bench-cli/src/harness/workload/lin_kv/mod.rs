@@ -14,7 +14,7 @@ use std::time::Duration;
 use rustc_hash::FxHashMap;
 use serde_json::json;
 
-use self::register::{Action, Budget, Held, Problem, RegisterOp};
+use self::register::{ComparisonsLeft, NotLinearized, RegisterAction, RegisterOp, RegisterValue};
 use super::prelude::*;
 use crate::harness::results;
 use crate::harness::settings::InvalidSetting;
@@ -139,20 +139,20 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         Ok(keys) => keys,
         Err(index) => return WorkloadResult::unknown(&format!("the operation at index {index} has no key")),
     };
-    let mut budget = Budget::new();
+    let mut budget = ComparisonsLeft::new();
     let (mut by_key, mut failures, mut worst) = (Vec::new(), Vec::new(), Validity::Valid);
     let mut stories = Vec::new();
     for (key, operations) in keys {
         let (validity, details) = match register::check(&operations, &mut budget) {
             Ok(()) => (Validity::Valid, Vec::new()),
-            Err(Problem::TooManyOrders) => {
+            Err(NotLinearized::TooManyOrders) => {
                 let reason =
                     "too many orders are possible, because too many operations had no answer or ran at once";
                 (Validity::Unknown, vec![("error", Value::Str(reason.to_owned()))])
             }
-            Err(Problem::Impossible { number, states }) => {
+            Err(NotLinearized::Impossible { number, states }) => {
                 failures.push(Value::Int(key));
-                let mut values: Vec<Held> = states.iter().map(|(value, _)| *value).collect();
+                let mut values: Vec<RegisterValue> = states.iter().map(|(value, _)| *value).collect();
                 values.dedup();
                 stories.extend(story::of(history, key, &operations, number, &values));
                 (Validity::Invalid, proof(history, key, number, states))
@@ -192,19 +192,19 @@ fn operations_by_key(history: &History) -> Result<BTreeMap<i64, Vec<RegisterOp>>
 }
 
 /// The effect of an operation. None if it tells nothing: a read of `nil` fits any value, as in Maelstrom.
-fn action(line: &Op) -> Option<Action> {
+fn action(line: &Op) -> Option<RegisterAction> {
     let held = |value: &Value| match value {
-        Value::Nil => Held::Nothing,
-        value => value.as_int().map_or(Held::Other, Held::Int),
+        Value::Nil => RegisterValue::Nothing,
+        value => value.as_int().map_or(RegisterValue::Other, RegisterValue::Int),
     };
     let (_, value) = key_and_value(&line.value)?;
     Some(match (line.function, value) {
         (Function::Read, Value::Nil) => return None,
-        (Function::Read, value) => Action { needs: Some(held(value)), leaves: held(value) },
+        (Function::Read, value) => RegisterAction { needs: Some(held(value)), leaves: held(value) },
         (Function::Cas, Value::Vector(values)) if values.len() == 2 => {
-            Action { needs: Some(held(&values[0])), leaves: held(&values[1]) }
+            RegisterAction { needs: Some(held(&values[0])), leaves: held(&values[1]) }
         }
-        (_, value) => Action { needs: None, leaves: held(value) },
+        (_, value) => RegisterAction { needs: None, leaves: held(value) },
     })
 }
 
@@ -213,13 +213,13 @@ fn proof(
     history: &History,
     key: i64,
     number: u32,
-    states: Vec<(Held, Vec<u32>)>,
+    states: Vec<(RegisterValue, Vec<u32>)>,
 ) -> Vec<(&'static str, Value)> {
     let of_key = |line: &Op| key_and_value(&line.value).is_some_and(|(other, _)| other == key);
     let before = (0..).zip(&history.events()[..number as usize]);
     let previous = before.filter(|(_, line)| line.kind == Kind::Ok && of_key(line)).last();
-    let state = |(held, running): (Held, Vec<u32>)| {
-        let value = if let Held::Int(value) = held { Value::Int(value) } else { Value::Nil };
+    let state = |(held, running): (RegisterValue, Vec<u32>)| {
+        let value = if let RegisterValue::Int(value) = held { Value::Int(value) } else { Value::Nil };
         let model = Value::Tagged("knossos.model.CASRegister", Box::new(Value::record([("value", value)])));
         let pending = running.into_iter().map(|end| shown(history, history.event(end).invocation));
         Value::record([("model", model), ("pending", Value::Vector(pending.collect()))])

@@ -14,7 +14,7 @@ use rustc_hash::FxHashMap;
 
 /// A register's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Held {
+pub(super) enum RegisterValue {
     /// The register was never written.
     Nothing,
     /// A number, as all clients write.
@@ -25,19 +25,19 @@ pub(super) enum Held {
 
 /// The effect of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Action {
+pub(super) struct RegisterAction {
     /// The value that the register must have before it. A write takes any.
-    pub(super) needs: Option<Held>,
+    pub(super) needs: Option<RegisterValue>,
     /// The value after it.
-    pub(super) leaves: Held,
+    pub(super) leaves: RegisterValue,
 }
 
-impl Action {
+impl RegisterAction {
     pub(super) fn is_read(self) -> bool {
         self.needs == Some(self.leaves)
     }
 
-    fn fits(self, value: Held) -> bool {
+    fn fits(self, value: RegisterValue) -> bool {
         self.needs.is_none_or(|needed| needed == value)
     }
 }
@@ -49,18 +49,18 @@ pub(super) struct RegisterOp {
     pub(super) begin: u32,
     /// When it ended successfully. Otherwise it takes effect at any later time, or never.
     pub(super) end: Option<u32>,
-    pub(super) action: Action,
+    pub(super) action: RegisterAction,
 }
 
 /// Why a register is not linearizable, or perhaps not.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Problem {
+pub(super) enum NotLinearized {
     /// No order explains the end of this operation.
     Impossible {
         /// The operation, by its end.
         number: u32,
         /// Some of the states before it: the value, and the running operations without effect so far.
-        states: Vec<(Held, Vec<u32>)>,
+        states: Vec<(RegisterValue, Vec<u32>)>,
     },
     /// There are too many orders.
     TooManyOrders,
@@ -69,9 +69,9 @@ pub(super) enum Problem {
 /// How many comparisons of states a check may make. Each event adds some, so that only unusual histories
 /// exceed it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Budget(u64);
+pub(super) struct ComparisonsLeft(u64);
 
-impl Budget {
+impl ComparisonsLeft {
     /// The most at any time, which also bounds the memory.
     const MOST: u64 = 40_000_000;
     /// What each event adds.
@@ -79,20 +79,20 @@ impl Budget {
     /// What a new state costs.
     const PER_STATE: usize = 20;
 
-    pub(super) const fn new() -> Budget {
-        Budget(Budget::MOST)
+    pub(super) const fn new() -> ComparisonsLeft {
+        ComparisonsLeft(ComparisonsLeft::MOST)
     }
 
-    fn spend(&mut self, work: usize) -> Result<(), Problem> {
-        self.0 = self.0.checked_sub(work as u64).ok_or(Problem::TooManyOrders)?;
+    fn spend(&mut self, work: usize) -> Result<(), NotLinearized> {
+        self.0 = self.0.checked_sub(work as u64).ok_or(NotLinearized::TooManyOrders)?;
         Ok(())
     }
 }
 
 /// A state in which the register may be.
 #[derive(Clone, Copy, Debug)]
-struct State {
-    value: Held,
+struct RegisterState {
+    value: RegisterValue,
     /// The running operations that have taken effect, by their places.
     done: u128,
     /// How many unanswered operations of each kind have taken effect.
@@ -104,7 +104,7 @@ struct State {
 struct Running {
     /// When it ends.
     number: u32,
-    action: Action,
+    action: RegisterAction,
     /// The places of those that do the same and end earlier.
     earlier: u128,
 }
@@ -114,21 +114,21 @@ struct Register {
     /// The operations that will end, each at its own place while it runs.
     running: Vec<Option<Running>>,
     /// The kinds of unanswered operations, and how many there are of each.
-    kinds: Vec<Action>,
+    kinds: Vec<RegisterAction>,
     unanswered: Counts,
-    states: Vec<State>,
+    states: Vec<RegisterState>,
     /// The states to try while an operation ends, by their number of unanswered operations.
-    waiting: Vec<Vec<State>>,
+    waiting: Vec<Vec<RegisterState>>,
     /// What has been tried while an operation ends: value and `done`, with each `used`.
-    tried: FxHashMap<(Held, u128), Vec<Counts>>,
+    tried: FxHashMap<(RegisterValue, u128), Vec<Counts>>,
 }
 
 /// Checks a register that has no value at first.
 ///
 /// # Errors
 /// If it is not linearizable, or if there are too many possible orders to tell.
-pub(super) fn check(operations: &[RegisterOp], budget: &mut Budget) -> Result<(), Problem> {
-    let first = State { value: Held::Nothing, done: 0, used: Counts::default() };
+pub(super) fn check(operations: &[RegisterOp], budget: &mut ComparisonsLeft) -> Result<(), NotLinearized> {
+    let first = RegisterState { value: RegisterValue::Nothing, done: 0, used: Counts::default() };
     let mut register = Register {
         running: Vec::new(),
         kinds: Vec::new(),
@@ -142,7 +142,7 @@ pub(super) fn check(operations: &[RegisterOp], budget: &mut Budget) -> Result<()
         operations.iter().flat_map(|op| times(op).map(move |time| (time, op))).collect();
     events.sort_unstable_by_key(|(time, _)| *time);
     for (time, &RegisterOp { end, action, .. }) in events {
-        budget.0 = (budget.0 + Budget::PER_EVENT).min(Budget::MOST);
+        budget.0 = (budget.0 + ComparisonsLeft::PER_EVENT).min(ComparisonsLeft::MOST);
         match end {
             // It changes nothing that anyone could see.
             None if action.is_read() => {}
@@ -155,10 +155,10 @@ pub(super) fn check(operations: &[RegisterOp], budget: &mut Budget) -> Result<()
 }
 
 impl Register {
-    fn begin(&mut self, number: u32, action: Action) -> Result<(), Problem> {
+    fn begin(&mut self, number: u32, action: RegisterAction) -> Result<(), NotLinearized> {
         let place = self.running.iter().position(Option::is_none).unwrap_or(self.running.len());
         if place == u128::BITS as usize {
-            return Err(Problem::TooManyOrders);
+            return Err(NotLinearized::TooManyOrders);
         }
         let earlier = self.places(|other| other.action == action && other.number < number);
         for other in self.running.iter_mut().flatten() {
@@ -178,21 +178,21 @@ impl Register {
         meant.fold(0, |set, (place, _)| set | 1 << place)
     }
 
-    fn add_unanswered(&mut self, action: Action) -> Result<(), Problem> {
+    fn add_unanswered(&mut self, action: RegisterAction) -> Result<(), NotLinearized> {
         let known = self.kinds.iter().position(|known| *known == action);
         let kind = known.unwrap_or(self.kinds.len());
         if known.is_none() {
             self.kinds.push(action);
         }
-        self.unanswered = self.unanswered.with(kind).ok_or(Problem::TooManyOrders)?;
+        self.unanswered = self.unanswered.with(kind).ok_or(NotLinearized::TooManyOrders)?;
         self.waiting.push(Vec::new());
         Ok(())
     }
 
     /// Lets operations take effect in every state until this one has.
-    fn end(&mut self, number: u32, budget: &mut Budget) -> Result<(), Problem> {
+    fn end(&mut self, number: u32, budget: &mut ComparisonsLeft) -> Result<(), NotLinearized> {
         let place = self.places(|running| running.number == number);
-        let same = |kind: &Action| self.places(|running| running.action == *kind);
+        let same = |kind: &RegisterAction| self.places(|running| running.action == *kind);
         let same: Vec<u128> = self.kinds.iter().map(same).collect();
         for state in self.states.drain(..) {
             self.waiting[state.used.total()].push(state);
@@ -200,7 +200,7 @@ impl Register {
         // States with fewer unanswered operations come first and rule out others.
         for used in 0..=self.unanswered.total() {
             while let Some(mut state) = self.waiting[used].pop() {
-                let read = Action { needs: Some(state.value), leaves: state.value };
+                let read = RegisterAction { needs: Some(state.value), leaves: state.value };
                 state.done |= self.places(|running| running.action == read);
                 let tried = self.tried.entry((state.value, state.done)).or_default();
                 budget.spend(tried.len())?;
@@ -209,7 +209,7 @@ impl Register {
                 }
                 tried.push(state.used);
                 if state.done & place == 0 {
-                    budget.spend(Budget::PER_STATE * self.add_followers(state, used, &same))?;
+                    budget.spend(ComparisonsLeft::PER_STATE * self.add_followers(state, used, &same))?;
                 } else {
                     state.done &= !place;
                     self.states.push(state);
@@ -217,7 +217,7 @@ impl Register {
             }
         }
         if self.states.is_empty() {
-            return Err(Problem::Impossible { number, states: self.some_states() });
+            return Err(NotLinearized::Impossible { number, states: self.some_states() });
         }
         self.tried.clear();
         self.running[place.trailing_zeros() as usize] = None;
@@ -227,13 +227,13 @@ impl Register {
 
     /// Adds the states that follow one with so many unanswered operations. Returns their number. `same` has
     /// the places of the running operations that do the same as each kind of unanswered ones.
-    fn add_followers(&mut self, state: State, used: usize, same: &[u128]) -> usize {
+    fn add_followers(&mut self, state: RegisterState, used: usize, same: &[u128]) -> usize {
         let before = self.waiting[used].len() + self.waiting[used + 1].len();
         for (place, running) in self.running.iter().enumerate() {
             let Some(Running { action, earlier, .. }) = running else { continue };
             if (state.done & 1 << place == 0) && earlier & !state.done == 0 && action.fits(state.value) {
                 let done = state.done | 1 << place;
-                self.waiting[used].push(State { value: action.leaves, done, ..state });
+                self.waiting[used].push(RegisterState { value: action.leaves, done, ..state });
             }
         }
         for (kind, action) in self.kinds.iter().enumerate() {
@@ -242,15 +242,15 @@ impl Register {
                 && action.leaves != state.value
                 && let Some(more) = state.used.with(kind).filter(|more| more.is_part_of(self.unanswered))
             {
-                self.waiting[used + 1].push(State { value: action.leaves, used: more, ..state });
+                self.waiting[used + 1].push(RegisterState { value: action.leaves, used: more, ..state });
             }
         }
         self.waiting[used].len() + self.waiting[used + 1].len() - before
     }
 
     /// Up to ten states that were tried, those with the fewest effects first.
-    fn some_states(&self) -> Vec<(Held, Vec<u32>)> {
-        let mut tried: Vec<(Held, u128)> = self.tried.keys().copied().collect();
+    fn some_states(&self) -> Vec<(RegisterValue, Vec<u32>)> {
+        let mut tried: Vec<(RegisterValue, u128)> = self.tried.keys().copied().collect();
         tried.sort_by_key(|(_, done)| (done.count_ones(), *done));
         tried.truncate(10);
         let without_effect = |done: u128| {

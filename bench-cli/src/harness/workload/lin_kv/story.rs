@@ -5,7 +5,7 @@ use std::fmt::Display;
 use serde_json::json;
 
 use super::key_and_value;
-use super::register::{Held, RegisterOp};
+use super::register::{RegisterOp, RegisterValue};
 use crate::harness::workload::prelude::*;
 
 /// The story of the operation that ends at `impossible`. The register can have held only `values` before it.
@@ -14,7 +14,7 @@ pub(super) fn of(
     key: i64,
     operations: &[RegisterOp],
     impossible: u32,
-    values: &[Held],
+    values: &[RegisterValue],
 ) -> Option<Story> {
     /// How many operations are shown if no few of them are a proof.
     const SHOWN: usize = 6;
@@ -90,7 +90,7 @@ pub(super) fn of(
     };
     // Where the newer value was meanwhile tells more than where the old one came from.
     let subject = match replaced.map(|(_, newer)| newer.action.leaves) {
-        Some(Held::Int(newer)) => json!(newer),
+        Some(RegisterValue::Int(newer)) => json!(newer),
         _ => crate::json::from_edn(value),
     };
     let details: [(&str, &dyn Display); 5] =
@@ -99,11 +99,11 @@ pub(super) fn of(
     Some(Story { subjects, ..Story::new(name, &details, moments) })
 }
 
-fn in_words(held: Held) -> String {
+fn in_words(held: RegisterValue) -> String {
     match held {
-        Held::Nothing => "nothing".to_owned(),
-        Held::Int(value) => value.to_string(),
-        Held::Other => "another value".to_owned(),
+        RegisterValue::Nothing => "nothing".to_owned(),
+        RegisterValue::Int(value) => value.to_string(),
+        RegisterValue::Other => "another value".to_owned(),
     }
 }
 

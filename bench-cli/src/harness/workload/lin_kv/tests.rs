@@ -1,19 +1,19 @@
-use super::register::{Action, Budget, Held, Problem, RegisterOp, check};
+use super::register::{ComparisonsLeft, NotLinearized, RegisterAction, RegisterOp, RegisterValue, check};
 use crate::harness::rng_streams::{Purpose, RngStream};
 
 /// An operation at random, among few values.
-fn action(rng: &mut RngStream) -> Action {
-    let mut value = || Held::Int(rng.below(3) as i64);
+fn action(rng: &mut RngStream) -> RegisterAction {
+    let mut value = || RegisterValue::Int(rng.below(3) as i64);
     let (one, other) = (value(), value());
     match rng.below(3) {
-        0 => Action { needs: Some(one), leaves: one },
-        1 => Action { needs: Some(one), leaves: other },
-        _ => Action { needs: None, leaves: one },
+        0 => RegisterAction { needs: Some(one), leaves: one },
+        1 => RegisterAction { needs: Some(one), leaves: other },
+        _ => RegisterAction { needs: None, leaves: one },
     }
 }
 
 /// Whether some order explains all operations, by trying all orders.
-fn is_possible(ops: &[RegisterOp], value: Held) -> bool {
+fn is_possible(ops: &[RegisterOp], value: RegisterValue) -> bool {
     let Some(first_end) = ops.iter().filter_map(|op| op.end).min() else { return true };
     (0..ops.len()).any(|i| {
         let RegisterOp { action, begin, .. } = ops[i];
@@ -36,8 +36,8 @@ fn small_histories_get_the_verdict_of_trying_all_orders() {
             RegisterOp { action: action(&mut rng), begin: times[0].min(times[1]), end }
         };
         let ops: Vec<RegisterOp> = times.chunks(2).map(op).collect();
-        let expected = is_possible(&ops, Held::Nothing);
-        assert_eq!(check(&ops, &mut Budget::new()).is_ok(), expected, "{ops:?}");
+        let expected = is_possible(&ops, RegisterValue::Nothing);
+        assert_eq!(check(&ops, &mut ComparisonsLeft::new()).is_ok(), expected, "{ops:?}");
         possible += usize::from(expected);
     }
     assert!((CASES / 10..CASES / 2).contains(&possible), "{possible} histories are linearizable");
@@ -52,7 +52,7 @@ fn register(
     mut unanswered: usize,
 ) -> Vec<RegisterOp> {
     let (mut value, mut ops, mut running): (_, Vec<RegisterOp>, Vec<usize>) =
-        (Held::Nothing, Vec::new(), Vec::new());
+        (RegisterValue::Nothing, Vec::new(), Vec::new());
     for begin in (0..).step_by(2).take(operations) {
         if running.len() == clients {
             let ended = running.swap_remove(rng.index(clients));
@@ -60,7 +60,7 @@ fn register(
         }
         let mut action = action(rng);
         if action.needs == Some(action.leaves) {
-            action = Action { needs: Some(value), leaves: value };
+            action = RegisterAction { needs: Some(value), leaves: value };
         } else if unanswered > 0 && rng.below(50) == 0 {
             unanswered -= 1;
             ops.push(RegisterOp { action, begin, end: None });
@@ -80,12 +80,12 @@ fn a_real_register_is_linearizable_until_a_read_is_wrong() {
     let mut rng = RngStream::new(2, Purpose::Generator);
     for unanswered in [0, 8] {
         let mut ops = register(&mut rng, 6, 1_000, unanswered);
-        assert_eq!(check(&ops, &mut Budget::new()), Ok(()));
-        let never = Held::Int(7);
-        let action = Action { needs: Some(never), leaves: never };
+        assert_eq!(check(&ops, &mut ComparisonsLeft::new()), Ok(()));
+        let never = RegisterValue::Int(7);
+        let action = RegisterAction { needs: Some(never), leaves: never };
         ops.push(RegisterOp { begin: u32::MAX - 1, end: Some(u32::MAX), action });
-        let problem = check(&ops, &mut Budget::new()).expect_err("nobody wrote 7");
-        let Problem::Impossible { number: u32::MAX, states } = problem else { panic!("{problem:?}") };
+        let problem = check(&ops, &mut ComparisonsLeft::new()).expect_err("nobody wrote 7");
+        let NotLinearized::Impossible { number: u32::MAX, states } = problem else { panic!("{problem:?}") };
         assert!(!states.is_empty());
     }
 }
@@ -93,7 +93,10 @@ fn a_real_register_is_linearizable_until_a_read_is_wrong() {
 /// With that many running writes, orders are too many.
 #[test]
 fn a_check_that_would_take_too_long_gives_up() {
-    let write = |number| Action { needs: None, leaves: Held::Int(i64::from(number)) };
+    let write = |number| RegisterAction { needs: None, leaves: RegisterValue::Int(i64::from(number)) };
     let ops = (0..60).map(|begin| RegisterOp { begin, end: Some(119 - begin), action: write(begin) });
-    assert_eq!(check(&ops.collect::<Vec<_>>(), &mut Budget::new()), Err(Problem::TooManyOrders));
+    assert_eq!(
+        check(&ops.collect::<Vec<_>>(), &mut ComparisonsLeft::new()),
+        Err(NotLinearized::TooManyOrders)
+    );
 }

@@ -13,14 +13,18 @@ use adya::history::{Interner, Mop, Op as Transaction, OpType, ReadValue, Scalar}
 use adya::{Opts, Workload, model};
 use serde_json::Value as Json;
 
-use super::{ConsistencyModels, Store, refused, registers, stories};
+use super::{ConsistencyModels, KeyType, refused, registers, stories};
 use crate::harness::workload::prelude::*;
 
 /// Why a history cannot be analysed. `adya` reports these only if it is asked for them.
 const NOT_ANALYSED: [&str; 3] = ["duplicate-appends", "duplicate-writes", "unexpected-txn-micro-op-types"];
 
 /// Checks that transactions are what these models promise.
-pub(in super::super) fn check(store: Store, history: &History, models: &ConsistencyModels) -> WorkloadResult {
+pub(in super::super) fn check(
+    store: KeyType,
+    history: &History,
+    models: &ConsistencyModels,
+) -> WorkloadResult {
     let mut transactions = match transactions(store, history) {
         Ok(transactions) => transactions,
         Err(index) => return WorkloadResult::unknown(&format!("operation {index} is not a transaction")),
@@ -36,7 +40,7 @@ pub(in super::super) fn check(store: Store, history: &History, models: &Consiste
         wfr_keys: true,
         ..Opts::default()
     };
-    let workload = if store == Store::Lists { Workload::ListAppend } else { Workload::RwRegister };
+    let workload = if store == KeyType::Lists { Workload::ListAppend } else { Workload::RwRegister };
     let report = adya::check(&transactions, workload, &options);
     if let Some(reasons) = NOT_ANALYSED.iter().find_map(|kind| report.anomalies.get(*kind)) {
         return WorkloadResult::unknown(&reasons[0].explanation);
@@ -44,7 +48,7 @@ pub(in super::super) fn check(store: Store, history: &History, models: &Consiste
     let adya::Report { mut anomalies, not, also_not, .. } = report;
     let mut ruled_out = (BTreeSet::from_iter(not), BTreeSet::from_iter(also_not));
     let mut is_valid = report.valid != adya::Valid::False;
-    if store == Store::Registers {
+    if store == KeyType::Registers {
         // Maelstrom's checker ignores this one, and takes all others for proof.
         anomalies.remove("cycle-search-timeout");
         let own = registers::reads_of_later_writes(&transactions);
@@ -75,7 +79,7 @@ pub(in super::super) fn check(store: Store, history: &History, models: &Consiste
         set: None,
         details: match anomalies.is_empty() {
             false => details(history, &anomalies, &ruled_out),
-            true if store == Store::Lists => Vec::new(),
+            true if store == KeyType::Lists => Vec::new(),
             true => vec![("anomaly-types", Value::List(Vec::new())), ("anomalies", Value::Nil)],
         },
         // What the nodes did instead says more.
@@ -157,7 +161,7 @@ fn key(item: &Value) -> Option<&Value> {
 }
 
 /// The transactions in the form that `adya` reads, or the index of an event that is not a transaction.
-fn transactions(store: Store, history: &History) -> Result<adya::History, usize> {
+fn transactions(store: KeyType, history: &History) -> Result<adya::History, usize> {
     let mut interner = Interner::default();
     // It gets the number `registers::NIL`.
     interner.intern(Scalar::Str("nil".to_owned()));
@@ -184,7 +188,7 @@ fn transactions(store: Store, history: &History) -> Result<adya::History, usize>
     Ok(adya::History::from_ops(operations, interner))
 }
 
-fn mop(store: Store, item: &Value, interner: &mut Interner) -> Option<Mop> {
+fn mop(store: KeyType, item: &Value, interner: &mut Interner) -> Option<Mop> {
     let [Value::Keyword(function), key, value] = item.items()? else { return None };
     let mut id = |value: &Value| {
         interner.intern(match value {
@@ -199,7 +203,7 @@ fn mop(store: Store, item: &Value, interner: &mut Interner) -> Option<Mop> {
             key,
             value: match value {
                 Value::Nil => ReadValue::Nil,
-                Value::Vector(items) | Value::List(items) if store == Store::Lists => {
+                Value::Vector(items) | Value::List(items) if store == KeyType::Lists => {
                     ReadValue::List(items.iter().map(id).collect())
                 }
                 value => ReadValue::Scalar(id(value)),

@@ -15,7 +15,7 @@ pub struct MicroOperation {
 /// Makes transactions on a pool of keys, and replaces keys that were written often enough. No value is
 /// written to a key twice.
 #[derive(Debug)]
-pub struct Generator {
+pub struct TxnGenerator {
     /// Each key with the last value written to it. Each slot is chosen twice as often as the one before it.
     pool: Vec<(i64, i64)>,
     next_key: i64,
@@ -23,11 +23,11 @@ pub struct Generator {
     max_writes: i64,
 }
 
-impl Generator {
+impl TxnGenerator {
     /// A generator for a run.
-    pub fn new(settings: &Settings) -> Generator {
+    pub fn new(settings: &Settings) -> TxnGenerator {
         let next_key = settings.key_count as i64;
-        Generator {
+        TxnGenerator {
             pool: (0..next_key).map(|key| (key, 0)).collect(),
             next_key,
             max_length: settings.max_txn_length as u64,
@@ -68,7 +68,7 @@ mod tests {
     use crate::harness::rng_streams::Purpose;
 
     fn generate(settings: &Settings, count: usize) -> Vec<Vec<MicroOperation>> {
-        let (mut generator, mut rng) = (Generator::new(settings), RngStream::new(5, Purpose::Generator));
+        let (mut generator, mut rng) = (TxnGenerator::new(settings), RngStream::new(5, Purpose::Generator));
         (0..count).map(|_| generator.transaction(&mut rng)).collect()
     }
 

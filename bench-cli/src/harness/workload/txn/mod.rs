@@ -15,24 +15,24 @@ use super::WorkloadKind;
 use super::prelude::*;
 
 pub(super) use self::check::check;
-pub use self::generator::{Generator, MicroOperation};
+pub use self::generator::{MicroOperation, TxnGenerator};
 pub use self::models::ConsistencyModels;
 
 /// What a key holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Store {
+pub(super) enum KeyType {
     /// A list, to which transactions append.
     Lists,
     /// One value, which transactions replace.
     Registers,
 }
 
-impl Store {
+impl KeyType {
     /// The name of a write.
     const fn write(self) -> &'static str {
         match self {
-            Store::Lists => "append",
-            Store::Registers => "w",
+            KeyType::Lists => "append",
+            KeyType::Registers => "w",
         }
     }
 
@@ -48,7 +48,7 @@ impl Store {
     /// An operation of a transaction as a node has replied, unless it is malformed.
     fn completed(self, item: &Json) -> Option<Value> {
         let [Json::String(function), key, value] = item.as_array()?.as_slice() else { return None };
-        let is_fit = self == Store::Registers || value.is_array() || value.is_null();
+        let is_fit = self == KeyType::Registers || value.is_array() || value.is_null();
         let function = [self.write(), "r"].into_iter().find(|name| name == function)?;
         (function != "r" || is_fit)
             .then(|| Value::Vector(vec![Value::keyword(function), json::to_edn(key), json::to_edn(value)]))
@@ -63,13 +63,13 @@ impl Store {
 /// The clients: each operation is a random transaction.
 #[derive(Debug)]
 pub(super) struct Transactions {
-    store: Store,
-    generator: Generator,
+    store: KeyType,
+    generator: TxnGenerator,
 }
 
 impl Transactions {
-    pub(super) fn new(store: Store, settings: &Settings) -> Transactions {
-        Transactions { store, generator: Generator::new(settings) }
+    pub(super) fn new(store: KeyType, settings: &Settings) -> Transactions {
+        Transactions { store, generator: TxnGenerator::new(settings) }
     }
 }
 
@@ -88,8 +88,8 @@ impl Workload for Transactions {
         let items = transaction.as_array().into_iter().flatten();
         let completed = items.map(|item| {
             let [read, write] = match self.store {
-                Store::Lists => ["[\"r\", key, [values]]", "[\"append\", key, value]"],
-                Store::Registers => ["[\"r\", key, value]", "[\"w\", key, value]"],
+                KeyType::Lists => ["[\"r\", key, [values]]", "[\"append\", key, value]"],
+                KeyType::Registers => ["[\"r\", key, value]", "[\"w\", key, value]"],
             };
             let problem = || format!("txn has {}, which is neither {read} nor {write}", short(item));
             self.store.completed(item).ok_or_else(|| Malformed(problem()))
@@ -105,8 +105,8 @@ impl Workload for Transactions {
 /// The workload that has this transaction, if it writes.
 pub(super) fn workload_of(transaction: &Value) -> Option<WorkloadKind> {
     transaction.items()?.iter().find_map(|item| match item.items()?.first()? {
-        Value::Keyword(name) if name == Store::Lists.write() => Some(WorkloadKind::TxnListAppend),
-        Value::Keyword(name) if name == Store::Registers.write() => Some(WorkloadKind::TxnRwRegister),
+        Value::Keyword(name) if name == KeyType::Lists.write() => Some(WorkloadKind::TxnListAppend),
+        Value::Keyword(name) if name == KeyType::Registers.write() => Some(WorkloadKind::TxnRwRegister),
         _ => None,
     })
 }

@@ -9,26 +9,26 @@ use std::mem::discriminant;
 use adya::history::{Id, Mop, OpType, ReadValue};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Store, registers, stories};
+use super::{KeyType, registers, stories};
 use crate::harness::workload::prelude::*;
 
 /// The index of a transaction, a key, and what Elle does not accept there.
-type Refused = (u32, Id, Id);
+type Uncheckable = (u32, Id, Id);
 
 /// The verdict on a history that Elle refuses. `None` if it checks it.
 pub(super) fn verdict(
-    store: Store,
+    store: KeyType,
     transactions: &adya::History,
     history: &History,
 ) -> Option<WorkloadResult> {
     let show = |id| transactions.show(id);
     let (name, (index, key, found), reason) = match store {
-        Store::Lists => {
+        KeyType::Lists => {
             let refused @ (_, key, found) = invented_element(transactions)?;
             let reason = format!("key {} had {}, which nobody appended", show(key), show(found));
             ("invented-element", refused, reason)
         }
-        Store::Registers => {
+        KeyType::Registers => {
             if let Some(refused @ (_, key, _)) = odd_key(transactions) {
                 ("odd-key", refused, format!("the key {} has another type than those before", show(key)))
             } else {
@@ -47,7 +47,7 @@ pub(super) fn verdict(
 }
 
 /// The first key of another type than those before.
-fn odd_key(history: &adya::History) -> Option<Refused> {
+fn odd_key(history: &adya::History) -> Option<Uncheckable> {
     let mut keys = history.ops.iter().flat_map(|op| op.value.iter().map(|mop| (op.index as u32, mop.key())));
     let kind = |key| discriminant(history.show(key));
     let (_, first) = keys.next()?;
@@ -55,7 +55,7 @@ fn odd_key(history: &adya::History) -> Option<Refused> {
 }
 
 /// An element of a key's longest list that no transaction has appended. Elle looks only at the longest list.
-fn invented_element(history: &adya::History) -> Option<Refused> {
+fn invented_element(history: &adya::History) -> Option<Uncheckable> {
     // The end of a history can have invocations without a completion.
     let ended = history
         .ops
@@ -66,7 +66,7 @@ fn invented_element(history: &adya::History) -> Option<Refused> {
         .flat_map(|(op, _)| &op.value)
         .filter_map(|mop| if let Mop::Append { key, value } = mop { Some((*key, *value)) } else { None })
         .collect();
-    let mut longest: FxHashMap<Id, (usize, Option<Refused>)> = FxHashMap::default();
+    let mut longest: FxHashMap<Id, (usize, Option<Uncheckable>)> = FxHashMap::default();
     for op in history.ops.iter().filter(|op| op.kind == OpType::Ok) {
         for mop in &op.value {
             let Mop::Read { key, value: ReadValue::List(list) } = mop else { continue };

@@ -44,7 +44,7 @@ fn base(anomaly: &adya::Anomaly) -> &str {
 
 /// A step of a cycle: why one transaction came before another.
 #[derive(Debug, Deserialize)]
-struct Step {
+struct CycleStep {
     from: u32,
     to: u32,
     rel: String,
@@ -53,7 +53,7 @@ struct Step {
 
 fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Story {
     let began = |index: u32| history.event(index).invocation;
-    let steps: Vec<Step> = serde_json::from_value(anomaly.detail["steps"].clone()).unwrap_or_default();
+    let steps: Vec<CycleStep> = serde_json::from_value(anomaly.detail["steps"].clone()).unwrap_or_default();
     let mut operations: Vec<u32> = anomaly.ops.iter().map(|&index| index as u32).collect();
     if operations.is_empty() {
         operations = readers(history, &anomaly.detail);
@@ -66,7 +66,7 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Story {
         operations.rotate_left(first.unwrap_or_default());
     }
     let renamed = |text: &str| renamed(text, &operations);
-    let reason = |Step { from, to, rel, why }: &Step| match &**rel {
+    let reason = |CycleStep { from, to, rel, why }: &CycleStep| match &**rel {
         "realtime" => renamed(&format!("T{from} ended before T{to} began")),
         "process" => renamed(&format!("the same client performed T{from} before T{to}")),
         _ => renamed(why),
@@ -99,7 +99,7 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Story {
         }
         (_, [], ..) => without_notes(&renamed(&anomaly.explanation)),
         (_, [_], ..) => moments[0].remark.clone(),
-        (_, [_, _], Some(Step { from, to, .. }), Some(_)) => renamed(&format!(
+        (_, [_, _], Some(CycleStep { from, to, .. }), Some(_)) => renamed(&format!(
             "{} answered T{to} without what T{from} had written, although T{from} had ended before T{to} began",
             history.node_at(*to)
         )),
@@ -124,7 +124,7 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Story {
     let key = detail("key").or_else(|| detail("mop").map(|mop| mop[1].clone()));
     Story {
         kind: anomaly.kind.clone(),
-        picture: if steps.is_empty() { Picture::Timeline } else { Picture::Cycle },
+        picture: if steps.is_empty() { Diagram::Timeline } else { Diagram::Cycle },
         subjects: key.into_iter().chain(detail("element").or(gone)).collect(),
         ..Story::new(name, &[("what", &sentence)], moments)
     }
@@ -143,7 +143,7 @@ fn without_notes(text: &str) -> String {
 }
 
 /// The key that a step is about.
-fn key_of(step: &Step) -> Option<&str> {
+fn key_of(step: &CycleStep) -> Option<&str> {
     let before = [" key ", " state of ", " to "];
     let rest = before.iter().find_map(|before| Some(step.why.split_once(before)?.1))?;
     rest.split([' ', ',']).next()

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{ConsistencyModels, Generator, MicroOperation, Store, check};
+use super::{ConsistencyModels, KeyType, MicroOperation, TxnGenerator, check};
 use crate::edn::Value;
 use crate::harness::checker::{Validity, WorkloadResult};
 use crate::harness::history::{Function, History, Kind, Op, Process};
@@ -14,14 +14,14 @@ use crate::harness::settings::Settings;
 type State = BTreeMap<i64, Vec<i64>>;
 
 /// A transaction with its reads, as the history has it.
-fn perform(store: Store, transaction: &[MicroOperation], state: &mut State) -> Value {
+fn perform(store: KeyType, transaction: &[MicroOperation], state: &mut State) -> Value {
     let items = transaction.iter().map(|operation| {
         let values = state.entry(operation.key).or_default();
         values.extend(operation.written);
         let mut values = values.iter().copied().map(Value::Int);
         let read = match store {
-            Store::Lists => Value::Vector(values.collect()),
-            Store::Registers => values.next_back().unwrap_or(Value::Nil),
+            KeyType::Lists => Value::Vector(values.collect()),
+            KeyType::Registers => values.next_back().unwrap_or(Value::Nil),
         };
         store.item(operation, read)
     });
@@ -67,7 +67,7 @@ enum Fault {
 
 impl Fault {
     /// Two transactions, of which the second one sees what it must not see.
-    fn inject(self, store: Store, key: i64, state: &mut State, recorder: &mut Recorder) {
+    fn inject(self, store: KeyType, key: i64, state: &mut State, recorder: &mut Recorder) {
         let read = MicroOperation { key, written: None };
         let write = |value| MicroOperation { key, written: Some(value) };
         let before = state.clone();
@@ -104,12 +104,12 @@ impl Fault {
 type Running = (u32, Vec<MicroOperation>, Option<Value>);
 
 /// Concurrent clients of a store that performs each transaction at one moment, apart from a fault.
-fn history(store: Store, seed: u64, fault: Option<Fault>) -> History {
+fn history(store: KeyType, seed: u64, fault: Option<Fault>) -> History {
     const CLIENTS: usize = 5;
     const STEPS: usize = 300;
     let mut rng = RngStream::new(seed, Purpose::Generator);
     let mut generator =
-        Generator::new(&Settings { key_count: 3, max_writes_per_key: 6, ..Settings::default() });
+        TxnGenerator::new(&Settings { key_count: 3, max_writes_per_key: 6, ..Settings::default() });
     let (mut state, mut recorder) = (State::new(), Recorder::new());
     let mut processes: Vec<u32> = (0..CLIENTS as u32).collect();
     let mut running: Vec<Option<Running>> = vec![None; CLIENTS];
@@ -147,12 +147,12 @@ fn history(store: Store, seed: u64, fault: Option<Fault>) -> History {
     recorder.0
 }
 
-fn verdict(store: Store, history: &History) -> WorkloadResult {
+fn verdict(store: KeyType, history: &History) -> WorkloadResult {
     check(store, history, &ConsistencyModels::default())
 }
 
-fn stores_and_seeds(seeds: u64) -> impl Iterator<Item = (Store, u64)> {
-    (0..seeds).flat_map(|seed| [(Store::Lists, seed), (Store::Registers, seed)])
+fn stores_and_seeds(seeds: u64) -> impl Iterator<Item = (KeyType, u64)> {
+    (0..seeds).flat_map(|seed| [(KeyType::Lists, seed), (KeyType::Registers, seed)])
 }
 
 #[test]
@@ -179,9 +179,10 @@ fn each_fault_is_found() {
 type Completed = (u32, u32, Vec<MicroOperation>, Value);
 
 /// A few transactions of a store that often reads old states. The last one reads everything.
-fn small_history(store: Store, seed: u64) -> (History, Vec<Completed>) {
+fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
     let mut rng = RngStream::new(seed, Purpose::Generator);
-    let mut generator = Generator::new(&Settings { key_count: 2, max_txn_length: 3, ..Settings::default() });
+    let mut generator =
+        TxnGenerator::new(&Settings { key_count: 2, max_txn_length: 3, ..Settings::default() });
     let (mut past, mut recorder, mut completed) = (vec![State::new()], Recorder::new(), Vec::new());
     let mut running: [Option<(u32, Vec<MicroOperation>)>; 3] = [const { None }; 3];
     while completed.len() < 5 {
@@ -214,7 +215,7 @@ fn small_history(store: Store, seed: u64) -> (History, Vec<Completed>) {
 }
 
 /// Whether the transactions can have happened one after another, each between its events.
-fn has_order(store: Store, transactions: &[Completed], state: &State) -> bool {
+fn has_order(store: KeyType, transactions: &[Completed], state: &State) -> bool {
     let earliest = transactions.iter().map(|(_, completion, ..)| *completion).min();
     transactions.is_empty()
         || transactions.iter().enumerate().any(|(place, (invocation, _, transaction, found))| {
@@ -231,16 +232,16 @@ fn has_order(store: Store, transactions: &[Completed], state: &State) -> bool {
 fn trying_all_orders_gives_the_same_verdict() {
     let mut valid = 0;
     for seed in 0..300 {
-        let (history, transactions) = small_history(Store::Lists, seed);
-        let is_valid = has_order(Store::Lists, &transactions, &State::new());
-        let verdict = verdict(Store::Lists, &history);
+        let (history, transactions) = small_history(KeyType::Lists, seed);
+        let is_valid = has_order(KeyType::Lists, &transactions, &State::new());
+        let verdict = verdict(KeyType::Lists, &history);
         assert_eq!(verdict.validity, Validity::of(is_valid), "seed {seed}: {:#?}", verdict.stories);
         valid += usize::from(is_valid);
 
-        let (history, transactions) = small_history(Store::Registers, seed);
-        if has_order(Store::Registers, &transactions, &State::new()) {
+        let (history, transactions) = small_history(KeyType::Registers, seed);
+        if has_order(KeyType::Registers, &transactions, &State::new()) {
             assert_eq!(
-                check(Store::Registers, &history, &ConsistencyModels::default()).validity,
+                check(KeyType::Registers, &history, &ConsistencyModels::default()).validity,
                 Validity::Valid,
                 "seed {seed}"
             );
@@ -250,18 +251,18 @@ fn trying_all_orders_gives_the_same_verdict() {
 }
 
 /// A transaction with reads and writes of key 0, in the form `r1 w2`.
-fn on_one_key(store: Store, text: &str) -> Value {
+fn on_one_key(store: KeyType, text: &str) -> Value {
     let item = |item: &str| {
         let value: i64 = item[1..].parse().expect("a number");
         let read =
-            if store == Store::Lists { Value::Vector(vec![Value::Int(value)]) } else { Value::Int(value) };
+            if store == KeyType::Lists { Value::Vector(vec![Value::Int(value)]) } else { Value::Int(value) };
         store.item(&MicroOperation { key: 0, written: item.starts_with('w').then_some(value) }, read)
     };
     Value::Vector(text.split(' ').map(item).collect())
 }
 
 /// The verdict on transactions one after another, each with what its client asked for and what it got.
-fn verdict_on(store: Store, transactions: &[(&str, &str)]) -> WorkloadResult {
+fn verdict_on(store: KeyType, transactions: &[(&str, &str)]) -> WorkloadResult {
     let mut recorder = Recorder::new();
     for (asked, got) in transactions {
         let invocation = recorder.push(0, Kind::Invoke, on_one_key(store, asked), None);
@@ -274,34 +275,34 @@ fn verdict_on(store: Store, transactions: &[(&str, &str)]) -> WorkloadResult {
 #[test]
 fn a_value_that_was_written_twice_to_a_register_is_unknown_if_it_was_read() {
     let wrong_reply = ("w3", "w1");
-    let unread = verdict_on(Store::Registers, &[("w1", "w1"), wrong_reply]);
+    let unread = verdict_on(KeyType::Registers, &[("w1", "w1"), wrong_reply]);
     assert_eq!(unread.validity, Validity::Valid, "{unread:#?}");
-    let read = verdict_on(Store::Registers, &[("w1", "w1"), wrong_reply, ("r1", "r1")]);
+    let read = verdict_on(KeyType::Registers, &[("w1", "w1"), wrong_reply, ("r1", "r1")]);
     assert_eq!(read.validity, Validity::Unknown, "{read:#?}");
     assert_eq!(
         read.notes[0],
         "key 0 had 1, which several transactions had written; Maelstrom does not check such transactions"
     );
     // A transaction sees its own write, whoever else has written the value.
-    let own = verdict_on(Store::Registers, &[("w1", "w1"), ("w3 r3", "w1 r1")]);
+    let own = verdict_on(KeyType::Registers, &[("w1", "w1"), ("w3 r3", "w1 r1")]);
     assert_eq!(own.validity, Validity::Valid, "{own:#?}");
 }
 
 /// Elle takes the first write of 1 for later than that of 2, since the second one is.
 #[test]
 fn writes_of_one_value_come_after_all_that_their_transactions_had_read() {
-    let late = verdict_on(Store::Registers, &[("w1", "w1"), ("w2", "w2"), ("r2 w3", "r2 w1")]);
+    let late = verdict_on(KeyType::Registers, &[("w1", "w1"), ("w2", "w2"), ("r2 w3", "r2 w1")]);
     assert_eq!(late.validity, Validity::Invalid, "{late:#?}");
-    let in_order = verdict_on(Store::Registers, &[("w2", "w2"), ("r2 w3", "r2 w1"), ("w1", "w1")]);
+    let in_order = verdict_on(KeyType::Registers, &[("w2", "w2"), ("r2 w3", "r2 w1"), ("w1", "w1")]);
     assert_eq!(in_order.validity, Validity::Valid, "{in_order:#?}");
 }
 
 /// Elle looks at the requests, which never append a value twice.
 #[test]
 fn a_value_that_was_appended_twice_to_a_list_is_unknown_only_if_clients_asked_for_it() {
-    let asked = verdict_on(Store::Lists, &[("w1", "w1"), ("w1", "w1")]);
+    let asked = verdict_on(KeyType::Lists, &[("w1", "w1"), ("w1", "w1")]);
     assert_eq!(asked.validity, Validity::Unknown, "{asked:#?}");
-    let answered = verdict_on(Store::Lists, &[("w1", "w1"), ("w2", "w1"), ("r1", "r1")]);
+    let answered = verdict_on(KeyType::Lists, &[("w1", "w1"), ("w2", "w1"), ("r1", "r1")]);
     assert_eq!(answered.validity, Validity::Valid, "{answered:#?}");
 }
 
@@ -311,9 +312,9 @@ fn reads_that_never_find_anything_are_mentioned() {
     let mut recorder = Recorder::new();
     for value in 1..=30 {
         let transaction = [None, Some(value)].map(|written| MicroOperation { key: 0, written });
-        recorder.alone(0, Kind::Ok, Store::Registers.request(&transaction));
+        recorder.alone(0, Kind::Ok, KeyType::Registers.request(&transaction));
     }
-    let verdict = check(Store::Registers, &recorder.0, &"read-uncommitted".parse().unwrap());
+    let verdict = check(KeyType::Registers, &recorder.0, &"read-uncommitted".parse().unwrap());
     assert_eq!(verdict.validity, Validity::Valid);
     assert_eq!(verdict.notes, ["all 30 reads found nothing, although keys had been written"]);
 }
@@ -328,8 +329,8 @@ fn any_history_gets_a_verdict() {
             let read: Vec<Value> =
                 (0..rng.below(4)).map(|_| Value::Int(rng.below(value + 1) as i64)).collect();
             let read = match store {
-                Store::Lists => Value::Vector(read),
-                Store::Registers => read.first().cloned().unwrap_or(Value::Nil),
+                KeyType::Lists => Value::Vector(read),
+                KeyType::Registers => read.first().cloned().unwrap_or(Value::Nil),
             };
             let operations = (0..1 + rng.below(3)).map(|place| {
                 let written = rng.chance(0.5).then_some((3 * value + place) as i64);
