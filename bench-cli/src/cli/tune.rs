@@ -30,7 +30,7 @@ use crate::spec::{EngineKind, Limits, Node, SweepSpec};
 use crate::terminal::count;
 use crate::wrap;
 
-/// Find the best configuration within limits, and check it with fresh runs
+/// Find the best configuration within limits, and confirm it
 #[derive(Clone, Debug, Args)]
 #[command(mut_args(settings::with_lists))]
 #[command(mut_arg("limit", |arg| arg.long_help(limit_help())))]

@@ -69,14 +69,17 @@ pub fn can_simulate() -> Result<(), String> {
 /// # Errors
 /// The reason why it cannot.
 pub fn simulates(node: &NodeCommand) -> Result<(), String> {
-    let names = ["n0".to_owned()];
-    let tried = start(node, &names, Settings::default(), ClockKind::Simulated, driver::initialise_first);
-    if let Ok(Err(refusal)) = tried
-        && let RunError::NotSimulated(reason) = refusal.error
-    {
-        return Err(reason);
+    // A node that never waits shows that only after a second without messages.
+    let idle = Settings {
+        workload: WorkloadKind::Echo,
+        rate: 0.0,
+        time_limit: Duration::from_secs(2),
+        ..Settings::default()
+    };
+    match start(node, &["n0".to_owned()], idle, ClockKind::Simulated, driver::drive_main_phase) {
+        Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 /// A fault of a node on trial.

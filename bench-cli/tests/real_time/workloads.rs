@@ -28,7 +28,14 @@ const CASES: [Case; 14] = [
     ("pn-counter", "counter", "errors", "--loss 0.1", 0, "answered add with [:temporarily-unavailable"),
     ("pn-counter", "counter", "apart", "", 1, ":final-reads"),
     // A node that has never heard of the workload.
-    ("g-counter", "echo", "none", "--node-count 1", 1, "n0 did not answer read in time"),
+    (
+        "g-counter",
+        "echo",
+        "none",
+        "--node-count 1",
+        1,
+        "read operations failed, the first because n0 did not answer in time",
+    ),
 ];
 
 fn start((workload, node, fault, flags, ..): Case) -> (Child, TempDir) {
