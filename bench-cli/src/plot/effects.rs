@@ -19,7 +19,7 @@ const ABOVE: i32 = 46;
 /// The narrowest chart that is legible.
 const NARROWEST: i32 = 90;
 /// The radius of a configuration's median.
-const SETTING_RADIUS: f64 = 2.0;
+const MEDIAN_RADIUS: f64 = 2.0;
 
 /// Draws the plot.
 ///
@@ -129,7 +129,7 @@ impl EffectPanel<'_> {
         });
         let points: Vec<Position> = medians.map(|(x, median)| axes.at(x, median)).collect();
         for place in apart(&points, room(Figure::LIMITED.len() * MOST)) {
-            canvas.marker(points[place], Look { colour: PALE, ..look }, SETTING_RADIUS);
+            canvas.marker(points[place], Look { colour: PALE, ..look }, MEDIAN_RADIUS);
         }
         let average = |(place, level)| axes.at(self.x(place, level), level.mean);
         let averages: Vec<Position> = self.main.levels.iter().enumerate().map(average).collect();

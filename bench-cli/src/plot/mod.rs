@@ -17,7 +17,7 @@
 //! | [`page`] | a screen, or a column of a paper |
 //! | [`mod@file`] | writes an SVG, PNG or PDF |
 //!
-//! [`store`] draws the plots of a run, and [`faults`] says when the run had which faults.
+//! [`store`] draws the plots of a run.
 //!
 //! Nothing here depends on the machine: the font is part of the program, so the same runs give the same bytes
 //! everywhere.

@@ -76,14 +76,15 @@ fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes)
     };
     let longest = values(&FIGURES).iter().map(|at| at.0).fold(0.0, f64::max);
     let y = |figures: &[Figure]| Axis::logarithmic(values(figures).into_iter().map(|at| at.1));
+    let name = Series::latency_name(std::slice::from_ref(curves[0].series));
     std::array::from_fn(|place| {
         let (title, y) = match FIGURES[place] {
             figure @ Figure::MsgsPerOp => {
                 ("messages per operation".to_owned(), y(&[figure]).titled(axes::MESSAGES))
             }
             latency @ (Figure::P50 | Figure::P95 | Figure::Max) => (
-                format!("{} stable latency", latency.label()),
-                y(&[Figure::P50, Figure::Max]).titled(axes::STABLE_LATENCY),
+                format!("{} {name}", latency.label()),
+                y(&[Figure::P50, Figure::Max]).titled(format!("{name} (ms)")),
             ),
         };
         let left = MARGIN + axes::LEFT + place as i32 * (MARGIN + axes::LEFT + CHART.0);
@@ -148,5 +149,13 @@ mod tests {
         }
         let failed = [failed(50, 1, Status::Crashed)];
         assert!(draw(&[("x".to_owned(), Series::group(&failed))]).is_err());
+    }
+
+    #[test]
+    fn other_workloads_have_the_latencies_of_operations() {
+        let mut records = [example(50, 1)];
+        records[0].run.settings.workload = "kafka".parse().unwrap();
+        let svg = draw(&[("log".to_owned(), Series::group(&records))]).unwrap();
+        assert!(svg.contains("median operation latency") && !svg.contains("stable latency"));
     }
 }
