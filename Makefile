@@ -92,13 +92,18 @@ kafka: build ## Sweep the batch timeout of the replicated log in node/examples, 
 	$(BENCH) sweep --out results/kafka --force $(KAFKA_FLAGS)
 
 .PHONY: tuned
-tuned: build ## Tune for 3d in virtual time, then confirm with 30 embedded runs of each recommendation, into results/tuned
+tuned: build ## Tune for 3d in simulated time, then confirm with 30 embedded runs of each recommendation, into results/tuned
 	$(BENCH) tune --engine simulated --limit 3d --seed 2 --out results/tuned --force
 	$(BENCH) confirm results/tuned --limit 3d --engine embedded --repetitions 30 --jobs 6 --out results/tuned/embedded --force
 
+.PHONY: tables
+tables: ## Interrupt sweeps and run misbehaving nodes, for the two tables in results
+	INTERRUPTION_TABLE=$(CURDIR)/results/interruptions.md MISBEHAVIOUR_TABLE=$(CURDIR)/results/parity/misbehaviour.md \
+		$(CARGO) test --locked --workspace --test it --test real_time -- --ignored interruption_table misbehaviour
+
 # On an idle machine this takes 40 minutes, without the runs of real Maelstrom.
 .PHONY: results
-results: reference records parity kills kafka tuned ## Measure everything in results again
+results: reference records parity kills kafka tuned tables ## Measure everything in results again
 
 .PHONY: test
 test: ## Run every test
@@ -153,7 +158,7 @@ bench: ## Measure simulated runs and sweeps, the embedded runner and the node (a
 soak: build ## Search 10,000 random simulated runs for lost values
 	$(BENCH) soak --runs 10000
 
-# A stable toolchain does, without a sanitizer: no code here is unsafe. Without --target, cargo-fuzz would instrument
+# A stable toolchain does, without a sanitizer: no parser has unsafe code. Without --target, cargo-fuzz would instrument
 # build scripts too, which cannot be linked then.
 FUZZ_FLAGS := --sanitizer none --target $(shell rustc -vV | sed -n 's/^host: //p')
 

@@ -70,10 +70,10 @@
 //!
 //! | module | what it is |
 //! |---|---|
-//! | [`cli`] | flags to specs, one file for each command; what is printed; exit statuses |
-//! | [`campaign`] | sweep, merge, tune, confirm, parity, soak: each runs sweeps |
+//! | [`cli`] | flags to specs, one module for each command; what is printed; exit statuses |
+//! | [`campaign`] | work that takes many runs: sweep, merge, tune, confirm, parity, soak |
 //! | [`preflight`] | the checks before a sweep, and of `doctor` |
-//! | [`report`] | the page, the tables, and recommendations in words |
+//! | [`report`] | pages, tables, recommendations and explanations |
 //! | [`plot`] | plots |
 //! | [`analysis`] | series, fits, recommendations, comparisons |
 //! | [`model`] | models of messages and latency |
@@ -91,12 +91,20 @@
 //!
 //! # Rules, which `tests/it/tidy` checks
 //!
-//! - Modules import downwards only, and without circles.
+//! - Modules import downwards only, and without circles. Only `harness::workload` is imported from below, for
+//!   the names of workloads.
+//! - Each type has a name of its own.
 //! - `harness` knows no process and no wall clock; `runner` and `engine` know no CSV, plot or analysis;
 //!   `stats` imports no other module.
 //! - Nothing below `cli` knows clap, or prints.
 //! - No name of an engine, strategy or fault is compared as text outside parsing and printing.
-//! - A setting is defined once, in [`spec::setting`].
+//!
+//! # Words
+//!
+//! - A *setting* is an option of a run, such as the latency. Each is defined once, in [`spec::setting`].
+//! - A *parameter* is whatever a sweep varies: a setting, the batch timeout, or a value for the user's node.
+//! - A *configuration* has one value for each parameter. Its runs differ only in their seeds.
+//! - A *series* is the configurations that differ only in the parameter on the horizontal axis.
 
 #[macro_use]
 mod terminal;

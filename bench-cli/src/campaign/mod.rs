@@ -1,5 +1,4 @@
-//! Commands that run sweeps. Each is a function of specs and an observer, and knows no command line and no
-//! terminal.
+//! Work that takes many runs. Nothing here knows the command line or the terminal.
 //!
 //! | module | what it does |
 //! |---|---|

@@ -32,7 +32,7 @@ const REGRESSION: u8 = 3;
 The primary differences decide the exit status; all others are exploratory. The values that the first sweep's limits \
 name are primary, over all timeouts of a series (row 'all'). Without limits, messages, median and max are primary. \
 Welch's t test on the repetitions compares means. Holm's method corrects for the number of tests, separately for \
-primary and exploratory ones. Each series is compared with the one that has the same node, strategy and conditions. If there is none, it is compared \
+primary and exploratory ones. Each series is compared with the one that has the same node, strategy and settings. If there is none, it is compared \
 with the only one that differs in one of them.
 
 Exit status: 3 with --fail-on-regression if a primary difference is a regression, else 0; 1 if the sweeps cannot be read \

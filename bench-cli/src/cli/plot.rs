@@ -73,7 +73,7 @@ struct PaperArgs {
     /// Size of most text in points; the smallest text has at least 6 points [default: 8]
     #[arg(long, value_name = "POINTS", requires = "width")]
     font_size: Option<f64>,
-    /// Leave out the title, how to read the plot, and the conditions of the runs
+    /// Leave out the title, how to read the plot, and the settings of the runs
     #[arg(long)]
     no_title: bool,
 }

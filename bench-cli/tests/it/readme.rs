@@ -13,15 +13,15 @@ use std::process::Command;
 use crate::common::{Place, called, has_python, program, stderr, stdout};
 
 /// Commands that the test leaves out, by how they begin, and why.
-const NOT_RUN: [(&str, &str); 3] = [
+const NOT_RUN: [(&str, &str); 4] = [
+    ("bench-cli soak -w kafka", "it takes long, and the tests of soak run the same command"),
     ("make sweep", "it builds; a test below runs it with the built program"),
     ("make test", "this test is part of it"),
     ("cargo install", "it builds and installs; the test has the built program on its PATH"),
 ];
 
 /// Files of the repository that the commands need.
-const NEEDED: [&str; 4] = [
-    "bench-cli/tests/fixtures/maelstrom/kafka/same-offset/history.edn",
+const NEEDED: [&str; 3] = [
     "bench-cli/tests/fixtures/nodes/batching.py",
     "bench-cli/tests/fixtures/nodes/workloads/echo.py",
     "bench-cli/tests/fixtures/nodes/workloads/mael.py",

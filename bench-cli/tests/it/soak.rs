@@ -82,7 +82,7 @@ fn a_test_names_the_seed_that_fails() {
     let node = fixtures().join("nodes/workloads/log.py");
     bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --runs 3 -- cas").unwrap();
     let failure =
-        bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --runs 100")
+        bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --for 15s")
             .unwrap_err()
             .to_string();
     assert!(

@@ -55,7 +55,7 @@ pub(crate) fn by_name(name: &str) -> Result<(&'static str, Vec<&'static str>), S
     Ok((name, flags))
 }
 
-/// What a sweep of this challenge has: the conditions of its last run, and its limits.
+/// What a sweep of this challenge has: the settings of its last run, and its limits.
 ///
 /// # Errors
 /// If there is no such challenge.

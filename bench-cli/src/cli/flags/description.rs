@@ -29,9 +29,9 @@ pub struct DescriptionArgs {
     /// Other flags override what it says.
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     spec: Option<PathBuf>,
-    /// Conditions and limits of a challenge, such as 3e
+    /// Settings and limits of a challenge, such as 3e
     ///
-    /// Conditions are its nodes, workload and faults. They override --spec, and other flags override
+    /// Settings are its nodes, workload and faults. They override --spec, and other flags override
     /// them.
     #[arg(long, alias = "preset", value_name = "NAME", value_parser = challenges::description)]
     challenge: Option<SpecFile>,

@@ -66,7 +66,7 @@ impl LimitArgs {
     }
 }
 
-/// Says why the limits of challenges were not checked: in which conditions the runs differ. `None` if they do
+/// Says why the limits of challenges were not checked: in which settings the runs differ. `None` if they do
 /// not.
 pub(crate) fn why_no_verdict(series: &[Series<'_>]) -> Option<String> {
     let mut records = series.iter().flat_map(|series| &series.records);

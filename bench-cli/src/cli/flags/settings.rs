@@ -1,4 +1,4 @@
-//! The flags of a run's conditions: its network, workload and faults. They come from the table that defines
+//! The flags of a run's settings: its network, workload and faults. They come from the table that defines
 //! them.
 
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use crate::spec::file::ValueList;
 use crate::spec::setting::Setting;
 use crate::spec::settings::Settings;
 
-/// The conditions that were typed. Each may be a list; numbers and durations may be ranges.
+/// The settings that were typed. Each may be a list; numbers and durations may be ranges.
 #[derive(Clone, Debug, Default)]
 pub struct SettingsArgs {
     /// The values that were typed, by name.
@@ -42,7 +42,7 @@ impl SettingsArgs {
 /// The heading of the flags in a command's help.
 const HEADING: &str = "Network, workload and faults";
 
-/// The conditions that `-h` shows; `--help` shows all.
+/// The settings that `-h` shows; `--help` shows all.
 const COMMON: [&str; 6] = ["node_count", "rate", "time_limit", "latency", "nemesis", "workload"];
 
 /// Changes the flags' heading in the help of a command that takes lists.

@@ -89,8 +89,7 @@ pub(super) fn prose_width() -> usize {
 }
 
 /// An answer as text, with commands that can be pasted, which no line break divides. They work in the
-/// directory
-/// `start`, if not here.
+/// directory `start`, if not here.
 pub(super) fn on_the_terminal(mut answer: Answer, start: Option<&Path>) -> String {
     for (_, command) in &mut answer.next {
         *command = typed::as_typed(command, start);

@@ -72,7 +72,7 @@ pub struct SoakArgs {
     node_args: Vec<String>,
 }
 
-/// The search chooses the conditions of the bundled node, and those of other nodes that no flag gives.
+/// The search chooses the settings of the bundled node, and those of other nodes that no flag gives.
 fn of_programs(arg: Arg) -> Arg {
     match Setting::named(arg.get_id().as_str()) {
         Some(setting) => arg.help(setting.help).long_help(None).requires("bin"),

@@ -102,7 +102,7 @@ fn defaults() -> Settings {
     }
 }
 
-/// The flag of a condition as Maelstrom has it: with its default, and without other names.
+/// The flag of a setting as Maelstrom has it: with its default, and without other names.
 fn as_maelstroms(arg: Arg) -> Arg {
     let Some(setting) = Setting::named(arg.get_id().as_str()) else { return arg };
     let arg = arg.alias(Resettable::Reset);
@@ -124,7 +124,7 @@ fn ignored() -> impl Iterator<Item = Arg> {
 }
 
 impl TestArgs {
-    /// The conditions of a run, but for the number of nodes.
+    /// The settings of a run, but for the number of nodes.
     pub(in crate::cli) fn settings(&self) -> anyhow::Result<Settings> {
         self.settings.applied_to(defaults())
     }

@@ -126,7 +126,7 @@ impl PlannedTest {
     }
 }
 
-/// The conditions of a test with these flags, none of which has a list.
+/// The settings of a test with these flags, none of which has a list.
 pub(super) fn settings_of(flags: &str) -> Settings {
     let words = ["test", "--bin", "any"].into_iter().chain(flags.split_whitespace());
     TestArgs::parse_from(words).settings().expect("flags without lists")

@@ -10,22 +10,9 @@
 //!
 //! # What a run costs
 //!
-//! A challenge run at 200 ms costs 22, 17 and 55 million instructions with `tree`, `hub` and `direct`,
-//! checker included (`make bench`). Their shares in per cent, by a profile:
-//!
-//! | | `tree` | `hub` | `direct` |
-//! |---|---:|---:|---:|
-//! | the loop over events, standard input and output | 26 | 20 | 20 |
-//! | the nodes | 16 | 28 | 36 |
-//! | [timer queues](node::TimerQueue) | 15 | 12 | 12 |
-//! | the rest of the network | 13 | 9 | 15 |
-//! | clients, operations, the history | 10 | 11 | 5 |
-//! | random durations | 8 | 6 | 4 |
-//! | the checker | 7 | 8 | 3 |
-//! | memory and all else | 5 | 6 | 5 |
-//!
-//! No single piece of work can be left out. Each message passes up to four queues, and in which order they
-//! hand messages on decides the history.
+//! `make bench` measures it. The profile is flat: the loop over events, the nodes, the
+//! [timer queues](node::TimerQueue), random delays and the checker. Each message passes up to four queues,
+//! and the order in which they hand messages on decides the history.
 
 mod payload;
 mod pipes;
@@ -52,7 +39,7 @@ pub(super) async fn execute(
         return Err(Interrupted);
     }
     let Some(config) = request.run.config() else {
-        let reason = "only this repository's node runs in virtual time";
+        let reason = "only the bundled node runs inside bench-cli";
         return Ok(Outcome::failed(Status::BadArguments, reason).into());
     };
     progress.enter(Phase::Operations);
