@@ -6,7 +6,7 @@ use std::process::Output;
 
 use bench_cli::record::csv_file;
 
-use crate::common::{Place, bench, bench_cli, fixtures, recorded, records, stderr, stdout};
+use crate::common::{Place, bench, bench_cli, fixtures, has_python, recorded, records, stderr, stdout};
 
 /// A copy of a folder of fixtures.
 fn copied(folder: &Path, to: &Path) {
@@ -100,6 +100,21 @@ fn shards_of_an_earlier_version_are_merged() {
     let args = "sweep --spec out --out out --shard 1/2 --repetitions 3";
     let said = stderr(&bench(place.0.path(), args));
     assert!(said.contains("with bench-cli 0.1.0, and new ones are made with"), "{said}");
+}
+
+/// Its node was copied after the runs, so only the digest in `origin.toml` says that it is the same.
+#[test]
+fn a_sweep_of_the_first_release_opens_and_resumes() {
+    if !has_python() {
+        return;
+    }
+    let place = sweep_of("59-columns");
+    let before = records(&place.path("out"));
+    assert_eq!(before[0].latencies().unwrap().p50.as_micros(), 308);
+    assert!(done(&bench(place.0.path(), "plot out")).contains("2 of 2 runs ok"));
+    done(&bench(place.0.path(), "sweep --spec out --out out --batch-timeouts 50,100,200"));
+    let after = records(&place.path("out"));
+    assert_eq!((&after[..2], after.len(), after[2].batch_timeout_ms()), (&before[..], 3, Some(200)));
 }
 
 /// The first version knew neither shards nor descriptions.
