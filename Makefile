@@ -61,15 +61,15 @@ records: build ## Run the node's best configurations, embedded, into results/rec
 	$(BENCH) sweep --out results/records --force $(RECORD_FLAGS)
 
 # Each command has the exit status 1 if a median is outside the limits, and the next one runs all the same.
-PARITY := $(BENCH) parity --force --out results/parity
+PARITY := $(BENCH) parity --out results/parity
 PARITY_FLAGS ?= --repetitions 14 --jobs 8
 
 .PHONY: parity
 parity: build ## Compare the engines with recorded runs of real Maelstrom, and with each other, into results/parity
-	-$(PARITY)/embedded $(PARITY_FLAGS)
-	-$(PARITY)/simulated --engine simulated --repetitions 100 --seed 1
-	-$(PARITY)/simulated-tree --from results/parity/simulated --reference tree
-	-$(PARITY)/engines --recorded results/reference --engine simulated
+	$(PARITY)/embedded $(PARITY_FLAGS) --force || [ $$? = 1 ]
+	$(PARITY)/simulated --engine simulated --repetitions 100 --seed 1 --force || [ $$? = 1 ]
+	$(PARITY)/simulated-tree --from results/parity/simulated --reference tree || [ $$? = 1 ]
+	$(PARITY)/engines --recorded results/reference --engine simulated --force || [ $$? = 1 ]
 
 # Processes in simulated time.
 PROCESSES := --engine simulated --bin $(or $(CARGO_TARGET_DIR),target)/release
@@ -99,7 +99,7 @@ tuned: build ## Tune for 3d in simulated time, then confirm with 30 embedded run
 .PHONY: tables
 tables: ## Interrupt sweeps and run misbehaving nodes, for the two tables in results
 	INTERRUPTION_TABLE=$(CURDIR)/results/interruptions.md MISBEHAVIOUR_TABLE=$(CURDIR)/results/parity/misbehaviour.md \
-		$(CARGO) test --locked --workspace --test it --test real_time -- --ignored interruption_table misbehaviour
+		$(CARGO) test --locked --workspace --test it --test real_time -- --include-ignored interruption_table misbehaviour
 
 # On an idle machine this takes 40 minutes, without the runs of real Maelstrom.
 .PHONY: results

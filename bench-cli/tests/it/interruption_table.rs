@@ -1,11 +1,7 @@
 //! The processes and files of a sweep before and after each kind of interruption, as a table.
 //!
-//! It takes about a minute, so it is run on request, after `cargo build`:
-//!
-//! ```text
-//! INTERRUPTION_TABLE=results/interruptions.md \
-//!     cargo test -p bench-cli --test it interruption_table -- --ignored
-//! ```
+//! It takes about a minute, so only `make tables` runs it.
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
@@ -123,7 +119,7 @@ fn line(&(name, signals, guards, expected): &(&str, &[&str], bool, Option<i32>))
     let rows = || csv_file::read(&csv).map_or(0, |read| read.records.len());
     wait_for("finished rows", || rows() == 1);
     let now = || processes(place.0.path(), Some(child.id()));
-    wait_for("nodes", || now().get("node").is_some_and(|nodes| nodes.len() == NODES));
+    wait_for("nodes", || now().get("glomers-node").is_some_and(|nodes| nodes.len() == NODES));
     let before = now();
     let status = interrupt(&mut child, signals, &before, guards);
     assert_eq!(status.code(), expected, "{name}");

@@ -1,12 +1,7 @@
-//! Misbehaving nodes and command lines: each recorded run of real Maelstrom repeated on the embedded runner.
+//! Misbehaving nodes and command lines: each recorded run of real Maelstrom repeated by `bench-cli test`.
 //!
 //! Both must end with the same exit status and results of the same class: the same verdicts, and the same
-//! kinds of outcome among the operations. Takes about 20 s, so it is run on request:
-//!
-//! ```text
-//! MISBEHAVIOUR_TABLE=results/parity/misbehaviour.md \
-//!     cargo test -p bench-cli --test real_time misbehaviour -- --ignored
-//! ```
+//! kinds of outcome among the operations. `make tables` writes the comparison to `results`.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -16,9 +11,9 @@ use std::process::{Child, Stdio};
 use bench_cli::edn::{self, Value};
 use tempfile::TempDir;
 
-use crate::common::{bench_cli, copy_program, fixtures};
+use crate::common::{bench_cli, copy_program, fixtures, has_python};
 
-/// A recorded run, and what the embedded runner must say on the terminal.
+/// A recorded run, and what bench-cli must say on the terminal.
 const CASES: &[(&str, &str)] = &[
     ("pass", "Everything looks good!"),
     ("dup", "Everything looks good!"),
@@ -31,7 +26,7 @@ const CASES: &[(&str, &str)] = &[
     ("fail-empty", "Lost value: n"),
     ("fail-somelost", "Lost value: n"),
     ("fail-noread", "read operations failed, the first because n"),
-    ("wrongshape", "with a malformed reply"),
+    ("wrongshape", "the first because n0 answered read with a malformed reply"),
     ("rate0", "there was nothing to check"),
     ("crash", "crashed with exit status 3"),
     ("bad-bin", "cannot run"),
@@ -103,12 +98,14 @@ fn class_of(directory: &Path) -> String {
 }
 
 #[test]
-#[ignore = "takes 20 s; see the top of the file"]
 fn recorded_misbehaviour_is_repeated() {
+    if !has_python() {
+        return;
+    }
     let runs: Vec<_> = CASES.iter().map(|(case, said)| (case, said, start(case))).collect();
     let mut table = "# Misbehaving nodes and command lines\n\nEach recorded run of real Maelstrom v0.2.4, \
-                     and the same command line on the embedded runner.\n\n\
-                     | case | exit status, recorded | embedded | class of result, recorded | embedded \
+                     and the same command line with bench-cli, in simulated time.\n\n\
+                     | case | exit status, recorded | bench-cli | class of result, recorded | bench-cli \
                      | the terminal says |\n|---|---|---|---|---|---|\n"
         .to_owned();
     let mut different = Vec::new();
