@@ -255,13 +255,13 @@ fn compare_figure(
     };
     let asked = if question.figures.contains(&figure) { Role::Primary } else { Role::Exploratory };
     // All timeouts together answer the question, or the only one.
-    let all = (pairs.len() > 1).then(|| overall(&pairs)).flatten();
+    let all = (pairs.len() > 1).then(|| overall(&pairs, figure));
     let of_each = if all.is_some() { Role::Exploratory } else { asked };
     let mut differences: Vec<Difference> = Vec::new();
     differences.extend(all.map(|test| difference(None, asked, &pairs, None, test)));
     differences.extend(pairs.iter().map(|pair| {
         let means = (pair.before.mean(), pair.after.mean());
-        let test = welch(pair, figure.resolution());
+        let test = welch(pair, figure);
         difference(Some(pair.before.x), of_each, std::slice::from_ref(pair), Some(means), test)
     }));
     differences
@@ -270,17 +270,18 @@ fn compare_figure(
 /// Relative change, its margin, and the uncorrected probability.
 type Test = (f64, Option<f64>, Option<f64>);
 
-/// Welch's t test. Figures that are written in steps (`resolution`) scatter by at least their rounding, which
-/// repetitions that happen to be equal hide.
-fn welch(pair: &Pair, resolution: f64) -> Test {
+/// Welch's t test. Figures that are written in steps scatter by at least their rounding, which repetitions
+/// that happen to be equal hide.
+fn welch(pair: &Pair, figure: Figure) -> Test {
     let (before, after) = (pair.before.mean(), pair.after.mean());
     let change = after - before;
-    let relative = if before == 0.0 { 0.0 } else { change / before };
+    let before = figure.above_zero(before);
+    let relative = change / before;
     let counts = [&pair.before, &pair.after].map(|group| group.ys.len() as f64);
-    if counts.iter().any(|&count| count < 2.0) || before == 0.0 {
+    if counts.iter().any(|&count| count < 2.0) {
         return (relative, None, None);
     }
-    let rounding = resolution.powi(2) / 12.0;
+    let rounding = figure.resolution().powi(2) / 12.0;
     let variance = |group: &Group, count: f64| (group.squares() / (count - 1.0)).max(rounding) / count;
     let (a, b) = (variance(&pair.before, counts[0]), variance(&pair.after, counts[1]));
     let error = (a + b).sqrt();
@@ -298,24 +299,22 @@ fn t_test(relative: f64, (change, error, degrees_of_freedom): (f64, f64, f64), s
 }
 
 /// The mean over all timeouts of ln(after) − ln(before), with the pooled scatter of the logarithms.
-fn overall(pairs: &[Pair]) -> Option<Test> {
-    let logs = |group: &Group| Group { x: group.x, ys: group.ys.iter().map(|y| y.ln()).collect() };
-    let usable = pairs.iter().filter(|pair| pair.before.ys.iter().chain(&pair.after.ys).all(|&y| y > 0.0));
-    let pairs: Vec<(Group, Group)> = usable.map(|pair| (logs(&pair.before), logs(&pair.after))).collect();
-    if pairs.is_empty() {
-        return None;
-    }
+fn overall(pairs: &[Pair], figure: Figure) -> Test {
+    let log = |y: &f64| figure.above_zero(*y).ln();
+    let logs = |group: &Group| Group { x: group.x, ys: group.ys.iter().map(log).collect() };
+    let pairs: Vec<(Group, Group)> =
+        pairs.iter().map(|pair| (logs(&pair.before), logs(&pair.after))).collect();
     let groups = || pairs.iter().flat_map(|(before, after)| [before, after]);
     let degrees_of_freedom = groups().map(|group| group.ys.len() - 1).sum::<usize>() as f64;
     let count = pairs.len() as f64;
     let change = pairs.iter().map(|(before, after)| after.mean() - before.mean()).sum::<f64>() / count;
     let relative = change.exp_m1();
     if degrees_of_freedom == 0.0 {
-        return Some((relative, None, None));
+        return (relative, None, None);
     }
     let variance = groups().map(Group::squares).sum::<f64>() / degrees_of_freedom;
     let error = (variance * groups().map(|group| 1.0 / group.ys.len() as f64).sum::<f64>()).sqrt() / count;
-    Some(t_test(relative, (change, error, degrees_of_freedom), change.exp()))
+    t_test(relative, (change, error, degrees_of_freedom), change.exp())
 }
 
 /// Holm's correction, in place.

@@ -62,6 +62,12 @@ impl Figure {
         Some((value + self.resolution()).ln()).filter(|logarithm| logarithm.is_finite())
     }
 
+    /// A value as a part of a ratio. 0 counts as half of the last digit that tables show, so that a rise from
+    /// 0 has a size, and two values of 0 are equal.
+    pub fn above_zero(self, value: f64) -> f64 {
+        if value > 0.0 { value } else { 0.5 / 10_f64.powi(self.decimals() as i32) }
+    }
+
     /// How many decimals of its values are worth showing.
     pub const fn decimals(self) -> usize {
         match self {

@@ -23,8 +23,8 @@ pub struct Tolerance {
 impl Tolerance {
     /// For runs in real time. Repeated runs of real Maelstrom differ by as much from one to the next.
     pub const REAL_TIME: Tolerance = Tolerance { latency: 0.10, messages: 0.03 };
-    /// For runs in virtual time, which nothing disturbs.
-    pub const VIRTUAL_TIME: Tolerance = Tolerance { latency: 0.05, messages: 0.02 };
+    /// For runs in simulated time, which nothing disturbs.
+    pub const SIMULATED_TIME: Tolerance = Tolerance { latency: 0.05, messages: 0.02 };
 }
 
 /// The medians of one figure in one configuration.
@@ -49,7 +49,7 @@ pub struct MedianRatio<'a> {
 impl MedianRatio<'_> {
     /// The engine's median over the recorded one.
     pub fn ratio(&self) -> f64 {
-        self.measured.median / self.recorded.median
+        self.figure.above_zero(self.measured.median) / self.figure.above_zero(self.recorded.median)
     }
 
     /// Whether the medians differ by no more than the limit.
@@ -80,14 +80,15 @@ pub struct Parity<'a> {
 impl<'a> Parity<'a> {
     /// Compares an engine's runs with recorded ones.
     pub fn of(recorded: &'a [RunRecord], measured: &'a [RunRecord]) -> Parity<'a> {
-        let is_virtual = measured.first().is_some_and(|record| record.run.engine == EngineKind::Simulated);
-        let tolerance = if is_virtual { Tolerance::VIRTUAL_TIME } else { Tolerance::REAL_TIME };
+        let is_simulated = measured.first().is_some_and(|record| record.run.engine == EngineKind::Simulated);
+        let tolerance = if is_simulated { Tolerance::SIMULATED_TIME } else { Tolerance::REAL_TIME };
         let names = Names::among_sweeps(recorded.iter().chain(measured).map(|record| &record.run));
         let [recorded, measured] = [recorded, measured].map(|records| Series::group_named(&names, records));
         let mut ratios = Vec::new();
         for (recorded, measured) in pairs(&recorded, &measured) {
             for figure in Figure::ALL {
                 let limit = if figure == Figure::MsgsPerOp { tolerance.messages } else { tolerance.latency };
+                let positive = |ys: &[f64]| ys.iter().map(|y| figure.above_zero(*y)).collect::<Vec<f64>>();
                 let ratio = |Pair { before, after }: Pair| {
                     Some(MedianRatio {
                         configuration: recorded.at(before.x).next()?,
@@ -95,7 +96,7 @@ impl<'a> Parity<'a> {
                         recorded: Spread::of(before.ys.iter().copied())?,
                         measured: Spread::of(after.ys.iter().copied())?,
                         runs: (before.ys.len(), after.ys.len()),
-                        interval: ratio_interval(&after.ys, &before.ys),
+                        interval: ratio_interval(&positive(&after.ys), &positive(&before.ys)),
                         limit,
                     })
                 };
@@ -170,5 +171,14 @@ mod tests {
         assert!(equal.is_reliably_within() && !equal.is_reliably_outside());
         assert!(biased.is_reliably_outside() && !biased.is_within());
         assert!(!unsure.is_within() && !unsure.is_reliably_within() && !unsure.is_reliably_outside());
+    }
+
+    #[test]
+    fn medians_of_zero_are_equal() {
+        let runs = vec![sample(0, 0.0, 0.0); 5];
+        assert!(
+            Parity::of(&runs, &runs).ratios.iter().all(|one| one.is_within() && one.is_reliably_within())
+        );
+        assert!(!Parity::of(&runs, &[sample(0, 0.0, 3.0)]).is_within());
     }
 }

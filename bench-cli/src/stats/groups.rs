@@ -69,18 +69,15 @@ impl Groups {
     }
 
     /// The standard deviation of one sample relative to its group's mean, pooled over all groups; `None`
-    /// without repetitions, or if a mean is 0.
+    /// without repetitions. Groups with a mean of 0 say nothing about it.
     ///
     /// Relative, because what is measured here (a latency, a number of messages) scatters in proportion to
     /// its size.
     pub fn relative_noise(&self) -> Option<f64> {
-        let degrees_of_freedom = self.degrees_of_freedom();
-        if degrees_of_freedom == 0 || self.0.iter().any(|group| group.ys.len() > 1 && group.mean() == 0.0) {
-            return None;
-        }
-        let repeated = self.0.iter().filter(|group| group.ys.len() > 1);
-        let squares: f64 = repeated.map(|group| group.squares() / group.mean().powi(2)).sum();
-        Some((squares / degrees_of_freedom as f64).sqrt())
+        let sized = || self.0.iter().filter(|group| group.mean() != 0.0);
+        let squares: f64 = sized().map(|group| group.squares() / group.mean().powi(2)).sum();
+        let repeated: usize = sized().map(|group| group.ys.len() - 1).sum();
+        (self.degrees_of_freedom() > 0).then(|| (squares / repeated.max(1) as f64).sqrt())
     }
 }
 

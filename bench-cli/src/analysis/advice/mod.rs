@@ -269,4 +269,12 @@ mod tests {
         assert_eq!(advice.best(Figure::MsgsPerOp).unwrap().timeout_ms(), 300);
         assert_eq!(advice.best(Figure::P50).unwrap().timeout_ms(), 100);
     }
+
+    #[test]
+    fn a_latency_of_zero_passes_and_so_does_its_neighbour() {
+        let zeros = [1, 2, 3].map(|repetition| with_max(0, repetition, 0));
+        assert_eq!(verdicts(&advice(&zeros)), [(0, Verdict::Pass)]);
+        let both = [zeros.to_vec(), records(&[100])].concat();
+        assert_eq!(verdicts(&advice(&both)), [(0, Verdict::Pass), (100, Verdict::Pass)]);
+    }
 }

@@ -28,7 +28,7 @@ fn difference(p: f64) -> Difference {
 fn welch_is_r_s() {
     let before = Group { x: 1.0, ys: vec![812.0, 830.0, 799.0, 805.0, 820.0] };
     let after = Group { x: 1.0, ys: vec![893.0, 911.0, 902.0, 880.0, 915.0] };
-    let (relative, margin, p) = welch(&Pair { before, after }, 1.0);
+    let (relative, margin, p) = welch(&Pair { before, after }, Figure::Max);
     assert!((relative * 813.2 - 87.0).abs() < 1e-9);
     assert!((margin.unwrap() * 813.2 - (106.34580006071322 - 67.65419993928677) / 2.0).abs() < 1e-6);
     assert!((p.unwrap() / 7.311335806979552e-06 - 1.0).abs() < 1e-6, "{p:?}");
@@ -194,4 +194,17 @@ fn equal_repetitions_still_scatter_by_their_rounding() {
     let found = differences(&before, &after);
     let max = found.iter().find(|one| one.figure == Figure::Max).unwrap();
     assert!(max.p.unwrap() > 0.05, "{max:?}");
+}
+
+#[test]
+fn a_rise_from_zero_is_a_regression() {
+    let runs = |timeout, max| [1, 2, 3].map(|repetition| with_max(timeout, repetition, max));
+    let is_worse = |before: &[RunRecord], after: &[RunRecord]| {
+        differences(before, after).iter().any(|one| one.is_primary() && one.is_regression())
+    };
+    assert!(is_worse(&runs(0, 0), &runs(0, 400)));
+    assert!(!is_worse(&runs(0, 0), &runs(0, 0)));
+    let sweep = |max| [runs(0, max), runs(100, 100)].concat();
+    assert!(is_worse(&sweep(0), &sweep(400)));
+    assert!(!is_worse(&sweep(0), &sweep(0)) && !is_worse(&sweep(400), &sweep(0)));
 }

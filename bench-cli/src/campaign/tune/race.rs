@@ -197,6 +197,7 @@ impl Race {
             return false;
         };
         let runs = |place: usize| self.candidates[place].records.len() as f64;
+        let [own, best] = [own, best].map(|mean| self.figure.above_zero(mean));
         // All repetitions being equal does not mean that there is no noise below the rounding.
         let resolution = self.figure.resolution() / best / 12_f64.sqrt();
         let error = noise.relative.max(resolution) * (1.0 / runs(place) + 1.0 / runs(leader)).sqrt();
