@@ -11,7 +11,7 @@ pub enum Conditions {
     /// As challenges 3d and 3e ask: their limits and published results apply, and everything that applies to
     /// regular runs.
     Challenge,
-    /// As models assume: a constant latency, no faults, and one client for each node.
+    /// As models assume: broadcasts, a constant latency, no faults, and one client for each node.
     Regular,
     /// Otherwise: runs can be compared only with runs of the same settings.
     Other,
@@ -20,7 +20,8 @@ pub enum Conditions {
 impl Conditions {
     /// The conditions of one run.
     pub fn of(settings: &Settings) -> Conditions {
-        let is_regular = settings.latency.distribution == LatencyDistribution::Constant
+        let is_regular = settings.workload.has_stable_latencies()
+            && settings.latency.distribution == LatencyDistribution::Constant
             && settings.nemesis.faults.is_empty()
             && !settings.message_faults.any()
             && settings.client_count() == settings.node_count;
@@ -57,6 +58,7 @@ mod tests {
 
     use super::*;
     use crate::analysis::examples::with_loss;
+    use crate::harness::workload::WorkloadKind;
     use crate::record::tests::example;
     use crate::spec::settings::{Concurrency, Faults};
 
@@ -79,6 +81,7 @@ mod tests {
             assert_eq!(regular, Conditions::Regular);
         }
         for other in [
+            with(|settings| settings.workload = WorkloadKind::PnCounter),
             with(|settings| settings.latency.distribution = LatencyDistribution::Uniform),
             with(|settings| settings.nemesis.faults = Faults::partition()),
             with(|settings| settings.message_faults.loss = 0.1),

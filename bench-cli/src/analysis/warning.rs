@@ -12,6 +12,7 @@ use crate::spec::durations::milliseconds;
 use crate::spec::run::BATCH_TIMEOUT_VARIABLE;
 use crate::spec::{Node, Parameter};
 use crate::stats::least_squares::FitError;
+use crate::stats::median::Spread;
 use crate::terminal::{count, were};
 
 /// One warning, in words.
@@ -189,11 +190,22 @@ fn is_flat(series: &Series<'_>) -> bool {
     let is_program = |record: &&RunRecord| matches!(record.run.node, Node::Program(_));
     series.axis == Parameter::BatchTimeout
         && series.records.iter().all(is_program)
+        && !batches_behind_its_replies(series)
         && Quantile::ALL.into_iter().all(|quantile| match Fit::of(series, quantile) {
             Ok(fit) if quantile == Quantile::P50 => fit.is_flat(),
             Ok(fit) => fit.may_be_flat(),
             Err(reason) => reason == FitError::OneY,
         })
+}
+
+/// Whether the batch timeout shows in messages, and need not in latencies: a counter, say, answers at once
+/// and tells other nodes later.
+fn batches_behind_its_replies(series: &Series<'_>) -> bool {
+    /// The messages of repetitions differ by less than this factor.
+    const SCATTER: f64 = 1.2;
+    let messages = Spread::of(series.by_x().iter().filter_map(|point| Some(point.msgs_per_op?.median)));
+    !series.records.iter().any(|record| record.settings().workload.has_stable_latencies())
+        && messages.is_some_and(|messages| messages.max > SCATTER * messages.min)
 }
 
 /// Whether so few values reached all nodes that single late ones are not the reason, and nodes sent each
@@ -370,5 +382,22 @@ mod tests {
                 "no line for hub: a fit needs at least 3 usable runs; there are 2",
             ]
         );
+    }
+
+    #[test]
+    fn a_counter_shows_its_batch_timeout_in_messages_alone() {
+        let is_warned = |messages: [f64; 3]| {
+            let run = |(timeout, messages): (u64, f64)| {
+                of_program("counter.py", timeout).with(|record| {
+                    record.run.settings.workload = "pn-counter".parse().unwrap();
+                    record.figures_mut().msgs_per_op = Some(messages);
+                    record.figures_mut().operation_latencies = example(100, 1).figures().unwrap().stable;
+                })
+            };
+            let records: Vec<RunRecord> = [100, 200, 400].into_iter().zip(messages).map(run).collect();
+            Warning::flat(&Series::group(&records)[0]).is_some()
+        };
+        assert!(is_warned([8.0, 8.1, 7.9]));
+        assert!(!is_warned([8.0, 4.0, 2.0]));
     }
 }

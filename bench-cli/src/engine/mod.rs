@@ -2,7 +2,7 @@
 //!
 //! [`child`] runs each test in a child process, either real Maelstrom or this program's own `test` command
 //! (which is [`crate::runner`], in real or simulated time). [`simulated`] runs this repository's node
-//! in-process, in virtual time. [`programs`] finds what they start, [`locate`] real Maelstrom. Nothing here
+//! in-process, in simulated time. [`programs`] finds what they start, [`locate`] real Maelstrom. Nothing here
 //! knows of sweeps.
 
 pub mod child;
@@ -137,7 +137,7 @@ impl Engine {
         if self.kind != EngineKind::Simulated {
             // A challenge run of 20 s took Maelstrom 40 to 48 s, 10 s of them for the recovery.
             let start_and_checks = if self.kind == EngineKind::Maelstrom { 12 } else { 1 };
-            let waits = settings.workload.has_last_operations(settings);
+            let waits = settings.workload.has_last_operations();
             let recovery = if waits { settings.recovery } else { Duration::ZERO };
             settings.time_limit + recovery + Duration::from_secs(start_and_checks)
         } else if self.starts_process(run) {

@@ -73,11 +73,14 @@ pub type PlotKind = (&'static str, &'static str, fn(Content<'_>) -> anyhow::Resu
 /// The name of the plot of effects, which needs two parameters.
 pub const EFFECTS: &str = "effects";
 
+/// The name of the plot that needs stable latencies.
+pub const DISTRIBUTION: &str = "latency-distribution";
+
 /// Every plot of a sweep.
 pub const PICTURES: [PlotKind; 5] = [
     ("latency-fit", "Latency with fitted lines", latency::draw),
     ("msgs-per-op", "Messages per operation", messages::draw),
     ("frontier", "Messages per operation against latency", frontier::draw),
-    ("latency-distribution", "The distribution of stable latencies", distribution::draw),
+    (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
     (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),
 ];

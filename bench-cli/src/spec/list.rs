@@ -9,6 +9,7 @@ use anyhow::{Context as _, bail, ensure};
 
 use super::durations::{DefaultUnit, parse_duration};
 use super::value::Value;
+use crate::stats::spacing::round_down;
 
 /// More values than any parameter of a sweep has: a range that gives more has a slip in it.
 const MOST: usize = 10_000;
@@ -46,8 +47,11 @@ impl From<Value> for Choice {
 pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     let mut choices: Vec<Choice> = Vec::new();
     for part in text.split(',').map(str::trim) {
+        // A path such as ../node.toml is a word.
+        let is_range =
+            part.contains("..=") || part.contains("..") && part.starts_with(|c: char| c.is_ascii_digit());
         let found = match unit {
-            _ if part.contains("..") => range(part, unit)?,
+            _ if is_range => range(part, unit)?,
             Some(unit) => {
                 refuse_dash(part, ":STEP, such as :50")?;
                 vec![Value::Duration(parse_duration(part, unit)?).into()]
@@ -128,8 +132,7 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
 fn no_step(text: &str, [first, last]: [f64; 2], least: f64, unit: &str) -> String {
     // A little more than a quarter, because 0.5 - 0.1 is not exact.
     let most = (last - first).abs() / 4.0 * (1.0 + 1e-9);
-    let power = 10_f64.powf(most.log10().floor());
-    let step = [5.0, 2.0].into_iter().find(|digit| digit * power <= most).unwrap_or(1.0) * power;
+    let step = round_down(most);
     let step = if step.is_normal() { (step.max(least) * 1e9).round() / 1e9 } else { 1.0 };
     format!("the range {text:?} has no step; write {text}:{step}{unit} for steps of {step}{unit}")
 }
@@ -240,6 +243,7 @@ mod tests {
         assert_eq!(read("50ms..=100ms:25ms").unwrap(), [ms(50, "50ms"), ms(75, "75ms"), ms(100, "100ms")]);
         assert_eq!(read("push,inf,2n").unwrap(), [word("push"), word("inf"), word("2n")]);
         assert_eq!(read("never,50ms").unwrap(), [word("never"), word("50ms")]);
+        assert_eq!(read("../a,b/../c").unwrap(), [word("../a"), word("b/../c")]);
         assert_eq!(read("auto,5").unwrap(), [word("auto"), number(5.0, "5")]);
     }
 

@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use super::parameter::Parameter;
 use super::run::RunSpec;
 
+/// The most characters of a name in a file name.
+const LONGEST_NAME: usize = 60;
+
 /// The parameters in which some runs differ.
 #[derive(Clone, Debug)]
 pub struct Names {
@@ -69,15 +72,24 @@ impl Names {
         let engine = self.engine.then(|| run.engine.to_string());
         let users = self.choices.iter().filter(|one| **one != Parameter::BatchTimeout);
         let differing = self.settings.iter().chain(users).map(|one| one.label(run));
-        // Never cut, so that no two combinations get the same name.
         for setting in engine.into_iter().chain(differing) {
             name.push('-');
             name.push_str(&plain_name(&setting.replace(' ', "")));
+        }
+        if self.loses_letters(run) {
+            name.push_str(&format!("-{:08x}", run.seed_from(0)));
         }
         if let Some(ms) = run.batch_timeout_ms() {
             name.push_str(&format!("-{ms}ms"));
         }
         format!("{name}-r{}", run.repetition)
+    }
+
+    /// Whether the user's words do not fit into a file name as they are, so that others could look the same.
+    fn loses_letters(&self, run: &RunSpec) -> bool {
+        let values = self.choices.iter().filter_map(|one| Some(format!("{}{}", one.name(), one.of(run)?)));
+        run.series().chars().count() > LONGEST_NAME
+            || values.into_iter().any(|text| plain_name(&text) != text)
     }
 }
 
@@ -91,9 +103,8 @@ pub fn run_name(axis: &Parameter, subject: &str, settings: &str, run: &RunSpec) 
 /// A name as a part of a file name: nothing in it that a file system or a shell would take for something
 /// else.
 pub fn plain_name(name: &str) -> String {
-    const LONGEST: usize = 60;
     let plain = |c: char| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '_' };
-    name.chars().map(plain).take(LONGEST).collect()
+    name.chars().map(plain).take(LONGEST_NAME).collect()
 }
 
 /// The first `most` names, and how many others there are.

@@ -171,3 +171,23 @@ fn durations_next_to_words_are_words_and_a_note_says_so() {
     let said = stderr(&place.sweep(&durations).output().unwrap());
     assert!(!said.contains("is a word"), "{said}");
 }
+
+#[test]
+fn values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
+    if !has_python() {
+        return;
+    }
+    let place = Place::new();
+    let long = "x".repeat(60);
+    let mut sweep = place.bench(&["sweep", "--out", "out", "-w", "echo", "--bin"]);
+    sweep.arg(fixtures().join("nodes/workloads/echo.py"));
+    sweep.args("--node-count 1 --time-limit 1 --batch-timeout 1,2 --repetitions 1 --keep all".split(' '));
+    sweep.args(["--node-env", "M={mode}", "--param", &format!("mode=../a,..:a,{long}1,{long}2")]);
+    let output = sweep.output().unwrap();
+    assert!(output.status.success(), "{}", stderr(&output));
+    assert_eq!(fs::read_dir(place.path("out/runs")).unwrap().count(), 8);
+    let files = fs::read_dir(place.path("out")).unwrap().map(|file| file.unwrap().file_name());
+    // An SVG and a PNG of each series.
+    assert_eq!(files.filter(|name| name.to_string_lossy().starts_with("latency-fit-")).count(), 8);
+    assert!(!stdout(&output).contains("latencies.csv"), "{}", stdout(&output));
+}

@@ -165,7 +165,7 @@ fn a_soak_says_how_many_runs_were_clean() {
 }
 
 #[test]
-fn a_sweep_in_virtual_time_leaves_rows_and_pictures_but_no_run_folders() {
+fn a_sweep_in_simulated_time_leaves_rows_and_pictures_but_no_run_folders() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("sweep");
     bench_cli()
@@ -181,7 +181,7 @@ fn a_sweep_in_virtual_time_leaves_rows_and_pictures_but_no_run_folders() {
 }
 
 #[test]
-fn settings_without_virtual_time_are_refused() {
+fn settings_without_simulated_time_are_refused() {
     for (args, reason) in [
         (&["--engine", "simulated", "--node-args", "--x"][..], "in this process, which cannot be given"),
         (&["--engine", "embedded", "--noise", "busy"], "use --engine simulated"),
@@ -299,4 +299,12 @@ fn parity_compares_the_simulated_tree_with_recorded_runs() {
         .args(["parity", "--engine", "simulated", "--repetitions", "3", "--reference", "tree"])
         .assert()
         .stdout(predicate::str::contains("of 28 medians within the limits (latencies 5 %, msgs/op 2 %)"));
+}
+
+#[test]
+fn the_estimate_of_a_run_in_real_time_includes_its_recovery() {
+    for (workload, estimate) in [("kafka", "about 31s"), ("g-counter", "about 31s"), ("echo", "about 21s")] {
+        let flags = "sweep --engine embedded --bin /bin/cat --batch-timeout 1 --repetitions 1 --dry-run -w";
+        bench_cli().args(flags.split(' ')).arg(workload).assert().stderr(predicate::str::contains(estimate));
+    }
 }

@@ -3,6 +3,7 @@
 use super::verdict::{Assessed, Verdict};
 use crate::analysis::figure::Figure;
 use crate::spec::Limits;
+use crate::stats::spacing::round_down;
 
 /// Runs that would make an unclear verdict clear, or find a better timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,14 +72,7 @@ fn shorter(own: &[Assessed], limits: &Limits) -> Vec<u64> {
 
 /// Round timeouts inside a gap, about three.
 pub(super) fn between(low: u64, high: u64) -> Vec<u64> {
-    let step = round_step((high - low) as f64 / 4.0);
+    let step = round_down(((high - low) as f64 / 4.0).max(1.0)).round() as u64;
     let first = low / step * step + step;
     (first..high).step_by(step as usize).collect()
-}
-
-/// The largest of 1, 2, 5, 10, 20, 50, … that is at most `step`, and at least 1.
-fn round_step(step: f64) -> u64 {
-    let magnitude = 10_f64.powf(step.max(1.0).log10().floor());
-    let digit = [5.0, 2.0, 1.0].into_iter().find(|digit| digit * magnitude <= step).unwrap_or(1.0);
-    (digit * magnitude).round() as u64
 }

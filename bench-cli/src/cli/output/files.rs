@@ -138,11 +138,12 @@ fn listed(pictures: &[Picture], formats: &[&str]) -> String {
 
 /// Draws the plots that apply to a sweep.
 fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
-    let varying =
-        Parameter::varying(content.series.iter().flat_map(|one| &one.records).map(|record| &record.run));
+    let runs = || content.series.iter().flat_map(|one| &one.records).map(|record| &record.run);
+    let has_effects = Parameter::varying(runs()).len() > 1;
+    let has_distribution = runs().any(|run| run.settings.workload.has_stable_latencies());
     let mut pictures = Vec::new();
     for (name, caption, draw) in plot::PICTURES {
-        if name == plot::EFFECTS && varying.len() < 2 {
+        if name == plot::EFFECTS && !has_effects || name == plot::DISTRIBUTION && !has_distribution {
             continue;
         }
         match draw(content) {
@@ -171,7 +172,11 @@ fn draw_all(series: &[Series<'_>], limits: &[Limits], outputs: &Outputs) -> anyh
             one.name.split(", ").map(|piece| plain_name(&piece.replace(' ', ""))).collect();
         let caption = format!("Latency against {}: {} alone", one.axis.words(), one.name);
         let svg = plot::latency::draw(Content { series: std::slice::from_ref(one), ..content })?;
-        pictures.push(outputs.picture(&format!("{LATENCY_FIT}-{}", pieces.join("-")), &caption, svg));
+        let mut picture = outputs.picture(&format!("{LATENCY_FIT}-{}", pieces.join("-")), &caption, svg);
+        if pictures.iter().any(|other| other.name == picture.name) {
+            picture.name += &format!("-{}", pictures.len());
+        }
+        pictures.push(picture);
     }
     Ok(pictures)
 }

@@ -21,7 +21,7 @@ pub use self::txn::ConsistencyModels;
 use super::checker::WorkloadResult;
 use super::history::{History, OpValue, Operation};
 use super::payload::{Call, Malformed};
-use super::rng_streams::{Purpose, RngStream};
+use super::rng_streams::RngStream;
 use super::run::Turn;
 use super::settings::{InvalidSetting, Settings, named};
 use crate::edn::Value;
@@ -267,9 +267,9 @@ impl WorkloadKind {
     }
 
     /// Whether clients wait for the recovery of the nodes, and then perform their last operations.
-    pub fn has_last_operations(self, settings: &Settings) -> bool {
-        let mut rng = RngStream::new(0, Purpose::Generator);
-        self.clients(settings, &mut rng).last(FinalTurn::default(), &mut rng).is_some()
+    pub fn has_last_operations(self) -> bool {
+        self.is_set()
+            || matches!(self, WorkloadKind::GCounter | WorkloadKind::PnCounter | WorkloadKind::Kafka)
     }
 
     /// Whether a run is measured by how soon every node has a value. Others are measured by their operations'
