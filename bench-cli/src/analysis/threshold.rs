@@ -96,9 +96,12 @@ impl Threshold {
 
     fn holds(&self, value: &Value) -> bool {
         let (sign, holds) = self.comparison;
-        // Of a column with numbers, some runs may have a text, and the other way round.
-        let is_alike = value.as_number().is_some() == self.value.as_number().is_some();
-        if is_alike { holds(value.cmp(&self.value)) } else { sign == UNEQUAL }
+        match (value, &self.value) {
+            (Value::Word(own), Value::Word(other)) => holds(own.to_lowercase().cmp(&other.to_lowercase())),
+            (Value::Number(own), Value::Number(other)) => holds(own.cmp(other)),
+            // Of a column with numbers, some runs may have a text, and the other way round.
+            _ => sign == UNEQUAL,
+        }
     }
 }
 
@@ -234,5 +237,11 @@ mod tests {
     fn a_column_without_values_does_not_pass() {
         let records = [failed(50, 1, Status::Crashed)];
         assert_eq!(parsed("msgs_per_op > 2").crossings(&records), ["no run has a value of msgs_per_op"]);
+    }
+
+    #[test]
+    fn words_are_equal_in_any_case() {
+        assert!(parsed("every:status != OK").crossings(&[run(50, 1, 1.0)]).is_empty());
+        assert_eq!(parsed("every:status == OK").crossings(&[run(50, 1, 1.0)]).len(), 1);
     }
 }

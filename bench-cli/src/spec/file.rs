@@ -101,6 +101,7 @@ fn typed(value: &toml::Value) -> Option<String> {
     match value {
         toml::Value::Integer(number) => Some(number.to_string()),
         toml::Value::Float(number) => Some(number.to_string()),
+        toml::Value::Boolean(flag) => Some(flag.to_string()),
         toml::Value::String(text) => Some(text.clone()),
         toml::Value::Array(list) => {
             Some(list.iter().map(|one| typed(one).map(quoted)).collect::<Option<Vec<_>>>()?.join(","))

@@ -83,6 +83,11 @@ impl<'de> Deserialize<'de> for Limits {
             Deserialize::deserialize(deserializer)?;
         let [median, max] = [median_ms, max_ms].map(|ms| ms.map(Duration::from_millis));
         let own = Limits { name: "", msgs_per_op, median, max };
+        if challenge.is_some() && !own.is_empty() {
+            return Err(D::Error::custom(
+                "a challenge has its own limits; put yours below another [[limits]]",
+            ));
+        }
         challenge.map_or(Ok(own), |name| name.parse()).map_err(D::Error::custom)
     }
 }

@@ -4,7 +4,6 @@
 //! run all come from here. A new setting is a field of [`Settings`] and an entry of [`Setting::ALL`];
 //! nothing else has to know of it.
 
-use std::borrow::Cow;
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
@@ -21,15 +20,7 @@ impl Eq for Settings {}
 
 impl Hash for Settings {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        // Later settings count only if they are not the default, because seeds follow from these hashes and
-        // must stay the same.
-        let default = Settings::default();
-        for (place, setting) in Setting::ALL.iter().enumerate() {
-            let value = (setting.get)(self);
-            if place < Setting::FIRST || value != (setting.get)(&default) {
-                value.hash(state);
-            }
-        }
+        Setting::ALL.iter().for_each(|setting| (setting.get)(self).hash(state));
     }
 }
 
@@ -339,8 +330,11 @@ impl Setting {
     /// # Errors
     /// If the value is out of range or of another kind.
     pub fn apply(&self, settings: &mut Settings, value: &Value) -> Result<(), InvalidSetting> {
-        (self.set)(settings, value).map_err(|problem| {
-            InvalidSetting(format!("{:?} is not a valid {}; {problem}", self.text(value), self.flag()))
+        (self.set)(settings, value).map_err(|problem| match problem {
+            Problem::Unnamed(error) => error,
+            Problem::Remedy(remedy) => {
+                InvalidSetting(format!("{:?} is not a valid {}; {remedy}", self.text(value), self.flag()))
+            }
         })
     }
 
@@ -354,13 +348,17 @@ impl Setting {
     }
 }
 
-/// Why a value was refused, or how to write it.
-type Problem = Cow<'static, str>;
+/// Why a value was refused.
+enum Problem {
+    /// Its type has no value of that name.
+    Unnamed(InvalidSetting),
+    /// How to write it.
+    Remedy(&'static str),
+}
 
-/// A word that its type reads; the end of that type's error says which there are.
+/// A word that its type reads.
 fn named<T: std::str::FromStr<Err = InvalidSetting>>(value: &Value) -> Result<T, Problem> {
-    let read = value.as_word().unwrap_or_default().parse();
-    read.map_err(|InvalidSetting(problem)| problem.rsplit("; ").next().unwrap_or_default().to_owned().into())
+    value.as_word().unwrap_or_default().parse().map_err(Problem::Unnamed)
 }
 
 fn availability(value: &Value) -> Result<Option<Availability>, Problem> {
@@ -369,26 +367,26 @@ fn availability(value: &Value) -> Result<Option<Availability>, Problem> {
         word => word
             .and_then(|word| word.parse().ok())
             .map(Some)
-            .ok_or("give total, none, or a number between 0 and 1".into()),
+            .ok_or(Problem::Remedy("give total, none, or a number between 0 and 1")),
     }
 }
 
 fn at_least_one(value: &Value) -> Result<usize, Problem> {
-    value.as_count().filter(|&count| count > 0).ok_or("give a whole number of at least 1".into())
+    value.as_count().filter(|&count| count > 0).ok_or(Problem::Remedy("give a whole number of at least 1"))
 }
 
 fn at_least_zero(value: &Value) -> Result<f64, Problem> {
     let rate = value.as_number().filter(|&rate| rate >= 0.0);
-    rate.ok_or("give operations per second as a number of at least 0, such as 100".into())
+    rate.ok_or(Problem::Remedy("give operations per second as a number of at least 0, such as 100"))
 }
 
 fn duration(value: &Value) -> Result<Duration, Problem> {
-    value.as_duration().ok_or("it is not a value of this setting".into())
+    value.as_duration().ok_or(Problem::Remedy("it is not a value of this setting"))
 }
 
 fn positive(value: &Value) -> Result<Duration, Problem> {
     let duration = duration(value)?;
-    if duration.is_zero() { Err("it must be more than 0".into()) } else { Ok(duration) }
+    if duration.is_zero() { Err(Problem::Remedy("it must be more than 0")) } else { Ok(duration) }
 }
 
 fn whole_seconds(value: &Value) -> Result<Duration, Problem> {
@@ -396,13 +394,13 @@ fn whole_seconds(value: &Value) -> Result<Duration, Problem> {
     if limit.subsec_nanos() == 0 {
         Ok(limit)
     } else {
-        Err("Maelstrom takes whole seconds only, such as 20s".into())
+        Err(Problem::Remedy("Maelstrom takes whole seconds only, such as 20s"))
     }
 }
 
 fn fraction(value: &Value) -> Result<f64, Problem> {
     let fraction = value.as_number().filter(|fraction| (0.0..1.0).contains(fraction));
-    fraction.ok_or("give a fraction of at least 0 and less than 1, such as 0.05".into())
+    fraction.ok_or(Problem::Remedy("give a fraction of at least 0 and less than 1, such as 0.05"))
 }
 
 /// Things that a text counts: `1 node`, `25 nodes`, `2n clients`.

@@ -197,3 +197,16 @@ fn grids_keep_the_order_of_their_runs() {
         ]
     );
 }
+
+#[test]
+fn limits_next_to_a_challenge_are_not_dropped() {
+    let error = resolve("[[limits]]\nchallenge = '3e'\nmax_ms = 300").unwrap_err().to_string();
+    assert!(error.contains("line 1") && error.contains("below another [[limits]]"), "{error}");
+    assert_eq!(resolve("[[limits]]\nchallenge = '3e'\n[[limits]]\nmax_ms = 300").unwrap().limits.len(), 2);
+}
+
+#[test]
+fn true_and_false_are_words() {
+    let with = |list| resolve(&format!("[node]\nbin = 'n'\nargs = '{{acks}}'\n[parameters]\nacks = {list}"));
+    assert_eq!(with("[true, false]").unwrap(), with("'true,false'").unwrap());
+}

@@ -68,8 +68,10 @@ impl FromStr for ConsistencyModels {
 }
 
 fn model_of(name: &str) -> Result<&'static str, InvalidSetting> {
-    let other = OTHER_NAMES.iter().find(|(other, _)| *other == name);
-    model::canonical(other.map_or(name, |(_, model)| model)).ok_or_else(|| {
+    let other = OTHER_NAMES.iter().find(|(other, _)| other.eq_ignore_ascii_case(name));
+    let name = other.map_or(name, |(_, model)| model);
+    let cases = [name, &name.to_lowercase(), &name.to_uppercase()];
+    cases.into_iter().find_map(model::canonical).ok_or_else(|| {
         let all = model::all_models();
         let similarity = |model: &&str| strsim::jaro_winkler(model, name);
         let nearest = all.into_iter().max_by(|a, b| similarity(a).total_cmp(&similarity(b)));
@@ -86,7 +88,12 @@ mod tests {
     fn several_models_are_read_with_and_without_spaces() {
         let models: ConsistencyModels = "read-committed,serializable".parse().unwrap();
         assert_eq!(models.names(), ["read-committed", "serializable"]);
-        for text in ["read-committed , serializable", "read-committed+serializable", "PL-2, PL-3"] {
+        for text in [
+            "read-committed , serializable",
+            "read-committed+serializable",
+            "PL-2, PL-3",
+            "pl-2,Serializable",
+        ] {
             assert_eq!(text.parse(), Ok(models.clone()), "{text}");
         }
         assert_eq!(models.to_string().parse(), Ok(models));
@@ -123,7 +130,6 @@ mod tests {
             ("strict-serialisable", "strict-serializable"),
             ("snapshot", "snapshot-isolation"),
             ("read-comitted", "read-committed"),
-            ("Serializable", "serializable"),
         ] {
             let error = format!("read-atomic,{wrong}").parse::<ConsistencyModels>().unwrap_err().to_string();
             assert!(error.ends_with(&format!("{wrong:?}; the most similar name is {right}")), "{error}");
