@@ -51,7 +51,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     repeated.sort_by_key(|&(id, times)| (Reverse(times), id.to_string()));
     let count = |count: usize| Value::Int(count as i64);
     let duplicated_count = repeated.len();
-    let story = story(history, &repeated.iter().map(|(id, _)| *id).collect::<Vec<_>>());
+    let story = duplicated_count.checked_sub(1).and_then(|others| story(history, others));
     // The most frequent ones, by id.
     repeated.truncate(SHOWN);
     repeated.sort_by(|(one, _), (other, _)| compare(one, other));
@@ -68,21 +68,19 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     WorkloadResult::new(Validity::of(duplicated_count == 0), details).with(story, None)
 }
 
-/// The story of the first id that was given out again.
-fn story(history: &History, repeated: &[&Value]) -> Option<Story> {
-    let got = |id: &Value| -> Vec<(u32, &Op)> {
-        let events = (0..).zip(history.events());
-        events.filter(|(_, event)| event.kind == Kind::Ok && event.value.edn() == id).take(2).collect()
-    };
-    let pairs = repeated.iter().map(|&id| (id, got(id)));
-    let (id, twice) = pairs.min_by_key(|(_, twice)| twice.last().map(|last| last.0))?;
-    let [(first, one), (second, other)] = twice[..] else { return None };
-    let [node, other] = [one, other].map(|event| history.node_of(event.process));
+/// The story of the first id that was given out again, as were so many `others`.
+fn story(history: &History, others: usize) -> Option<Story> {
+    let mut given: FxHashMap<String, u32> = FxHashMap::default();
+    let mut answers = (0..).zip(history.events()).filter(|(_, event)| event.kind == Kind::Ok);
+    let (first, second) = answers
+        .find_map(|(index, event)| Some((given.insert(event.value.edn().to_string(), index)?, index)))?;
+    let id = history.event(first).value.edn();
+    let [node, other] = [first, second].map(|index| history.node_at(index));
     let name = if node == other { "same-id" } else { "same-id-elsewhere" };
     let moment = |index| Moment::new(history, index, "generate", format!("id {id}"));
     let moments = vec![moment(first), moment(second).remark("the same id")];
     let story = Story::new(name, &[("node", &node), ("other", &other), ("id", id)], moments);
-    Some(Story { others: repeated.len() - 1, subjects: vec![json::from_edn(id)], ..story })
+    Some(Story { others, subjects: vec![json::from_edn(id)], ..story })
 }
 
 /// Whether Clojure can order the two. It orders numbers of all kinds.

@@ -257,8 +257,9 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         Ok(analysis) => analysis,
         Err(invented) => {
             let Invented { reader, value, .. } = invented;
+            let value = operations::written(history.event(reader), value).unwrap_or(&Value::Nil);
             let reason = format!("the poll at index {reader} saw a message that nobody sent: {value}");
-            let story = stories::of_invented(history, &operations, invented);
+            let story = stories::of_invented(history, &operations, invented, value);
             return WorkloadResult::unknown(&reason).with([story], None);
         }
     };

@@ -88,3 +88,10 @@ fn placed(pair: &Value) -> Option<Placed> {
 fn int(value: &Value) -> i64 {
     value.as_int().unwrap_or(i64::MIN)
 }
+
+/// A message of a poll as the node wrote it.
+pub(super) fn written(poll: &Op, message: i64) -> Option<&Value> {
+    let logs = poll.value.edn().items()?.first()?.items()?.get(1)?.entries()?;
+    let pairs = logs.iter().filter_map(|(_, list)| list.items()).flatten();
+    pairs.filter_map(|pair| pair.items()?.get(1)).find(|value| int(value) == message)
+}

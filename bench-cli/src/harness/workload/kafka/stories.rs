@@ -42,10 +42,23 @@ pub(super) fn of(history: &History, operations: &LogOperations<'_>, analysis: &A
     merged(CAUSES_FIRST.lines().filter_map(about))
 }
 
-/// The story of a message that nobody sent.
-pub(super) fn of_invented(history: &History, operations: &LogOperations<'_>, invented: Invented) -> Story {
+/// The story of a message that nobody sent, which the node has `written` so.
+pub(super) fn of_invented(
+    history: &History,
+    operations: &LogOperations<'_>,
+    invented: Invented,
+    written: &Value,
+) -> Story {
     let Invented { key, value, reader } = invented;
     let teller = Teller::new(history, operations, key);
+    if written.as_int().is_none() {
+        let poll = Moment::new(history, reader, format!("poll {:?}", teller.name), written.to_string());
+        return Story::new(
+            "odd-message",
+            &[("node", &history.node_at(reader)), ("value", written)],
+            vec![poll],
+        );
+    }
     let moments = vec![teller.moment(reader, value).remark("nobody sent it")];
     let polled = teller.seen.iter().find(|seen| seen.index == reader && seen.value == value);
     let offset = polled.and_then(|seen| seen.offset).unwrap_or_default();

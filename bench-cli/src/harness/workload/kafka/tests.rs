@@ -134,3 +134,18 @@ fn each_fault_has_its_anomaly() {
         }
     }
 }
+
+#[test]
+fn a_message_that_is_no_whole_number_is_shown_as_it_was_written() {
+    for written in ["\"7\"", "7.0", "nil"] {
+        let verdict = checked(&format!(
+            "{{:index 0, :time 0, :type :invoke, :process 0, :f :poll, :value [[:poll]]}}\n\
+             {{:index 1, :time 1, :type :ok, :process 0, :f :poll, :value [[:poll {{\"1\" [[0 {written}]]}}]]}}"
+        ));
+        assert_eq!(verdict.validity, Validity::Unknown);
+        assert!(
+            verdict.stories[0].headline.contains(&format!("returned {written} in a poll")),
+            "{verdict:?}"
+        );
+    }
+}
