@@ -1,4 +1,4 @@
-//! The challenge run in virtual time, checker included: 25 nodes, 2,000 operations, 30 virtual seconds.
+//! The challenge run in simulated time, checker included: 25 nodes, 2,000 operations, 30 simulated seconds.
 
 use std::time::Duration;
 

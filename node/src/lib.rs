@@ -46,7 +46,7 @@
 //!
 //! [`Node`] is a state machine without I/O and without a clock. Its driver passes in messages and the time,
 //! and takes out messages and the next deadline. Under Maelstrom the driver is [`runtime`]. A simulation does
-//! the same in virtual time, with typed messages instead of JSON. Equal inputs and an equal seed give equal
+//! the same in simulated time, with typed messages instead of JSON. Equal inputs and an equal seed give equal
 //! outputs.
 //!
 //! | module | content |

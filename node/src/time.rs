@@ -4,7 +4,7 @@ use std::ops::{Add, Sub};
 use std::time::Duration;
 
 /// A point in time, in nanoseconds since the driver's epoch.
-/// The protocol never reads a clock. The runtime passes in real time, a simulation virtual time.
+/// The protocol never reads a clock. The runtime passes in real time, a simulation its own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Time(u64);
 
@@ -58,7 +58,8 @@ impl Sub<Duration> for Time {
 
 /// The first of the times `grid`, `grid + period`, `grid + 2 * period` and so on that is not before `now`.
 pub(crate) fn next_point(grid: Time, period: Duration, now: Time) -> Time {
-    let period = nanos(period);
+    // Under `auto`, a leaf without a period may hear of the flushes of a restarted hub.
+    let period = nanos(period).max(1);
     let periods = now.0.saturating_sub(grid.0).div_ceil(period);
     Time(grid.0.saturating_add(periods.saturating_mul(period)))
 }
@@ -88,5 +89,10 @@ mod tests {
         let at = |nanos| Some(Time::from_nanos(nanos));
         assert_eq!(Time::earliest([None, at(3), None, at(2), at(4)]), at(2));
         assert_eq!(Time::earliest([None, None]), None);
+    }
+
+    #[test]
+    fn without_a_period_the_next_point_is_now() {
+        assert_eq!(next_point(Time(5), Duration::ZERO, Time(17)), Time(17));
     }
 }

@@ -1,4 +1,4 @@
-//! `bench-cli simulate`: one run in virtual time, with its history.
+//! `bench-cli simulate`: one run in simulated time, with its history.
 
 use std::cell::LazyCell;
 use std::path::{Path, PathBuf};

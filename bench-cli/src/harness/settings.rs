@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::workload::{ConsistencyModels, WorkloadKind};
 
-/// Everything that Maelstrom's `test -w broadcast` lets a user set about one run, less the node itself.
+/// Everything that Maelstrom's `test` lets a user set about one run, less the node itself.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Settings {
     /// What clients do to the nodes, and what is checked.
@@ -224,7 +224,7 @@ impl Default for Nemesis {
 }
 
 /// What happens to single messages between nodes all the time, in addition to partitions. Maelstrom has no
-/// such options, so only the simulated engine takes anything but zeros.
+/// such options, so its engine takes only zeros.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct MessageFaults {
     /// The fraction that gets lost, from 0 to 1.

@@ -89,7 +89,7 @@ impl SweepSpec {
     }
 }
 
-/// The flags that make a run in virtual time with these settings: those that are not at their defaults.
+/// The flags that make a run in simulated time with these settings: those that are not at their defaults.
 pub fn setting_flags(settings: &Settings) -> Vec<String> {
     flags_unlike(settings, &Settings::default())
 }

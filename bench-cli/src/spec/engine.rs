@@ -13,7 +13,7 @@ pub enum EngineKind {
     Maelstrom,
     /// This program's own `test`, in place of Maelstrom: real processes and the real clock.
     Embedded,
-    /// Virtual time: this repository's node in this process, any other program under a simulated clock.
+    /// Simulated time: this repository's node in this process, any other program under a simulated clock.
     Simulated,
 }
 

@@ -34,7 +34,7 @@ fn sweeps(engine: &[&str]) {
 }
 
 #[test]
-fn a_copy_of_bench_cli_sweeps_in_virtual_time() {
+fn a_copy_of_bench_cli_sweeps_in_simulated_time() {
     sweeps(&["simulated"]);
 }
 

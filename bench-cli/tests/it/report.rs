@@ -18,7 +18,7 @@ fn bench(args: &[&str], folder: &Path) -> Output {
     output
 }
 
-/// A small sweep in virtual time, in a folder of its own, with unusual settings.
+/// A small sweep in simulated time, in a folder of its own, with unusual settings.
 fn sweep(folder: &Path, strategies: &str) {
     let args = "sweep --engine simulated --batch-timeouts 200,50,100 --repetitions 2 --seed 11 \
                 --node-count 5 --time-limit 3s --latency 20ms --latency-dist exponential --loss 0.01 --out out";

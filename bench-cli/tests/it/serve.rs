@@ -71,7 +71,7 @@ fn status(answer: &str) -> u16 {
     answer.split(' ').nth(1).unwrap_or_default().parse().unwrap_or_default()
 }
 
-/// A folder with a sweep in virtual time and one of a stand-in for Maelstrom, whose runs have logs.
+/// A folder with a sweep in simulated time and one of a stand-in for Maelstrom, whose runs have logs.
 fn served() -> Place {
     let place = Place::new();
     let simulated =

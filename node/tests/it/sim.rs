@@ -1,4 +1,4 @@
-//! A simulated network for nodes: virtual time, seeded latencies, loss, duplication, partitions that heal.
+//! A simulated network for nodes: simulated time, seeded latencies, loss, duplication, partitions that heal.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};

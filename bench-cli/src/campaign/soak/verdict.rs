@@ -11,7 +11,7 @@ use crate::engine::simulated::Simulation;
 use crate::harness::checker;
 use crate::terminal::{count, were};
 
-/// How long after the last final read, in virtual time, nodes may keep sending: acknowledgements wait some
+/// How long after the last final read, in simulated time, nodes may keep sending: acknowledgements wait some
 /// seconds before they are sent alone, and what is lost is sent again a few times.
 const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 pub struct Passed {
     /// Messages between nodes for each operation, until every node fell silent; 0 without operations.
     pub msgs_per_op: f64,
-    /// How long after the last final read, in virtual time, the last node fell silent.
+    /// How long after the last final read, in simulated time, the last node fell silent.
     pub silent_after: Duration,
 }
 

@@ -183,7 +183,7 @@ impl TuneSpec {
 pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<TuneResult> {
     // What would fail after the search had better fail before.
     let outlook = spec.outlook(options)?;
-    // In virtual time repetitions cost next to nothing.
+    // In simulated time repetitions cost next to nothing.
     let most = if outlook.engine.leaves_files(&spec.sweep.node) { 8 } else { 20 };
     let race = Race::new(Space::of(&spec.search()), spec.limits, spec.minimize, most);
     let mut search = Tuner { spec, options: options.clone(), outlook, race, checks: Vec::new(), ends: None };

@@ -1,4 +1,4 @@
-//! The simulated engine: the harness and the `node` crate's state machines in one process, in virtual time.
+//! The simulated engine: the harness and the `node` crate's state machines in one process, in simulated time.
 //!
 //! Network, workload, faults, history and checks come from the harness, which the embedded runner drives as
 //! well. Only the clock and the way to reach a node differ. Time jumps from one deadline to the next, so a

@@ -1,4 +1,4 @@
-//! A run in virtual time, from its first event to its last.
+//! A run in simulated time, from its first event to its last.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -66,7 +66,7 @@ pub enum Storage {
     Memory,
 }
 
-/// A run in virtual time.
+/// A run in simulated time.
 #[derive(Debug)]
 pub struct Simulation {
     run: Run<TypedBody>,
@@ -158,7 +158,7 @@ impl Simulation {
         values.filter_map(|element| history.edn(element).as_int().map(node::Value::Int))
     }
 
-    /// The current virtual time.
+    /// The current simulated time.
     pub fn now(&self) -> Time {
         self.now
     }

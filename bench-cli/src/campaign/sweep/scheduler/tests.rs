@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 use tokio::sync::watch;
 
-/// Takes as many (virtual) milliseconds for a run as its batch timeout says.
+/// Takes as many (simulated) milliseconds for a run as its batch timeout says.
 #[derive(Default)]
 struct Mock {
     running: Mutex<(usize, usize)>,

@@ -1,4 +1,4 @@
-//! Whole runs in virtual time, with nodes of a few lines.
+//! Whole runs in simulated time, with nodes of a few lines.
 
 mod failures;
 mod faults;
