@@ -13,8 +13,9 @@ use node::StrategyKind;
 
 pub use self::program::search_node;
 use super::flags::settings::{SettingsArgs, positive};
-use super::output::typed;
+use super::output::{self, typed};
 use crate::campaign::soak::{self, Case, CaseFailure, Passed};
+use crate::report::sheet::Sheet;
 use crate::report::summary;
 use crate::spec::durations::DefaultUnit;
 use crate::spec::parameter::strategy;
@@ -45,7 +46,7 @@ Exit status: 0 if no run fails; 1 if one does; 2 if the flags are wrong; 130 if 
 )]
 pub struct SoakArgs {
     /// Program that runs as a node
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["strategy", "jobs"])]
+    #[arg(long, value_name = "FILE", conflicts_with = "strategy")]
     bin: Option<PathBuf>,
     /// Challenge of Gossip Glomers that the node solves, such as 5b
     #[arg(long, value_name = "NAME", requires = "bin")]
@@ -59,7 +60,7 @@ pub struct SoakArgs {
     /// Seed of the first run; each further run has the next one
     #[arg(long, value_name = "N", default_value_t = 0)]
     seed: u64,
-    /// Strategies to choose from [default: all]
+    /// Strategies of the bundled node to choose from [default: all]
     #[arg(long, value_name = "LIST", value_delimiter = ',', action = ArgAction::Set, value_parser = strategy)]
     strategy: Vec<StrategyKind>,
     /// Number of parallel runs [default: one per core]
@@ -70,6 +71,12 @@ pub struct SoakArgs {
     /// Arguments of the node, after --
     #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "bin")]
     node_args: Vec<String>,
+}
+
+impl SoakArgs {
+    fn jobs(&self) -> NonZeroUsize {
+        self.jobs.unwrap_or_else(process::cores)
+    }
 }
 
 /// The search chooses the settings of the bundled node, and those of other nodes that no flag gives.
@@ -89,7 +96,7 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
         return program::run(args, bin);
     }
     let strategies = if args.strategy.is_empty() { &StrategyKind::ALL[..] } else { &args.strategy };
-    let jobs = args.jobs.unwrap_or_else(process::cores).get();
+
     let started = Instant::now();
     let runs = args.runs.unwrap_or(if args.time.is_some() { u64::MAX } else { 10_000 });
     let numbers = args.seed..args.seed.saturating_add(runs);
@@ -99,7 +106,7 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
     });
     let bar = ProgressBar::new(runs).with_style(style.expect("the template is well-formed"));
     let (mut passed, mut failed) = (Vec::new(), None);
-    soak::run(numbers, jobs, strategies, |case, verdict| {
+    soak::run(numbers, args.jobs().get(), strategies, |case, verdict| {
         bar.inc(1);
         match verdict {
             Ok(result) => passed.push((case.config.strategy, result)),
@@ -108,7 +115,7 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
         failed.is_none() && args.time.is_none_or(|time| started.elapsed() < time)
     });
     bar.finish_and_clear();
-    println!("{}", table(&passed));
+    println!("{}", table(&passed).text(0, output::width()));
     if let Some((case, failure)) = failed {
         report(&case, &failure);
         return Ok(ExitCode::FAILURE);
@@ -117,16 +124,15 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn table(passed: &[(StrategyKind, Passed)]) -> comfy_table::Table {
-    let mut table = comfy_table::Table::new();
-    table.load_style(comfy_table::presets::NOTHING);
-    table.set_header(["strategy", "clean runs", "msgs/op (median, range)", "silent after (median, longest)"]);
+fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {
+    let mut table =
+        Sheet::new(&["strategy", "clean runs", "msgs/op (median, range)", "silent after (median, longest)"]);
     for strategy in StrategyKind::ALL {
         let of_strategy = || passed.iter().filter(|(of, _)| *of == strategy).map(|(_, result)| result);
         let messages = Spread::of(of_strategy().map(|result| result.msgs_per_op));
         let silence = Spread::of(of_strategy().map(|result| result.silent_after.as_secs_f64()));
         if let Some(silence) = silence {
-            table.add_row([
+            table.rows.push(vec![
                 strategy.name().to_owned(),
                 of_strategy().count().to_string(),
                 summary::spread(messages, 2),

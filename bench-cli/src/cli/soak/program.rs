@@ -135,6 +135,7 @@ fn search(args: &SoakArgs, bin: &Path) -> anyhow::Result<Search> {
         seed: args.seed,
         runs: args.runs,
         time: args.time.or(Some(TIME).filter(|_| args.runs.is_none())),
+        jobs: args.jobs(),
     })
 }
 

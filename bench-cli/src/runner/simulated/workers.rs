@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::process::Command;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel, sync_channel};
 use std::thread::JoinHandle;
 
@@ -16,6 +17,8 @@ pub(in crate::runner) struct Workers {
     threads: Vec<(Sender<WorkerTask>, JoinHandle<()>)>,
     /// How many programs have been started.
     started: usize,
+    /// Decides the core of the first thread. The others have the cores after it.
+    first_turn: Option<usize>,
 }
 
 /// What a thread does with its programs.
@@ -38,10 +41,9 @@ impl Workers {
         self.started += 1;
         if self.threads.len() < cores().get() {
             let (jobs, received) = channel::<WorkerTask>();
-            // Other runs, which execute at the same time, begin with other cores.
-            let core = (std::process::id() as usize + self.threads.len()) % cores().get();
+            let turn = *self.first_turn.get_or_insert_with(next_turn) + self.threads.len();
             let execute = move || {
-                stay_on(core);
+                stay_on(turn);
                 let mut programs = WorkerPrograms::new();
                 received.into_iter().for_each(|job| job(&mut programs));
             };
@@ -99,14 +101,24 @@ fn send<T: Send + 'static>(
     result
 }
 
-/// Keeps this thread, and the programs that it will start, on one core. They take turns, which is quicker
-/// there by a fifth. They run on any core if this fails.
+/// Another number for each run of each process, so that parallel runs begin with different cores.
+fn next_turn() -> usize {
+    static RUNS: AtomicUsize = AtomicUsize::new(0);
+    std::process::id() as usize + RUNS.fetch_add(1, Ordering::Relaxed)
+}
+
+/// Keeps this thread, and the programs that it will start, on one of the cores that it may use. They take
+/// turns, which is quicker there by a fifth. They run on any of these cores if this fails.
 #[cfg(target_os = "linux")]
-fn stay_on(core: usize) {
-    let mut cores = rustix::thread::CpuSet::new();
-    cores.set(core);
-    let _ = rustix::thread::sched_setaffinity(None, &cores);
+fn stay_on(turn: usize) {
+    use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
+
+    let Ok(allowed) = sched_getaffinity(None) else { return };
+    let allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|&core| allowed.is_set(core)).collect();
+    let mut one = CpuSet::new();
+    one.set(allowed[turn % allowed.len()]);
+    let _ = sched_setaffinity(None, &one);
 }
 
 #[cfg(not(target_os = "linux"))]
-fn stay_on(_core: usize) {}
+fn stay_on(_turn: usize) {}

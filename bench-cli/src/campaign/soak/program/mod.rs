@@ -11,6 +11,7 @@ pub use self::trial::Trial;
 
 use std::collections::BTreeSet;
 use std::io;
+use std::num::NonZeroUsize;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -23,7 +24,6 @@ use super::reduce::reduce;
 use crate::harness::results::Plots;
 use crate::runner::{self, CaughtSignals, ClockKind, RunError, Spec, TestedRun, Verbosity};
 use crate::spec::settings::{NodeCommand, Settings, node_names};
-use crate::supervise::process::cores;
 
 /// How long a failing run is made smaller at most.
 const REDUCTION: Duration = Duration::from_secs(60);
@@ -51,6 +51,8 @@ pub struct Search {
     pub runs: Option<u64>,
     /// How long to search.
     pub time: Option<Duration>,
+    /// How many runs execute in parallel. What is found does not depend on it.
+    pub jobs: NonZeroUsize,
 }
 
 /// What a search has come to.
@@ -164,7 +166,7 @@ impl Search {
     ) -> Result<Option<Failing>, RunError> {
         let mut first = Ok(None);
         in_parallel(
-            cores().get(),
+            self.jobs.get(),
             trials,
             |trial| self.check(trial, other),
             |checked| {

@@ -243,6 +243,7 @@ mod tests {
     fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {
         let nemesis = Nemesis { faults: Faults::of(faults.iter().copied()), ..Nemesis::default() };
         Search {
+            jobs: std::num::NonZeroUsize::MIN,
             node: NodeCommand { bin: "node".into(), args: Vec::new(), env: Vec::new() },
             settings: Settings { workload, nemesis, ..Settings::default() },
             fixed: ["recovery"].into(),
