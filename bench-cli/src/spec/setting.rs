@@ -25,7 +25,7 @@ impl Hash for Settings {
 }
 
 /// One setting of a run.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct Setting {
     /// Its name in `sweep.toml`; with dashes, its flag.
     pub name: &'static str,
@@ -172,11 +172,8 @@ impl ValueKind {
 }
 
 impl Setting {
-    /// How many settings had a column when the order of columns was settled. The columns of later ones come
-    /// last.
-    pub const FIRST: usize = 13;
-
-    /// Every setting, in the order in which a sweep varies them and names say them.
+    /// Every setting, in the order in which a sweep varies them and names say them. A new one comes last, as
+    /// its column does.
     pub const ALL: &[Setting] = &[
         setting!("node_count": Count, node_count, at_least_one, |text| counted(text, "node"),
             "Number of nodes"),

@@ -5,7 +5,7 @@
 
 mod fields;
 
-use std::sync::OnceLock;
+use std::sync::LazyLock;
 
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};
@@ -92,27 +92,29 @@ fn setting_cell(setting: &Setting, settings: &Settings) -> Cell {
 
 /// All columns, in order.
 pub fn all() -> &'static [Column] {
-    static ALL: OnceLock<Vec<Column>> = OnceLock::new();
-    ALL.get_or_init(|| {
-        let setting = |setting: &'static Setting| Column {
-            name: setting.column,
-            unit: setting.unit,
-            access: Access::Setting(setting),
-        };
-        // Columns keep the places that they had in the first version.
-        let (first, others) = Setting::ALL[..Setting::FIRST].split_at(12);
-        let mut first: Vec<&Setting> = first.iter().collect();
-        first.sort_by_key(|setting| setting.name == "availability");
-        fields::outcome()
-            .into_iter()
-            .chain(first.into_iter().map(setting))
-            .chain(fields::provenance())
-            .chain(others.iter().map(setting))
-            .chain(fields::later())
-            .chain(Setting::ALL[Setting::FIRST..].iter().map(setting))
-            .chain(fields::operation_latencies())
-            .collect()
-    })
+    static ALL: LazyLock<Vec<Column>> = LazyLock::new(|| in_order(Setting::ALL));
+    &ALL
+}
+
+/// The columns of a version with these settings. Those that were released keep their places, so the column of
+/// a new setting comes last.
+fn in_order(settings: &'static [Setting]) -> Vec<Column> {
+    let column = |setting: &'static Setting| Column {
+        name: setting.column,
+        unit: setting.unit,
+        access: Access::Setting(setting),
+    };
+    let mut settings = settings.iter().map(column);
+    let mut columns = fields::outcome();
+    columns.extend(settings.by_ref().take(12));
+    columns.sort_by_key(|column| column.name == "availability");
+    columns.extend(fields::provenance());
+    columns.extend(settings.next());
+    columns.extend(fields::later());
+    columns.extend(settings.by_ref().take(6));
+    columns.extend(fields::operation_latencies());
+    columns.extend(settings);
+    columns
 }
 
 /// The columns that say which run it is, other than the user's parameters.
@@ -204,6 +206,15 @@ mod tests {
              time_limit_s,latency_ms,latency_dist,topology,nemesis,nemesis_interval_s,message_loss,message_duplication,\
              availability,node_bin,node_args,engine_version,bench_version,started_at,duration_s,attempts,reason,log,late"
         ));
+    }
+
+    #[test]
+    fn the_column_of_a_new_setting_comes_last() {
+        let mut new = Setting::ALL[0];
+        new.column = "new";
+        let settings = [Setting::ALL, &[new]].concat();
+        let names = |columns: &[Column]| columns.iter().map(|column| column.name).collect::<Vec<_>>();
+        assert_eq!(names(&in_order(settings.leak())), [names(all()), vec!["new"]].concat());
     }
 
     #[test]
