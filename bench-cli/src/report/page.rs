@@ -384,7 +384,7 @@ mod tests {
         assert!(places.is_sorted(), "{places:?}");
         for link in [
             "<a href=\"./runs/hub-50ms-r1/log.txt\">log</a>",
-            "<a href=\"./runs/hub-50ms-r1/store/latest/messages.svg\">messages</a>",
+            "<a href=\"./runs/hub-50ms-r1/store/latest/run.html\">messages</a>",
             "<a href=\"./runs/hub-50ms-r1/store/latest/history.edn\">history</a>",
         ] {
             assert!(page.contains(link), "{link}\n{page}");

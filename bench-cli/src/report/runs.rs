@@ -4,10 +4,11 @@ use std::fmt::Write as _;
 
 use super::explanation::EXPLANATION_FILE;
 use super::html::{self, escape};
+use super::run_page;
 use crate::record::RunRecord;
 use crate::record::columns::{self, Cell};
 use crate::record::parameter_columns::ParameterColumns;
-use crate::spec::Names;
+use crate::spec::{EngineKind, Names};
 use crate::stats::spacing::evenly_spaced;
 use crate::terminal::count;
 
@@ -77,8 +78,8 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> String {
     html + html::CLOSE + "</details>\n"
 }
 
-/// Links to what a run left: its log, the diagram of its first messages, and its history. A run without
-/// figures may have only the first.
+/// Links to what a run left: its log, its messages, and its history. A run without figures may have only the
+/// first.
 fn files(record: &RunRecord) -> String {
     let path = record.measured.log.as_str();
     if path.is_empty() {
@@ -87,7 +88,7 @@ fn files(record: &RunRecord) -> String {
     let mut links = vec![html::file_link(path, "log")];
     if let Some(store) = store(record) {
         let stored = |name: &str, label| html::file_link(&format!("{store}/{name}"), label);
-        links.extend([stored("messages.svg", "messages"), stored("history.edn", "history")]);
+        links.extend([stored(page_or(record, "messages.svg"), "messages"), stored("history.edn", "history")]);
     }
     links.join(" · ")
 }
@@ -101,5 +102,32 @@ fn store(record: &RunRecord) -> Option<String> {
 /// The page that explains a failed run. Where there is none, the log has the reason, if it was kept.
 pub(super) fn explanation(record: &RunRecord) -> Option<String> {
     let log = Some(record.measured.log.clone()).filter(|log| !log.is_empty());
-    store(record).map(|store| format!("{store}/{EXPLANATION_FILE}")).or(log)
+    store(record).map(|store| format!("{store}/{}", page_or(record, EXPLANATION_FILE))).or(log)
+}
+
+/// The page of a run, or else the `other` file: Maelstrom writes no page, nor did the first release.
+fn page_or(record: &RunRecord, other: &'static str) -> &'static str {
+    let has_page = record.run.engine != EngineKind::Maelstrom && record.measured.bench_version != "0.1.0";
+    if has_page { run_page::FILE } else { other }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::tests::example;
+
+    #[test]
+    fn links_lead_to_the_files_that_a_run_has() {
+        let ours = example(50, 1);
+        let released = ours.clone().with(|record| record.measured.bench_version = "0.1.0".to_owned());
+        let maelstroms = ours.clone().with(|record| record.run.engine = EngineKind::Maelstrom);
+        for (record, messages, explained) in [
+            (ours, "run.html", "run.html"),
+            (released, "messages.svg", "explanation.html"),
+            (maelstroms, "messages.svg", "explanation.html"),
+        ] {
+            assert!(files(&record).contains(&format!("latest/{messages}\">messages<")), "{}", files(&record));
+            assert_eq!(explanation(&record), Some(format!("runs/hub-50ms-r1/store/latest/{explained}")));
+        }
+    }
 }
