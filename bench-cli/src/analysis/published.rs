@@ -49,18 +49,6 @@ pub fn best_known() -> Vec<Published> {
     all
 }
 
-/// What published solutions of challenge 5c need, measured side by side, as a line; empty if none was
-/// measured.
-pub fn logs() -> String {
-    const LOGS: &str = include_str!("../../data/logs.csv");
-    let mut rows: Vec<Vec<&str>> = LOGS.lines().skip(1).map(|line| line.split(',').collect()).collect();
-    rows.sort_by(|one, other| one[2].len().cmp(&other[2].len()).then(one[2].cmp(other[2])));
-    let rows =
-        rows.iter().map(|row| format!("{} ({}) {} msgs/op, median {} ms", row[0], row[1], row[2], row[4]));
-    let rows = rows.collect::<Vec<_>>().join("; ");
-    if rows.is_empty() { rows } else { format!("\nPublished solutions, measured alike: {rows}") }
-}
-
 /// How many messages others need within the limits of a challenge, in words.
 pub fn compared(limits: &Limits, msgs_per_op: f64) -> String {
     let [median, max] = [limits.median, limits.max].map(|limit| limit.map_or(f64::INFINITY, milliseconds));

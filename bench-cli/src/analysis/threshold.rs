@@ -110,9 +110,9 @@ impl FromStr for Threshold {
 
     fn from_str(text: &str) -> Result<Threshold, String> {
         let example = "a threshold is COLUMN COMPARISON VALUE, such as 'msgs_per_op > 2'";
-        let (scope, rest) = match text.trim().strip_prefix(EVERY_RUN) {
-            Some(rest) => (Aggregation::EveryRun, rest),
-            None => (Aggregation::Medians, text.trim()),
+        let (scope, rest) = match text.trim().split_at_checked(EVERY_RUN.len()) {
+            Some((prefix, rest)) if prefix.eq_ignore_ascii_case(EVERY_RUN) => (Aggregation::EveryRun, rest),
+            _ => (Aggregation::Medians, text.trim()),
         };
         let at = rest
             .find(['<', '>', '=', '!'])
@@ -122,7 +122,8 @@ impl FromStr for Threshold {
             .into_iter()
             .find_map(|comparison| Some((comparison, rest.strip_prefix(comparison.0)?.trim())))
             .ok_or_else(|| format!("{example}; comparisons are > >= < <= == !="))?;
-        let column = columns::all().iter().find(|column| column.name == name).ok_or_else(|| {
+        let column = columns::all().iter().find(|column| column.name.eq_ignore_ascii_case(name));
+        let column = column.ok_or_else(|| {
             let names = || columns::all().iter().map(|column| column.name);
             // The words of tables.
             let meant = match name.to_lowercase().as_str() {
@@ -200,7 +201,7 @@ mod tests {
             ("median > 2", "did you mean stable_p50_ms?"),
             ("latency > 2", "did you mean stable_max_ms?"),
             ("msgs/op > 2", "did you mean msgs_per_op?"),
-            ("Stable_max_ms > 2", "did you mean stable_max_ms?"),
+            ("Stable_max > 2", "did you mean stable_max_ms?"),
             ("msgs_per_op > two", "\"two\" is not a number"),
             ("msgs_per_op > NaN", "\"NaN\" is not a number"),
             ("msgs_per_op = 2", "comparisons are"),
@@ -241,6 +242,7 @@ mod tests {
 
     #[test]
     fn words_are_equal_in_any_case() {
+        assert_eq!(parsed("Every:Stable_max_ms > 2").to_string(), "every:stable_max_ms > 2");
         assert!(parsed("every:status != OK").crossings(&[run(50, 1, 1.0)]).is_empty());
         assert_eq!(parsed("every:status == OK").crossings(&[run(50, 1, 1.0)]).len(), 1);
     }

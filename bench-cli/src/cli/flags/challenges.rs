@@ -28,10 +28,11 @@ pub(crate) fn nothing_to_test() -> UsageError {
     ))
 }
 
-/// The value of `--challenge` among the arguments, and the others.
+/// The value of the last `--challenge` among the arguments, and the others.
 pub(crate) fn named_in(arguments: &[OsString]) -> Option<(String, Vec<OsString>)> {
-    let own = arguments.iter().take_while(|word| *word != "--");
-    let place = own.clone().position(|word| word.to_string_lossy().starts_with("--challenge"))?;
+    let own = arguments.split(|word| word == "--").next()?;
+    let place =
+        own.iter().rposition(|word| word.to_string_lossy().split('=').next() == Some("--challenge"))?;
     let mut rest = arguments.to_vec();
     let word = rest.remove(place).to_string_lossy().into_owned();
     let name = match word.split_once('=') {
@@ -109,10 +110,9 @@ fn of_log(run: &TestedRun) -> String {
     let [median, p95] = latencies.map_or([0.0; 2], |all| [all.median, all.p95].map(|ns| ns as f64 / 1e6));
     format!(
         "Challenge 5c is passed: {:.2} msgs/op, {:.2} of them requests to lin-kv; median latency {median:.1} ms, \
-         95th percentile {p95:.1} ms{}",
+         95th percentile {p95:.1} ms",
         number(&[":net", ":servers", ":msgs-per-op"]),
         to_lin_kv / number(&[":stats", ":count"]),
-        published::logs()
     )
 }
 

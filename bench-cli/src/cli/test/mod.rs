@@ -81,7 +81,7 @@ fn tests(arguments: &[OsString]) -> Result<Vec<PlannedTest>, EarlyExit> {
     let Some((name, own)) = challenges::named_in(arguments) else {
         return Ok(vec![PlannedTest::new(None, arguments.to_vec())?]);
     };
-    if name == "list" {
+    if name.eq_ignore_ascii_case("list") {
         return Err(EarlyExit { text: challenges::LIST.to_owned(), status: 0 });
     }
     let (name, runs) = challenges::by_name(&name)?;
@@ -287,5 +287,15 @@ mod tests {
         assert_eq!(missing("--time-limit 2"), "");
         assert_eq!(missing("--nemesis none --rate 1"), "--rate 10 --nemesis partition");
         assert_eq!(missing("--recovery 1s"), "--recovery 10s");
+    }
+
+    #[test]
+    fn the_last_challenge_before_the_arguments_of_the_node_counts() {
+        let challenge = |line: &str| {
+            let words: Vec<OsString> = line.split(' ').map(OsString::from).collect();
+            tests(&words).map(|tests| tests[0].challenge.expect("a challenge").0).map_err(|exit| exit.status)
+        };
+        assert_eq!(challenge("--challenge 1 --bin x --challenge=2 -- --challenge 4"), Ok("2"));
+        assert_eq!(challenge("--challenges 1 --bin x"), Err(BAD_ARGUMENTS));
     }
 }
