@@ -104,7 +104,6 @@ fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
 
 /// The command that resumes a part of the sweep in `out`.
 fn command(out: &Path, shard: &str) -> String {
-    let spec = shell::quote(&out.join(SPEC_FILE).display().to_string()).into_owned();
-    let out = shell::quote(&out.display().to_string()).into_owned();
+    let (spec, out) = (shell::path(&out.join(SPEC_FILE)), shell::path(out));
     format!("{} sweep --spec {spec} --out {out}{shard}", typed::program())
 }

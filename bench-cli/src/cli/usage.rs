@@ -64,7 +64,7 @@ pub(super) fn node_command(bin: &str, more: &[String]) -> Option<(String, String
         _ => word.clone(),
     });
     let rest: Vec<String> = rest.collect();
-    let program = shell::quote(&whole(&program).display().to_string()).into_owned();
+    let program = shell::path(&whole(&program));
     (!rest.is_empty()).then(|| (program, shell::join(&rest)))
 }
 

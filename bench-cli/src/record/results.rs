@@ -25,7 +25,7 @@ const MAX_BYTES: u64 = 64 << 20;
 pub struct Figures {
     /// The verdict over all checkers.
     pub validity: Validity,
-    /// The checkers that were not satisfied, with what they say.
+    /// The checkers that were not satisfied, with what they say, unless `lost_count` says it.
     pub complaints: Vec<String>,
     /// Operations that clients invoked, reads and final reads included.
     pub operations: u64,
@@ -65,9 +65,7 @@ impl Figures {
                 count(self.attempt_count as usize, "value")
             ));
         }
-        // Lost values are why the workload is invalid: one reason is enough.
-        let is_new = |complaint: &&String| self.lost_count == 0 || *complaint != ":workload is invalid";
-        parts.extend(self.complaints.iter().filter(is_new).cloned());
+        parts.extend(self.complaints.iter().cloned());
         if parts.is_empty() { "no checker says why".to_owned() } else { parts.join("; ") }
     }
 }
@@ -119,7 +117,7 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
     ResultField::of(results, &[":workload", ":valid?"]).validity()?;
     let mut figures = Figures {
         validity,
-        complaints: complaints(results),
+
         operations: count(&[":stats", ":count"])?,
         fail_count: count(&[":stats", ":fail-count"])?,
         info_count: count(&[":stats", ":info-count"])?,
@@ -143,6 +141,7 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
     if figures.operations > 0 && figures.msgs_per_op.is_none() {
         return Err(":net :servers has no :msgs-per-op although there were operations".to_owned());
     }
+    figures.complaints = complaints(results, figures.lost_count > 0);
     Ok(figures)
 }
 
@@ -219,13 +218,16 @@ fn whole(value: &Value) -> Option<u64> {
     value.as_int().and_then(|number| u64::try_from(number).ok())
 }
 
-/// The checkers at the top level that did not say `true`.
-fn complaints(results: &Value) -> Vec<String> {
+/// The checkers at the top level that did not say `true`, for another reason than lost values.
+fn complaints(results: &Value, has_lost_values: bool) -> Vec<String> {
     let checkers = results.entries().unwrap_or_default().iter();
     let mut complaints: Vec<String> = checkers
         .filter_map(|(name, result)| {
+            // Lost values are why the workload is invalid: one reason is enough.
+            let is_explained = has_lost_values && *name == Value::Keyword("workload".into());
             let verdict = match result.get(":valid?")? {
                 Value::Bool(true) => return None,
+                Value::Bool(false) if is_explained => return None,
                 Value::Bool(false) => "invalid",
                 _ => "unknown",
             };

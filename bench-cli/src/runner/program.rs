@@ -11,6 +11,8 @@ use std::sync::LazyLock;
 
 use rustix::io::Errno;
 
+use crate::spec::shell;
+
 /// How much of a program's beginning is looked at.
 const HEAD_BYTES: u64 = 256;
 
@@ -79,7 +81,7 @@ impl Unrunnable {
 
     /// Why no system can run this file, whatever its content.
     pub fn of_file(bin: &Path) -> Option<Unrunnable> {
-        let quoted = quoted(bin);
+        let quoted = shell::path(bin);
         match std::fs::metadata(bin) {
             Err(_) => Some(Unrunnable::of_missing(&bin.to_string_lossy())),
             Ok(metadata) if metadata.is_dir() => Some(Unrunnable::new(
@@ -116,7 +118,7 @@ impl Unrunnable {
         if !directory.is_dir() {
             let shown = directory.display();
             let problem = format!("cannot run in {shown}, which does not exist (nodes run in TMPDIR)");
-            return Some(Unrunnable::new(problem, format!("mkdir -p {}", quoted(&directory))));
+            return Some(Unrunnable::new(problem, format!("mkdir -p {}", shell::path(&directory))));
         }
         let head = head(bin)?;
         let this = format!("{} {}", std::env::consts::OS, std::env::consts::ARCH);
@@ -144,18 +146,13 @@ impl Unrunnable {
             return source;
         }
         Some(if head.starts_with("\u{feff}#!".as_bytes()) {
-            let remedy = format!("sed -i '1s/^[^#]*//' {}", quoted(bin));
+            let remedy = format!("sed -i '1s/^[^#]*//' {}", shell::path(bin));
             Unrunnable::new("has a byte order mark before its #!, as files from Windows have", remedy)
         } else {
             let remedy = "let it begin with #! and its interpreter, such as #!/usr/bin/env python3";
             Unrunnable::new("does not begin with #!, so the shell ran it", remedy)
         })
     }
-}
-
-fn quoted(path: &Path) -> String {
-    let path = path.to_string_lossy();
-    shlex::try_quote(&path).unwrap_or_else(|_| path.clone()).into_owned()
 }
 
 /// How to build the program of a source file, if its language needs that.
@@ -165,7 +162,7 @@ fn build_of_source(file: &Path) -> Option<String> {
     // Go builds the folder, since other files there may be part of the program.
     let folder = file.parent().map(|folder| if folder == Path::new("") { Path::new(".") } else { folder });
     let source = if *tool == "go" { folder? } else { file };
-    Some(build.replace("{}", &quoted(source)))
+    Some(build.replace("{}", &shell::path(source)))
 }
 
 /// How to build the program of a command that builds one and starts it, such as `go run .`. Nodes cannot be
@@ -212,7 +209,7 @@ fn script(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
     let line = head.strip_prefix(b"#!")?.split(|&byte| byte == b'\n').next()?;
     if line.ends_with(b"\r") {
         let problem = "has a carriage return at the end of its first line, as files from Windows have";
-        return Some(Unrunnable::new(problem, format!("sed -i 's/\\r$//' {}", quoted(bin))));
+        return Some(Unrunnable::new(problem, format!("sed -i 's/\\r$//' {}", shell::path(bin))));
     }
     let line = String::from_utf8_lossy(line);
     let mut words = line.split_whitespace();
@@ -222,7 +219,7 @@ fn script(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
     }
     let exists = if program.contains('/') { Path::new(program).exists() } else { on_path(program).is_some() };
     (!exists).then(|| {
-        let (problem, bin) = ("in its first line, which does not exist", quoted(bin));
+        let (problem, bin) = ("in its first line, which does not exist", shell::path(bin));
         Unrunnable::new(
             format!("names the interpreter {program} {problem}"),
             format!("install {program}, or name another interpreter in the first line of {bin}"),

@@ -33,7 +33,7 @@ impl UsageError {
 
 /// The command, executed in the directory `start`.
 pub fn from(start: &Path, command: &str) -> String {
-    format!("cd {} && {command}", shell::quote(&start.display().to_string()))
+    format!("cd {} && {command}", shell::path(start))
 }
 
 impl SweepSpec {

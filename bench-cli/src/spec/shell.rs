@@ -1,6 +1,7 @@
 //! Words as they are typed in a shell: the one place that quotes.
 
 use std::borrow::Cow;
+use std::path::Path;
 
 /// A word as it is typed: quoted only if a shell would take it for something else.
 pub fn quote(word: &str) -> Cow<'_, str> {
@@ -10,6 +11,11 @@ pub fn quote(word: &str) -> Cow<'_, str> {
     }
     // Only a NUL cannot be quoted, and no argument that came from a command line has one.
     shlex::try_quote(word).unwrap_or(Cow::Borrowed(word))
+}
+
+/// A path as it is typed.
+pub fn path(path: &Path) -> String {
+    quote(&path.to_string_lossy()).into_owned()
 }
 
 /// Words as one line that a shell would split into them again.

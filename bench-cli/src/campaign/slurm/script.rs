@@ -1,7 +1,7 @@
 //! The batch scripts of a sweep.
 
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use super::SlurmPaths;
 use crate::spec::file::SPEC_FILE;
@@ -37,14 +37,14 @@ impl Scripts {
         );
         let _ = writeln!(text, "#SBATCH --array={}", ranges(numbers));
         let spec = self.folder.join(SPEC_FILE).display().to_string();
-        let folder = self.folder.display().to_string();
+
         let words = [vec!["sweep".to_owned(), "--spec".to_owned(), spec], self.sweep_flags.clone()].concat();
         let _ = writeln!(
             text,
             "\nexec {} {} --out {} --shard \"$SLURM_ARRAY_TASK_ID/{}\"",
-            quoted(&self.program),
+            shell::path(&self.program),
             shell::join(&words),
-            shell::quote(&folder),
+            shell::path(&self.folder),
             self.shards
         );
         text
@@ -54,7 +54,7 @@ impl Scripts {
     pub fn merge(&self) -> String {
         let mut text = self.head("Merges the shards after all tasks have ended.", "merge", "merge.log", None);
         let words = [vec!["merge".to_owned(), self.folder.display().to_string()], self.merge_flags.clone()];
-        let _ = writeln!(text, "\nexec {} {}", quoted(&self.program), shell::join(&words.concat()));
+        let _ = writeln!(text, "\nexec {} {}", shell::path(&self.program), shell::join(&words.concat()));
         text
     }
 
@@ -77,10 +77,6 @@ impl Scripts {
         }
         text
     }
-}
-
-fn quoted(path: &Path) -> String {
-    shell::quote(&path.display().to_string()).into_owned()
 }
 
 /// Numbers in ascending order as `--array` takes them: `1-3,7`.

@@ -401,7 +401,7 @@ impl Tuner<'_> {
         let mut sweep =
             self.race.space.sweep_of(std::iter::once(&candidate.point), self.spec.sweep.grid.repetitions);
         sweep.engine = self.spec.sweep.engine;
-        // Runs of the search have seeds from that of the sweep on.
+        // Another seed than the search and earlier checks had, so that the runs are fresh.
         let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
         sweep.seed = sweep.seed.wrapping_sub(earlier);
         let options = Options { directory: self.check_folder(&sweep)?, ..self.options.clone() };

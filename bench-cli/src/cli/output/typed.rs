@@ -22,7 +22,7 @@ pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
     let program = std::env::args_os().next().map_or_else(|| PROGRAM.into(), PathBuf::from);
     let is_path = program.components().count() > 1;
     let whole = std::path::absolute(&program).ok().filter(|_| is_path).unwrap_or(program);
-    command::from(start, &with_program(text, &shell::quote(&whole.display().to_string())))
+    command::from(start, &with_program(text, &shell::path(&whole)))
 }
 
 /// A sentence in which commands may be named, with the program as it is typed here.

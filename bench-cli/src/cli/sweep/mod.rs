@@ -171,7 +171,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             "shard {shard}: {} in {}; bench-cli merge {} puts the shards together",
             done(&ended),
             directory.display(),
-            shell::quote(&whole.display().to_string())
+            shell::path(&whole)
         )),
         // A user who asks twice to stop does not wait for plots.
         None if options.stop.current() == Stop::Now => {}
