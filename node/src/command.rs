@@ -72,8 +72,7 @@ impl Args {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Strategy {
-    /// The tutorial's protocol: a leader in the middle of a grid, free-running tickers, every message
-    /// acknowledged
+    /// The baseline, a tutorial's protocol: up to a leader and down a tree, every message acknowledged
     Tree,
     /// To one hub, and from there to all others: fewest messages
     Hub,

@@ -73,7 +73,7 @@ pub(crate) struct ParameterArgs {
 /// The flags of the node.
 #[derive(Clone, Debug, Args)]
 pub struct NodeArgs {
-    /// Strategies of the bundled node: tree, hub, direct
+    /// Bundled node: hub, direct or the baseline tree
     #[arg(long, value_name = "LIST", conflicts_with = "bin", value_delimiter = ',', action = ArgAction::Set)]
     #[arg(value_parser = strategy, long_help = strategies_help("hub"))]
     strategy: Vec<StrategyKind>,
@@ -117,7 +117,9 @@ pub(crate) fn timeouts_help(default: &str) -> String {
 
 /// All about `--strategy`, for a command with this default.
 pub(crate) fn strategies_help(default: &str) -> String {
-    format!("Strategies of the bundled node: a list of tree, hub and direct [default: {default}]")
+    format!(
+        "Strategies of the bundled node: a list of hub, direct and the baseline tree [default: {default}]"
+    )
 }
 
 impl ProgramArgs {
