@@ -20,7 +20,7 @@ help: ## List the targets
 build: ## Build the node and bench-cli (release)
 	$(CARGO) build --release --locked
 
-# Such as target/dist/bench-cli-0.1.0-x86_64-linux.tar.gz.
+# Such as target/dist/bench-cli-0.2.0-x86_64-linux.tar.gz.
 DIST := target/dist
 DIST_NAME = bench-cli-$(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)-$(shell uname -m)-$(shell uname -s | tr A-Z a-z)
 
@@ -134,8 +134,7 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
-# The bench-cli of another checkout to compare with, for example BASELINE=old/target/release/bench-cli. There, first run
-# `cargo build --release && cargo bench --bench simulated --no-run`.
+# The bench-cli of another checkout to compare with, for example BASELINE=old/target/release/bench-cli.
 BASELINE ?=
 
 # More nodes to run: a file with the path of a program and its flags for `bench-cli test` on each line.
@@ -147,7 +146,6 @@ clocks: ## Compare runs in simulated time with runs in real time, for the table 
 
 .PHONY: bench
 bench: ## Measure simulated runs and sweeps, the embedded runner and the node (about 10 minutes, on an idle machine)
-	$(CARGO) bench --locked -p bench-cli --bench simulated --no-run
 	BASELINE=$(abspath $(BASELINE)) $(CARGO) bench --locked -p bench-cli --bench cost
 	$(CARGO) bench --locked -p bench-cli --bench embedded
 	$(CARGO) bench --locked -p glomers-node --bench state_machine

@@ -7,16 +7,13 @@
 //! - **Instructions**, and the time of a **first run**: those of a process with the challenge run, less those
 //!   of a process with almost no run. So neither the start of the program nor what it prints counts. A first
 //!   run gets all its memory from the system, and nothing is in the processor's caches.
-//! - The time of a run **in a row** is what the criterion benchmark `simulated` measures. The benchmark lies
-//!   next to bench-cli, in `deps`, once `cargo bench --bench simulated --no-run` has built it.
 //! - The time of **sweeps** is that of the whole process, plots included.
 
 use std::error::Error;
 use std::ffi::OsStr;
-use std::path::{Path, PathBuf};
+use std::io;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
-use std::{fs, io};
 
 use node::StrategyKind;
 
@@ -27,17 +24,13 @@ const ALMOST_NO_RUN: [&str; 4] = ["--node-count=1", "--time-limit=1s", "--rate=1
 /// How many seeds the instructions of a run are counted for, and its wall time is measured with.
 const COUNTED_SEEDS: u64 = 3;
 const TIMED_SEEDS: u64 = 40;
-/// How often each sweep, and each criterion benchmark, is repeated.
+/// How often each sweep is repeated.
 const REPETITIONS: u64 = 3;
 
 fn main() -> Result<()> {
     let baseline = std::env::var_os("BASELINE").filter(|path| !path.is_empty());
     let current = OsStr::new(env!("CARGO_BIN_EXE_bench-cli"));
     let programs: Vec<&OsStr> = [current].into_iter().chain(baseline.as_deref()).collect();
-    // First of all, because one may be missing.
-    let benchmarks =
-        programs.iter().map(|program| criterion_benchmark(program)).collect::<Result<Vec<_>>>()?;
-    let benchmarks: Vec<&OsStr> = benchmarks.iter().map(|path| path.as_os_str()).collect();
     println!("{:45} {:>10} {:>10} {:>6}", "25 nodes, 100 op/s, 20 s", "this build", "baseline", "ratio");
     for strategy in StrategyKind::ALL {
         let Some(counts) = instructions(&programs, strategy)? else {
@@ -50,13 +43,10 @@ fn main() -> Result<()> {
         let name = format!("{}, 200 ms: ms, a first run", strategy.name());
         print_row(&name, &first_run_times(&programs, strategy)?);
     }
-    for strategy in StrategyKind::ALL {
-        let name = format!("{}, 200 ms: ms, a run in a row", strategy.name());
-        let times = medians(&benchmarks, 0..REPETITIONS, |benchmark, _| criterion_time(benchmark, strategy))?;
-        print_row(&name, &times);
+    for strategy in StrategyKind::ALL.map(StrategyKind::name) {
+        let flags = ["--strategy", strategy, "--batch-timeouts=200", "--repetitions=400", "--jobs=1"];
+        print_row(&format!("{strategy}, sweep of 400 runs, one job: s"), &sweep_times(&programs, &flags)?);
     }
-    let hub = ["--strategy=hub", "--batch-timeouts=200", "--repetitions=400", "--jobs=1"];
-    print_row("sweep of 400 runs, one job: s", &sweep_times(&programs, &hub)?);
     let mixed = ["--strategy=hub,tree,direct", "--batch-timeouts=0..=1800:200", "--repetitions=100"];
     print_row("sweep of 3,000 runs, all strategies: s", &sweep_times(&programs, &mixed)?);
     Ok(())
@@ -132,43 +122,6 @@ fn first_run_times(programs: &[&OsStr], strategy: StrategyKind) -> Result<Vec<f6
     let runs =
         medians(programs, 0..TIMED_SEEDS, |program, seed| simulate(program, &challenge(strategy, seed)))?;
     Ok(runs.iter().zip(&starts).map(|(run, start)| run - start).collect())
-}
-
-/// The benchmark `simulated` of the same build as this bench-cli.
-fn criterion_benchmark(program: &OsStr) -> Result<PathBuf> {
-    let folder = Path::new(program).with_file_name("deps");
-    let mut latest = None;
-    for entry in fs::read_dir(&folder)? {
-        let path = entry?.path();
-        let is_benchmark = path.extension().is_none()
-            && path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("simulated-"));
-        if is_benchmark {
-            latest = latest.max(Some((path.metadata()?.modified()?, path)));
-        }
-    }
-    let how = "there, `cargo bench --bench simulated --no-run` builds it";
-    latest.map(|(_, path)| path).ok_or_else(|| format!("{} has no benchmark: {how}", folder.display()).into())
-}
-
-/// Milliseconds per run, as criterion measures it.
-fn criterion_time(benchmark: &OsStr, strategy: StrategyKind) -> Result<f64> {
-    const GROUP: &str = "challenge run, 200 ms";
-    let (folder, strategy) = (tempfile::tempdir()?, strategy.name());
-    time(
-        Command::new(benchmark)
-            .args([
-                "--bench",
-                "--exact",
-                &format!("{GROUP}/{strategy}"),
-                "--warm-up-time=1",
-                "--measurement-time=3",
-            ])
-            .env("CRITERION_HOME", folder.path()),
-    )?;
-    let estimates = folder.path().join(GROUP).join(strategy).join("new/estimates.json");
-    let estimates: serde_json::Value = serde_json::from_str(&fs::read_to_string(estimates)?)?;
-    let nanos = estimates["median"]["point_estimate"].as_f64().ok_or("criterion wrote no median")?;
-    Ok(nanos / 1e6)
 }
 
 /// Seconds per sweep.

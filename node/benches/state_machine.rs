@@ -3,9 +3,8 @@
 //! values.
 
 use std::hint::black_box;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use node::wire::{Incoming, Wire};
 use node::{Config, Node, StrategyKind, Time};
 
@@ -69,79 +68,65 @@ fn batch(seq: u64) -> String {
     )
 }
 
-fn broadcasts(criterion: &mut Criterion) {
-    let mut group = criterion.benchmark_group("broadcast");
-    for known in [0, 100_000] {
-        let mut driven = Driven::knowing(known);
-        let mut value = known;
-        group.throughput(Throughput::Elements(1));
-        group.bench_function(format!("one value, {known} known"), |bencher| {
-            bencher.iter_batched(
-                || {
-                    value += 1;
-                    broadcast(value)
-                },
-                |line| driven.take(&line),
-                BatchSize::SmallInput,
-            );
-        });
-    }
-    group.finish();
+/// Prints the time of one call of `work`: the median and the range of several rounds. `input` makes what the
+/// call of this number gets, and is not measured.
+fn measure<T>(name: &str, input: impl Fn(u64) -> T, mut work: impl FnMut(&T)) {
+    const ROUNDS: u64 = 21;
+    const CALLS: u64 = 1_000;
+    let round = |round| {
+        let inputs: Vec<T> = (round * CALLS..(round + 1) * CALLS).map(&input).collect();
+        let began = Instant::now();
+        inputs.iter().for_each(|input| work(black_box(input)));
+        began.elapsed() / CALLS as u32
+    };
+    let mut times: Vec<Duration> = (0..ROUNDS).map(round).collect();
+    times.sort();
+    let [least, median, most] = [0, times.len() / 2, times.len() - 1].map(|place| times[place]);
+    println!("{name:50} {median:>9.1?} ({least:.1?} to {most:.1?})");
 }
 
-fn batches(criterion: &mut Criterion) {
-    let mut group = criterion.benchmark_group("a peer's batch of 100 values");
-    group.throughput(Throughput::Elements(BATCH));
-    let mut driven = Driven::new(StrategyKind::Hub);
-    let mut seq = 0;
-    group.bench_function("new", |bencher| {
-        bencher.iter_batched(
-            || {
-                seq += BATCH;
-                batch(seq - BATCH)
-            },
-            |line| driven.take(&line),
-            BatchSize::SmallInput,
+fn broadcasts() {
+    for known in [0, 100_000] {
+        let mut driven = Driven::knowing(known);
+        measure(
+            &format!("broadcast, {known} values known"),
+            |call| broadcast(known + call),
+            |line| driven.take(line),
         );
-    });
-    // The same batch again, as after a lost acknowledgement: each value is looked up.
-    let known = batch(0);
-    group.bench_function("sent again", |bencher| bencher.iter(|| driven.take(&known)));
-    // The same in the tree's protocol, which acknowledges each batch.
+    }
+}
+
+fn batches() {
+    let mut driven = Driven::new(StrategyKind::Hub);
+    measure("batch of 100 new values", |call| batch(call * BATCH), |line| driven.take(line));
+    // As after a lost acknowledgement: each value is looked up.
+    measure("batch of 100 values, sent again", |_| batch(0), |line| driven.take(line));
+    // The tree's protocol acknowledges each batch.
     let mut driven = Driven::new(StrategyKind::Tree);
     let values: Vec<String> = (0..BATCH).map(|value| value.to_string()).collect();
     let known = format!(
         r#"{{"src":"n0","dest":"n1","body":{{"type":"broadcast_internal","msg_id":1,"messages":[{}]}}}}"#,
         values.join(",")
     );
-    group.bench_function("known values, tree", |bencher| bencher.iter(|| driven.take(&known)));
-    group.finish();
+    measure("batch of 100 known values, tree", |_| &known, |line| driven.take(line));
 }
 
-fn reads(criterion: &mut Criterion) {
-    let mut group = criterion.benchmark_group("read");
+fn reads() {
     let read = r#"{"src":"c7","dest":"n1","body":{"type":"read","msg_id":1}}"#;
     for values in [1_000, 100_000] {
         let mut driven = Driven::knowing(values);
-        driven.take(read);
-        let answer = driven.sent.clone();
-        group.throughput(Throughput::Bytes(answer.len() as u64));
-        group.bench_function(format!("{values} values"), |bencher| bencher.iter(|| driven.take(read)));
-        let mut copy = Vec::with_capacity(answer.len());
-        group.bench_function(format!("{values} values, a plain copy of the answer"), |bencher| {
-            bencher.iter(|| {
-                copy.clear();
-                copy.extend_from_slice(black_box(&answer));
-                black_box(copy.len())
-            });
-        });
+        measure(&format!("read of {values} values"), |_| read, |line| driven.take(line));
+        let mut copy = Vec::new();
+        measure(
+            "  a plain copy of its answer",
+            |_| &driven.sent,
+            |answer| black_box(&mut copy).clone_from(answer),
+        );
     }
-    group.finish();
 }
 
-criterion_group! {
-    name = benches;
-    config = Criterion::default().sample_size(50).measurement_time(Duration::from_secs(3));
-    targets = broadcasts, batches, reads
+fn main() {
+    broadcasts();
+    batches();
+    reads();
 }
-criterion_main!(benches);
