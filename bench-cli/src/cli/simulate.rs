@@ -63,7 +63,7 @@ pub struct SimulateArgs {
     force: bool,
     /// Also check that every final read has every value, that nodes fall silent, and that messages are few
     /// (as soak does)
-    #[arg(long, alias = concat!("jud", "ge"))]
+    #[arg(long, alias = "judge")]
     check: bool,
     #[command(flatten)]
     settings: SettingsArgs,

@@ -259,6 +259,6 @@ fn force_removes_only_what_a_sweep_wrote() {
 #[test]
 fn the_earlier_name_of_check_still_works() {
     let place = Place::new();
-    done(&bench(place.0.path(), concat!("simulate --time-limit 1s --jud", "ge")));
-    assert!(!stdout(&bench(place.0.path(), "simulate --help")).contains(concat!("jud", "ge")));
+    done(&bench(place.0.path(), "simulate --time-limit 1s --judge"));
+    assert!(!stdout(&bench(place.0.path(), "simulate --help")).contains("--judge"));
 }

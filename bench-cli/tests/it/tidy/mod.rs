@@ -74,8 +74,10 @@ enum Rule {
     Width,
     /// No note of work that is left to do, and no white space at the end of a line.
     Clean,
-    /// None of the words that readers stumble over.
+    /// Documents have none of the words that readers stumble over.
     PlainWords,
+    /// Nor do comments, messages and the names of tests.
+    PlainSource,
     /// Sentences of documents have at most 25 words.
     ShortSentences,
     /// Links in documents lead to files of the repository.
@@ -95,6 +97,8 @@ const EXCEPTIONS: &[Exception] = &[
     (PrintsOnlyInCli, "bench-cli/src/runner/log.rs", "println!"),
     // Both this and `spec::value::Value` are part of the released library.
     (OneNameOneType, "bench-cli/src/edn/mod.rs", "Value"),
+    // A released name of `simulate --check`.
+    (PlainSource, "bench-cli/src/cli/simulate.rs", "\"judge\"; write: check, compare, decide"),
 ];
 
 /// What a rule found.

@@ -276,13 +276,12 @@ fn links_lead_to_files() {
 
 #[test]
 fn source_has_plain_words() {
-    // This file has them all.
-    let this = Path::new(file!()).file_name().and_then(|name| name.to_str()).expect("a name");
+    // The rules and their exceptions quote them.
     let mut violations = Vec::new();
-    for (path, code) in rust_files().into_iter().filter(|(path, _)| !path.ends_with(this)) {
+    for (path, code) in rust_files().into_iter().filter(|(path, _)| !path.contains("/tidy/")) {
         violations.extend(found(&words(&prose(&code)), WORDS, &path));
     }
-    check(Rule::PlainWords, &violations);
+    check(Rule::PlainSource, &violations);
 }
 
 #[test]

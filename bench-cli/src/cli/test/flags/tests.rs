@@ -1,0 +1,72 @@
+use super::*;
+use crate::spec::settings::{
+    Availability, Concurrency, Faults, LatencyDistribution, MessageFaults, Nemesis, Topology,
+};
+
+pub fn parsed(line: &str) -> Result<Spec, String> {
+    let words = std::iter::once("test").chain(line.split_whitespace());
+    TestArgs::try_parse_from(words)
+        .map_err(|error| error.to_string())?
+        .spec()
+        .map_err(|error| format!("{error:#}"))
+}
+
+#[test]
+fn flags_become_settings() {
+    let spec = parsed(
+        "-w broadcast --bin ./node --node-count 25 --time-limit 20 --rate 100 --latency 100 --latency-dist uniform \
+         --topology line --nemesis partition --nemesis-interval 4 --availability 0.9 --concurrency 2n --loss 0.1 \
+         --no-ssh --seed 7 -- --batch-timeout 200ms",
+    );
+    let spec = spec.expect("a run");
+    assert_eq!((spec.seed, spec.names.len(), spec.names[24].as_str()), (7, 25, "n24"));
+    assert_eq!(spec.node.args, ["--batch-timeout", "200ms"]);
+    let expected = Settings {
+        concurrency: Concurrency::PerNode(2),
+        latency: Latency { mean: Duration::from_millis(100), distribution: LatencyDistribution::Uniform },
+        topology: Topology::Line,
+        nemesis: Nemesis { faults: Faults::partition(), interval: Duration::from_secs(4) },
+        message_faults: MessageFaults { loss: 0.1, duplication: 0.0 },
+        availability: Some(Availability::Fraction(0.9)),
+        ..Settings::default()
+    };
+    assert_eq!(spec.settings, expected);
+}
+
+#[test]
+fn defaults_are_maelstroms() {
+    let spec = parsed("-w echo --bin x").expect("a run");
+    assert_eq!(spec.names, ["n1", "n2", "n3", "n4", "n5"]);
+    assert_eq!((spec.settings.rate, spec.settings.time_limit), (5.0, Duration::from_secs(60)));
+    assert_eq!(spec.settings.latency.mean, Duration::ZERO);
+}
+
+#[test]
+fn nodes_can_be_named_and_take_arguments() {
+    let spec = |line: &str| parsed(line).expect("a run");
+    assert_eq!(spec("-w echo --bin x -n a -n b").names, ["a", "b"]);
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, "\u{feff}a\r\nb\r\n").expect("a file");
+    let line = format!("-w echo --bin x --nodes-file {}", file.path().display());
+    assert_eq!(spec(&line).names, ["a", "b"]);
+    assert_eq!(spec("-w echo --bin x --nodes a,b --node-count 1").names, ["n0"]);
+    assert_eq!(spec("--bin x -w echo one --rate=3 two").node.args, ["one", "two"]);
+}
+
+#[test]
+fn errors_name_the_flag_and_the_fix() {
+    for (line, hint) in [
+        ("-w echo --node-count 3", "--bin <FILE>"),
+        ("-w echo --bin x --no-such-flag 3", "--no-such-flag"),
+        ("-w echo --bin x --node-count 0", "at least 1"),
+        ("-w nosuch --bin x", "echo, unique-ids"),
+        ("-w lin-kv --bin x -n a -n b", "use --concurrency 2n"),
+        ("--bin x", "-w broadcast"),
+        ("-w echo --bin x -n c0", "as clients' do"),
+        ("-w echo --bin x --nodes a,a", "twice"),
+        ("-w echo --bin x --rate 1,2", "only a sweep takes lists"),
+    ] {
+        let error = parsed(line).expect_err("an error");
+        assert!(error.contains(hint), "{line}: {error}");
+    }
+}

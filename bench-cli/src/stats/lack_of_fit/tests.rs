@@ -1,0 +1,74 @@
+use super::*;
+
+/// A made-up sweep: three runs at each timeout, about y = x + 200.
+pub(crate) const SWEEP: [(f64, f64); 18] = [
+    (50.0, 251.0),
+    (50.0, 262.0),
+    (50.0, 247.0),
+    (100.0, 301.0),
+    (100.0, 309.0),
+    (100.0, 290.0),
+    (200.0, 412.0),
+    (200.0, 398.0),
+    (200.0, 405.0),
+    (400.0, 603.0),
+    (400.0, 590.0),
+    (400.0, 611.0),
+    (600.0, 815.0),
+    (600.0, 800.0),
+    (600.0, 793.0),
+    (800.0, 1002.0),
+    (800.0, 1011.0),
+    (800.0, 985.0),
+];
+
+/// The same with its last timeout off the line.
+fn bent() -> Vec<(f64, f64)> {
+    SWEEP.into_iter().map(|(x, y)| if x == 800.0 { (x, y + 300.0) } else { (x, y) }).collect()
+}
+
+fn close(actual: f64, expected: f64, digits: f64) {
+    assert!(((actual - expected) / expected).abs() < digits, "{actual} is not {expected}");
+}
+
+/// R: `anova(lm(y ~ x), lm(y ~ factor(x)))`
+#[test]
+fn the_test_is_r_s() {
+    let test = LackOfFit::test(&SWEEP, &Line::fit(&SWEEP).unwrap()).unwrap();
+    close(test.f, 0.13380629430804516, 1e-9);
+    close(test.p, 0.9668267050029707, 1e-9);
+    assert_eq!(test.degrees_of_freedom, (4, 12));
+    assert!(test.accepts());
+    let bent = bent();
+    let test = LackOfFit::test(&bent, &Line::fit(&bent).unwrap()).unwrap();
+    close(test.f, 253.7601534647372, 1e-9);
+    close(test.p, 1.7631467654774177e-11, 1e-6);
+    assert!(!test.accepts());
+}
+
+#[test]
+fn a_bend_ends_the_range_in_which_the_line_fits() {
+    assert_eq!(longest_fit(&SWEEP), Some((50.0..=800.0, Line::fit(&SWEEP).unwrap())));
+    let (range, line) = longest_fit(&bent()).unwrap();
+    assert_eq!((range, line), (50.0..=600.0, Line::fit(&SWEEP[..15]).unwrap()));
+}
+
+#[test]
+fn a_bend_too_small_to_matter_is_none() {
+    // Hundredths of noise make a bend of 0.3 % certain.
+    let points: Vec<(f64, f64)> = (1..=4)
+        .flat_map(|x| [-0.01, 0.01].map(|noise| (f64::from(x), f64::from(x) * 100.0 + noise)))
+        .map(|(x, y)| if x == 4.0 { (x, y + 2.0) } else { (x, y) })
+        .collect();
+    let test = LackOfFit::test(&points, &Line::fit(&points).unwrap()).unwrap();
+    assert!(test.p < 1e-6 && test.accepts(), "{test:?}");
+}
+
+#[test]
+fn without_repetitions_there_is_no_test() {
+    let single: Vec<(f64, f64)> = SWEEP.into_iter().step_by(3).collect();
+    assert_eq!(LackOfFit::test(&single, &Line::fit(&single).unwrap()), None);
+    assert_eq!(longest_fit(&single), None);
+    let equal = [(1.0, 1.0), (1.0, 1.0), (2.0, 2.5), (3.0, 3.0)];
+    assert_eq!(LackOfFit::test(&equal, &Line::fit(&equal).unwrap()), None);
+}
