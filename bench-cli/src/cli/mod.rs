@@ -133,7 +133,31 @@ pub fn run() -> ExitCode {
 /// that are left over. `None` if this process was not started for that.
 ///
 /// Sweeps start the program that they are in only if it has called this. A program that uses this library
-/// calls it first in `main`, and returns the status if there is one.
+/// calls it first in `main`, and returns the status if there is one:
+///
+/// ```standalone_crate
+/// use std::process::ExitCode;
+/// use std::time::Duration;
+///
+/// use bench_cli::campaign::sweep::{self, Options};
+/// use bench_cli::spec::{EngineKind, SweepSpec};
+///
+/// fn main() -> anyhow::Result<ExitCode> {
+///     if let Some(status) = bench_cli::cli::run_as_child() {
+///         return Ok(status);
+///     }
+///     let timeout = Duration::from_millis(50);
+///     let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[node::StrategyKind::Hub], &[timeout]);
+///     spec.grid.repetitions = 1;
+///     for (setting, value) in [("node_count", "2"), ("time_limit", "1s"), ("recovery", "2s")] {
+///         spec.grid.give(setting, value)?;
+///     }
+///     let folder = tempfile::tempdir()?;
+///     let ended = sweep::run(&spec, &Options::new(folder.path())?, &mut ())?;
+///     assert!(ended.records[0].is_ok());
+///     Ok(ExitCode::SUCCESS)
+/// }
+/// ```
 pub fn run_as_child() -> Option<ExitCode> {
     programs::declare_startable();
     let mut arguments = std::env::args_os().skip(1);

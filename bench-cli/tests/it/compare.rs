@@ -25,7 +25,7 @@ fn measure(folder: &Path, name: &str, seed: u32, percent: u64) -> Vec<RunRecord>
     let (latency, repetitions) = (stretched(LATENCY), REPETITIONS * SWEEPS);
     let args = format!(
         "sweep --engine simulated --strategy hub,direct --batch-timeouts {timeouts} --latency {latency} \
-         --time-limit 10s --repetitions {repetitions} --seed {seed} --out {name} -q"
+         --node-count 10 --time-limit 10s --repetitions {repetitions} --seed {seed} --out {name} -q"
     );
     let output = bench(folder, &args);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -21,6 +21,7 @@ mod interruption;
 #[cfg(target_os = "linux")]
 mod interruption_table;
 mod large;
+mod library;
 mod main_job;
 mod one_binary;
 mod parameters;

@@ -14,7 +14,7 @@ use crate::common::{Place, called, has_python, program, stderr, stdout};
 
 /// Commands that the test leaves out, by how they begin, and why.
 const NOT_RUN: [(&str, &str); 4] = [
-    ("bench-cli soak -w kafka", "it takes long, and the tests of soak run the same command"),
+    ("bench-cli soak -w kafka", "it takes long, and the tests of soak run the same search"),
     ("make sweep", "it builds; a test below runs it with the built program"),
     ("make test", "this test is part of it"),
     ("cargo install", "it builds and installs; the test has the built program on its PATH"),
