@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::link::Header;
+pub use crate::link::Incarnation;
+use crate::link::{Header, is_default};
 use crate::values::Value;
 
 /// A node of the cluster: its index in the `node_ids` of `init`.
@@ -19,13 +20,6 @@ impl PeerId {
         self.0 as usize
     }
 }
-
-/// One life of a node, from the start of its process to its end.
-///
-/// A later life has a higher number, so that peers tell a restarted node from the one that was killed. The
-/// first life is zero where the driver knows that it is the first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
-pub struct Incarnation(pub u64);
 
 /// Values that travel together. Shared, because `tree` sends a batch to several peers, and keeps it until
 /// they have acknowledged it.
@@ -169,11 +163,6 @@ pub struct LinkMessage {
 
 // Nearly all messages of a simulation are of this type. The size is also one that allocators serve quickly.
 const _: () = assert!(size_of::<LinkMessage>() <= 128);
-
-/// Whether a field has its default, and so need not be on the wire.
-pub(crate) fn is_default<T: Default + PartialEq>(field: &T) -> bool {
-    *field == T::default()
-}
 
 impl LinkMessage {
     /// What the sender announces, perhaps nothing.

@@ -59,7 +59,7 @@ fn the_node_in_bench_cli_is_the_node() {
     let (_folder, copy) = alone();
     let help = |command: &mut Command| stdout(&command.arg("--help").output().unwrap());
     let own = help(&mut Command::new(crate::common::built_node()));
-    assert_eq!(help(Command::new(&copy).arg("node")), own.replace("glomers-node", "node"));
+    assert_eq!(help(Command::new(&copy).arg("node")), own.replace("Usage: glomers-node", "Usage: node"));
     let wrong = Command::new(&copy).args(["node", "--strategy", "none"]).output().unwrap();
     assert_eq!(wrong.status.code(), Some(2));
 }

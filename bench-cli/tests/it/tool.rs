@@ -166,8 +166,8 @@ fn examples_in_help_can_be_typed() {
         // A command that was wrapped could not be typed; one with a backslash continues in the next line.
         let help = help.replace("\\\n", "");
         for line in help.lines().filter_map(|line| line.trim().strip_prefix("bench-cli ")) {
-            // What follows is the shell's.
-            let line = line.split(" > ").next().unwrap();
+            // What follows is the shell's, or the node's.
+            let line = line.split(" > ").next().unwrap().split(" -- ").next().unwrap();
             let words = shlex::split(line).unwrap();
             // With --help at the end the flags before it are read, and nothing is done.
             let words: Vec<&str> = words.iter().map(String::as_str).collect();

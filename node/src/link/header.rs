@@ -5,8 +5,19 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::message::{Incarnation, is_default};
 use crate::time::Time;
+
+/// One life of a node, from the start of its process to its end.
+///
+/// A later life has a higher number, so that peers tell a restarted node from the one that was killed. The
+/// first life is zero where the driver knows that it is the first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
+pub struct Incarnation(pub u64);
+
+/// Whether a field has its default, and so need not be on the wire.
+pub(crate) fn is_default<T: Default + PartialEq>(field: &T) -> bool {
+    *field == T::default()
+}
 
 /// A link's part of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

@@ -67,12 +67,12 @@ mod tests;
 use std::collections::{VecDeque, vec_deque};
 use std::time::Duration;
 
-pub use self::header::Header;
-pub(crate) use self::header::{AckedPacket, Heard, Packet};
+pub(crate) use self::header::{AckedPacket, Heard, Packet, is_default};
+pub use self::header::{Header, Incarnation};
 use self::receiver::Receiver;
 use self::round_trip::RoundTrip;
 use self::sender::{Segment, Sender};
-use crate::message::Incarnation;
+
 use crate::rng::Rng;
 use crate::time::Time;
 

@@ -205,7 +205,7 @@ fn flags_and_environment_are_checked() {
 fn the_example_in_the_help_works() {
     let help = String::from_utf8(feed(command(&["--help"]), Vec::new()).stdout).unwrap();
     let begin = help.find("echo '").expect("an example that starts the node");
-    let length = help[begin..].find("| node").expect("a pipe into the node");
+    let length = help[begin..].find("| ./glomers-node").expect("a pipe into the node");
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("{} | \"{NODE}\"", &help[begin..begin + length])]);
     let output = shell.output().expect("a shell");
