@@ -76,9 +76,16 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
         parts.extend(SweepPart::read(path, out, described.as_ref())?);
     }
     // Some shards may have had no run since the sweep was extended. Of equal ones, the first one counts.
-    let Some(widest) = parts.iter().rev().max_by_key(|part| part.spec.run_count()) else {
-        bail!("none of the shards has started")
-    };
+    let widest = parts.iter().rev().max_by_key(|part| part.spec.run_count());
+    let mut widest = widest.context("none of the shards has started")?.clone();
+    // All may have had none, if it was extended after an earlier merge.
+    if !replace
+        && let Some(there) = spec_in(out)?
+        && there.run_count() > widest.spec.run_count()
+        && differences(&widest.spec, &there, true).is_empty()
+    {
+        widest.spec = there;
+    }
     parts.iter().try_for_each(|other| widest.refuse_other(other))?;
     let spec = widest.spec.clone();
     let plan = spec.runs()?;
@@ -92,7 +99,9 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     let mut earlier = Vec::new();
     if !records.is_empty() {
         let there = SweepPart::of_records(out, records, described.as_ref())?;
-        widest.refuse_other(&there).context("--force replaces what is there")?;
+        widest
+            .refuse_other(&there)
+            .context("cannot add to the rows that are there, which --force would replace")?;
         earlier = there.records;
     }
     let records = best(of_shards, earlier, &plan);
@@ -138,6 +147,7 @@ fn has_begun(csv: &str) -> bool {
 }
 
 /// A folder with a part of a sweep.
+#[derive(Clone)]
 struct SweepPart {
     folder: PathBuf,
     spec: SweepSpec,

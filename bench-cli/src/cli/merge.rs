@@ -29,7 +29,7 @@ several records, it keeps one that is ok. If there are more, or none, it prefers
 one that began first. \
 The result is a folder like that of any sweep. Merge again after further runs. Logs stay with their shards.
 
-Exit status: 0 if every run is there and ok, else 1.")]
+Exit status: 0 if every run is there and ok, else 1; 2 if the flags are wrong.")]
 pub struct MergeArgs {
     /// Output folder of the whole sweep
     #[arg(value_name = "OUT")]

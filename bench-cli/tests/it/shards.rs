@@ -369,3 +369,26 @@ fn has_parallel() -> bool {
         Command::new("parallel").arg("--version").output().is_ok_and(is_gnu),
     )
 }
+
+#[test]
+fn the_description_of_an_extended_sweep_repeats_all_its_runs() {
+    let place = tempfile::tempdir().unwrap();
+    let folder = place.path();
+    done(folder, &format!("{SWEEP} --seed 7 --out out"));
+    done(folder, "sweep --spec out --batch-timeout 150 --repetitions 4 --out out -q");
+    done(folder, "sweep --spec out --out again -q");
+    let (rows, again) = (timeless(&folder.join("out")), timeless(&folder.join("again")));
+    assert_eq!((rows.len(), again.len()), (10, 12));
+    assert!(rows.iter().all(|row| again.contains(row)));
+}
+
+#[test]
+fn a_merged_sweep_that_was_extended_takes_a_late_shard() {
+    let place = without_the_second();
+    let folder = place.path();
+    refused(folder, "merge out");
+    done(folder, "sweep --spec out --batch-timeout 150 --out out -q");
+    done(folder, &format!("{SWEEP} --seed 7 --out out --shard 2/3"));
+    let said = stdout(&done(folder, "merge out"));
+    assert!(said.contains("merged 3 shards: 9 of 9 runs"), "{said}");
+}

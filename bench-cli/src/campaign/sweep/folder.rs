@@ -235,7 +235,7 @@ pub(in crate::campaign) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole:
     let path = folder.join(SPEC_FILE);
     let heading = if is_whole {
         format!(
-            "# What this sweep measured. To repeat it exactly: bench-cli sweep --spec {SPEC_FILE} --out ANOTHER-FOLDER"
+            "# The values of this sweep. To repeat its runs: bench-cli sweep --spec {SPEC_FILE} --out ANOTHER-FOLDER"
         )
     } else {
         "# The values among which bench-cli tune chose the configurations to run; sweep.csv has the runs."

@@ -97,14 +97,20 @@ impl Work {
         let Options { directory, existing, .. } = options;
         let there = folder::spec_in(directory).map(|there| there.filter(|_| *existing != Existing::Replace));
         let work = || {
-            let spec = match there? {
-                Some(there) => resume::extended(&there, spec)?,
+            let before = there?;
+            let mut spec = match &before {
+                Some(before) => resume::extended(before, spec)?,
                 None => {
                     resume::refuse_other_records(records, spec)?;
                     spec.clone()
                 }
             };
             let mut plan = chosen.map_or_else(|| spec.runs_of(options.shard), Ok)?;
+            // The grid of a shard decides which runs it has.
+            if let Some(before) = before.filter(|_| options.shard.is_none()) {
+                spec = resume::covering(&before, spec);
+                plan.iter_mut().for_each(|run| run.label = spec.label_of(run.strategy));
+            }
             let retry = *existing == Existing::RetryFailed;
             // Before the sweep was extended, some of these runs were another shard's.
             let of_siblings = recorded_by_siblings(&spec, options);

@@ -104,6 +104,16 @@ pub(super) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Resu
     Ok(spec)
 }
 
+/// The description of a folder in which `now` follows `before`. It has the values of both and the most
+/// repetitions, so that it repeats all runs there. A sample would become another one, so it stays as it is.
+pub(super) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
+    if before.grid.sample.or(now.grid.sample).is_none() {
+        now.grid.include(&before.grid);
+        now.grid.repetitions = now.grid.repetitions.max(before.grid.repetitions);
+    }
+    now
+}
+
 /// Refuses another sweep. What is no longer asked for of a sweep that may be extended stays where it is.
 fn refuse_other_settings(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
     let differing = differences(existing, wanted, true);

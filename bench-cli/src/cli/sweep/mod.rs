@@ -62,7 +62,7 @@ const SEED_OF_SHARDS: u64 = 1;
 Every node finds its batch timeout in the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names \
 a directory for the node's log.
 
-The output folder has the description of the sweep, sweep.toml, which repeats it exactly. summary.md and -v list the \
+The output folder has the description of the sweep, sweep.toml, which repeats its runs. summary.md and -v list the \
 Pareto front: the configurations that no other beats in messages and latency beyond noise. If two parameters vary, \
 effects.png shows the effect of each one, and a table says how much of the variance it explains.
 
