@@ -33,7 +33,10 @@ use crate::report::Sweep;
   bench-cli plot results/hub --limit 3d
   bench-cli plot results/gossip --x period
   bench-cli plot results/before results/after results/best
-  bench-cli plot results/hub --format json")]
+  bench-cli plot results/hub --format json
+
+Exit status: 0 if the plots are drawn; 1 if a sweep cannot be read or has no ok run; 2 if the flags are wrong; 3 as for \
+compare.")]
 pub struct PlotArgs {
     /// The folder of a sweep, or its CSV; several are compared with the first one
     #[arg(value_name = "SWEEP", num_args = 1.., required = true)]

@@ -109,7 +109,9 @@ const STRATEGIES: &str = "hub,direct";
 /// The help of `--repetitions`.
 fn repetitions_help() -> String {
     let [simulated, real] = [EngineKind::Simulated, EngineKind::Embedded].map(tune::check_runs);
-    format!("Number of fresh runs that check the answer [default: {simulated} simulated, else {real}]")
+    format!(
+        "Number of fresh runs that check the answer [default: {simulated} of the bundled node in simulated time, else {real}]"
+    )
 }
 
 /// The values of `--minimize`.

@@ -35,19 +35,23 @@ pub fn answers(series: &[Series<'_>], limits: &[Limits], sweep: Option<Described
     let mut combinations = Series::by_settings(series);
     // The question names the settings, so the series need not.
     combinations.iter_mut().flatten().for_each(|one| one.name.clone_from(&one.subject));
-    let of_limits = |limits| combinations.iter().map(move |series| Answer::on(series, limits, sweep));
+    // The next sweep needs limits that were given for these answers alone.
+    let is_implied =
+        sweep.is_none_or(|sweep| sweep.spec.limits.is_empty()) && limits == Series::challenges(series);
+    let asked = if is_implied { &[][..] } else { limits };
+    let of_limits = |limits| combinations.iter().map(move |series| Answer::on(series, limits, sweep, asked));
     limits.iter().flat_map(of_limits).collect()
 }
 
 impl Answer {
-    /// The answer for series with the same settings.
-    fn on(series: &[Series<'_>], limits: &Limits, sweep: Option<Described<'_>>) -> Answer {
+    /// The answer for series with the same settings. The next sweep has the limits that were `asked` about.
+    fn on(series: &[Series<'_>], limits: &Limits, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {
         let advice = Advice::on(series, *limits);
         let mut findings = best(&advice);
         findings.extend(series.iter().map(|series| of_series(&advice, series)));
         let next = advice.next.iter().filter_map(|next| {
             let series = series.iter().find(|series| series.name == next.series)?;
-            Some((format!("To know {} better", next.series), command(next, series, sweep)?))
+            Some((format!("To know {} better", next.series), command(next, series, sweep, asked)?))
         });
         let settings = series.first().map(|series| series.settings.as_str()).unwrap_or_default();
         let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
@@ -62,7 +66,12 @@ impl Answer {
 
 /// The command of the next sweep, which extends this one if the settings are the same.
 /// `None` if the node's arguments at other timeouts are not known.
-fn command(next: &NextSweep, series: &Series<'_>, sweep: Option<Described<'_>>) -> Option<String> {
+fn command(
+    next: &NextSweep,
+    series: &Series<'_>,
+    sweep: Option<Described<'_>>,
+    limits: &[Limits],
+) -> Option<String> {
     let runs: Vec<&RunSpec> = series.records.iter().map(|record| &record.run).collect();
     let mut like = SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs)?;
     // More runs than before; otherwise the verdict would stay unclear.
@@ -70,6 +79,7 @@ fn command(next: &NextSweep, series: &Series<'_>, sweep: Option<Described<'_>>) 
     let repetitions = if there < next.repetitions { next.repetitions } else { there + next.repetitions };
     like.grid.set_timeouts(next.timeouts_ms.iter().copied().map(Duration::from_millis));
     like.grid.repetitions = u32::try_from(repetitions).unwrap_or(u32::MAX);
+    like.limits = limits.to_vec();
     Some(match sweep {
         Some(Described { spec, folder: Some(folder) }) if spec.grid.has_same_settings(&like.grid) => {
             like.command(Some((spec, folder)))

@@ -82,7 +82,7 @@ impl SweepSpec {
             flag("batch-timeout", NO_BATCH_TIMEOUT.to_owned());
         }
         flag("repetitions", self.grid.repetitions.to_string());
-        if there.is_none() {
+        if there.is_none_or(|(there, _)| there.limits != self.limits) {
             Limits::flags(&self.limits).into_iter().for_each(|(name, value)| flag(name, value));
         }
         shell::join(&words)
