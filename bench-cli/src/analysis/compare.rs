@@ -20,7 +20,8 @@
 //! Means are compared, since that is what Welch's test is about; tables and plots of one sweep show medians.
 
 use super::figure::Figure;
-use super::series::Series;
+use super::series::{Point, Series};
+use crate::record::RunRecord;
 use crate::spec::Limits;
 use crate::stats::distribution::{t_quantile, t_two_sided};
 use crate::stats::groups::{Group, Groups};
@@ -163,6 +164,33 @@ pub fn compare(
         difference.conclude(question.threshold);
     }
     differences
+}
+
+/// A configuration whose node failed in no run of the baseline, and in some of another sweep. The figures of
+/// its other runs do not show that.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+pub struct NewFailure {
+    /// The series and the value on its horizontal axis, in words.
+    pub configuration: String,
+    /// How many runs the node failed.
+    pub failed: usize,
+    /// How many runs there are.
+    pub runs: usize,
+}
+
+/// The configurations that fail in `other`, and did not in the baseline.
+pub fn new_failures(baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<NewFailure> {
+    let failed = |series: &Series<'_>, x| series.at(x).filter(|run| run.is_result() && !run.is_ok()).count();
+    let mut failures = Vec::new();
+    for (before, after) in pairs(baseline, other) {
+        for Point { x, label, runs, .. } in after.by_x() {
+            if before.at(x).any(RunRecord::is_ok) && failed(before, x) == 0 && failed(after, x) > 0 {
+                let configuration = format!("{} at {label}", name(before, after));
+                failures.push(NewFailure { configuration, failed: failed(after, x), runs });
+            }
+        }
+    }
+    failures
 }
 
 /// Which series are compared; see the module's documentation.

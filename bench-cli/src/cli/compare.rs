@@ -10,13 +10,14 @@ use clap::{Args, ValueEnum};
 
 use super::output;
 use super::sweep::read;
-use crate::analysis::compare::{NEGLIGIBLE, Question, compare};
+use crate::analysis::compare::{NEGLIGIBLE, Question, compare, new_failures};
 use crate::analysis::{Series, names};
 use crate::campaign::sweep::Recorded;
 use crate::campaign::sweep::folder::csv_of;
 use crate::plot;
 use crate::record::RunRecord;
 use crate::report::comparison::{self, Comparison, Shown};
+use crate::report::summary;
 use crate::spec::Names;
 
 /// The exit status of a regression, unlike that of any error.
@@ -35,8 +36,8 @@ Welch's t test on the repetitions compares means. Holm's method corrects for the
 primary and exploratory ones. Each series is compared with the one that has the same node, strategy and settings. If there is none, it is compared \
 with the only one that differs in one of them.
 
-Exit status: 3 with --fail-on-regression if a primary difference is a regression, else 0; 1 if the sweeps cannot be read \
-or compared; 2 if the flags are wrong.")]
+Exit status: 3 with --fail-on-regression if a primary difference is a regression or a configuration newly fails, \
+else 0; 1 if the sweeps cannot be read or compared; 2 if the flags are wrong.")]
 pub struct CompareArgs {
     /// The folders of the sweeps, or their CSVs; the others are compared with the first
     #[arg(value_name = "SWEEP", num_args = 2.., required = true)]
@@ -99,11 +100,17 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
             bail!(nothing_to_compare([(&labels[0], &sweeps[0]), (other, rows)]));
         }
     }
-    let comparisons: Vec<Comparison<'_>> = labels[1..]
-        .iter()
-        .zip(&compared)
-        .map(|(other, differences)| Comparison { first: &labels[0], other, question: &question, differences })
-        .collect();
+    let failures: Vec<_> = others.iter().map(|other| new_failures(&groups[0], other)).collect();
+    let axis = summary::axis_title(&groups[0]);
+    let comparison = |place: usize| Comparison {
+        first: &labels[0],
+        other: &labels[place + 1],
+        question: &question,
+        differences: &compared[place],
+        failures: &failures[place],
+        axis: &axis,
+    };
+    let comparisons: Vec<Comparison<'_>> = (0..others.len()).map(comparison).collect();
     let regressions: usize = comparisons.iter().map(Comparison::regressions).sum();
     let shown = if args.all { Shown::All } else { Shown::Relevant };
     let text = match args.format {

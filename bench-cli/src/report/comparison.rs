@@ -10,7 +10,7 @@ use super::brief::WIDEST;
 use super::markdown::{self, escape};
 use super::sheet::Sheet;
 use crate::analysis::Figure;
-use crate::analysis::compare::{Conclusion, Difference, Question, SIGNIFICANCE};
+use crate::analysis::compare::{Conclusion, Difference, NewFailure, Question, SIGNIFICANCE};
 use crate::terminal::{are, count};
 use crate::wrap::wrapped;
 
@@ -25,6 +25,10 @@ pub struct Comparison<'a> {
     pub question: &'a Question,
     /// Every difference.
     pub differences: &'a [Difference],
+    /// The configurations that fail only in the other sweep.
+    pub failures: &'a [NewFailure],
+    /// The title of the horizontal axis.
+    pub axis: &'a str,
 }
 
 /// Which differences tables show. JSON has them all.
@@ -38,8 +42,12 @@ pub enum Shown {
 }
 
 impl Comparison<'_> {
-    /// How many answers are significant and for the worse.
+    /// How many answers are significant and for the worse, and how many configurations fail now.
     pub fn regressions(&self) -> usize {
+        self.worse() + self.failures.len()
+    }
+
+    fn worse(&self) -> usize {
         self.primary().filter(|difference| difference.is_regression()).count()
     }
 
@@ -60,6 +68,7 @@ impl Comparison<'_> {
     }
 
     /// The change of each series in one line: `hub: 8.8 × fewer messages, 1.4 × the median latency`.
+    /// New failures follow.
     fn ratios(&self) -> Vec<String> {
         let primary: Vec<&Difference> = self.primary().collect();
         let of_series = primary.chunk_by(|one, other| one.series == other.series);
@@ -70,7 +79,7 @@ impl Comparison<'_> {
             let ratios: Vec<String> = of_series.iter().map(|one| ratio(one)).collect();
             format!("{}: {}", of_series[0].series, ratios.join(", "))
         };
-        of_series.map(line).collect()
+        of_series.map(line).chain(self.failures.iter().map(failure)).collect()
     }
 
     /// How many differences are significant, and how many the table leaves out.
@@ -83,7 +92,7 @@ impl Comparison<'_> {
             count(primary, "primary difference"),
             are(significant),
             self.question.threshold * 100.0,
-            self.regressions()
+            self.worse()
         );
         if self.shown(shown).any(|one| !one.is_primary()) {
             text.push_str(" Exploratory differences are hints: among many, some are there by chance.");
@@ -98,7 +107,7 @@ impl Comparison<'_> {
     }
 
     fn columns(&self) -> [&str; COLUMNS] {
-        ["series", "timeout", "", self.first, self.other, "change (95 %)", "p", "verdict"]
+        ["series", self.axis, "", self.first, self.other, "change (95 %)", "p", "verdict"]
     }
 }
 
@@ -191,6 +200,7 @@ pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
             "first": comparison.first,
             "other": comparison.other,
             "regressions": comparison.regressions(),
+            "failures": comparison.failures,
             "differences": comparison.differences.iter().map(difference).collect::<Vec<_>>(),
         })
     });
@@ -217,6 +227,10 @@ fn cells(difference: &Difference) -> [String; COLUMNS] {
             _ => format!("{}{role}", verdict(difference)),
         },
     ]
+}
+
+fn failure(NewFailure { configuration, failed, runs }: &NewFailure) -> String {
+    format!("{configuration}: worse, since {failed} of {} failed, and none before", count(*runs, "run"))
 }
 
 /// `n = 3`, or the runs of both sides if they differ.
@@ -283,7 +297,7 @@ mod tests {
     use crate::analysis::compare::Role;
 
     fn comparison<'a>(differences: &'a [Difference], question: &'a Question) -> Comparison<'a> {
-        Comparison { first: "main", other: "branch", question, differences }
+        Comparison { first: "main", other: "branch", question, differences, failures: &[], axis: "timeout" }
     }
 
     fn differences() -> [Difference; 2] {
@@ -367,7 +381,7 @@ mod tests {
         let (differences, question) = (differences().map(named), Question::default());
         let first = "results/long-names/of-some-folder/before/sweep.csv";
         let other = "results/long-names/of-some-folder/after/sweep.csv";
-        let comparison = Comparison { first, other, question: &question, differences: &differences };
+        let comparison = Comparison { first, other, ..comparison(&differences, &question) };
         for width in [80, 100] {
             let shown = table(&comparison, Shown::All, width);
             assert!(shown.lines().all(|line| line.chars().count() <= width), "{shown}");

@@ -3,7 +3,7 @@
 
 use bench_cli::record::Status;
 
-use crate::common::{Place, program, stderr, stdout};
+use crate::common::{Place, bench, program, records, stderr, stdout, write_csv};
 
 /// A sweep of this repository's node in simulated time, which is over at once.
 fn simulated(place: &Place, out: &str, flags: &[&str]) -> std::process::Output {
@@ -106,4 +106,21 @@ fn a_sweep_can_start_without_looking_first() {
     let started = sweep(&["--skip-preflight"]);
     assert_eq!(started.status.code(), Some(1));
     assert_eq!(place.records()[0].measured.status, Status::Crashed, "{}", stderr(&started));
+}
+
+/// The figures of the runs that are left may be as good as before.
+#[test]
+fn a_configuration_that_newly_fails_is_a_regression() {
+    let place = Place::new();
+    assert!(simulated(&place, "before", &[]).status.success());
+    let mut rows = records(&place.path("before"));
+    rows.iter_mut().find(|row| row.batch_timeout_ms() == Some(400)).unwrap().measured.status =
+        Status::Invalid;
+    write_csv(&place.path("after.csv"), &rows);
+    let compare = |sweeps: &str| bench(place.0.path(), &format!("compare {sweeps} --fail-on-regression"));
+    let output = compare("before after.csv");
+    let said = stdout(&output);
+    assert_eq!(output.status.code(), Some(3), "{said}");
+    assert!(said.contains("hub at 400 ms: worse, since 1 of 2 runs failed, and none before"), "{said}");
+    assert_eq!(compare("after.csv before").status.code(), Some(0));
 }
