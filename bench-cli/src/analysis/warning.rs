@@ -71,6 +71,13 @@ impl Warning {
         warnings
     }
 
+    /// The warning that runs which should confirm a sweep are of another build of its node.
+    pub fn another_build() -> Warning {
+        let text =
+            "the node has changed since the sweep, so the predictions are for another build".to_owned();
+        Warning { subject: Subject::Latency, text }
+    }
+
     /// The warning that a node does not seem to know its batch timeout.
     pub fn flat(series: &Series<'_>) -> Option<Warning> {
         is_flat(series).then(|| {

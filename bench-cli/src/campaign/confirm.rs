@@ -1,8 +1,11 @@
 //! The configurations that a sweep recommends, and the sweep that runs them again.
 
+use std::path::Path;
+
 use anyhow::{Context as _, ensure};
 
 use super::sweep::Recorded;
+use super::sweep::origin::Origin;
 use crate::analysis::advice::BestConfiguration;
 use crate::analysis::{Advice, Series};
 use crate::spec::command::UsageError;
@@ -47,6 +50,15 @@ pub fn sweep_of(sweep: &Recorded, recommended: &[BestConfiguration]) -> anyhow::
             sweep.csv.display()
         )
     })
+}
+
+/// Whether the runs in `directory` are known to be of another build of the user's node than the sweep's.
+///
+/// # Errors
+/// If the files that say so cannot be read.
+pub fn is_another_build(sweep: &Recorded, directory: &Path) -> anyhow::Result<bool> {
+    let origins = Origin::read(&sweep.csv.with_file_name(""))?.zip(Origin::read(directory)?);
+    Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(false)))
 }
 
 /// Refuses to count runs that are older than the sweep: they confirmed an earlier one.

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use super::flags::description::{random_seed, seed_in};
+use super::flags::description::{random_seed, refuse_another_directory, seed_in};
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::RunArgs;
@@ -72,6 +72,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         confirm::refuse_older_runs(&recorded, &read(&directory)?)?;
     }
     let mut spec = confirm::sweep_of(&recorded, &recommended)?;
+    refuse_another_directory(&spec, &recorded.csv)?;
     (spec.engine, _) = args.engine.choose(Some(spec.engine))?;
     spec.grid.repetitions = args.repetitions;
     spec.seed = seed_in(&directory, !args.force, random_seed)?;
@@ -81,7 +82,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let series = Series::group(&records);
     let confirmations: Vec<Confirmation<'_>> =
         recommended.iter().map(|one| Confirmation::new(one, &series)).collect();
-    let warnings = Warning::lateness(&series);
+    let mut warnings = Warning::lateness(&series);
+    if confirm::is_another_build(&recorded, &directory)? {
+        warnings.push(Warning::another_build());
+    }
     println!("{}\n", report::sheet(&confirmations).text(0, output::width()));
     print!("{}", wrap::wrapped(report::LEGEND, output::width()));
     for warning in &warnings {

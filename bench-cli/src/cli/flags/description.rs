@@ -163,6 +163,9 @@ impl DescriptionArgs {
     ) -> anyhow::Result<(SweepSpec, String)> {
         let (file, why) = self.file(settings, limits, resumes.then_some(directory))?;
         let mut spec = complete(file, directory, resumes, default_seed)?;
+        if let Some(described) = self.spec.as_ref().filter(|_| self.node.program.bin.is_none()) {
+            refuse_another_directory(&spec, described)?;
+        }
         let why = self.engine.of_node(&mut spec, why)?;
         Ok((spec, why))
     }
@@ -230,6 +233,17 @@ pub(crate) fn complete(
     let seed = seed_in(directory, resumes, default_seed)?;
     // The engine that is taken where the file names none.
     file.resolve(EngineKind::Embedded, seed).map_err(|error| UsageError::caused_by(&error).into())
+}
+
+/// Refuses to run the sweep that is described `there` if the relative path of its node begins elsewhere.
+///
+/// # Errors
+/// If it does; the message names that directory.
+pub(crate) fn refuse_another_directory(spec: &SweepSpec, there: &Path) -> anyhow::Result<()> {
+    let here = std::env::current_dir().ok();
+    let Some(start) = spec.start(there).filter(|start| Some(start) != here.as_ref()) else { return Ok(()) };
+    let (node, start) = (spec.node.shown(), start.display());
+    anyhow::bail!("the sweep's node {node} is in {start}; run this command there")
 }
 
 /// The seed with which the sweep in `directory` began, if that is to be resumed, else the default.
