@@ -238,3 +238,20 @@ fn a_read_that_saw_nil_saw_nothing() {
     history_file::write_edn(&history, &mut written).expect("a written history");
     assert_eq!(String::from_utf8_lossy(&written), text);
 }
+
+#[test]
+fn a_value_without_an_acknowledgement_is_lost_only_if_a_read_showed_it() {
+    let history = "{:index 0, :time 1000000, :type :invoke, :process 0, :f :broadcast, :value 1}
+{:index 1, :time 2000000, :type :info, :process 0, :f :broadcast, :value 1}
+{:index 2, :time 3000000, :type :invoke, :process 1, :f :read, :value nil}
+{:index 3, :time 4000000, :type :ok, :process 1, :f :read, :value [VALUES]}
+{:index 4, :time 5000000, :type :invoke, :process 1, :f :read, :value nil}
+{:index 5, :time 6000000, :type :ok, :process 1, :f :read, :value []}
+";
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    for (shown, is_lost) in [("1", true), ("", false)] {
+        fs::write(directory.path().join("history.edn"), history.replace("VALUES", shown)).expect("a history");
+        let said = common::stderr(&common::bench(directory.path(), "check history.edn"));
+        assert_eq!(said.contains("Lost value: a read showed 1"), is_lost, "{said}");
+    }
+}

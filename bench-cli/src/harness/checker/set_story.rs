@@ -19,8 +19,14 @@ struct LastRead {
 
 /// The story of the first lost value, if there is one.
 pub(super) fn of(history: &History, set: &SetFull) -> Option<Story> {
-    let missing: Vec<Element> = set.lost.iter().chain(&set.never_read).copied().collect();
-    let &value = missing.first().filter(|_| set.validity != Validity::Valid)?;
+    if set.validity == Validity::Valid {
+        return None;
+    }
+    // A node may drop a value that it has neither acknowledged nor shown.
+    let known = super::known_to_clients(history);
+    let missing = set.lost.iter().chain(&set.never_read).copied();
+    let missing: Vec<Element> = missing.filter(|value| known.contains(value)).collect();
+    let &value = missing.first()?;
     let named = history.edn(value).to_string();
     let reads = last_reads(history);
     let (having, lacking): (Vec<&LastRead>, Vec<&LastRead>) =
