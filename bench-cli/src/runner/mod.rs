@@ -123,6 +123,8 @@ pub struct TestedRun {
     pub lateness: Lateness,
     /// The faults that the checker has proved.
     pub stories: Vec<Story>,
+    /// A warning of a broken promise that the verdict lets pass, as Maelstrom's does.
+    pub overlooked: Option<String>,
     /// What may explain everything else, such as an error that a node reported; empty if there is nothing.
     pub cause: String,
     /// The nodes' failures, in sentences; empty if there are none.
@@ -198,6 +200,7 @@ fn run_once(spec: &Spec, notice: &str) -> Result<TestedRun, RunError> {
         journal: ran.journal,
         lateness: ran.lateness,
         stories,
+        overlooked: report.workload.overlooked,
         cause,
         diagnosis,
     })

@@ -261,3 +261,54 @@ fn sweeps_run_any_node_in_simulated_time() {
     assert_eq!(first.iter().filter(|record| record.is_ok()).count(), 4);
     assert_eq!(first, sweep("two"));
 }
+
+#[test]
+fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let flags = "sweep --engine simulated -w g-set --node-count 1 --rate 20 --time-limit 20s --latency 0ms \
+                 --nemesis kill --batch-timeout 50 --node-args first --repetitions 1 --seed 3 --out out --bin";
+    let mut command = bench_cli();
+    command.args(flags.split_whitespace()).arg(node("workloads/stored.py"));
+    let output = command.current_dir(&folder).output().expect("a finished sweep");
+    assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
+}
+
+#[test]
+fn every_run_of_a_challenge_must_meet_its_limits() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let flags = "--challenge 3d --time-limit 2 --seed 4 --test-count 2";
+    let slow = "-- node --strategy hub --batch-timeout 1500ms";
+    let output = test(folder.path(), Path::new(&called()), &format!("{flags} {slow}"));
+    let said = stdout(&output);
+    assert!(output.status.code() == Some(1) && said.contains("Challenge 3d is not passed"), "{said}");
+    let again = said.lines().find_map(|line| line.strip_prefix("To repeat this run: ")).expect("a command");
+    assert!(again.contains("--challenge 3d") && again.contains("--seed 4"), "{again}");
+    let output = Command::new("sh").args(["-c", again]).current_dir(&folder).output();
+    assert_eq!(output.expect("a finished test").status.code(), Some(1));
+}
+
+#[test]
+fn a_run_that_broke_has_its_folder_in_json_and_a_page() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let bin = folder.path().join("short-lived");
+    program(&bin, &format!("#!/bin/sh\nsed -u 5q | '{}'\nexit 1\n", node("workloads/echo.py").display()));
+    let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 20 --time-limit 1 --format json");
+    assert_eq!(output.status.code(), Some(255), "{}", stdout(&output));
+    let json: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("JSON");
+    let directory = json["directory"].as_str().expect("a folder");
+    let mut check = bench_cli();
+    let checked = check.args(["check", directory, "--page", "run.html"]).current_dir(&folder).output();
+    assert_eq!(checked.expect("a finished check").status.code(), Some(1));
+    assert!(folder.path().join("run.html").is_file());
+}
+
+#[test]
+fn a_kill_that_never_came_is_reported() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (outputs, is_reported) in [(1000, true), (3, false)] {
+        let flags =
+            format!("-w echo --node-count 1 --rate 20 --time-limit 1 --kill-after-output n0:{outputs}");
+        let said = stdout(&test(folder.path(), &node("workloads/echo.py"), &flags));
+        assert_eq!(said.contains("WARN n0 was not killed"), is_reported, "{said}");
+    }
+}

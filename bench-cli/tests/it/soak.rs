@@ -112,3 +112,17 @@ fn flags_that_do_not_fit_are_refused() {
         assert!(status == 254 && text.contains(hint), "{status} {text}");
     }
 }
+
+/// Maelstrom's checker leaves the failed reads of such a node out, so its verdict is "valid".
+#[test]
+fn a_key_that_a_kill_wipes_out_is_found_though_the_run_is_valid() {
+    let folder = tempfile::tempdir().unwrap();
+    let flags = "-w lin-kv --node-count 1 --concurrency 2n --rate 50 --time-limit 2 --seed 1";
+    let (text, status) = soak("registers.py", &format!("{flags} --nemesis kill --for 20s"), folder.path());
+    assert!(status == 1 && text.contains(" vanished, "), "{text}");
+    for (said, _) in [repeat(&text, folder.path()), run(&["check", "store/latest"], folder.path())] {
+        assert!(said.contains(":workload {:valid? true") && said.contains("WARN Key "), "{said}");
+    }
+    let (text, status) = soak("registers.py", &format!("{flags} --nemesis pause --runs 4"), folder.path());
+    assert_eq!(status, 0, "{text}");
+}

@@ -10,6 +10,7 @@ use anyhow::Context as _;
 use clap::Args;
 
 use self::recorded::RecordedRun;
+use crate::harness::checker::story::Story;
 use crate::harness::checker::{self, Validity};
 use crate::harness::results;
 use crate::harness::workload::{ConsistencyModels, WorkloadKind};
@@ -29,7 +30,7 @@ const BAD_ARGUMENTS: u8 = 254;
 #[command(after_help = "Exit status:
   0    The history is valid
   1    It is not valid, or its run broke
-  2    The history does not decide whether it is valid
+  2    The history does not decide whether it is valid, or the flags are wrong
   254  The file is not a history, or not one of the workload")]
 pub struct CheckArgs {
     /// The history: a history.edn, or a directory that holds one or a store
@@ -77,9 +78,16 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
     };
     terminal::write_to_stdout(format!("{}\n", results.pretty()).as_bytes())
         .context("cannot print the results")?;
+    let write_page = |validity, stories: &[Story], problems: &str| {
+        let Some(path) = &args.page else { return Ok(()) };
+        let title = format!("{} in {}", history.workload(), args.history.display());
+        let page = RunPage { title: &title, validity, history, stories, sent: None, problems };
+        fs::write(path, page.html()).with_context(|| format!("cannot write {}", path.display()))
+    };
     if let Some(crash) = &run.crash {
         // What its nodes lacked at the end may have been on its way.
         eprintln!("\nThe run broke: {crash}");
+        write_page(Validity::Invalid, &[], crash)?;
         return Ok(ExitCode::from(Validity::Invalid.exit_status()));
     }
     let mut stories = report.workload.stories.clone();
@@ -97,17 +105,10 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
     if report.stats.invocations == 0 {
         eprintln!("\nNote: this history has no operations, so nothing was checked.");
     }
-    if let Some(path) = &args.page {
-        let title = format!("{} in {}", history.workload(), args.history.display());
-        let page = RunPage {
-            title: &title,
-            validity: report.validity(),
-            history,
-            stories: &stories,
-            sent: None,
-            problems: "",
-        };
-        fs::write(path, page.html()).with_context(|| format!("cannot write {}", path.display()))?;
+    let overlooked = report.workload.overlooked.as_deref();
+    if let Some(overlooked) = overlooked {
+        eprintln!("\n{overlooked}");
     }
+    write_page(report.validity(), &stories, overlooked.unwrap_or_default())?;
     Ok(ExitCode::from(report.validity().exit_status()))
 }

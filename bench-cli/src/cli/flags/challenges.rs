@@ -127,9 +127,10 @@ fn of_results(name: &str, results: &Value) -> (bool, String) {
     let mut measured = limits.figures().into_iter().zip([messages, median, max]);
     let is_passed = measured.all(|((_, limit), value)| value < limit);
     let words = if is_passed { "is passed" } else { "is not passed" };
-    let others = published::compared(&limits, messages);
+    let others =
+        if is_passed { format!("\n{}", published::compared(&limits, messages)) } else { String::new() };
     let measured = format!("{messages:.2} msgs/op, median {median} ms, max {max} ms");
-    (is_passed, format!("Challenge {name} {words}: {measured}; limits: {limits}\n{others}"))
+    (is_passed, format!("Challenge {name} {words}: {measured}; limits: {limits}{others}"))
 }
 
 #[cfg(test)]

@@ -71,7 +71,9 @@ pub(super) fn run(args: &SoakArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     if let Some(name) = &args.challenge
         && let Some(latency) = slower(&found.smallest.trial.settings, &search.settings)
     {
-        println!("\nChallenge {name} has {latency}, so its own runs may not show this fault.");
+        println!(
+            "\nChallenge {name} has {latency}, unlike this run; test --challenge {name} shows whether it fails, too."
+        );
     }
     if !found.is_like(result) {
         println!("\nWARN This run failed twice, and then passed: the node depends on more than the seed.");

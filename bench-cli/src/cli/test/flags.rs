@@ -32,6 +32,7 @@ use crate::text;
   0    All tests passed
   1    A test failed
   2    A test had an :unknown validity
+  130  Interrupted
   253  bench-cli could not continue, and no node caused it (not in Maelstrom)
   254  Invalid arguments
   255  A node crashed or could not be started")]

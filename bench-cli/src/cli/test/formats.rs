@@ -52,6 +52,9 @@ pub(super) fn print(tests: &[PlannedTest]) -> u8 {
             Err(RunError::Interrupted(signal)) => return 128 + signal.as_raw() as u8,
             Err(error) => {
                 tested.status = if error.is_runners() { FAILED_STATUS } else { CRASHED };
+                let folder = spec.directory.join("store/latest").canonicalize().ok();
+                tested.directory =
+                    folder.filter(|_| !error.is_runners()).map(|path| path.display().to_string());
                 tested.explanation = error.to_string();
                 tested.fault = tested.explanation.lines().next().unwrap_or_default().to_owned();
             }
@@ -90,11 +93,13 @@ impl Tested {
             self.operations =
                 story.moments.iter().map(|moment| operation(&finished.history, moment)).collect();
         } else if self.status != 0 {
-            let first = self.explanation.lines().find(|line| !line.is_empty());
-            self.fault = first.unwrap_or("the run is not valid").to_owned();
+            // Neither a heading nor the mark of a list.
+            let first = self.explanation.lines().find(|line| !line.is_empty() && !line.ends_with(':'));
+            self.fault = first.unwrap_or("the run is not valid").trim_start_matches("- ").to_owned();
         } else if let Some((false, words)) = test.verdict(finished) {
             self.status = Validity::Invalid.exit_status();
             self.fault = words;
+            self.repeat = test.command(spec, PROGRAM);
         }
     }
 

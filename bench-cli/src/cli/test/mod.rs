@@ -24,14 +24,14 @@ use super::flags::challenges;
 use super::output::typed;
 use super::usage;
 use crate::harness::checker::{Validity, missing_values};
-use crate::harness::latency;
 use crate::harness::results::Plots;
 use crate::harness::workload::WorkloadKind;
+use crate::harness::{injected, latency};
 use crate::plot;
 use crate::report::run_page::{self, Sent};
 use crate::runner::{self, ClockKind, FAILED_STATUS, RunError, Spec, TestedRun};
 use crate::spec::command::flags_unlike;
-use crate::spec::settings::Settings;
+use crate::spec::settings::{Fault, Settings};
 use crate::supervise::orphans;
 
 /// The exit status for arguments that cannot be used.
@@ -122,7 +122,12 @@ impl PlannedTest {
     /// Whether a valid run passes the challenge, in words. `None` if there is no challenge.
     fn verdict(&self, run: &TestedRun) -> Option<(bool, String)> {
         let (name, flags) = self.challenge?;
-        Some(challenges::verdict(name, run, &official(flags, self.spec.settings.clone())))
+        Some(challenges::verdict(name, run, &official(flags, &self.spec)))
+    }
+
+    /// The command that repeats one of its runs, with the challenge and so with its limits.
+    fn command(&self, spec: &Spec, program: &str) -> String {
+        outcome::command_of(self.challenge, spec, program)
     }
 }
 
@@ -132,11 +137,12 @@ pub(super) fn settings_of(flags: &str) -> Settings {
     TestArgs::parse_from(words).settings().expect("flags without lists")
 }
 
-/// The flags of a challenge that a run with these settings did not have. It may be shorter.
-fn official(flags: &str, settings: Settings) -> String {
+/// How the challenge with these flags differs from a run, which may have another time limit.
+fn official(flags: &str, spec: &Spec) -> String {
     let own = settings_of(flags);
-    let settings = Settings { time_limit: own.time_limit, ..settings };
-    flags_unlike(&own, &settings).join(" ")
+    let mut words = flags_unlike(&own, &Settings { time_limit: own.time_limit, ..spec.settings.clone() });
+    words.extend(spec.max_operations.map(|_| "no --max-operations".to_owned()));
+    words.join(" ")
 }
 
 /// Executes tests until a run fails, and shows each run on the terminal. Returns the exit status.
@@ -159,7 +165,16 @@ fn show(tests: &[PlannedTest]) -> u8 {
         }
         for spec in test.runs() {
             match show_run(&spec) {
-                Ok(finished) => verdict = test.verdict(&finished),
+                Ok(finished) => match test.verdict(&finished) {
+                    Some((false, words)) => {
+                        println!(
+                            "\nTo repeat this run: {}\n\n{words}",
+                            test.command(&spec, &typed::program())
+                        );
+                        return Validity::Invalid.exit_status();
+                    }
+                    passed => verdict = passed,
+                },
                 Err(status) => {
                     // Other statuses say nothing about the node.
                     let is_nodes =
@@ -172,9 +187,10 @@ fn show(tests: &[PlannedTest]) -> u8 {
             }
         }
     }
-    let Some((is_passed, words)) = verdict else { return 0 };
-    println!("\n{words}");
-    if is_passed { 0 } else { Validity::Invalid.exit_status() }
+    if let Some((_, words)) = verdict {
+        println!("\n{words}");
+    }
+    0
 }
 
 /// Runs once, and shows the outcome. Returns the run if it is valid.
@@ -266,6 +282,11 @@ fn show_results(spec: &Spec, finished: &TestedRun) {
              lets that pass."
         );
     }
+    if let Some(kill) = &spec.output_kill
+        && injected::periods(&finished.history).iter().all(|period| period.fault != Fault::Kill)
+    {
+        println!("\nWARN {} was not killed: it made no more than {} outputs.", kill.node, kill.outputs);
+    }
     // Nodes that send too much make the machine busy.
     if chatter.is_empty()
         && let Some(warning) = finished.lateness.warning(spec.settings.latency.mean)
@@ -283,8 +304,9 @@ mod tests {
     fn a_run_with_other_flags_than_the_challenge_is_not_the_challenge() {
         let flags = challenges::by_name("3c").expect("a challenge").1[0];
         let missing =
-            |line: &str| official(flags, parsed(&format!("--bin x {flags} {line}")).expect("a run").settings);
+            |line: &str| official(flags, &parsed(&format!("--bin x {flags} {line}")).expect("a run"));
         assert_eq!(missing("--time-limit 2"), "");
+        assert_eq!(missing("--max-operations 20"), "no --max-operations");
         assert_eq!(missing("--nemesis none --rate 1"), "--rate 10 --nemesis partition");
         assert_eq!(missing("--recovery 1s"), "--recovery 10s");
     }

@@ -27,7 +27,7 @@ pub fn problems(finished: &TestedRun, chatter: &str) -> Vec<String> {
     let explained = explanation::text(&finished.history, &finished.stories, Some(&finished.journal));
     let causes = [chatter, &finished.cause].map(|text| wrap::message(text, explanation::width()));
     let all = causes.into_iter().chain([explained, complaints(finished)]);
-    let all = all.chain([finished.diagnosis.trim_end().to_owned()]);
+    let all = all.chain([finished.diagnosis.trim_end().to_owned()]).chain(finished.overlooked.clone());
     all.filter(|paragraph| !paragraph.is_empty()).collect()
 }
 
@@ -101,7 +101,8 @@ fn endless_gossip(results: &Value, nodes: usize) -> Option<String> {
 /// Writes the page that shows the run. Returns its path.
 pub fn write_page(spec: &Spec, finished: &TestedRun) -> io::Result<PathBuf> {
     let title = command(spec, PROGRAM);
-    let problems = format!("{}\n\n{}\n\n{}", finished.cause, complaints(finished), finished.diagnosis);
+    let overlooked = finished.overlooked.as_deref().unwrap_or_default();
+    let problems = [&finished.cause, &complaints(finished), &finished.diagnosis, overlooked].join("\n\n");
     let page = RunPage {
         title: &title,
         validity: finished.validity,
@@ -131,17 +132,24 @@ pub fn on_screen(results: &str, directory: &Path) -> String {
 
 /// The command that repeats a run. `program` is what this one is called there.
 pub fn command(spec: &Spec, program: &str) -> String {
+    command_of(None, spec, program)
+}
+
+/// The same for a run of a challenge, which has a name and flags.
+pub(super) fn command_of(challenge: Option<(&str, &str)>, spec: &Spec, program: &str) -> String {
     let Spec { settings, names, node, seed, clock, max_operations, output_kill, .. } = spec;
     let (count, workload) = (settings.node_count, settings.workload);
     let mut words = vec!["test".to_owned()];
     let mut flag = |name: &str, value: String| words.extend([name.to_owned(), value]);
     flag("--bin", node.bin.display().to_string());
+    challenge.iter().for_each(|(name, _)| flag("--challenge", (*name).to_owned()));
     flag("-w", workload.to_string());
     match *names == node_names(count) {
         true => flag("--node-count", count.to_string()),
         false => flag("--nodes", names.join(",")),
     }
-    let known = Settings { workload, node_count: count, ..settings_of("") };
+    let known =
+        Settings { workload, node_count: count, ..settings_of(challenge.map_or("", |(_, flags)| flags)) };
     flags_unlike(settings, &known).chunks(2).for_each(|pair| flag(&pair[0], pair[1].clone()));
     max_operations.iter().for_each(|most| flag("--max-operations", most.to_string()));
     output_kill.iter().for_each(|kill| flag("--kill-after-output", kill.to_string()));

@@ -38,6 +38,9 @@ impl Engine {
     /// The command that executes `request`.
     fn command(&self, request: &RunRequest) -> io::Result<Command> {
         let log = File::create(request.directory.join(LOG_FILE))?;
+        if has_data(&request.run) {
+            std::fs::create_dir_all(request.directory.join(DATA_FOLDER))?;
+        }
         let mut command = Command::new(&self.program);
         command
             .args(self.arguments(&request.run, &request.node))

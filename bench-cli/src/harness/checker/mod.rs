@@ -70,6 +70,8 @@ pub struct WorkloadResult {
     pub stories: Vec<Story>,
     /// What the author of a node should know besides, in sentences without a full stop.
     pub notes: Vec<String>,
+    /// A warning of a broken promise that Maelstrom's checker lets pass, so that the verdict does, too.
+    pub overlooked: Option<String>,
 }
 
 impl WorkloadResult {

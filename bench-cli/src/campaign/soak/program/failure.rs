@@ -26,6 +26,8 @@ pub(super) enum FailureKind {
     Anomalies(Vec<String>),
     /// The run is invalid for another reason.
     Invalid,
+    /// The nodes broke a promise, which Maelstrom's checker lets pass.
+    Overlooked,
     /// A node crashed.
     Crash,
     /// A node could not be set up.
@@ -51,7 +53,9 @@ impl Failure {
     ) -> Result<Option<Failure>, RunError> {
         let of_kind = |kind| Ok(Some(Failure { kind, operations: 0, faults: 0 }));
         let finished = match run {
-            Ok(finished) if finished.validity == Validity::Invalid => finished,
+            Ok(finished) if finished.validity == Validity::Invalid || finished.overlooked.is_some() => {
+                finished
+            }
             Ok(_) => return Ok(None),
             Err(RunError::Node { .. }) => return of_kind(FailureKind::Crash),
             Err(RunError::SetUp { .. }) => return of_kind(FailureKind::SetUp),
@@ -67,6 +71,7 @@ impl Failure {
         let kind = match () {
             () if is_invalid(":workload") && !anomalies.is_empty() => FailureKind::Anomalies(anomalies),
             () if is_invalid(":workload") || is_invalid(":availability") => FailureKind::Invalid,
+            () if finished.overlooked.is_some() => FailureKind::Overlooked,
             // A type of operation never succeeded, which may be chance.
             () => return Ok(None),
         };

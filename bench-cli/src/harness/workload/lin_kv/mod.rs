@@ -170,7 +170,35 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     }
     stories.sort_by_key(|story| (story.moments.len(), story.moments.last().map(|last| last.operation)));
     let details = [("results", Value::Map(by_key)), ("failures", Value::Vector(failures))];
-    WorkloadResult::new(worst, details).with(merged(stories), None)
+    WorkloadResult {
+        overlooked: vanished_key(history),
+        ..WorkloadResult::new(worst, details).with(merged(stories), None)
+    }
+}
+
+/// A warning if a node did not find a key that had been written. Maelstrom leaves such failed operations out.
+fn vanished_key(history: &History) -> Option<String> {
+    let missing = Value::keyword("key-does-not-exist");
+    let mut written = BTreeMap::new();
+    for event in history.events() {
+        let Some((key, _)) = key_and_value(&event.value) else { continue };
+        if (event.function, event.kind) == (Function::Write, Kind::Ok) {
+            written.entry(key).or_insert(event.time);
+        }
+        let error = event.failure.as_ref().and_then(|failure| failure.cause().items()?.first());
+        if error == Some(&missing)
+            && let Some(&at) = written.get(&key).filter(|&&at| at < history.began(event.invocation))
+        {
+            return Some(format!(
+                "WARN Key {key} vanished, which Maelstrom's checker lets pass: a write to it succeeded at {:.3} s, and at \
+                 {:.3} s {} answered key-does-not-exist.",
+                at as f64 / 1e9,
+                event.time as f64 / 1e9,
+                history.node_of(event.process)
+            ));
+        }
+    }
+    None
 }
 
 /// The operations on each key, in the order of their invocations and without those that failed. An invocation

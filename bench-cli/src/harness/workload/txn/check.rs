@@ -75,6 +75,7 @@ pub(in super::super) fn check(
     let is_refused = 2 * count(OpType::Ok) < count(OpType::Invoke);
     let changed = changed(history);
     WorkloadResult {
+        overlooked: None,
         validity,
         set: None,
         details: match anomalies.is_empty() {
