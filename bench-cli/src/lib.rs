@@ -1,8 +1,8 @@
 //! Tests nodes for [Maelstrom](https://github.com/jepsen-io/maelstrom), finds the run that breaks them, and
 //! measures what their parameters cost.
 //!
-//! A node is any program that speaks Maelstrom's protocol. It runs in simulated time, where a test of 30 s
-//! takes about one and the same seed repeats it exactly, in real time, or under Maelstrom itself.
+//! A node is any program that speaks Maelstrom's protocol. It runs in simulated time, in real time, or under
+//! Maelstrom itself. In simulated time, a small test takes about a second, and its seed repeats it exactly.
 //!
 //! | question | commands | in a Rust project's own tests |
 //! |---|---|---|
