@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 use rustix::thread::CpuSet;
 
 use crate::common::{
-    bench_cli, called, copy_program, fixtures, has_python, program, stderr, stdout, timeless,
+    bench_cli, built_node, called, copy_program, fixtures, has_python, program, stderr, stdout, timeless,
 };
 
 fn node(name: &str) -> PathBuf {
@@ -224,15 +224,11 @@ fn nodes_find_the_python_that_pyenv_would_run() {
 
 #[test]
 fn a_hundred_runs_leave_no_process_behind() {
-    if !has_python() {
-        return;
-    }
     let folder = tempfile::tempdir().expect("a folder");
     let bin = folder.path().join("left-behind.sh");
     // A wrapper without exec: the node is a grandchild.
-    let node = node("workloads/echo.py");
-    program(&bin, &format!("#!/bin/sh\n{} | cat\n", node.display()));
-    let flags = "-w echo --node-count 2 --rate 10 --time-limit 1 --test-count 100";
+    program(&bin, &format!("#!/bin/sh\n'{}' | cat\n", built_node().display()));
+    let flags = "-w broadcast --node-count 2 --rate 10 --time-limit 1 --recovery 1 --seed 1 --test-count 100";
     let output = test(folder.path(), &bin, flags);
     assert!(output.status.success(), "{}", stdout(&output));
     for process in fs::read_dir("/proc").expect("processes").flatten() {

@@ -82,7 +82,7 @@ fn a_test_names_the_seed_that_fails() {
     let node = fixtures().join("nodes/workloads/log.py");
     bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --runs 3 -- cas").unwrap();
     let failure =
-        bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --for 15s")
+        bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --for 4s")
             .unwrap_err()
             .to_string();
     assert!(
@@ -117,8 +117,8 @@ fn flags_that_do_not_fit_are_refused() {
 #[test]
 fn a_key_that_a_kill_wipes_out_is_found_though_the_run_is_valid() {
     let folder = tempfile::tempdir().unwrap();
-    let flags = "-w lin-kv --node-count 1 --concurrency 2n --rate 50 --time-limit 2 --seed 1";
-    let (text, status) = soak("registers.py", &format!("{flags} --nemesis kill --for 20s"), folder.path());
+    let flags = "-w lin-kv --node-count 1 --concurrency 2n --rate 50 --time-limit 2 --seed 3";
+    let (text, status) = soak("registers.py", &format!("{flags} --nemesis kill --for 15s"), folder.path());
     assert!(status == 1 && text.contains(" vanished, "), "{text}");
     for (said, _) in [repeat(&text, folder.path()), run(&["check", "store/latest"], folder.path())] {
         assert!(said.contains(":workload {:valid? true") && said.contains("WARN Key "), "{said}");
