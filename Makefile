@@ -141,7 +141,7 @@ BASELINE ?=
 NODES ?=
 
 .PHONY: clocks
-clocks: ## Compare runs in simulated time with runs in real time, for the table in engines.md (about 15 minutes)
+clocks: ## Compare runs in simulated time with runs in real time, for the table in engines.md (about 10 minutes)
 	$(if $(NODES),NODES=$(abspath $(NODES))) $(CARGO) bench --locked -p bench-cli --bench clocks
 
 .PHONY: bench
