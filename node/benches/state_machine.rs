@@ -1,6 +1,5 @@
 //! The node's own CPU time, without processes and pipes: to parse a line, to handle it, to write the answers.
-//! A read is measured next to a plain copy of the same bytes, which is what it should cost for any number of
-//! values.
+//! A read is measured next to a plain copy of the same bytes, which is the least that it could cost.
 
 use std::hint::black_box;
 use std::time::{Duration, Instant};

@@ -57,7 +57,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Test a node as Maelstrom does, and explain its faults
+    /// Test a node as Maelstrom does, and explain what went wrong
     #[command(disable_help_flag = true)]
     Test,
     Check(check::CheckArgs),

@@ -22,7 +22,7 @@ use crate::terminal;
 /// The exit status for a file that is not a history, as Maelstrom has it for bad arguments.
 const BAD_ARGUMENTS: u8 = 254;
 
-/// Check a recorded history, and explain its faults
+/// Check a recorded history, and explain what went wrong
 ///
 /// The results are those that follow from the history alone: :workload, :stats, :availability and an overall
 /// :valid?. The message counts under :net are not in a history.

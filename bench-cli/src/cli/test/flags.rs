@@ -19,7 +19,7 @@ use crate::spec::setting::Setting;
 use crate::spec::settings::{Latency, NodeCommand, Settings, node_names};
 use crate::text;
 
-/// Test a node as `maelstrom test` does, and explain its faults
+/// Test a node as `maelstrom test` does, and explain what went wrong
 ///
 /// Nodes may use Maelstrom's services lin-kv, seq-kv, lww-kv and lin-tso.
 #[derive(Debug, Parser)]
