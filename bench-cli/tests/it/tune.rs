@@ -388,7 +388,7 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
 
 /// A program in another language, in real time. Nothing else is to be tuned, so it is its batch timeout.
 #[test]
-fn any_node_can_be_tuned() {
+fn a_batch_timeout_of_any_node_is_tuned() {
     let place = tempfile::tempdir().unwrap();
     let node = common::fixtures().join("nodes/workloads/relay.py");
     let output = bench_cli()
