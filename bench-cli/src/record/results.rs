@@ -117,7 +117,6 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
     ResultField::of(results, &[":workload", ":valid?"]).validity()?;
     let mut figures = Figures {
         validity,
-
         operations: count(&[":stats", ":count"])?,
         fail_count: count(&[":stats", ":fail-count"])?,
         info_count: count(&[":stats", ":info-count"])?,

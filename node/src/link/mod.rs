@@ -72,7 +72,6 @@ pub use self::header::{Header, Incarnation};
 use self::receiver::Receiver;
 use self::round_trip::RoundTrip;
 use self::sender::{Segment, Sender};
-
 use crate::rng::Rng;
 use crate::time::Time;
 

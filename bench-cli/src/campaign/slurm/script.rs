@@ -37,7 +37,6 @@ impl Scripts {
         );
         let _ = writeln!(text, "#SBATCH --array={}", ranges(numbers));
         let spec = self.folder.join(SPEC_FILE).display().to_string();
-
         let words = [vec!["sweep".to_owned(), "--spec".to_owned(), spec], self.sweep_flags.clone()].concat();
         let _ = writeln!(
             text,

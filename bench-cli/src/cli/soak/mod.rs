@@ -96,7 +96,6 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
         return program::run(args, bin);
     }
     let strategies = if args.strategy.is_empty() { &StrategyKind::ALL[..] } else { &args.strategy };
-
     let started = Instant::now();
     let runs = args.runs.unwrap_or(if args.time.is_some() { u64::MAX } else { 10_000 });
     let numbers = args.seed..args.seed.saturating_add(runs);
