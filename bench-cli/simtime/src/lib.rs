@@ -38,7 +38,7 @@ mod platform;
 #[path = "unsupported.rs"]
 mod platform;
 
-pub use platform::{Program, check};
+pub use platform::{Program, check, has_fixed_addresses};
 
 /// A thread that uses the processor for so long without a call that waits seems to wait busily for something.
 pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);

@@ -16,6 +16,11 @@ pub fn check() -> Result<(), Error> {
     Err(Error::NotSimulated("it needs Linux on x86-64 with glibc".to_owned()))
 }
 
+/// Whether programs run at the same addresses in each run.
+pub fn has_fixed_addresses() -> bool {
+    false
+}
+
 #[allow(missing_docs, clippy::missing_errors_doc)]
 impl Program {
     pub fn start(_: Command, _: u64, _: u64, _: bool) -> Result<Program, Error> {

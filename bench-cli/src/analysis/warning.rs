@@ -41,12 +41,12 @@ impl fmt::Display for Warning {
 }
 
 impl Warning {
-    /// Every warning about some series: wrong units and late runs first, then the fits of each series, then
-    /// missing fits.
+    /// Every warning about some series: wrong units, clocks and late runs first, then the fits of each
+    /// series, then missing fits.
     pub fn on(series: &[Series<'_>]) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
-        warnings.extend(Warning::lateness(series));
+        warnings.extend(Warning::timing(series));
         let mut missing = Vec::new();
         for series in series {
             let name = &series.name;
@@ -115,6 +115,29 @@ impl Warning {
         let why = ". Does the node take its batch timeout in seconds? It was given milliseconds; \
                    {batch_timeout_s} in --node-args or --node-env gives it seconds";
         Warning::loss(series, may_take_seconds, 0.5, why)
+    }
+
+    /// The warnings of [`Warning::fallbacks`] and [`Warning::lateness`].
+    pub fn timing(series: &[Series<'_>]) -> Vec<Warning> {
+        [Warning::fallbacks(series), Warning::lateness(series)].concat()
+    }
+
+    /// The series with runs that were to be simulated, and ran in real time.
+    pub fn fallbacks(series: &[Series<'_>]) -> Vec<Warning> {
+        series.iter().filter_map(Warning::fallback).collect()
+    }
+
+    fn fallback(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
+        let real = records.iter().filter(|record| record.fell_back()).count();
+        (real > 0).then(|| {
+            let mixed = if real < records.len() { ", so the series mixes two clocks" } else { "" };
+            let text = format!(
+                "{name}: {real} of {} fell back to real time{mixed}. No seed repeats such a run; the column clock marks \
+                 it. With --engine embedded, all runs are in real time",
+                count(records.len(), "run")
+            );
+            Warning { subject: Subject::Latency, text }
+        })
     }
 
     /// The series in which machines delivered messages too late, so that latencies read too high.

@@ -11,7 +11,7 @@ use clap::{Args, ValueEnum};
 use super::output;
 use super::sweep::read;
 use crate::analysis::compare::{NEGLIGIBLE, Question, compare, new_failures};
-use crate::analysis::{Series, names};
+use crate::analysis::{Series, Warning, names};
 use crate::campaign::sweep::Recorded;
 use crate::campaign::sweep::folder::csv_of;
 use crate::plot;
@@ -93,6 +93,9 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     let names = Names::among_sweeps(sweeps.iter().flatten().map(|record| &record.run));
     let mut groups: Vec<Vec<Series<'_>>> =
         sweeps.iter().map(|rows| Series::group_named(&names, rows)).collect();
+    for (label, series) in labels.iter().zip(&groups) {
+        Warning::fallbacks(series).iter().for_each(|warning| eprintln!("warning: {label}: {warning}"));
+    }
     let others = groups.split_off(1);
     let compared = compare(&question, &groups[0], &others);
     for ((differences, rows), other) in compared.iter().zip(&sweeps[1..]).zip(&labels[1..]) {

@@ -20,6 +20,7 @@ use crate::analysis::{Series, Warning};
 use crate::campaign::confirm;
 use crate::campaign::sweep::CSV_FILE;
 use crate::report::confirm::{self as report, Confirmation};
+use crate::spec::SweepSpec;
 use crate::wrap;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
@@ -73,7 +74,8 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     }
     let mut spec = confirm::sweep_of(&recorded, &recommended)?;
     refuse_another_directory(&spec, &recorded.csv)?;
-    (spec.engine, _) = args.engine.choose(Some(spec.engine))?;
+    let on_engine = |engine| Some(SweepSpec { engine, ..spec.clone() });
+    (spec.engine, _) = args.engine.choose(Some(spec.engine), on_engine)?;
     spec.grid.repetitions = args.repetitions;
     spec.seed = seed_in(&directory, !args.force, random_seed)?;
     let records = measure_derived(&spec, Some(&directory), args.force, &args.runs, &args.engine)?;
@@ -82,7 +84,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let series = Series::group(&records);
     let confirmations: Vec<Confirmation<'_>> =
         recommended.iter().map(|one| Confirmation::new(one, &series)).collect();
-    let mut warnings = Warning::lateness(&series);
+    let mut warnings = Warning::timing(&series);
     if confirm::is_another_build(&recorded, &directory)? {
         warnings.push(Warning::another_build());
     }

@@ -17,7 +17,7 @@ use crate::harness::workload::WorkloadKind;
 use crate::preflight::{Finding, Severity, machine, maelstrom, node, tools};
 use crate::runner::probe;
 use crate::spec::file::{SpecFile, ValueList};
-use crate::spec::settings::NodeCommand;
+use crate::spec::settings::{NodeCommand, Settings};
 use crate::spec::{EngineKind, RunSpec};
 
 /// Check that this machine and your node are ready for a sweep
@@ -28,7 +28,8 @@ use crate::spec::{EngineKind, RunSpec};
   bench-cli doctor --bin ./my-counter -w g-counter
   bench-cli doctor --bin ./my-node --node-args '--wait {batch_timeout_ms}'
 
-doctor starts the node once, as the first run of a sweep with the same flags would.
+doctor starts the node as the first run of a sweep with the same flags would. It also runs the workload briefly in \
+simulated time, to predict whether runs fall back to real time.
 
 Exit status: 0 if a sweep can run, even if there are notes; 1 if something must be fixed; 2 if the flags are wrong.")]
 #[command(mut_arg("engine", |arg| arg.long_help(engine_help("auto"))))]
@@ -95,14 +96,16 @@ impl DoctorArgs {
 }
 
 async fn check_node(run: RunSpec, workload: Option<WorkloadKind>) -> Vec<Finding> {
+    // The checks start a process, even of the node that the simulated engine has built in.
+    let run = RunSpec { engine: EngineKind::Embedded, ..run };
     let command = Programs::of_process().context("cannot find the program bench-cli");
     match command.and_then(|programs| programs.unchecked_node_command(&run)) {
         Ok(command) => {
             let started = node::check(&command, run.settings.node_count).await;
             let workload = workload.filter(|_| !started.is_fault());
-            let simulates = (!started.is_fault()).then(|| simulated_time(&command));
+            let simulates = (!started.is_fault()).then(|| simulated_time(&command, &run.settings));
             let mut findings = vec![started];
-            findings.extend(simulates);
+            findings.extend(simulates.into_iter().flatten());
             if let Some(workload) = workload {
                 findings.extend(node::check_workload(&command, workload).await);
             }
@@ -112,16 +115,17 @@ async fn check_node(run: RunSpec, workload: Option<WorkloadKind>) -> Vec<Finding
     }
 }
 
-/// Whether the node can run in simulated time. If not, runs take longer.
-fn simulated_time(node: &NodeCommand) -> Finding {
-    match probe::can_simulate().and_then(|()| probe::simulates(node)) {
+/// Whether the node can run in simulated time, and whether a seed repeats its runs there.
+fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
+    let note = |text: String| Finding { severity: Severity::Note, ..Finding::fine("clock", text) };
+    let machine = probe::can_simulate().map_err(|reason| format!("it cannot be simulated: {reason}"));
+    match machine.and_then(|()| probe::simulates_workload(node, settings)) {
         Ok(()) => {
-            Finding::fine("clock", "this node runs in simulated time; test --real-time uses the real one")
+            let text = "this node runs in simulated time; test --real-time uses the real one";
+            let notice = probe::address_notice().map(|notice| note(notice.to_owned()));
+            [Finding::fine("clock", text)].into_iter().chain(notice).collect()
         }
-        Err(reason) => {
-            let text = format!("this node runs in real time, since it cannot be simulated: {reason}");
-            Finding { severity: Severity::Note, ..Finding::fine("clock", text) }
-        }
+        Err(reason) => vec![note(format!("this node runs in real time, since {reason}"))],
     }
 }
 
@@ -130,7 +134,7 @@ fn simulated_time(node: &NodeCommand) -> Finding {
 fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Result<Vec<Finding>> {
     if let Some(EngineKind::Embedded | EngineKind::Simulated) = engine {
         // It refuses a --maelstrom that has no effect.
-        return args.choose(None).map(|_| Vec::new());
+        return args.choose(None, |_| None).map(|_| Vec::new());
     }
     let found = Places::of_process(args.maelstrom.clone()).find();
     let tools = tools::check(found.as_ref().ok().and_then(Option::as_ref));

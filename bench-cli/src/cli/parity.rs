@@ -116,7 +116,8 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
 impl ParityArgs {
     /// Sweeps the recorded strategies over the recorded timeouts. `None` if it was interrupted.
     fn sweep(&self, reference: &Reference) -> anyhow::Result<Option<Vec<RunRecord>>> {
-        let (engine, _) = self.engine.choose(Some(EngineKind::Embedded))?;
+        let on_engine = |engine| reference.sweep(engine, self.bin.clone()).ok();
+        let (engine, _) = self.engine.choose(Some(EngineKind::Embedded), on_engine)?;
         let mut spec = reference.sweep(engine, self.bin.clone())?;
         spec.grid.repetitions = self.repetitions.unwrap_or(spec.grid.repetitions);
         if let Some((csv, out)) = self.recorded.as_ref().zip(self.out.as_ref()) {

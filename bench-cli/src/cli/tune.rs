@@ -151,7 +151,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
 impl TuneArgs {
     fn spec(&self, directory: &Path) -> anyhow::Result<TuneSpec> {
         let resumed = (!self.force).then_some(directory);
-        let (mut file, why) = self.description.file(&self.settings, &self.limits, resumed)?;
+        let (mut file, choice) = self.description.file(&self.settings, &self.limits, resumed)?;
         let limits: Limits = match file.limits.as_slice() {
             [] => DEFAULT_LIMIT.parse().map_err(anyhow::Error::msg)?,
             [only] => *only,
@@ -169,7 +169,7 @@ impl TuneArgs {
         }
         choose_from(&mut file, &limits);
         let mut sweep = description::complete(file, directory, !self.force, description::random_seed)?;
-        self.description.engine.of_node(&mut sweep, why)?;
+        self.description.engine.of_node(&mut sweep, choice)?;
         if sweep.grid.repetitions < 2 {
             bail!(UsageError::new("--repetitions 1 is not enough for a check; give at least 2"));
         }
@@ -250,6 +250,8 @@ fn print_tally(found: &TuneResult) {
 
 /// Prints the best configuration, or that none meets the limits.
 fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCode {
+    let series = Series::group(&found.searched.records);
+    Warning::fallbacks(&series).iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
     if let Some(recommendation) = &found.recommended {
         print_recommendation(recommendation, &found.searched.spec, &spec.limits);
         println!("  all runs: {}", directory.join(CSV_FILE).display());
@@ -260,7 +262,6 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
         return ExitCode::FAILURE;
     }
     println!("no configuration reliably meets {}", spec.limits);
-    let series = Series::group(&found.searched.records);
     Warning::lateness(&series).iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
     for answer in advice::answers(
         &series,

@@ -54,11 +54,13 @@ pub struct Finished {
     pub is_slow_start: bool,
     /// The distribution of its stable latencies, if its history is there.
     pub distribution: Option<Distribution>,
+    /// Why it fell back from simulated to real time, if it did.
+    pub fallback: Option<String>,
 }
 
 impl From<Outcome> for Finished {
     fn from(outcome: Outcome) -> Finished {
-        Finished { outcome, timer_p99: None, is_slow_start: false, distribution: None }
+        Finished { outcome, timer_p99: None, is_slow_start: false, distribution: None, fallback: None }
     }
 }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::Status;
 use super::localized::{flag, time};
-use crate::spec::EngineKind;
+use crate::spec::{ClockKind, EngineKind};
 
 /// One field of a record.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -117,6 +117,7 @@ fields! {
     String: |text| Cell::Text(text.clone()), parse;
     Timestamp: |at| Cell::Text(to_the_second(*at)), time;
     EngineKind: |engine| engine.name().into(), parse;
+    ClockKind: |clock| clock.name().into(), parse;
     Status: |status| status.name().into(), parse;
 }
 

@@ -23,8 +23,8 @@ pub use crate::harness::checker::Validity;
 use crate::harness::checker::operation_latencies;
 use crate::harness::checker::set_full::Quantiles;
 use crate::harness::history::History;
-use crate::spec::RunSpec;
 use crate::spec::settings::{Settings, named};
+use crate::spec::{ClockKind, RunSpec};
 use crate::terminal::{count, were};
 pub use distribution::Distribution;
 pub use results::Figures;
@@ -53,6 +53,8 @@ pub struct Measured {
     pub timer_p99: Option<Duration>,
     /// Whether that is so late that latencies read too high, if the engine says.
     pub late: Option<bool>,
+    /// The clock that the run really had; `None` in rows from before it was recorded.
+    pub clock: Option<ClockKind>,
     /// The version of the engine; empty if it is not known.
     pub engine_version: String,
     /// The version of this program.
@@ -101,9 +103,20 @@ impl RunRecord {
         self.run.series()
     }
 
-    /// The engine with its version, where that is known.
+    /// The engine with its version, where that is known, and with the clock if the run fell back.
     pub fn engine(&self) -> String {
-        format!("{} {}", self.run.engine, self.measured.engine_version).trim_end().to_owned()
+        let engine = format!("{} {}", self.run.engine, self.measured.engine_version);
+        format!("{}{}", engine.trim_end(), self.fallback_suffix())
+    }
+
+    /// Whether the run was to be simulated, and ran in real time.
+    pub fn fell_back(&self) -> bool {
+        self.measured.clock.is_some_and(|clock| clock != self.run.engine.clock())
+    }
+
+    /// What follows the name of the engine if the run fell back; empty otherwise.
+    pub(crate) fn fallback_suffix(&self) -> &'static str {
+        if self.fell_back() { " (fell back to real time)" } else { "" }
     }
 
     /// The figures, whether they may be used or not.

@@ -52,6 +52,7 @@ pub(crate) fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
             distribution: None,
             timer_p99: Some(Duration::from_micros(90)),
             late: Some(false),
+            clock: None,
             engine_version: "0.1.0".to_owned(),
             bench_version: env!("CARGO_PKG_VERSION").to_owned(),
             host: "here".to_owned(),

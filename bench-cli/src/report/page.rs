@@ -64,7 +64,8 @@ pub fn page(report: &SweepReport<'_>) -> String {
 /// The series, engine and time of a sweep: a name that tells sweeps apart whatever their folders' names.
 pub(super) fn heading(records: &[RunRecord]) -> String {
     let subjects = first_names(&distinct(records.iter().map(RunRecord::series)), 4);
-    let engines = distinct(records.iter().map(|record| record.run.engine.to_string())).join(", ");
+    let engine = |record: &RunRecord| format!("{}{}", record.run.engine, record.fallback_suffix());
+    let engines = distinct(records.iter().map(engine)).join(", ");
     let began = records.iter().filter_map(|record| record.measured.started_at).min();
     // No line breaks within the time.
     let began = began.map(|at| at.strftime("%Y-%m-%d\u{a0}%H:%M\u{a0}UTC").to_string());

@@ -4,15 +4,7 @@ use std::time::Instant;
 
 use node::Time;
 
-/// Which clock a run has.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum ClockKind {
-    /// The real one: who waits for something waits as long as that takes.
-    #[default]
-    Real,
-    /// One that jumps to whatever happens next ([`simtime`]).
-    Simulated,
-}
+pub use crate::spec::engine::ClockKind;
 
 /// The clock of a run, which begins at [`Time::ZERO`].
 #[derive(Clone, Copy, Debug)]

@@ -18,16 +18,23 @@ pub fn flooding(nodes: usize) -> usize {
 /// simulated time would hardly advance.
 ///
 /// `requests` is the number of messages that nodes have got from clients: one for each operation.
-pub(super) fn refuse(nodes: usize, sent: u64, requests: u64) -> Result<(), RunError> {
+/// `busiest` names the node that sent the most.
+pub(super) fn refuse<'a>(
+    nodes: usize,
+    sent: u64,
+    requests: u64,
+    busiest: impl FnOnce() -> &'a str,
+) -> Result<(), RunError> {
     /// No shorter run is worth a word.
     const LEAST: u64 = 50_000;
     if sent < LEAST.max(10 * most_per_operation(nodes) as u64 * requests) {
         return Ok(());
     }
     let what = format!(
-        "the nodes sent {sent} messages to each other for {requests} requests of clients, and simulated time does not limit \
-         that. Do they answer answers? Only a message with a msg_id wants one. With --real-time, this machine's speed is \
-         the limit"
+        "the nodes sent {sent} messages to each other for {requests} requests of clients, most of all node {}, and \
+         simulated time does not limit that. Do they answer answers? Only a message with a msg_id wants one. With \
+         --real-time, this machine's speed is the limit",
+        busiest()
     );
     Err(RunError::Limit { what })
 }

@@ -47,8 +47,8 @@ pub enum RunError {
         /// What exceeds the limit.
         what: String,
     },
-    /// The nodes cannot run in simulated time.
-    #[error("this node cannot run in simulated time: {0}")]
+    /// A node cannot run in simulated time. The text names the node and the reason.
+    #[error("{0}")]
     NotSimulated(String),
     /// A signal ended the run.
     #[error("interrupted")]
@@ -84,6 +84,20 @@ fn is_exhausted(error: &io::Error) -> bool {
 }
 
 impl RunError {
+    /// The error of the simulation of the node `name`.
+    pub(super) fn of_node(name: &str, error: simtime::Error) -> RunError {
+        RunError::of_simulation(&format!("node {name}"), error)
+    }
+
+    fn of_simulation(subject: &str, error: simtime::Error) -> RunError {
+        match error {
+            simtime::Error::Start(error) => RunError::Io(error),
+            simtime::Error::NotSimulated(reason) => {
+                RunError::NotSimulated(format!("{subject} cannot run in simulated time: {reason}"))
+            }
+        }
+    }
+
     /// The error in short, with what the node wrote to stderr: for a line of a table.
     pub fn brief(&self) -> String {
         let (headline, tail) = match self {
@@ -113,10 +127,7 @@ impl RunError {
 
 impl From<simtime::Error> for RunError {
     fn from(error: simtime::Error) -> RunError {
-        match error {
-            simtime::Error::Start(error) => RunError::Io(error),
-            simtime::Error::NotSimulated(reason) => RunError::NotSimulated(reason),
-        }
+        RunError::of_simulation("a node", error)
     }
 }
 

@@ -6,6 +6,7 @@ use node::Time;
 use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
+use super::flood::OVERHEAD;
 use crate::harness::address::{Address, ClientId, NodeId};
 use crate::harness::checker::story::Story;
 use crate::harness::history::History;
@@ -13,7 +14,7 @@ use crate::harness::network::{Loss, Lost};
 use crate::harness::payload::Payload;
 use crate::harness::run::Run;
 
-/// How much text is kept, in bytes. Runs of the challenges have a tenth of that.
+/// How much memory the messages may take, in bytes. Runs of the challenges need a fifth of that.
 const MOST_BYTES: usize = 256 << 20;
 
 /// The messages of a run, in the order in which they were sent.
@@ -21,6 +22,8 @@ const MOST_BYTES: usize = 256 << 20;
 pub struct Journal {
     messages: Vec<Message>,
     others: Vec<Message<Address>>,
+    /// Lost messages, until the run is over.
+    lost: Vec<Message<Address>>,
     bytes: usize,
     /// Whether nothing more was read from some node.
     lacks_some: bool,
@@ -63,14 +66,31 @@ impl Journal {
         reply: Option<Arc<str>>,
     ) {
         let (sent, delivered) = (sent.as_nanos(), Some(delivered.as_nanos()));
-        self.add(Message { src, dest, sent, delivered, lost: None, body, reply });
+        let message = Message { src, dest, sent, delivered, lost: None, body, reply };
+        if self.reserve(&message) {
+            self.add(message);
+        }
+    }
+
+    /// Notes messages that nobody received, unless there are too many.
+    pub(super) fn lose<P>(&mut self, lost: impl IntoIterator<Item = Lost<P>>, text: impl Fn(P) -> Arc<str>) {
+        for Lost { src, dest, payload, sent, at, why } in lost {
+            let (sent, lost) = (sent.as_nanos(), Some((at.as_nanos(), why)));
+            let message =
+                Message { src, dest, sent, delivered: None, lost, body: text(payload), reply: None };
+            if self.reserve(&message) {
+                self.lost.push(message);
+            }
+        }
+    }
+
+    /// Counts the memory of a message, and returns whether there is room for it.
+    fn reserve(&mut self, message: &Message<Address>) -> bool {
+        self.bytes += OVERHEAD + message.body.len() + message.reply.as_ref().map_or(0, |reply| reply.len());
+        self.bytes <= MOST_BYTES
     }
 
     fn add(&mut self, message: Message<Address>) {
-        self.bytes += message.body.len() + message.reply.as_ref().map_or(0, |reply| reply.len());
-        if self.bytes > MOST_BYTES {
-            return;
-        }
         match (message.src, message.dest) {
             (Address::Node(src), Address::Node(_) | Address::Service(_)) => {
                 let Message { dest, sent, delivered, lost, body, reply, .. } = message;
@@ -83,10 +103,8 @@ impl Journal {
     /// Adds the messages that nobody received, puts all in order, and leaves out those of the set-up. To be
     /// called when the run is over.
     pub fn complete<P: Payload>(&mut self, run: &mut Run<P>, now: Time, text: impl Fn(P) -> Arc<str>) {
-        for Lost { src, dest, payload, sent, at, why } in run.take_lost(now) {
-            let (sent, lost) = (sent.as_nanos(), Some((at.as_nanos(), why)));
-            self.add(Message { src, dest, sent, delivered: None, lost, body: text(payload), reply: None });
-        }
+        self.lose(run.take_lost(now), text);
+        std::mem::take(&mut self.lost).into_iter().for_each(|message| self.add(message));
         let thread = |address: &mut Address| match address {
             Address::Client(client) => {
                 run.thread_of(*client).map(|thread| *client = ClientId(thread as u32)).is_some()

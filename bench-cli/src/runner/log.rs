@@ -23,6 +23,13 @@ pub struct Verbosity {
     pub receives: bool,
 }
 
+impl Verbosity {
+    /// Whether the terminal shows what nodes read or write.
+    pub(crate) fn shows_traffic(self) -> bool {
+        self.stderr || self.sends || self.receives
+    }
+}
+
 /// The line by which a sweep sees that the operations of a run begin.
 pub const OPERATIONS_BEGIN: &str = "All nodes are set up; operations begin";
 /// The same for the recovery. Maelstrom prints this line, too.
@@ -42,6 +49,8 @@ pub(super) struct Log {
     warnings: usize,
     last_warning: Option<String>,
     refused: Vec<(String, RefusedLine)>,
+    /// Lines for the terminal that wait for [`Log::release`].
+    held: Option<Vec<String>>,
 }
 
 impl Log {
@@ -52,7 +61,26 @@ impl Log {
             warnings: 0,
             last_warning: None,
             refused: Vec::new(),
+            held: None,
         })
+    }
+
+    /// Holds back the terminal's lines, unless the user follows the nodes' output, which has no limit.
+    pub(super) fn hold(&mut self) {
+        self.held = (!self.verbosity.shows_traffic()).then(Vec::new);
+    }
+
+    /// Shows the lines that were held back, and from now on each line at once.
+    pub(super) fn release(&mut self) {
+        self.held.take().into_iter().flatten().for_each(|line| self.show(&line));
+    }
+
+    fn show(&mut self, line: &str) {
+        match &mut self.held {
+            _ if self.verbosity.silent => {}
+            Some(held) => held.push(line.to_owned()),
+            None => println!("{line}"),
+        }
     }
 
     /// The last warning, if there was one.
@@ -97,16 +125,16 @@ impl Log {
     pub(super) fn warn(&mut self, text: &str) -> io::Result<()> {
         self.warnings += 1;
         self.last_warning = Some(text.to_owned());
-        if !self.verbosity.silent && self.warnings == WARNINGS_SHOWN + 1 {
-            println!("WARN further warnings are only in jepsen.log");
+        if self.warnings == WARNINGS_SHOWN + 1 {
+            self.show("WARN further warnings are only in jepsen.log");
         }
         self.write("WARN", text, self.warnings <= WARNINGS_SHOWN)
     }
 
     fn write(&mut self, level: &str, text: &str, is_shown: bool) -> io::Result<()> {
         let line = format!("{level} [{}] {text}", now());
-        if is_shown && !self.verbosity.silent {
-            println!("{line}");
+        if is_shown {
+            self.show(&line);
         }
         writeln!(self.file, "{line}")
     }

@@ -11,7 +11,7 @@
 //!            │  │       │            ├─────► lines, node_log, output_tail (its pipes)
 //!            │  │       │            └─────► simulated ──► simtime
 //!            │  └──► harness::run ◄── node_output ◄── json            (a node's lines)
-//!            └──► signals, log, lateness, journal
+//!            └──► signals, log, lateness, journal, flood
 //!  run ──► store: history, results, and the diagnosis for the terminal
 //! ```
 //!
@@ -26,6 +26,7 @@ pub mod endless;
 mod error;
 mod error_report;
 mod failures;
+mod flood;
 pub mod journal;
 pub mod json;
 pub mod lateness;
@@ -40,6 +41,7 @@ pub mod probe;
 mod process;
 pub mod program;
 mod refused;
+mod repetition;
 mod resends;
 mod signals;
 mod simulated;
@@ -68,6 +70,7 @@ pub use self::lateness::Lateness;
 pub use self::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS, Verbosity};
 pub use self::output_kill::OutputKill;
 pub use self::output_tail::OutputTail;
+pub(crate) use self::repetition::Repetition;
 pub use self::resends::HastyResends;
 pub use self::signals::CaughtSignals;
 
@@ -77,6 +80,11 @@ pub const FAILED_STATUS: u8 = 253;
 
 /// The file of a run with what this runner measured of itself, or how the run broke.
 pub const METRICS_FILE: &str = "embedded.edn";
+
+/// The file of a run that fell back from simulated to real time, with the reason.
+pub(crate) const FALLBACK_FILE: &str = "fallback.txt";
+
+const HISTORY_FILE: &str = "history.edn";
 
 /// The variable in which nodes that are killed find a directory for what must survive.
 pub const DATA_VARIABLE: &str = "DATA_DIR";
@@ -131,19 +139,42 @@ pub struct TestedRun {
     pub diagnosis: String,
 }
 
+/// A run that has ended, with or without results.
+#[derive(Debug)]
+pub(crate) struct ExecutedRun {
+    /// The specification, with the clock that the run really had.
+    pub spec: Spec,
+    /// Why the run fell back to real time, if it did.
+    pub fallback: Option<String>,
+    pub result: Result<TestedRun, RunError>,
+    /// The directory with the run's files, if there is one.
+    directory: Option<PathBuf>,
+}
+
 /// Executes one run and writes its files. Nodes that cannot run in simulated time run in real time instead.
 ///
 /// # Errors
 /// If the node cannot be run or dies, if files cannot be written, or if the run is interrupted. The store
 /// then has the history until that moment, but no `results.edn`.
 pub fn run(spec: &Spec) -> Result<TestedRun, RunError> {
-    match run_as_specified(spec) {
-        Err(RunError::NotSimulated(reason)) if spec.output_kill.is_none() => {
-            let notice = format!(" in real time, since this node cannot run in simulated time: {reason}");
-            run_once(&Spec { clock: ClockKind::Real, ..spec.clone() }, &notice)
-        }
-        result => result,
+    execute(spec, &mut |_| ()).result
+}
+
+/// Executes one run as [`run`] does, and reports which clock it had.
+///
+/// If simulated time is specified, calls `on_clock` as soon as the clock is certain, with the reason if the
+/// run falls back. The run's lines appear on the terminal after that call.
+pub(crate) fn execute(spec: &Spec, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
+    let (mut spec, mut fallback, mut directory) = (spec.clone(), None, None);
+    let mut result = run_once(&spec, None, &mut || on_clock(None), &mut directory);
+    if let Err(RunError::NotSimulated(reason)) = &result
+        && spec.output_kill.is_none()
+    {
+        on_clock(Some(reason));
+        (spec.clock, fallback) = (ClockKind::Real, Some(reason.clone()));
+        result = run_once(&spec, fallback.as_deref(), &mut || (), &mut directory);
     }
+    ExecutedRun { spec, fallback, result, directory }
 }
 
 /// The same for nodes that must run in simulated time, if that is specified.
@@ -151,23 +182,48 @@ pub fn run(spec: &Spec) -> Result<TestedRun, RunError> {
 /// # Errors
 /// As for [`run`], and if the nodes cannot run in simulated time.
 pub fn run_as_specified(spec: &Spec) -> Result<TestedRun, RunError> {
-    allow_open_files();
-    run_once(spec, "")
+    run_once(spec, None, &mut || (), &mut None)
 }
 
-fn run_once(spec: &Spec, notice: &str) -> Result<TestedRun, RunError> {
+/// Executes the run by the specified clock. Calls `on_simulated` once a simulated run cannot fall back any
+/// more. Sets `directory` once the history is there.
+fn run_once(
+    spec: &Spec,
+    fallback: Option<&str>,
+    on_simulated: &mut dyn FnMut(),
+    directory: &mut Option<PathBuf>,
+) -> Result<TestedRun, RunError> {
+    allow_open_files();
     let store = store::Store::create(&spec.directory, spec.settings.workload)?;
     let spec = &with_data_folder(spec, &store)?;
     let mut log = log::Log::create(&store.file("jepsen.log"), spec.verbosity)?;
-    log.line(&format!("Running in {}{notice}", store.path().display()))?;
+    let is_simulated = spec.clock == ClockKind::Simulated;
+    // A sweep follows the phases of its runs by their lines.
+    if is_simulated && !orphans::is_marked() {
+        log.hold();
+    }
+    log.line(&format!("Running in {}", store.path().display()))?;
+    if let Some(reason) = fallback {
+        store.write(FALLBACK_FILE, reason)?;
+        log.quiet_line(&format!("Nodes run in real time, since {reason}"))?;
+    }
     let mut history = History::default();
-    let ran = driver::drive(spec, &store, &mut log, &mut history);
+    let signals = CaughtSignals::catch()?;
+    let ran = driver::drive(spec, &store, &mut log, &mut history, None);
     orphans::end_run(store.path());
+    // A signal may be the cause of any error, and must not be lost before the next run.
+    let ran = signals.arrived().map_or(ran, |signal| Err(RunError::Interrupted(signal)));
+    drop(signals);
     if let Err(error @ RunError::NotSimulated(_)) = ran {
         std::fs::remove_dir_all(store.path())?;
         return Err(error);
     }
-    store.write_with("history.edn", |out| history_file::write_edn(&history, out))?;
+    if is_simulated {
+        on_simulated();
+    }
+    log.release();
+    store.write_with(HISTORY_FILE, |out| history_file::write_edn(&history, out))?;
+    *directory = Some(store.path().to_owned());
     store.write_with("history.txt", |out| history_file::write_text(&history, out))?;
     if let Err(error) = &ran {
         log.quiet_line(&error.to_string())?;

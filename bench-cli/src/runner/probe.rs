@@ -15,7 +15,7 @@ use crate::harness::address::NodeId;
 use crate::harness::payload::Payload as _;
 use crate::harness::results::Plots;
 use crate::harness::workload::WorkloadKind;
-use crate::spec::settings::{Concurrency, Latency, LatencyDistribution, NodeCommand, Settings};
+use crate::spec::settings::{Concurrency, Latency, LatencyDistribution, NodeCommand, Settings, node_names};
 use crate::supervise::orphans;
 
 /// Starts the node as the first of nodes with these names. Returns how long it took to answer `init`.
@@ -80,6 +80,36 @@ pub fn simulates(node: &NodeCommand) -> Result<(), String> {
         Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
         _ => Ok(()),
     }
+}
+
+/// Whether a node can run in simulated time when it gets the first operations of a workload.
+///
+/// # Errors
+/// The reason why it cannot.
+pub(crate) fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(), String> {
+    // The second node shows the calls that only a message from another node causes.
+    let names = node_names(settings.node_count.clamp(1, 2));
+    let brief = Settings {
+        workload: settings.workload,
+        node_count: names.len(),
+        concurrency: Concurrency::PerNode(4),
+        rate: 20.0,
+        time_limit: Duration::from_secs(2),
+        ..Settings::default()
+    };
+    match start(node, &names, brief, ClockKind::Simulated, driver::drive_main_phase) {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
+        // The node may be written for another workload.
+        _ => simulates(node),
+    }
+}
+
+/// A notice if runs in simulated time may not repeat on this machine.
+pub(crate) fn address_notice() -> Option<&'static str> {
+    let notice = "address randomisation cannot be switched off here (personality(2) is refused), so a seed may not \
+                  repeat its run";
+    (!simtime::has_fixed_addresses()).then_some(notice)
 }
 
 /// A fault of a node on trial.

@@ -20,6 +20,14 @@ impl Store {
     /// Creates the directory of a run that starts now, and points `store/current` and `latest` at it, as
     /// Maelstrom does when a run starts.
     pub(super) fn create(directory: &Path, workload: WorkloadKind) -> io::Result<Store> {
+        let store = Store::create_unlinked(directory, workload)?;
+        store.link(&store.root, "current")?;
+        store.link_latest()?;
+        Ok(store)
+    }
+
+    /// Creates the directory of a run that starts now, and leaves the links as they are.
+    pub(super) fn create_unlinked(directory: &Path, workload: WorkloadKind) -> io::Result<Store> {
         let root = std::path::absolute(directory.join("store"))?;
         let runs = root.join(workload.name());
         fs::create_dir_all(&runs).map_err(|error| explain("create", &runs, &error))?;
@@ -36,8 +44,6 @@ impl Store {
         };
         let store = Store { root, path };
         fs::create_dir(store.file("node-logs"))?;
-        store.link(&store.root, "current")?;
-        store.link_latest()?;
         Ok(store)
     }
 

@@ -19,7 +19,27 @@ pub enum EngineKind {
 
 named!(EngineKind, "engine", Maelstrom => "maelstrom", Embedded => "embedded", Simulated => "simulated");
 
+/// Which clock a run has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ClockKind {
+    /// The machine's clock: waiting takes real time.
+    #[default]
+    Real,
+    /// A clock that jumps to the next event ([`simtime`]).
+    Simulated,
+}
+
+named!(ClockKind, "clock", Real => "real", Simulated => "simulated");
+
 impl EngineKind {
+    /// The clock of its runs, unless they fall back to real time.
+    pub const fn clock(self) -> ClockKind {
+        match self {
+            EngineKind::Simulated => ClockKind::Simulated,
+            EngineKind::Maelstrom | EngineKind::Embedded => ClockKind::Real,
+        }
+    }
+
     /// Whether a run can be repeated exactly, or at least with the same operations, by its seed.
     pub const fn takes_seed(self) -> bool {
         !matches!(self, EngineKind::Maelstrom)

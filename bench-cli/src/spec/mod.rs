@@ -34,7 +34,7 @@ pub mod template;
 pub mod value;
 
 pub use crate::harness::settings;
-pub use engine::EngineKind;
+pub use engine::{ClockKind, EngineKind};
 pub use limits::Limits;
 pub use names::Names;
 pub use node::Node;

@@ -157,6 +157,11 @@ impl Grid {
 }
 
 impl SweepSpec {
+    /// Fails if the engine or the node lacks a setting of the sweep.
+    pub(crate) fn ensure_settings_exist(&self) -> anyhow::Result<()> {
+        self.refuse_impossible(&self.outline()?)
+    }
+
     /// Refuses settings that the engine or the node does not have.
     pub(super) fn refuse_impossible(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
         let any = |is_such: fn(&Settings) -> bool| runs.iter().any(|run| is_such(&run.settings));

@@ -16,8 +16,8 @@ use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
 use tokio::process::{Child, Command};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
-use super::guard;
 use super::stop::{Stop, StopSignal};
+use super::{capabilities, guard};
 
 /// How long a group may take to end after SIGTERM: a JVM's shutdown hooks take a second or two.
 const GRACE: Duration = Duration::from_secs(5);
@@ -48,6 +48,7 @@ pub async fn supervise(
     mut stop: StopSignal,
     mut on_tick: impl FnMut() + Send,
 ) -> io::Result<Exit> {
+    capabilities::drop_sys_time()?;
     let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
     // Its drop ends the group on every way out, even a panic.
     let group = ProcessGroup::led_by(child.id().expect("nobody has waited for it"));

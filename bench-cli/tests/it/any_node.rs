@@ -109,10 +109,7 @@ while True:
     let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 10 --time-limit 4");
     let printed = stdout(&output);
     assert!(output.status.success(), "{printed}");
-    assert!(
-        printed.contains("in real time, since this node cannot run in simulated time: it looks"),
-        "{printed}"
-    );
+    assert!(printed.contains("cannot run in simulated time: it looks"), "{printed}");
     let sweep = |engine: &str| {
         let mut command = bench_cli();
         command.args(["sweep", "--dry-run", "-w", "echo", "--engine", engine, "--bin"]).arg(&bin);

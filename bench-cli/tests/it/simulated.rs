@@ -10,6 +10,8 @@ use bench_cli::spec::settings::Settings;
 use node::StrategyKind;
 use predicates::prelude::*;
 
+use crate::common::{Place, program, stderr, stdout};
+
 fn bench_cli() -> Command {
     Command::cargo_bin("bench-cli").expect("the binary")
 }
@@ -195,6 +197,33 @@ fn settings_without_simulated_time_are_refused() {
             .assert()
             .failure()
             .stderr(predicate::str::contains(reason));
+    }
+}
+
+#[test]
+fn auto_chooses_an_engine_that_accepts_the_sweep() {
+    let place = Place::new();
+    let maelstrom = place.path("maelstrom");
+    program(&maelstrom, "#!/bin/sh\necho '  --nemesis FAULTS  Faults to inject: partition'");
+    for (flags, has_maelstrom, engine) in [
+        ("--node-env A=1", false, "embedded"),
+        ("--node-args=--strategy=hub", false, "embedded"),
+        ("--noise busy", true, "simulated"),
+        ("--loss 0.1 --node-env A=1", true, "embedded"),
+        ("--nemesis kill --node-env A=1", true, "embedded"),
+        ("--node-env A=1", true, "maelstrom"),
+    ] {
+        let mut command =
+            place.bench(&["sweep", "--dry-run", "--batch-timeout", "100", "--repetitions", "1"]);
+        command.args(flags.split(' ')).envs(has_maelstrom.then_some(("MAELSTROM", &maelstrom)));
+        let output = command.output().unwrap();
+        let plan = stdout(&output);
+        let chosen = match () {
+            () if plan.contains("--real-time") => "embedded",
+            () if plan.contains("maelstrom test") => "maelstrom",
+            () => "simulated",
+        };
+        assert!(output.status.success() && chosen == engine, "{flags}: {plan}{}", stderr(&output));
     }
 }
 

@@ -84,6 +84,13 @@ impl Pipes {
     }
 }
 
+/// Whether programs run at the same addresses in each run. Some containers refuse personality(2).
+pub fn has_fixed_addresses() -> bool {
+    use nix::sys::personality::{self, Persona};
+
+    personality::set(Persona::ADDR_NO_RANDOMIZE).and_then(personality::set).is_ok()
+}
+
 /// Whether programs can be simulated here.
 ///
 /// # Errors

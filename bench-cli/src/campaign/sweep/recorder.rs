@@ -15,6 +15,7 @@ use crate::record::distribution::LatencyFile;
 use crate::record::{Measured, Outcome, RunRecord};
 use crate::report::explanation::EXPLANATION_FILE;
 use crate::report::run_page::RunPage;
+use crate::spec::ClockKind;
 use crate::spec::settings::{NodeCommand, node_names};
 
 /// Writes records, and reports them to the observer.
@@ -52,7 +53,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
         let leaves_files = job.run.engine.leaves_files(&job.run.node);
         let kept = !leaves_files || self.options.keep.keeps(completed.finished.outcome.status());
-        let mut measured = self.measured(completed);
+        let mut measured = self.measured(job, completed);
         measured.attempts += self.tried[index];
         if leaves_files && kept {
             let log = job.directory.strip_prefix(&self.options.directory).unwrap_or(&job.directory);
@@ -62,6 +63,13 @@ impl<O: Observer> Events for Recorder<'_, O> {
         if kept && !record.is_ok() && record.figures().is_some() {
             explain(&job.directory, &job.name, &record)
                 .unwrap_or_else(|error| log::warn!("run {} has no explanation: {error:#}", job.name));
+        }
+        // Once for a sweep; its summary counts all such runs.
+        if let Some(reason) = &completed.finished.fallback
+            && !self.records.iter().any(RunRecord::fell_back)
+        {
+            let name = &job.name;
+            self.observer.on(Event::Warned(&format!("warning: {name} ran in real time, since {reason}")))?;
         }
         // Only a plot needs it, so the sweep continues without it.
         if let Some(file) = &mut self.latencies
@@ -90,8 +98,8 @@ impl<O: Observer> Events for Recorder<'_, O> {
 
 impl<O> Recorder<'_, O> {
     /// The measurements of a run.
-    fn measured(&self, completed: &Completed) -> Measured {
-        let Finished { outcome, timer_p99, distribution, .. } = &completed.finished;
+    fn measured(&self, job: &Job, completed: &Completed) -> Measured {
+        let Finished { outcome, timer_p99, distribution, fallback, .. } = &completed.finished;
         Measured {
             status: outcome.status(),
             reason: Outcome::reason(outcome).to_owned(),
@@ -99,6 +107,7 @@ impl<O> Recorder<'_, O> {
             distribution: distribution.clone(),
             timer_p99: *timer_p99,
             late: timer_p99.map(|_| completed.is_late),
+            clock: Some(if fallback.is_some() { ClockKind::Real } else { job.run.engine.clock() }),
             engine_version: self.engine_version.clone(),
             host: host(),
             bench_version: VERSION.to_owned(),

@@ -420,7 +420,7 @@ impl Tuner<'_> {
             return Ok(Check::Interrupted);
         }
         let is_cut = ended.records.len() < sweep.grid.repetitions as usize;
-        for warning in Warning::lateness(&Series::group(&ended.records)) {
+        for warning in Warning::timing(&Series::group(&ended.records)) {
             observer.on(Event::Warned(&format!("warning: {warning}")))?;
         }
         let is_elsewhere = sweep.engine != self.outlook.engine;

@@ -9,7 +9,7 @@ use node::StrategyKind;
 
 use super::challenges;
 use super::display::AxisArgs;
-use super::engine::EngineArgs;
+use super::engine::{EngineArgs, EngineReason};
 use super::limits::LimitArgs;
 use super::settings::SettingsArgs;
 use crate::campaign::sweep::folder;
@@ -161,12 +161,12 @@ impl DescriptionArgs {
         resumes: bool,
         default_seed: impl FnOnce() -> u64,
     ) -> anyhow::Result<(SweepSpec, String)> {
-        let (file, why) = self.file(settings, limits, resumes.then_some(directory))?;
+        let (file, choice) = self.file(settings, limits, resumes.then_some(directory))?;
         let mut spec = complete(file, directory, resumes, default_seed)?;
         if let Some(described) = self.spec.as_ref().filter(|_| self.node.program.bin.is_none()) {
             refuse_another_directory(&spec, described)?;
         }
-        let why = self.engine.of_node(&mut spec, why)?;
+        let why = self.engine.of_node(&mut spec, choice)?;
         Ok((spec, why))
     }
 
@@ -180,7 +180,7 @@ impl DescriptionArgs {
         settings: &SettingsArgs,
         limits: &LimitArgs,
         resumed: Option<&Path>,
-    ) -> anyhow::Result<(SpecFile, String)> {
+    ) -> anyhow::Result<(SpecFile, EngineReason)> {
         let file = match &self.spec {
             Some(path) if path.is_dir() => SpecFile::read(&path.join(SPEC_FILE))?,
             Some(path) => SpecFile::read(path)?,
@@ -188,10 +188,11 @@ impl DescriptionArgs {
         };
         let challenge = self.challenge.clone().unwrap_or_default();
         let mut file = file.overlaid(challenge).overlaid(self.flags(settings, limits));
-        let described = file.engine.or_else(|| folder::engine_in(resumed?));
-        let (engine, why) = self.engine.choose(described)?;
+        let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
+        let (engine, reason) =
+            self.engine.choose_for_folder(file.engine, resumed.and_then(folder::engine_in), on_engine)?;
         file.engine = Some(engine);
-        Ok((file, why))
+        Ok((file, reason))
     }
 
     /// What the flags say.

@@ -6,10 +6,13 @@ use std::path::PathBuf;
 use anyhow::ensure;
 use clap::Args;
 
+use crate::campaign::sweep::refuse_impossible;
 use crate::cli::usage::{UsageError, one_of};
 use crate::engine::locate::Places;
 use crate::engine::programs::Programs;
+use crate::preflight::maelstrom;
 use crate::runner::probe;
+use crate::spec::settings::Faults;
 use crate::spec::{EngineKind, Node, SweepSpec};
 
 /// The flags that choose the engine.
@@ -28,7 +31,8 @@ pub struct EngineArgs {
 pub(crate) fn engine_help(default: &str) -> String {
     format!(
         "What executes the runs: `maelstrom`; bench-cli in simulated time (`simulated`) or in real time (`embedded`); or \
-         `auto`, which is Maelstrom if it is found, else simulated time if the node can run in it, else real time.\n\n\
+         `auto`, which is Maelstrom if it is found, else simulated time if the node can run in it, else real time. `auto` \
+         skips an engine that lacks a setting of the sweep.\n\n\
          [default: {default}]"
     )
 }
@@ -43,51 +47,92 @@ const ENGINES: [(&str, EngineChoice); 4] = [
     ("simulated", Some(EngineKind::Simulated)),
 ];
 
+/// Why a sweep has its engine.
+#[derive(Debug)]
+pub(crate) struct EngineReason {
+    text: String,
+    source: EngineSource,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum EngineSource {
+    Flag,
+    Description,
+    /// The runs that the sweep's folder has already.
+    EarlierRuns,
+    Auto,
+}
+
 impl EngineArgs {
     /// The engine, and why it is this one. `described` is what a description says where no flag says
-    /// otherwise.
+    /// otherwise. `on_engine` returns the sweep for an engine, or `None` if there is no such sweep.
     ///
     /// # Errors
     /// If it is Maelstrom, and that is not found, or `--maelstrom` names what the engine does not use.
-    pub(crate) fn choose(&self, described: Option<EngineKind>) -> anyhow::Result<(EngineKind, String)> {
-        let asked = self.engine.unwrap_or(described);
-        if let Some(kind @ (EngineKind::Embedded | EngineKind::Simulated)) = asked {
-            let useless = || format!("--maelstrom has no effect with --engine {kind}; leave it out");
-            ensure!(self.maelstrom.is_none(), UsageError::new(useless()));
-            let why = if self.engine.is_some() { "as --engine says" } else { "as in sweep.toml" };
-            return Ok((kind, why.to_owned()));
-        }
-        match Places::of_process(self.maelstrom.clone()).find()? {
-            Some(launcher) => Ok((EngineKind::Maelstrom, launcher.shown)),
-            None if asked.is_some() || self.maelstrom.is_some() => {
-                // Says what is missing, and where it was looked for.
-                self.programs()?.maelstrom().map(|launcher| (EngineKind::Maelstrom, launcher.shown))
+    pub(crate) fn choose(
+        &self,
+        described: Option<EngineKind>,
+        on_engine: impl Fn(EngineKind) -> Option<SweepSpec>,
+    ) -> anyhow::Result<(EngineKind, EngineReason)> {
+        self.choose_for_folder(described, None, on_engine)
+    }
+
+    /// The same for a folder with runs of the engine `earlier`, which `auto` keeps.
+    ///
+    /// # Errors
+    /// As for [`EngineArgs::choose`].
+    pub(crate) fn choose_for_folder(
+        &self,
+        described: Option<EngineKind>,
+        earlier: Option<EngineKind>,
+        on_engine: impl Fn(EngineKind) -> Option<SweepSpec>,
+    ) -> anyhow::Result<(EngineKind, EngineReason)> {
+        let asked = self.engine.unwrap_or(described).or(earlier);
+        let source = match asked {
+            _ if self.engine.flatten().is_some() => EngineSource::Flag,
+            None => EngineSource::Auto,
+            _ if asked == earlier => EngineSource::EarlierRuns,
+            _ => EngineSource::Description,
+        };
+        let (kind, text) = match asked {
+            Some(kind @ (EngineKind::Embedded | EngineKind::Simulated)) => {
+                let useless = || format!("--maelstrom has no effect with --engine {kind}; leave it out");
+                ensure!(self.maelstrom.is_none(), UsageError::new(useless()));
+                let why = if source == EngineSource::Flag { "as --engine says" } else { "as in sweep.toml" };
+                (kind, why.to_owned())
             }
-            None => {
-                let why = "there is no Maelstrom in MAELSTROM, on PATH or in ./maelstrom".to_owned();
-                Ok(match probe::can_simulate() {
-                    Ok(()) => (EngineKind::Simulated, why),
-                    Err(reason) => (EngineKind::Embedded, format!("{why}, and no simulated time: {reason}")),
-                })
-            }
-        }
+            None if self.maelstrom.is_none() => auto(on_engine)?,
+            _ => (EngineKind::Maelstrom, self.programs()?.maelstrom()?.shown),
+        };
+        Ok((kind, EngineReason { text, source }))
     }
 
     /// Checks that a sweep's own node can run in simulated time. If nobody asked for that, it runs in real
     /// time otherwise. Returns why the engine is this one.
     ///
     /// # Errors
-    /// If the node cannot run on the engine that was asked for.
-    pub(crate) fn of_node(&self, spec: &mut SweepSpec, why: String) -> anyhow::Result<String> {
+    /// If the node cannot run on the engine that was asked for, or that its settings need.
+    pub(crate) fn of_node(&self, spec: &mut SweepSpec, chosen: EngineReason) -> anyhow::Result<String> {
         if spec.engine != EngineKind::Simulated || spec.node == Node::Bundled {
-            return Ok(why);
+            return Ok(chosen.text);
         }
         let run = spec.first_run()?;
         let node = self.programs()?.unchecked_node_command(&run)?;
-        let Err(reason) = probe::simulates(&node) else { return Ok(why) };
-        let reason = format!("this node cannot run in simulated time: {reason}");
-        ensure!(self.engine.flatten().is_none(), UsageError::new(format!("{reason}; use --engine embedded")));
+        let probed = match chosen.source {
+            // Another engine could not resume the sweep. Its runs fall back one by one.
+            EngineSource::EarlierRuns => Ok(()),
+            EngineSource::Flag | EngineSource::Description => probe::simulates(&node),
+            EngineSource::Auto => probe::simulates_workload(&node, &run.settings),
+        };
+        let Err(reason) = probed else { return Ok(chosen.text) };
+        ensure!(
+            chosen.source != EngineSource::Flag,
+            UsageError::new(format!("{reason}; use --engine embedded"))
+        );
         spec.engine = EngineKind::Embedded;
+        let lacking =
+            || UsageError::new(format!("{reason}; but only simulated time has --noise, so leave it out"));
+        ensure!(spec.ensure_settings_exist().is_ok(), lacking());
         Ok(reason)
     }
 
@@ -105,4 +150,41 @@ impl EngineArgs {
     pub(crate) fn programs(&self) -> anyhow::Result<Programs> {
         Ok(Programs::of_process()?.with_maelstrom(self.maelstrom.clone()))
     }
+}
+
+/// The first of Maelstrom, simulated time and real time that exists here and accepts the sweep.
+fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(EngineKind, String)> {
+    let accepted = |engine| {
+        on_engine(engine)
+            .filter(|spec| spec.ensure_settings_exist().is_ok() && refuse_impossible(spec).is_ok())
+    };
+    let [simulated, embedded] = [EngineKind::Simulated, EngineKind::Embedded].map(&accepted);
+    let why = match Places::of_process(None).find()? {
+        None => "there is no Maelstrom in MAELSTROM, on PATH or in ./maelstrom".to_owned(),
+        // No engine accepts the sweep, and the error will say why.
+        Some(launcher) if simulated.is_none() && embedded.is_none() => {
+            return Ok((EngineKind::Maelstrom, launcher.shown));
+        }
+        Some(launcher) => match accepted(EngineKind::Maelstrom) {
+            None => "Maelstrom lacks a setting of this sweep".to_owned(),
+            Some(spec) => {
+                let runs = spec.outline()?;
+                let faults = Faults::of(runs.iter().flat_map(|run| run.settings.nemesis.faults.kinds()));
+                match maelstrom::lacks(&launcher, faults) {
+                    Some(finding) => finding.text,
+                    None => return Ok((EngineKind::Maelstrom, launcher.shown)),
+                }
+            }
+        },
+    };
+    Ok(match (simulated, embedded) {
+        (None, Some(_)) => {
+            (EngineKind::Embedded, format!("{why}, and the simulated engine lacks a setting of this sweep"))
+        }
+        (Some(_), None) => (EngineKind::Simulated, why),
+        _ => match probe::can_simulate() {
+            Ok(()) => (EngineKind::Simulated, why),
+            Err(reason) => (EngineKind::Embedded, format!("{why}, and no simulated time: {reason}")),
+        },
+    })
 }

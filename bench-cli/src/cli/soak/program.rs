@@ -13,7 +13,7 @@ use crate::campaign::soak::program::{EndedSearch, FoundFailure, Search, SearchSt
 use crate::cli::flags::challenges;
 use crate::cli::output::typed;
 use crate::cli::signals;
-use crate::cli::test::{NodeFailure, command, explained, settings_of, write_page};
+use crate::cli::test::{NodeFailure, command, explained, settings_of, show_repeat, write_page};
 use crate::cli::usage::UsageError;
 use crate::harness::workload::WorkloadKind;
 use crate::runner::{self, DATA_VARIABLE, RunError, Spec, TestedRun};
@@ -61,12 +61,14 @@ pub(super) fn run(args: &SoakArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     );
     println!("{}\n", sizes(&found));
     let spec = search.spec(&found.smallest.trial, Path::new("."));
-    let result = runner::run_as_specified(&spec);
-    println!("{}", problem(&spec, &result));
-    if let Ok(finished) = &result
+    let run = runner::execute(&spec, &mut |fallback| {
+        fallback.inspect(|reason| println!("Nodes run in real time, since {reason}\n"));
+    });
+    println!("{}", problem(&run.spec, &run.result));
+    if let Ok(finished) = &run.result
         && !finished.stories.is_empty()
     {
-        println!("\nMessage by message: {}", write_page(&spec, finished)?.display());
+        println!("\nMessage by message: {}", write_page(&run.spec, finished)?.display());
     }
     if let Some(name) = &args.challenge
         && let Some(latency) = slower(&found.smallest.trial.settings, &search.settings)
@@ -75,11 +77,11 @@ pub(super) fn run(args: &SoakArgs, bin: &Path) -> anyhow::Result<ExitCode> {
             "\nChallenge {name} has {latency}, unlike this run; test --challenge {name} shows whether it fails, too."
         );
     }
-    if !found.is_like(result) {
+    if !found.is_like_run(&run.result) {
         println!("\nWARN This run failed twice, and then passed: the node depends on more than the seed.");
     }
-    println!("\nTo repeat this run: {}", command(&spec, &typed::program()));
-    Ok(ExitCode::FAILURE)
+    let interrupted = show_repeat(&run, &command(&run.spec, &typed::program()));
+    Ok(interrupted.map_or(ExitCode::FAILURE, |_| ExitCode::from(signals::INTERRUPTED)))
 }
 
 /// Searches for a run that breaks a node, as `bench-cli soak` does with these flags, for use in a Rust
@@ -108,8 +110,8 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
     let Some(found) = ended.found else { return Ok(()) };
     let folder = tempfile::tempdir().map_err(|error| NodeFailure(error.to_string()))?;
     let spec = search.spec(&found.smallest.trial, folder.path());
-    let result = runner::run_as_specified(&spec);
-    Err(NodeFailure::of_run(&problem(&spec, &result), &spec, folder))
+    let run = runner::execute(&spec, &mut |_| ());
+    Err(NodeFailure::of_run(&problem(&run.spec, &run.result), &run, folder))
 }
 
 /// The search that these flags ask for.

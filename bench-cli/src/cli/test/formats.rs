@@ -5,13 +5,16 @@ use std::time::Instant;
 use clap::ValueEnum;
 use serde_json::{Value as Json, json};
 
-use super::{CRASHED, PlannedTest, command, explained, write_page};
+use super::{
+    CRASHED, PlannedTest, command, explained, interrupted_status, repeat_advice, with_address_notice,
+    write_page,
+};
 use crate::harness::checker::Validity;
 use crate::harness::checker::story::Moment;
 use crate::harness::history::History;
 use crate::markup::escape;
 use crate::report::run_page;
-use crate::runner::{self, FAILED_STATUS, RunError, Spec, TestedRun};
+use crate::runner::{self, ClockKind, ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun};
 use crate::spec::command::PROGRAM;
 
 /// How a test prints its result.
@@ -38,6 +41,11 @@ struct Tested {
     operations: Vec<Json>,
     directory: Option<String>,
     repeat: String,
+    /// Whether `repeat` repeats the run; `None` for a run that passed.
+    repetition: Option<Repetition>,
+    clock: ClockKind,
+    /// Why the run fell back to real time.
+    fallback: Option<String>,
 }
 
 /// Executes tests until a run fails, and prints all results. Returns the exit status.
@@ -46,9 +54,14 @@ pub(super) fn print(tests: &[PlannedTest]) -> u8 {
     for (test, mut spec) in tests.iter().flat_map(|test| test.runs().map(move |spec| (test, spec))) {
         spec.verbosity.silent = true;
         let began = Instant::now();
-        let mut tested = Tested::new(test, &spec);
-        match runner::run(&spec) {
-            Ok(finished) => tested.describe(test, &spec, &finished),
+        let run = runner::execute(&spec, &mut |fallback| {
+            if fallback.is_none() {
+                with_address_notice(|notice| eprintln!("warning: {notice}"));
+            }
+        });
+        let mut tested = Tested::new(test, &run);
+        match &run.result {
+            Ok(finished) => tested.describe(test, &run.spec, finished),
             Err(RunError::Interrupted(signal)) => return 128 + signal.as_raw() as u8,
             Err(error) => {
                 tested.status = if error.is_runners() { FAILED_STATUS } else { CRASHED };
@@ -61,6 +74,10 @@ pub(super) fn print(tests: &[PlannedTest]) -> u8 {
         }
         tested.seconds = began.elapsed().as_secs_f64();
         let status = tested.status;
+        tested.repetition = (status != 0).then(|| run.check_repetition());
+        if let Some(status) = tested.repetition.and_then(interrupted_status) {
+            return status;
+        }
         all.push(tested);
         if status != 0 {
             break;
@@ -75,9 +92,16 @@ pub(super) fn print(tests: &[PlannedTest]) -> u8 {
 }
 
 impl Tested {
-    fn new(test: &PlannedTest, spec: &Spec) -> Tested {
+    fn new(test: &PlannedTest, run: &ExecutedRun) -> Tested {
         let words: Vec<_> = test.arguments.iter().map(|word| word.to_string_lossy()).collect();
-        Tested { name: words.join(" "), seed: spec.seed, repeat: command(spec, PROGRAM), ..Tested::default() }
+        Tested {
+            name: words.join(" "),
+            seed: run.spec.seed,
+            repeat: command(&run.spec, PROGRAM),
+            clock: run.spec.clock,
+            fallback: run.fallback.clone(),
+            ..Tested::default()
+        }
     }
 
     fn describe(&mut self, test: &PlannedTest, spec: &Spec, finished: &TestedRun) {
@@ -104,6 +128,11 @@ impl Tested {
     }
 
     fn json(&self) -> Json {
+        let repeats = match self.repetition {
+            Some(Repetition::Exact) => Some(true),
+            Some(Repetition::Differs | Repetition::RealTime) => Some(false),
+            Some(Repetition::Unchecked | Repetition::Interrupted(_)) | None => None,
+        };
         json!({
             "test": self.name,
             "seed": self.seed,
@@ -114,6 +143,9 @@ impl Tested {
             "explanation": self.explanation,
             "directory": self.directory,
             "repeat": self.repeat,
+            "repeats": repeats,
+            "clock": self.clock.name(),
+            "fallback": self.fallback,
         })
     }
 }
@@ -140,11 +172,15 @@ fn junit(all: &[Tested]) -> String {
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"bench-cli\" tests=\"{}\" failures=\"{failures}\">\n",
         all.len()
     );
-    for Tested { name, seconds, status, fault, explanation, repeat, .. } in all {
+    for Tested { name, seconds, status, fault, explanation, repeat, repetition, fallback, .. } in all {
         out += &format!("<testcase classname=\"bench-cli\" name=\"{}\" time=\"{seconds:.3}\">", text(name));
         if *status != 0 {
-            let body = format!("{explanation}\n\nTo repeat this run: {repeat}");
+            let advice = repeat_advice(repetition.unwrap_or(Repetition::Unchecked), repeat);
+            let body = format!("{explanation}\n\n{advice}");
             out += &format!("<failure message=\"{}\">{}</failure>", text(fault), text(&body));
+        }
+        if let Some(reason) = fallback {
+            out += &format!("<system-out>Nodes ran in real time, since {}</system-out>", text(reason));
         }
         out += "</testcase>\n";
     }
@@ -167,6 +203,7 @@ mod tests {
             operations: Vec::new(),
             directory: None,
             repeat: "bench-cli test".to_owned(),
+            ..Tested::default()
         };
         assert_eq!(tested.json()["fault"], "n0 wrote \"</failure>\"");
         let report = junit(&[tested]);

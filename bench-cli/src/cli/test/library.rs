@@ -6,9 +6,9 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use super::{EarlyExit, PlannedTest, command, explained, write_page};
+use super::{EarlyExit, PlannedTest, command, explained, repeat_advice, write_page};
 use crate::harness::checker::Validity;
-use crate::runner::{self, Spec};
+use crate::runner::{self, ExecutedRun, Repetition};
 use crate::spec::command::PROGRAM;
 
 /// Tests a node as `bench-cli test` does with these flags, for use in a Rust project's own tests.
@@ -40,18 +40,19 @@ fn test_program(bin: &Path, flags: &str) -> Result<(), NodeFailure> {
         let folder = tempfile::tempdir().map_err(|error| NodeFailure(error.to_string()))?;
         spec.directory = folder.path().to_owned();
         spec.verbosity.silent = true;
-        let problem = match runner::run(&spec) {
+        let run = runner::execute(&spec, &mut |_| ());
+        let problem = match &run.result {
             Ok(finished) if finished.validity == Validity::Valid => continue,
             Ok(finished) => {
-                let page = match write_page(&spec, &finished) {
+                let page = match write_page(&run.spec, finished) {
                     Ok(path) => format!("Message by message: {}", path.display()),
                     Err(error) => error.to_string(),
                 };
-                format!("{}\n\n{page}", explained(&spec, &finished))
+                format!("{}\n\n{page}", explained(&run.spec, finished))
             }
             Err(error) => error.to_string(),
         };
-        return Err(NodeFailure::of_run(&problem, &spec, folder));
+        return Err(NodeFailure::of_run(&problem, &run, folder));
     }
     Ok(())
 }
@@ -63,9 +64,16 @@ pub struct NodeFailure(pub(in crate::cli) String);
 
 impl NodeFailure {
     /// The problem of a run, with the command that repeats it. Keeps the folder with its files.
-    pub(in crate::cli) fn of_run(problem: &str, spec: &Spec, folder: TempDir) -> NodeFailure {
-        let (problem, command, folder) = (problem.trim(), command(spec, PROGRAM), folder.keep());
-        NodeFailure(format!("{problem}\nTo repeat it: {command}\nThe files of the run: {}", folder.display()))
+    pub(in crate::cli) fn of_run(problem: &str, run: &ExecutedRun, folder: TempDir) -> NodeFailure {
+        let fallback =
+            run.fallback.as_ref().map(|reason| format!("Nodes ran in real time, since {reason}\n"));
+        let command = command(&run.spec, PROGRAM);
+        let advice = match run.check_repetition() {
+            Repetition::Exact => format!("To repeat it: {command}"),
+            other => repeat_advice(other, &command),
+        };
+        let (fallback, problem, folder) = (fallback.unwrap_or_default(), problem.trim(), folder.keep());
+        NodeFailure(format!("{fallback}{problem}\n{advice}\nThe files of the run: {}", folder.display()))
     }
 }
 

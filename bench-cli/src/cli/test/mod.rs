@@ -1,7 +1,7 @@
 //! `bench-cli test`: runs a node as `maelstrom test` does, with its flags, files and exit statuses.
 //!
 //! This file is the whole way from the arguments to a verdict, from top to bottom: [`main`] finds out which
-//! runs there are, [`show`] executes them until one fails, and [`show_run`] hands one to [`runner::run`] and
+//! runs there are, [`show`] executes them until one fails, and [`show_run`] hands one to the [`runner`] and
 //! explains its outcome.
 
 mod flags;
@@ -12,12 +12,16 @@ mod outcome;
 use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::Once;
+use std::time::Duration;
 
 use clap::Parser as _;
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
 pub(super) use self::flags::TestArgs;
 use self::formats::TestFormat;
 pub use self::library::{NodeFailure, test_node};
+use self::outcome::repeat_advice;
 pub(super) use self::outcome::{command, explained, write_page};
 use super::check::{self, CheckArgs};
 use super::flags::challenges;
@@ -29,7 +33,9 @@ use crate::harness::workload::WorkloadKind;
 use crate::harness::{injected, latency};
 use crate::plot;
 use crate::report::run_page::{self, Sent};
-use crate::runner::{self, ClockKind, FAILED_STATUS, RunError, Spec, TestedRun};
+use crate::runner::{
+    self, ClockKind, ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun, probe,
+};
 use crate::spec::command::flags_unlike;
 use crate::spec::settings::{Fault, Settings};
 use crate::supervise::orphans;
@@ -159,19 +165,14 @@ fn show(tests: &[PlannedTest]) -> u8 {
         if let Some((_, flags)) = test.challenge.filter(|_| tests.len() > 1) {
             println!("Run {number} of {}: {flags}", tests.len());
         }
-        let Spec { clock, seed, .. } = &test.spec;
-        if *clock == ClockKind::Simulated {
-            println!("Nodes run in simulated time, seed {seed}. With --real-time, they run in real time.");
-        }
         for spec in test.runs() {
-            match show_run(&spec) {
-                Ok(finished) => match test.verdict(&finished) {
+            let run = execute(&spec);
+            match show_run(&run) {
+                Ok(finished) => match test.verdict(finished) {
                     Some((false, words)) => {
-                        println!(
-                            "\nTo repeat this run: {}\n\n{words}",
-                            test.command(&spec, &typed::program())
-                        );
-                        return Validity::Invalid.exit_status();
+                        let interrupted = show_repeat(&run, &test.command(&run.spec, &typed::program()));
+                        println!("\n{words}");
+                        return interrupted.unwrap_or(Validity::Invalid.exit_status());
                     }
                     passed => verdict = passed,
                 },
@@ -193,13 +194,63 @@ fn show(tests: &[PlannedTest]) -> u8 {
     0
 }
 
-/// Runs once, and shows the outcome. Returns the run if it is valid.
+/// Runs once. The first line of a run that was to be simulated says which clock it really has.
+fn execute(spec: &Spec) -> ExecutedRun {
+    let Spec { clock, seed, verbosity, .. } = spec;
+    let is_held = *clock == ClockKind::Simulated && !verbosity.shows_traffic();
+    let spinner = if is_held { spinner("Running") } else { ProgressBar::hidden() };
+    runner::execute(spec, &mut |fallback| {
+        spinner.finish_and_clear();
+        if let Some(reason) = fallback {
+            return println!("Nodes run in real time, since {reason}");
+        }
+        println!("Nodes run in simulated time, seed {seed}. With --real-time, they run in real time.");
+        with_address_notice(|notice| println!("WARN {notice}"));
+    })
+}
+
+/// Calls `show` if addresses are random on this machine, once for all runs.
+fn with_address_notice(show: impl FnOnce(&str)) {
+    static SHOWN: Once = Once::new();
+    SHOWN.call_once(|| probe::address_notice().map_or((), show));
+}
+
+/// Shows on a terminal that silent work is in progress, until it is dropped.
+fn spinner(message: &'static str) -> ProgressBar {
+    let style = ProgressStyle::with_template("{msg}, {elapsed}").expect("the template is well-formed");
+    let spinner = ProgressBar::no_length().with_style(style).with_finish(ProgressFinish::AndClear);
+    if !spinner.is_hidden() {
+        spinner.set_message(message);
+        spinner.enable_steady_tick(Duration::from_millis(500));
+    }
+    spinner
+}
+
+/// Checks whether `command` repeats the run, and prints it. Returns the exit status if a signal ended the
+/// check.
+pub(super) fn show_repeat(run: &ExecutedRun, command: &str) -> Option<u8> {
+    let spinner = spinner("Checking that the seed repeats this run");
+    let repetition = run.check_repetition();
+    spinner.finish_and_clear();
+    println!("\n{}", repeat_advice(repetition, command));
+    interrupted_status(repetition)
+}
+
+/// The exit status if a signal ended the check, as shells report it.
+fn interrupted_status(repetition: Repetition) -> Option<u8> {
+    let Repetition::Interrupted(signal) = repetition else { return None };
+    Some(128 + signal.as_raw() as u8)
+}
+
+/// Shows the outcome of a run. Returns the run if it is valid.
 ///
 /// # Errors
 /// The exit status of any other run.
-fn show_run(spec: &Spec) -> Result<TestedRun, u8> {
-    let repeat = || println!("\nTo repeat this run: {}", command(spec, &typed::program()));
-    let finished = match runner::run(spec) {
+fn show_run(run: &ExecutedRun) -> Result<&TestedRun, u8> {
+    let spec = &run.spec;
+    let mut interrupted = None;
+    let mut repeat = || interrupted = show_repeat(run, &command(spec, &typed::program()));
+    let finished = match &run.result {
         Ok(finished) => finished,
         Err(RunError::Interrupted(signal)) => {
             println!(
@@ -219,7 +270,7 @@ fn show_run(spec: &Spec) -> Result<TestedRun, u8> {
             return Err(128 + signal.as_raw() as u8);
         }
         Err(error) => {
-            let advice = match &error {
+            let advice = match error {
                 RunError::Launch { bin, .. } => usage::advice(&bin.to_string_lossy(), &spec.node.args),
                 _ if error.is_runners() => None,
                 _ => {
@@ -228,10 +279,10 @@ fn show_run(spec: &Spec) -> Result<TestedRun, u8> {
                 }
             };
             println!("The run broke: {}", advice.unwrap_or_else(|| error.to_string()));
-            return Err(if error.is_runners() { FAILED_STATUS } else { CRASHED });
+            return Err(interrupted.unwrap_or(if error.is_runners() { FAILED_STATUS } else { CRASHED }));
         }
     };
-    show_results(spec, &finished);
+    show_results(spec, finished);
     let verdict = match finished.validity {
         Validity::Valid => "Everything looks good! ヽ(‘ー`)ノ",
         Validity::Unknown => "Errors occurred during analysis, but no anomalies found. ಠ~ಠ",
@@ -243,7 +294,7 @@ fn show_run(spec: &Spec) -> Result<TestedRun, u8> {
     println!("\n\n{verdict}");
     match finished.validity {
         Validity::Valid => Ok(finished),
-        other => Err(other.exit_status()),
+        other => Err(interrupted.unwrap_or(other.exit_status())),
     }
 }
 

@@ -10,7 +10,7 @@ use super::settings_of;
 use crate::edn::Value;
 use crate::report::explanation;
 use crate::report::run_page::{self, RunPage, Sent};
-use crate::runner::{ClockKind, Spec, TestedRun, endless};
+use crate::runner::{ClockKind, Repetition, Spec, TestedRun, endless};
 use crate::spec::command::{PROGRAM, flags_unlike};
 use crate::spec::run::BATCH_TIMEOUT_VARIABLE;
 use crate::spec::settings::{Settings, node_names};
@@ -128,6 +128,22 @@ pub fn on_screen(results: &str, directory: &Path) -> String {
     let (first, last) = (lines[..FIRST].join("\n"), lines[lines.len() - LAST..].join("\n"));
     let file = directory.join("results.edn");
     format!("{first}\n … {} more lines are in {}\n{last}", lines.len() - FIRST - LAST, file.display())
+}
+
+/// Offers the command of a failed run. Promises that it repeats the run only if a second run has shown that.
+pub(super) fn repeat_advice(repetition: Repetition, command: &str) -> String {
+    let caveat = match repetition {
+        Repetition::Exact => return format!("To repeat this run: {command}"),
+        Repetition::Differs => {
+            "WARN This run does not repeat: a second run with the same seed had another history. Likely causes are \
+             rdrand, files or caches on disk, and address randomisation."
+        }
+        Repetition::RealTime => "A run in real time does not repeat exactly, even with the same seed.",
+        Repetition::Unchecked | Repetition::Interrupted(_) => {
+            "No complete second run has checked that the seed repeats this run."
+        }
+    };
+    format!("{caveat}\nTo run this test again: {command}")
 }
 
 /// The command that repeats a run. `program` is what this one is called there.

@@ -14,7 +14,7 @@ use crate::harness::checker::{self, Outcomes, Stats, set_full};
 use crate::harness::history::History;
 use crate::harness::history_file;
 use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results};
-use crate::runner::{Broken, FAILED_STATUS, METRICS_FILE, on_one_line, unanswered};
+use crate::runner::{Broken, FAILED_STATUS, FALLBACK_FILE, METRICS_FILE, on_one_line, unanswered};
 use crate::spec::settings::Settings;
 
 /// How many bytes at the end of a log are searched for the reason of a failure.
@@ -53,6 +53,11 @@ impl RunFiles {
     /// What our runner wrote of itself; `None` for Maelstrom.
     fn metrics(&self) -> Option<edn::Value> {
         edn::parse(&self.text(METRICS_FILE)?).ok()
+    }
+
+    /// Why our runner fell back to real time, if it did.
+    pub(super) fn fallback(&self) -> Option<String> {
+        self.text(FALLBACK_FILE).map(|reason| on_one_line(&reason))
     }
 
     /// How our runner's run broke, if it did.

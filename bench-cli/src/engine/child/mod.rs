@@ -116,6 +116,8 @@ impl Engine {
         };
         let ended = supervise(command, request.deadline, stop, on_tick).await;
         orphans::end_run(&request.directory);
+        let files = RunFiles::of(request.directory.join(STORE_FOLDER).join("latest"));
+        let fallback = files.fallback();
         let status = match ended? {
             Exit::Ended(status) => status,
             Exit::Interrupted => return Ok(Err(Interrupted)),
@@ -124,11 +126,10 @@ impl Engine {
                     "killed after {} s without ending; --run-timeout sets another limit",
                     request.deadline.as_secs()
                 );
-                return Ok(Ok(Outcome::failed(Status::TimedOut, reason).into()));
+                return Ok(Ok(Finished { fallback, ..Outcome::failed(Status::TimedOut, reason).into() }));
             }
         };
         let output = exit_outcome::tail(&log)?;
-        let files = RunFiles::of(request.directory.join(STORE_FOLDER).join("latest"));
         let outcome = exit_outcome::of(status, &files, &output, &request.run.settings);
         let outcome = self.excused(outcome, &files, &request.run.settings);
         if outcome.status() != Status::Ok {
@@ -139,6 +140,7 @@ impl Engine {
             timer_p99: files.timer_p99(),
             is_slow_start: outcome.figures().is_none() && files.is_slow_start(&output),
             outcome,
+            fallback,
         }))
     }
 

@@ -133,7 +133,20 @@ impl<M: Clone> Network<M> {
         for dest in (0..self.inboxes.len() as u32).map(NodeId) {
             self.empty(now, dest, Loss::Ended);
         }
+        self.drain_lost()
+    }
+
+    /// Removes and returns the messages that got lost so far.
+    pub(crate) fn drain_lost(&mut self) -> Vec<Lost<M>> {
         std::mem::take(&mut self.lost)
+    }
+
+    /// The sender, receiver and content of each message that is on its way.
+    pub(crate) fn undelivered(&self) -> impl Iterator<Item = (Address, NodeId, &M)> {
+        (0..).map(NodeId).zip(&self.inboxes).flat_map(|(dest, inbox)| {
+            let messages = inbox.taken.iter().map(|(_, message)| message).chain(&inbox.waiting);
+            messages.map(move |message| (message.src, dest, &message.payload))
+        })
     }
 
     /// Loses everything that is on its way to a node.

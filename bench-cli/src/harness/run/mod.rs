@@ -218,6 +218,22 @@ impl<P: Payload> Run<P> {
         self.network.take_lost(now).into_iter().chain(self.services.take_lost(now)).collect()
     }
 
+    /// Removes and returns the messages that got lost so far.
+    pub(crate) fn drain_lost(&mut self) -> Vec<Lost<P>> {
+        self.network.drain_lost()
+    }
+
+    /// The sender, receiver and content of each message that is on its way to a node or a service.
+    pub(crate) fn undelivered(&self) -> impl Iterator<Item = (Address, Address, &P)> {
+        let to_nodes = self.network.undelivered().map(|(src, dest, body)| (src, Address::Node(dest), body));
+        to_nodes.chain(self.services.undelivered())
+    }
+
+    /// Estimates the memory of the services' keys and values, in bytes.
+    pub(crate) fn stored_bytes(&self) -> usize {
+        self.services.stored_bytes()
+    }
+
     /// A node has started. It receives the messages that others have already sent, and `init`.
     pub fn handle_started(&mut self, now: Time, node: NodeId) {
         let owner = if matches!(self.phase, RunPhase::Init(_)) {

@@ -27,6 +27,11 @@ struct Replica {
 }
 
 impl Eventual {
+    /// Each value of each replica with its key.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Json)> {
+        self.replicas.iter().flat_map(|replica| &replica.values).map(|(key, (_, value))| (key, value))
+    }
+
     /// Answers a request for this key.
     pub(super) fn handle(&mut self, key: String, request: &Object, rng: &mut RngStream) -> Option<Json> {
         let (source, dest) = (rng.index(self.replicas.len()), rng.index(self.replicas.len()));

@@ -77,6 +77,22 @@ impl Stores {
     }
 }
 
+/// Estimates the memory of an entry of a map, in bytes.
+fn entry_bytes((key, value): (&String, &Json)) -> usize {
+    // Nodes of a B-tree are about half full.
+    2 * size_of::<(String, Json)>() + key.len() + heap_bytes(value)
+}
+
+fn heap_bytes(value: &Json) -> usize {
+    match value {
+        Json::Null | Json::Bool(_) => 0,
+        Json::Number(number) => number.as_str().len().next_multiple_of(16),
+        Json::String(text) => text.len(),
+        Json::Array(items) => items.iter().map(|item| size_of::<Json>() + heap_bytes(item)).sum(),
+        Json::Object(fields) => fields.iter().map(entry_bytes).sum(),
+    }
+}
+
 /// A request that a service has taken from its queue.
 #[derive(Debug)]
 pub struct Served<P> {
@@ -120,6 +136,19 @@ impl<P: Payload> Services<P> {
             Address::Node(place) => Lost { dest: Address::Service(Service::ALL[place.index()]), ..lost },
             _ => lost,
         })
+    }
+
+    /// The sender, receiver and content of each request that is on its way.
+    pub(super) fn undelivered(&self) -> impl Iterator<Item = (Address, Address, &P)> {
+        let service = |queue: NodeId| Address::Service(Service::ALL[queue.index()]);
+        self.network.undelivered().map(move |(src, queue, payload)| (src, service(queue), payload))
+    }
+
+    /// Estimates the memory of all keys and values, in bytes.
+    pub(super) fn stored_bytes(&self) -> usize {
+        let Stores { linearizable, sequential, eventual, .. } = &self.stores;
+        let entries = linearizable.iter().chain(sequential.entries()).chain(eventual.entries());
+        entries.map(entry_bytes).sum()
     }
 
     /// When the next request is due.

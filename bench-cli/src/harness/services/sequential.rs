@@ -53,6 +53,11 @@ impl Sequential {
         Some(answer)
     }
 
+    /// Each retained value with its key.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Json)> {
+        self.versions.iter().flat_map(|(key, versions)| versions.iter().map(move |(_, value)| (key, value)))
+    }
+
     /// The state that is read for the state `chosen`. They differ when `chosen` is no longer retained.
     /// Maelstrom then wraps around in its ring of states, so a client that has been away may read any of
     /// them.

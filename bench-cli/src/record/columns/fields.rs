@@ -213,6 +213,11 @@ pub(super) fn operation_latencies() -> Vec<Column> {
     ]
 }
 
+/// The clock that the run really had.
+pub(super) fn clock() -> Column {
+    plain!("clock", "text", measured.clock)
+}
+
 /// Sets a value, unless the field is empty.
 fn optional<T: Field>(text: &str, set: impl FnOnce(T)) -> Result<(), String> {
     if text.is_empty() { Ok(()) } else { T::read(text).map(set) }

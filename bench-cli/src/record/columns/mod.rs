@@ -113,6 +113,7 @@ fn in_order(settings: &'static [Setting]) -> Vec<Column> {
     columns.extend(fields::later());
     columns.extend(settings.by_ref().take(6));
     columns.extend(fields::operation_latencies());
+    columns.push(fields::clock());
     columns.extend(settings);
     columns
 }

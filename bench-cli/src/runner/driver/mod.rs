@@ -5,7 +5,7 @@ mod node_output;
 mod output_kill;
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use node::Time;
 use rustix::event::Timespec;
@@ -18,6 +18,7 @@ use super::clock::Clock;
 use super::endless;
 use super::error::Refusal;
 use super::error::RunError;
+use super::flood::FloodGuard;
 use super::journal::Journal;
 use super::json::{self, Body};
 use super::lateness::Lateness;
@@ -59,21 +60,21 @@ pub(super) struct Ran {
 }
 
 /// Runs the nodes and the harness to the end of the run. `history` becomes that of the run, even if the run
-/// fails. No process of the run is left when this returns.
+/// fails. No process of the run is left when this returns. The run ends with an error at `deadline`.
 pub(super) fn drive(
     spec: &Spec,
     store: &Store,
     log: &mut Log,
     history: &mut History,
+    deadline: Option<Instant>,
 ) -> Result<Ran, RunError> {
     let mut driver = Driver::new(spec, store, log, Some(CaughtSignals::catch()?))?;
+    driver.deadline = deadline;
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);
     let output_tails = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
     driver.nodes.kill(driver.names.nodes());
-    // A signal at the very end must still end this process, and not be lost before the next run.
-    let outcome = outcome.and_then(|set_up| driver.check_signals().map(|()| set_up));
     let now = driver.now();
     let Driver { mut run, lateness, mut journal, .. } = driver;
     journal.complete(&mut run, now, |Body(text)| text);
@@ -119,6 +120,8 @@ struct Driver<'a> {
     clock: Clock,
     /// `None` if signals end this process.
     signals: Option<CaughtSignals>,
+    /// When to give the run up, by the real clock.
+    deadline: Option<Instant>,
     names: AddressBook,
     nodes: Nodes,
     /// When to launch which node.
@@ -128,6 +131,7 @@ struct Driver<'a> {
     /// How late messages were delivered that had waited for a timer.
     lateness: Vec<Duration>,
     journal: Journal,
+    flood: FloodGuard,
     log: &'a mut Log,
     /// How many events of the history have been logged.
     logged: usize,
@@ -154,12 +158,14 @@ impl<'a> Driver<'a> {
             run,
             clock: Clock::new(spec.clock),
             signals,
+            deadline: None,
             names: AddressBook::new(&spec.names),
             nodes: Nodes::new(count),
             launches: launch::schedule(count, spec.seed),
             starts: 0,
             lateness: Vec::new(),
             journal: Journal::default(),
+            flood: FloodGuard::new(count),
             log,
             logged: 0,
         })
@@ -183,7 +189,7 @@ impl<'a> Driver<'a> {
                 Host::Simulated { workers: self.nodes.workers(), start }
             }
         };
-        NodeProcess::start(&self.spec.node, &self.bin, log, host)
+        NodeProcess::start(self.names.of(node), &self.spec.node, &self.bin, log, host)
     }
 
     fn launch(&mut self, node: NodeId) -> Result<(), RunError> {
@@ -211,13 +217,18 @@ impl<'a> Driver<'a> {
                     self.nodes.kill(std::mem::take(&mut killed).into_iter());
                     self.launch(node)?;
                 }
-                ProcessAction::Pause => self.nodes.process(node).signal(now, Signal::STOP)?,
-                ProcessAction::Resume => self.nodes.process(node).signal(now, Signal::CONT)?,
+                ProcessAction::Pause => self.signal(now, node, Signal::STOP)?,
+                ProcessAction::Resume => self.signal(now, node, Signal::CONT)?,
             }
         }
         // All at once, as the nemesis kills them. Of what it does to a dead node, only a start needs its end.
         self.nodes.kill(killed.into_iter());
         Ok(())
+    }
+
+    fn signal(&mut self, now: Time, node: NodeId, signal: Signal) -> Result<(), RunError> {
+        let sent = self.nodes.process(node).signal(now, signal);
+        sent.map_err(|error| RunError::of_node(self.names.of(node), error))
     }
 
     /// Launches the nodes, and runs until the run is over or this is true of its phase. Returns how long the
@@ -280,7 +291,10 @@ impl<'a> Driver<'a> {
                 self.log.warn(&format!("{service} does not answer this request of {src}: {body}"))?;
             }
             let reply = answer.map(|answer| answer.0);
+            self.flood.count_served(reply.as_deref().map_or(0, str::len));
             self.journal.deliver((src, Address::Service(service)), (sent, now), payload.0, reply);
+            self.check_memory()?;
+            self.check_signals()?;
         }
         Ok(())
     }
@@ -301,7 +315,9 @@ impl<'a> Driver<'a> {
             if self.nodes.process(dest).send(now, id, &line) > CONGESTION {
                 self.run.pause(dest);
             }
+            self.flood.count_received(dest);
             self.journal.deliver((src, Address::Node(dest)), (sent, now), payload.0, None);
+            self.check_signals()?;
         }
         Ok(())
     }
@@ -312,9 +328,18 @@ impl<'a> Driver<'a> {
         self.give_ahead();
         let ready = self.nodes.advance(&mut self.clock, self.run.next_deadline().min(limit))?;
         self.check_signals()?;
+        if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
+            return Err(RunError::Limit { what: "the run has reached its deadline".to_owned() });
+        }
         if let Clock::Simulated(_) = self.clock {
             let counts = self.run.message_counts();
-            endless::refuse(self.spec.names.len(), counts.servers.sent, counts.request_delays.count)?;
+            let busiest = || self.names.of(self.flood.busiest(&self.names));
+            endless::refuse(
+                self.spec.names.len(),
+                counts.servers.sent,
+                counts.request_delays.count,
+                busiest,
+            )?;
         }
         for node in ready {
             if self.nodes.process(node).flush() == 0 {
@@ -322,6 +347,7 @@ impl<'a> Driver<'a> {
             }
             self.read_stdout(node)?;
             self.read_stderr(node)?;
+            self.check_signals()?;
         }
         self.check_alive(self.nodes.unread())
     }
@@ -350,6 +376,16 @@ impl<'a> Driver<'a> {
         signal.map_or(Ok(()), |signal| Err(RunError::Interrupted(signal)))
     }
 
+    /// Ends the run if the nodes' messages take too much memory.
+    fn check_memory(&mut self) -> Result<(), RunError> {
+        if !self.flood.is_audit_due() {
+            return Ok(());
+        }
+        // The journal has a limit, and the network's list of lost messages has none.
+        self.journal.lose(self.run.drain_lost(), |Body(text)| text);
+        self.flood.audit(&self.names, &self.run)
+    }
+
     fn read_stdout(&mut self, node: NodeId) -> Result<(), RunError> {
         let now = self.now();
         for line in self.nodes.process(node).read_stdout(now) {
@@ -360,6 +396,8 @@ impl<'a> Driver<'a> {
                 self.run.handle_unread(node);
                 break;
             }
+            self.check_memory()?;
+            self.check_signals()?;
         }
         if self.nodes.process(node).has_endless_line() {
             let (node, limit) = (self.names.of(node), LONGEST_LINE >> 20);
@@ -371,6 +409,7 @@ impl<'a> Driver<'a> {
 
     fn read_stderr(&mut self, node: NodeId) -> Result<(), RunError> {
         let (write, lines) = self.nodes.process(node).read_stderr(self.clock.now())?;
+        self.flood.count_stderr(&self.names, node, &lines)?;
         if self.log.verbosity.stderr && write == LogWrite::Complete {
             for line in lines {
                 self.log.line(&format!("{} stderr: {line}", self.names.of(node)))?;

@@ -1,12 +1,11 @@
 //! Handling of the lines that nodes write to stdout.
 
-use std::io;
-
 use node::Time;
 
 use super::Driver;
 use crate::harness::address::{Address, NodeId};
 use crate::harness::run::Unheard;
+use crate::runner::error::RunError;
 use crate::runner::failures::was_stopped;
 use crate::runner::json;
 use crate::runner::refused::RefusedLine;
@@ -15,7 +14,12 @@ pub(super) use crate::runner::refused::shortened;
 impl Driver<'_> {
     /// Sends a line that a node wrote over the network. Returns the reason if that cannot be done: as in real
     /// Maelstrom, nothing more is read from the node then.
-    pub(super) fn on_line(&mut self, now: Time, id: NodeId, line: &str) -> io::Result<Option<RefusedLine>> {
+    pub(super) fn on_line(
+        &mut self,
+        now: Time,
+        id: NodeId,
+        line: &str,
+    ) -> Result<Option<RefusedLine>, RunError> {
         let message = match json::parse_line(line) {
             Ok(message) => message,
             Err(problem) => return Ok(Some(RefusedLine::because(line, &problem))),
@@ -29,6 +33,7 @@ impl Driver<'_> {
         let Some(dest) = self.names.address(&message.dest) else {
             return Ok(Some(RefusedLine::Receiver(message.dest.into_owned(), shortened(line))));
         };
+        self.flood.count_sent(&self.names, id, dest, line.len())?;
         if let Address::Client(_) = dest {
             self.journal.deliver((Address::Node(id), dest), (now, now), message.body.0.clone(), None);
         }

@@ -15,7 +15,8 @@ impl Driver<'_> {
         let Some(kill) = &self.spec.output_kill else { return Ok(()) };
         for (node, process) in self.nodes.simulated() {
             if self.names.of(node) == kill.node {
-                process.kill_after(counts.then_some(kill.outputs))?;
+                let counted = process.kill_after(counts.then_some(kill.outputs));
+                counted.map_err(|error| RunError::of_node(&kill.node, error))?;
             }
         }
         Ok(())

@@ -21,7 +21,7 @@ use super::program::{self, Unrunnable};
 use super::refused::RefusedLine;
 use super::simulated::{SimulatedProcess, Start, Workers};
 use crate::spec::settings::NodeCommand;
-use crate::supervise::orphans;
+use crate::supervise::{capabilities, orphans};
 
 /// The longest line that is read as a message, in bytes. A read of ten million values fits.
 pub(super) const LONGEST_LINE: usize = 128 << 20;
@@ -94,11 +94,14 @@ impl Output {
 impl NodeProcess {
     /// Starts a node whose stderr goes to the file `log_path`.
     pub(super) fn start(
+        name: &str,
         node: &NodeCommand,
         bin: &Path,
         log_path: PathBuf,
         mut host: Host<'_>,
     ) -> Result<NodeProcess, RunError> {
+        // Before the first worker thread exists, which inherits the capabilities.
+        capabilities::drop_sys_time()?;
         // The mark names the run by a path inside its store.
         let mark = orphans::mark(&log_path);
         let log = NodeLog::open(log_path)?;
@@ -122,7 +125,7 @@ impl NodeProcess {
         });
         let execution = execution.map_err(|error| match error {
             simtime::Error::Start(error) => RunError::Launch { bin: bin.to_owned(), error },
-            simtime::Error::NotSimulated(reason) => RunError::NotSimulated(reason),
+            simtime::Error::NotSimulated(_) => RunError::of_node(name, error),
         })?;
         let (stdout, stderr) = Default::default();
         Ok(NodeProcess { execution, bin: bin.to_owned(), stdout, refused: None, stderr, log })
@@ -238,10 +241,10 @@ impl NodeProcess {
     }
 
     /// Sends a signal to the node and its child processes. A node that has just ended is noticed elsewhere.
-    pub(super) fn signal(&mut self, now: Time, signal: Signal) -> Result<(), RunError> {
+    pub(super) fn signal(&mut self, now: Time, signal: Signal) -> Result<(), simtime::Error> {
         match &mut self.execution {
-            Execution::Real(process) => Ok(process.signal(signal)?),
-            Execution::Simulated(process) => Ok(process.signal(now, signal)?),
+            Execution::Real(process) => process.signal(signal).map_err(simtime::Error::Start),
+            Execution::Simulated(process) => process.signal(now, signal),
         }
     }
 }

@@ -43,23 +43,16 @@ pub(super) fn needs_more_time(run: &TestedRun) -> bool {
 }
 
 impl Failure {
-    /// How a run with these settings failed, if it has.
-    ///
-    /// # Errors
-    /// If the run says nothing about the node.
-    pub(super) fn of(
-        run: Result<TestedRun, RunError>,
-        settings: &Settings,
-    ) -> Result<Option<Failure>, RunError> {
-        let of_kind = |kind| Ok(Some(Failure { kind, operations: 0, faults: 0 }));
+    /// How a run with these settings failed. `None` if it passed, or says nothing about the node.
+    pub(super) fn of(run: &Result<TestedRun, RunError>, settings: &Settings) -> Option<Failure> {
+        let of_kind = |kind| Some(Failure { kind, operations: 0, faults: 0 });
         let finished = match run {
             Ok(finished) if finished.validity == Validity::Invalid || finished.overlooked.is_some() => {
                 finished
             }
-            Ok(_) => return Ok(None),
             Err(RunError::Node { .. }) => return of_kind(FailureKind::Crash),
             Err(RunError::SetUp { .. }) => return of_kind(FailureKind::SetUp),
-            Err(error) => return Err(error),
+            Ok(_) | Err(_) => return None,
         };
         let time_limit = settings.time_limit.as_nanos() as u64;
         let is_operation =
@@ -73,9 +66,9 @@ impl Failure {
             () if is_invalid(":workload") || is_invalid(":availability") => FailureKind::Invalid,
             () if finished.overlooked.is_some() => FailureKind::Overlooked,
             // A type of operation never succeeded, which may be chance.
-            () => return Ok(None),
+            () => return None,
         };
-        Ok(Some(Failure { kind, operations, faults }))
+        Some(Failure { kind, operations, faults })
     }
 
     /// Whether a node crashed, or could not be set up.

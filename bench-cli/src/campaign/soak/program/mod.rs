@@ -209,7 +209,10 @@ impl Search {
         if is_slower && run.as_ref().is_ok_and(failure::needs_more_time) {
             return Ok(None);
         }
-        Failure::of(run, &spec.settings)
+        match Failure::of(&run, &spec.settings) {
+            None => run.map(|_| None),
+            failure => Ok(failure),
+        }
     }
 
     /// The trial as the runner has it, with its files in this directory.
@@ -242,7 +245,11 @@ fn scratch_folder() -> io::Result<TempDir> {
 impl FoundFailure {
     /// Whether a run fails like this one.
     pub fn is_like(&self, run: Result<TestedRun, RunError>) -> bool {
+        self.is_like_run(&run)
+    }
+
+    pub(crate) fn is_like_run(&self, run: &Result<TestedRun, RunError>) -> bool {
         let Failing { trial, failure } = &self.smallest;
-        Failure::of(run, &trial.settings).is_ok_and(|found| found.is_some_and(|found| found.is_like(failure)))
+        Failure::of(run, &trial.settings).is_some_and(|found| found.is_like(failure))
     }
 }

@@ -1,0 +1,164 @@
+//! Runs that fall back to real time or do not repeat, and what every output says of them.
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+
+use std::fs;
+use std::process::{Command, Output, Stdio};
+use std::time::{Duration, Instant};
+
+use bench_cli::spec::ClockKind;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value as Json;
+
+use crate::common::{Place, called, has_python, program, stderr, stdout};
+
+/// An echo node whose last instance executes `on_echo` before each reply.
+fn place_with_node(on_echo: &str) -> Option<Place> {
+    let place = has_python().then(Place::new)?;
+    let text = format!(
+        "#!/usr/bin/env python3
+import json, os, sys
+here = os.path.dirname(sys.argv[0])
+def compute():
+    # Only in simulated time, which keeps the run in real time cheap.
+    if 'TracerPid:\\t0' not in open('/proc/self/status').read():
+        open(here + '/computing', 'w').close()
+        while True:
+            pass
+for line in map(json.loads, sys.stdin):
+    body = line['body']
+    if body['type'] == 'init':
+        last = body['node_ids'][-1]
+    elif line['dest'] == last:
+        {on_echo}
+    body = {{'type': body['type'] + '_ok', 'in_reply_to': body['msg_id'], 'echo': body.get('echo')}}
+    print(json.dumps({{'src': line['dest'], 'dest': line['src'], 'body': body}}), flush=True)
+"
+    );
+    program(&place.path("node.py"), &text);
+    Some(place)
+}
+
+const TEST: &str = "test -w echo --node-count 2 --rate 20 --time-limit 1 --seed 1 --no-plots --bin node.py";
+const COMPUTES_AND_FAILS: &str = "compute(); body['echo'] = 'wrong'";
+
+fn command(place: &Place, line: &str) -> Command {
+    place.bench(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+fn run(place: &Place, line: &str) -> Output {
+    command(place, line).output().unwrap()
+}
+
+/// How many runs the store has, without the link `latest`.
+fn stored_runs(place: &Place) -> usize {
+    fs::read_dir(place.path("store/echo")).unwrap().count() - 1
+}
+
+#[test]
+fn a_test_that_falls_back_says_so_first_and_promises_no_repetition() {
+    let Some(place) = place_with_node(COMPUTES_AND_FAILS) else { return };
+    let output = run(&place, TEST);
+    let said = stdout(&output);
+    assert_eq!(output.status.code(), Some(1), "{said}");
+    assert!(said.starts_with("Nodes run in real time, since "), "{said}");
+    assert_eq!(said.matches("simulated time").count(), 1, "{said}");
+    assert_eq!(said.matches("Running in").count(), 1, "{said}");
+    let again = said.lines().find_map(|line| line.strip_prefix("To run this test again: "));
+    assert!(again.unwrap().ends_with("--real-time") && !said.contains("To repeat"), "{said}");
+    assert!(fs::read_to_string(place.path("store/latest/run.html")).unwrap().contains("--real-time"));
+    assert_eq!(stored_runs(&place), 1);
+}
+
+#[test]
+fn json_has_the_clock_of_a_test_that_fell_back() {
+    let Some(place) = place_with_node(COMPUTES_AND_FAILS) else { return };
+    let json: Json = serde_json::from_slice(&run(&place, &format!("{TEST} --format json")).stdout).unwrap();
+    assert!(json["clock"] == "real" && json["repeats"] == false, "{json}");
+    assert!(json["fallback"].as_str().unwrap().contains("cannot run in simulated time"), "{json}");
+    assert!(json["repeat"].as_str().unwrap().ends_with("--real-time"), "{json}");
+}
+
+#[test]
+fn a_signal_prevents_the_fallback() {
+    let Some(place) = place_with_node("compute()") else { return };
+    let child = command(&place, TEST).stdout(Stdio::piped()).spawn().unwrap();
+    let began = Instant::now();
+    while !place.path("computing").exists() && began.elapsed() < Duration::from_secs(30) {
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    let output = child.wait_with_output().unwrap();
+    let said = stdout(&output);
+    assert!(output.status.code() == Some(130) && !said.contains("in real time, since"), "{said}");
+}
+
+#[test]
+fn doctor_and_auto_predict_a_fallback_at_the_first_operation() {
+    let Some(place) = place_with_node("compute()") else { return };
+    let said = stdout(&run(&place, "doctor --engine simulated -w echo --bin node.py"));
+    assert!(said.contains("note  clock: this node runs in real time, since "), "{said}");
+    let planned = run(&place, "sweep --dry-run -w echo --bin node.py");
+    assert!(stdout(&planned).contains("--real-time"), "{}", stderr(&planned));
+}
+
+#[test]
+fn a_sweep_records_each_clock_and_warns_of_a_mixed_series() {
+    let Some(place) = place_with_node("os.environ['BATCH_TIMEOUT_MS'] == '2' and compute()") else { return };
+    let sweep = "sweep -w echo --bin node.py --out out --node-count 1 --time-limit 1s --rate 20 --latency 0 \
+                 --batch-timeout 1,2 --repetitions 1 --seed 1 --jobs 1";
+    let output = run(&place, &format!("{sweep} --engine simulated"));
+    assert!(output.status.success(), "{}", stderr(&output));
+    assert!(stderr(&output).contains("ran in real time, since "), "{}", stderr(&output));
+    let mut clocks: Vec<_> =
+        place.records().iter().map(|record| (record.batch_timeout_ms(), record.measured.clock)).collect();
+    clocks.sort_by_key(|(timeout, _)| *timeout);
+    assert_eq!(clocks, [(Some(1), Some(ClockKind::Simulated)), (Some(2), Some(ClockKind::Real))]);
+    let resumed = run(&place, &format!("{sweep} --engine auto"));
+    assert!(resumed.status.success(), "{}", stderr(&resumed));
+    let files =
+        ["out/summary.md", "out/report.html"].map(|name| fs::read_to_string(place.path(name)).unwrap());
+    let printed = [stdout(&output), stdout(&resumed), stderr(&run(&place, "compare out out"))];
+    for text in files.iter().chain(&printed) {
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(
+            text.contains("1 of 2 runs fell back to real time, so the series mixes two clocks"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_failed_test_promises_repetition_only_if_a_second_run_agrees() {
+    let reads_a_file =
+        "log = open(here + '/log', 'a'); body['echo'] = log.tell(); print(file=log, flush=True)";
+    for (on_echo, repeats) in [("body['echo'] = 'wrong'", true), ("sys.exit(3)", true), (reads_a_file, false)]
+    {
+        let Some(place) = place_with_node(on_echo) else { return };
+        let said = stdout(&run(&place, TEST));
+        assert_eq!(said.contains("To repeat this run: "), repeats, "{said}");
+        assert_eq!(said.contains("This run does not repeat"), !repeats, "{said}");
+        assert_eq!(stored_runs(&place), 1);
+        let latest = place.path("store/latest").canonicalize().unwrap();
+        assert!(said.contains(&format!("Running in {}", latest.display())), "{said}");
+    }
+}
+
+/// Docker's default seccomp profile refuses this argument of personality(2).
+#[test]
+fn random_addresses_get_a_notice() {
+    const REFUSE_PERSONALITY: &str = "import ctypes, os, struct, sys
+load_number, equals, result, personality, eperm, allow = 0x20, 0x15, 0x06, 135, 0x50001, 0x7fff0000
+code = [(load_number, 0, 0, 0), (equals, 0, 1, personality), (result, 0, 0, eperm), (result, 0, 0, allow)]
+code = ctypes.create_string_buffer(b''.join(struct.pack('HBBI', *one) for one in code))
+prctl, no_new_privs, seccomp = ctypes.CDLL(None).prctl, 38, 22
+assert prctl(no_new_privs, 1, 0, 0, 0) == 0
+assert prctl(seccomp, 2, struct.pack('HP', 4, ctypes.addressof(code)), 0, 0) == 0
+os.execv(sys.argv[1], sys.argv[1:])";
+    let Some(place) = place_with_node("pass") else { return };
+    for line in [&format!("{TEST} --test-count 2"), "doctor --engine simulated"] {
+        let mut python = Command::new("python3");
+        python.args(["-c", REFUSE_PERSONALITY, &called()]).args(line.split(' ')).current_dir(&place.0);
+        let said = stdout(&python.output().unwrap());
+        assert_eq!(said.matches("address randomisation cannot be switched off").count(), 1, "{said}");
+    }
+}
