@@ -8,6 +8,9 @@
 //! The launch times are not evenly spread. They also depend on the nodes' order, since the threads start in
 //! that order (except for the first node, which has more to set up). So this module replays whole recorded
 //! launches.
+//!
+//! These are the times of native programs. In simulated time, the runner's `startup` module adds the time
+//! that an interpreter or a virtual machine takes to start.
 
 use std::time::Duration;
 
