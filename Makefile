@@ -139,10 +139,12 @@ BASELINE ?=
 
 # More nodes to run: a file with the path of a program and its flags for `bench-cli test` on each line.
 NODES ?=
+# Only the nodes whose names contain one of these words, such as ONLY=erlang,gossip.py.
+ONLY ?=
 
 .PHONY: clocks
 clocks: ## Compare runs in simulated time with runs in real time, for the table in engines.md (about 10 minutes)
-	$(if $(NODES),NODES=$(abspath $(NODES))) $(CARGO) bench --locked -p bench-cli --bench clocks
+	$(if $(NODES),NODES=$(abspath $(NODES))) ONLY='$(ONLY)' $(CARGO) bench --locked -p bench-cli --bench clocks
 
 .PHONY: bench
 bench: ## Measure simulated runs and sweeps, the embedded runner and the node (about 10 minutes, on an idle machine)
