@@ -45,6 +45,8 @@ mod repetition;
 mod resends;
 mod signals;
 mod simulated;
+#[allow(dead_code)]
+mod startup;
 mod store;
 
 use std::path::PathBuf;
