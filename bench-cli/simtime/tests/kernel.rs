@@ -1,0 +1,131 @@
+//! The kernel is the specification: each case in `kernel/*.c` prints the same natively and simulated.
+//!
+//! `kernel/cases.h` says how to write a case.
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use simtime::{Program, Stream};
+
+/// Simulated nanoseconds after which a case counts as hanging. Longer than any time-out in the cases.
+const MAX_TIME: u64 = 120_000_000_000;
+
+/// Returns what a case prints under the kernel's clock, and how it ends.
+fn native(mut command: Command) -> String {
+    let output = command.stdin(Stdio::piped()).output().expect("a program that runs");
+    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{command:?} fails natively, {}:\n{stdout}{stderr}", output.status);
+    format!("{stdout}{stderr}{}\n", output.status)
+}
+
+/// Returns what a case prints under the simulated clock, and how it ends.
+fn simulated(command: Command) -> String {
+    let mut now = 0;
+    let mut program = Program::start(command, now, 1, false).expect("a simulated program");
+    let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+    let end = loop {
+        let outputs = match program.run(now) {
+            Ok(outputs) => outputs,
+            Err(error) => break format!("not simulated: {error}"),
+        };
+        for output in outputs {
+            match output.stream {
+                Stream::Stdout => stdout.extend(output.bytes),
+                Stream::Stderr => stderr.extend(output.bytes),
+            }
+        }
+        match (program.status(), program.next_deadline()) {
+            (Some(status), _) => break status.to_string(),
+            (None, None) => break "stuck".to_owned(),
+            (None, Some(deadline)) if deadline > MAX_TIME => break "hanging".to_owned(),
+            (None, Some(deadline)) => now = deadline,
+        }
+    };
+    format!("{}{}{end}\n", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr))
+}
+
+/// Lists the lines that differ, in pairs. Stops where the labels differ, as the lines no longer pair up.
+fn differences(native: &str, simulated: &str) -> String {
+    let mut text = String::new();
+    for (native, simulated) in native.lines().zip(simulated.lines()).filter(|(left, right)| left != right) {
+        match (native.rsplit_once(" => "), simulated.rsplit_once(" => ")) {
+            (Some((label, native)), Some((other, simulated))) if label == other => {
+                text += &format!("  {label}\n    native:    {native}\n    simulated: {simulated}\n");
+            }
+            _ => return format!("{text}  native:    {native}\n  simulated: {simulated}\n"),
+        }
+    }
+    text
+}
+
+/// Runs each case in a process of its own, so that one that is stuck or refused hides no other.
+fn compare(family: &str) {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{family}-{}", std::process::id()));
+    fs::create_dir_all(&folder).expect("a folder");
+    let program = folder.join(family);
+    let built = Command::new("cc")
+        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kernel"))
+        .args(["-Wall", "-Wextra", "-pthread", &format!("{family}.c"), "-lrt", "-o"])
+        .arg(&program)
+        .status();
+    assert!(built.expect("a C compiler").success());
+
+    let cases = Command::new(&program).output().expect("a list of cases").stdout;
+    assert!(!cases.is_empty(), "{family}.c lists no cases");
+    let mut report = String::new();
+    for case in String::from_utf8_lossy(&cases).lines() {
+        let command = || {
+            let mut command = Command::new(&program);
+            command.arg(case).env_clear().current_dir(&folder);
+            command
+        };
+        let (native, simulated) = (native(command()), simulated(command()));
+        if native != simulated {
+            report += &format!("{case}\n{}", differences(&native, &simulated));
+        }
+    }
+    assert!(report.is_empty(), "cases of {} differ from the kernel:\n{report}", program.display());
+    fs::remove_dir_all(folder).expect("a folder");
+}
+
+#[test]
+fn time() {
+    compare("time");
+}
+
+#[test]
+fn timer() {
+    compare("timer");
+}
+
+#[test]
+fn poll() {
+    compare("poll");
+}
+
+#[test]
+fn futex() {
+    compare("futex");
+}
+
+#[test]
+fn signal() {
+    compare("signal");
+}
+
+#[test]
+fn process() {
+    compare("process");
+}
+
+#[test]
+fn random() {
+    compare("random");
+}
+
+#[test]
+fn io() {
+    compare("io");
+}
