@@ -1,36 +1,41 @@
-//! Runs unmodified programs under a simulated clock: whatever they wait for takes no time.
+//! Runs unmodified programs under a simulated clock: whatever they wait for takes no real time.
 //!
-//! A [`Program`] is a program with all its processes and threads. It is told the time, handles everything
-//! that is due by then, and says when it will next act by itself. For the program, no time passes in between,
-//! however long it computes. With the same seed, and the same input at the same times, it writes the same
-//! output at the same times.
+//! A [`Program`] is a process with all its threads and descendants. The caller sets the time, the program
+//! handles everything that is due, and reports its next deadline. With the same seed, and the same input at
+//! the same times, it writes the same output at the same times.
+//!
+//! # Exact, or not at all
+//!
+//! Every system call is emulated, passed through because it involves neither time nor waiting, or
+//! unsupported. An unsupported call ends the simulation with [`Error::NotSimulated`], which names it. So does
+//! a passed call that blocks after all, and a thread that computes for [`LONGEST_COMPUTATION`] without a
+//! system call. The kernel is the specification: `tests/kernel` compares each emulated call with it.
+//!
+//! Computing takes no simulated time. Reading the clock takes about 0.1 µs, and a thread that polls is moved
+//! on in growing steps.
 //!
 //! # How it works
 //!
 //! | module | what it does |
 //! |---|---|
-//! | `filter` | The program runs under ptrace. A seccomp filter stops it only in calls that wait, or that ask for time or randomness. All others run at full speed. |
-//! | `clock`, `image` | Programs read the clock by functions that the kernel maps into each process (the vDSO). When a program starts, they are replaced by code that reads the simulated time. |
-//! | `tracees` | One thread runs at a time, until it waits. It is then held before its call, and woken as the kernel would do it: by other threads, files and deadlines. The seed decides which of several threads is next. |
-//! | `calls` | What each traced call does. |
-//! | `outputs` | The end of a program between two outputs. |
-//! | `system` | All unsafe code. |
+//! | `syscall` | The table of system calls, and a module of handlers for each family. |
+//! | `filter` | The seccomp filter, generated from the table. Passed calls run at full speed. |
+//! | `kernel` | Threads, processes, signals and timers. One thread runs at a time; all others are held in a ptrace-stop. |
+//! | `clock`, `image` | The clock is a page of shared memory. At `execve`, the vDSO is patched to read it. |
+//! | `tracee`, `memory`, `descriptor`, `procfs` | Access to a traced thread. |
+//! | `runtimes` | Shortcuts for language runtimes. |
+//! | `arch` | Registers and machine code. |
+//! | `sys` | All unsafe code. |
 //!
-//! # What is not simulated
-//!
-//! Computing takes no simulated time. These end the simulation with [`Error::NotSimulated`]: a thread that
-//! computes for [`LONGEST_COMPUTATION`] without waiting, POSIX timers, and futexes with priority inheritance.
-//! Time-outs of sockets are those of the real clock, and so is the processor's time stamp counter (`rdtsc`).
-//!
-//! # Other systems
-//!
-//! This needs Linux on x86-64, glibc, and a system that allows ptrace. [`check`] says whether it works here.
-//! For another processor, these need a second version: `registers`, `clock.s`, the jumps to it in `image`,
-//! and the numbers of calls that x86-64 alone has in `filter` and `calls`.
+//! This needs Linux 5.6 on x86-64, and permission to use ptrace. [`check`] says whether it works here.
 
 use std::io;
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")), allow(dead_code))]
+mod machine;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #[path = "linux/mod.rs"]
 mod platform;
@@ -38,10 +43,34 @@ mod platform;
 #[path = "unsupported.rs"]
 mod platform;
 
+pub use machine::{Machine, Schedule};
 pub use platform::{Program, check, has_fixed_addresses};
 
-/// A thread that uses the processor for so long without a call that waits seems to wait busily for something.
+/// The most processor time that a thread may use without a traced system call. After that, it probably spins
+/// on a variable that only another thread can change.
 pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);
+
+/// Returns how long an executable takes to start. The flag says whether the program has written to its
+/// standard output before.
+pub type StartupTime = Arc<dyn Fn(&Path, bool) -> Duration + Send + Sync>;
+
+/// How a [`Program`] starts.
+#[derive(Clone, Default)]
+pub struct Options {
+    /// The start time, in simulated nanoseconds.
+    pub now: u64,
+    /// Decides random numbers, the order of threads, and process IDs. Programs with consecutive seeds get
+    /// different process IDs.
+    pub seed: u64,
+    /// Whether to trace outputs, which is slower, and which [`Program::kill_after`] needs.
+    pub counts_outputs: bool,
+    /// The machine that the program shares with others.
+    pub machine: Machine,
+    /// Identifies the program on its machine. A restarted program keeps its index.
+    pub index: usize,
+    /// Delays each `execve`. Without it, programs start in no time.
+    pub startup_time: Option<StartupTime>,
+}
 
 /// Where a program writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,14 +81,14 @@ pub enum Stream {
     Stderr,
 }
 
-/// Something that a program has written.
+/// Bytes that a program has written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Output {
-    /// When, in nanoseconds of simulated time.
+    /// The time of the write, in simulated nanoseconds.
     pub at: u64,
-    /// Where.
+    /// The stream that was written to.
     pub stream: Stream,
-    /// What.
+    /// The bytes.
     pub bytes: Vec<u8>,
 }
 
@@ -69,7 +98,7 @@ pub enum Error {
     /// The program cannot be run at all.
     #[error("{0}")]
     Start(io::Error),
-    /// This system does not allow it, or the program does what cannot be simulated.
+    /// This system does not allow tracing, or the program does something that is not simulated.
     #[error("{0}")]
     NotSimulated(String),
 }

@@ -1,14 +1,14 @@
-//! Where no program can be simulated.
+//! The API on systems without a simulated clock.
 
 use std::process::{Command, ExitStatus};
 
-use crate::{Error, Output};
+use crate::{Error, Options, Output};
 
-/// There is none here.
+/// Uninhabited: no program can be started.
 #[derive(Debug)]
 pub enum Program {}
 
-/// Whether programs can be simulated here.
+/// Checks whether programs can be simulated here.
 ///
 /// # Errors
 /// Always.
@@ -16,7 +16,7 @@ pub fn check() -> Result<(), Error> {
     Err(Error::NotSimulated("it needs Linux on x86-64 with glibc".to_owned()))
 }
 
-/// Whether programs run at the same addresses in each run.
+/// Returns false: address space randomization stays on.
 pub fn has_fixed_addresses() -> bool {
     false
 }
@@ -24,6 +24,10 @@ pub fn has_fixed_addresses() -> bool {
 #[allow(missing_docs, clippy::missing_errors_doc)]
 impl Program {
     pub fn start(_: Command, _: u64, _: u64, _: bool) -> Result<Program, Error> {
+        Err(check().expect_err("there is no simulation here"))
+    }
+
+    pub fn with_options(_: Command, _: Options) -> Result<Program, Error> {
         Err(check().expect_err("there is no simulation here"))
     }
 

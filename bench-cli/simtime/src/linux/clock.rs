@@ -1,87 +1,97 @@
-//! The clock as a process reads it: two pages of memory that `image` maps into it.
+//! The simulated clock: shared memory that the tracer and all processes of a program read and advance.
+//!
+//! Simulated time counts nanoseconds from 0. The clocks of the program add an offset to it.
 
-use super::memory;
-use nix::unistd::Pid;
+use std::io;
+use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// The code that replaces the vDSO's functions: `clock.s`, assembled.
-pub const CODE: &[u8] = include_bytes!("clock.bin");
-/// Where its page is mapped. No program uses addresses that high, and few so low in the upper half.
-pub const ADDRESS: u64 = 0x6fff_f000_0000;
-/// The size of a page.
-pub const PAGE: u64 = 4096;
-/// The functions that are replaced, in the order of their entries in the code, which are 16 bytes apart.
-pub const FUNCTIONS: [&str; 5] =
-    ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time", "__vdso_getcpu", "__vdso_getrandom"];
+use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, ftruncate, memfd_create};
 
-/// The time of day when simulated time begins, in nanoseconds since 1970: midnight, 1 January 2026, UTC.
-pub const WALL: u64 = 1_767_225_600_000_000_000;
-/// What the monotonic clock says when simulated time begins, in nanoseconds: a machine that was started
-/// earlier.
-pub const UPTIME: u64 = 1_000_000_000_000;
+use super::sys::SharedWords;
 
-/// After so many reads of the clock at one time, a program seems to wait for time to pass.
-const FREE_READS: u64 = 1_000;
-/// Reads of the clock that are free make it at most so many nanoseconds later.
-const READ_AHEAD: u64 = 2 * FREE_READS;
+pub const SECOND: u64 = 1_000_000_000;
+/// The deadline of a wait without a timeout.
+pub const NEVER: u64 = u64::MAX;
+/// `CLOCK_REALTIME` at simulated time 0: midnight, 1 January 2026, UTC.
+pub const REALTIME_OFFSET: u64 = 1_767_225_600 * SECOND;
+/// `CLOCK_MONOTONIC` at simulated time 0, as on a machine that was booted earlier.
+pub const MONOTONIC_OFFSET: u64 = 1_000 * SECOND;
 
-/// The clock of one process. Its memory has the time since when reads have been counted, and their number.
-#[derive(Clone, Copy, Debug, Default)]
+/// The size of the shared memory. What the clock leaves is for the arguments of injected system calls.
+pub const SHARED_SIZE: u64 = 64 << 10;
+
+/// The indices of the shared words, as the code in `arch` uses them.
+const MONOTONIC: usize = 0;
+const READS: usize = 1;
+const EPOCH: usize = 2;
+const CPU: usize = 3;
+
+/// The time that a read of the clock takes, as on real hardware.
+const FAST_READ: u64 = 32;
+/// About one read in ten takes this much longer, as if an interrupt had come. Computing takes no time, so a
+/// calibration loop that doubles its work until it measures a microsecond would not end otherwise.
+const SLOW_READ: u64 = 1_024;
+
+/// The clock of one program. It never steps back.
 pub struct Clock {
-    base: u64,
+    file: OwnedFd,
+    shared: SharedWords<4>,
 }
 
 impl Clock {
-    /// Sets the clock of a process that has just got its pages.
-    pub fn start(process: Pid, now: u64) -> Clock {
-        memory::write(process, ADDRESS + PAGE, &[UPTIME + now, 0, WALL - UPTIME]);
-        Clock { base: now }
+    pub fn new(now: u64) -> io::Result<Clock> {
+        let file = memfd_create("simtime", MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING)?;
+        ftruncate(&file, SHARED_SIZE)?;
+        fcntl_add_seals(&file, SealFlags::SHRINK)?;
+        let clock = Clock { shared: SharedWords::map(&file)?, file };
+        clock.word(EPOCH).store(REALTIME_OFFSET - MONOTONIC_OFFSET, Relaxed);
+        clock.advance_to(now);
+        Ok(clock)
     }
 
-    /// Sets the clock, unless that would turn it back behind what the process has read. If the process waits
-    /// busily, time passes from its next read on.
-    pub fn set(&mut self, process: Pid, now: u64, waits_busily: bool) {
-        if now >= self.base + READ_AHEAD {
-            self.base = now;
-            memory::write(
-                process,
-                ADDRESS + PAGE,
-                &[UPTIME + now, if waits_busily { FREE_READS } else { 0 }],
-            );
-        }
+    fn word(&self, index: usize) -> &AtomicU64 {
+        &self.shared.words()[index]
     }
 
-    /// Reads the clock for a process, which takes as much time as if it did that itself.
-    pub fn tick(&self, process: Pid) -> u64 {
-        let [reads] = memory::read(process, ADDRESS + PAGE + 8).unwrap_or_default();
-        memory::write(process, ADDRESS + PAGE + 8, &[reads + 1]);
-        self.now(process) + reads.min(FREE_READS) + 1
+    /// Returns the path by which a traced process opens the shared memory.
+    pub fn path(&self) -> String {
+        format!("/proc/{}/fd/{}", std::process::id(), self.file.as_raw_fd())
     }
 
-    /// The time, which has passed only if the process has waited for that busily.
-    pub fn now(&self, process: Pid) -> u64 {
-        let [reads] = memory::read(process, ADDRESS + PAGE + 8).unwrap_or_default();
-        self.base + reads.saturating_sub(FREE_READS) * 1_000
+    pub fn now(&self) -> u64 {
+        self.word(MONOTONIC).load(Relaxed).saturating_sub(MONOTONIC_OFFSET)
+    }
+
+    pub fn advance_to(&self, time: u64) {
+        self.word(MONOTONIC).fetch_max(time.saturating_add(MONOTONIC_OFFSET), Relaxed);
+    }
+
+    /// Reads the clock on behalf of the running thread, at the cost of a slow read: this path is a trap.
+    pub fn tick(&self) -> u64 {
+        self.advance_to(self.now() + FAST_READ + SLOW_READ);
+        self.now()
+    }
+
+    /// Prepares the shared memory for the thread that runs next.
+    pub fn switch_to(&self, cpu: u32) {
+        self.word(READS).store(0, Relaxed);
+        self.word(CPU).store(cpu.into(), Relaxed);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
-
     use super::*;
 
     #[test]
-    fn the_code_is_the_assembled_source() {
-        let folder = std::env::temp_dir().join(format!("simtime-clock-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
-        let (object, binary) = (folder.join("clock.o"), folder.join("clock.bin"));
-        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/linux/clock.s");
-        let assembled = Command::new("as").args(["--64", source, "-o"]).arg(&object).status();
-        assert!(assembled.expect("binutils").success());
-        let copied =
-            Command::new("objcopy").args(["-O", "binary", "-j", ".text"]).args([&object, &binary]).status();
-        assert!(copied.expect("binutils").success());
-        assert_eq!(std::fs::read(&binary).unwrap(), CODE, "assemble clock.s again");
-        std::fs::remove_dir_all(folder).unwrap();
+    fn the_clock_never_steps_back() {
+        let clock = Clock::new(500).unwrap();
+        let read = clock.tick();
+        assert!(read > 500);
+        clock.advance_to(501);
+        assert_eq!(clock.now(), read);
+        clock.advance_to(SECOND);
+        assert_eq!(clock.now(), SECOND);
     }
 }

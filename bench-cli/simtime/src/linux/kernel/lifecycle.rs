@@ -1,0 +1,285 @@
+//! How processes and threads are created, call `execve`, and end.
+
+use std::os::unix::process::ExitStatusExt as _;
+use std::process::ExitStatus;
+
+use nix::libc;
+use nix::sys::ptrace;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use rand_chacha::rand_core::Rng as _;
+
+use super::Kernel;
+use super::stops::Next;
+use super::thread::{FutexKey, Resume, State, Thread, Wait};
+use super::timers::Notification;
+use crate::platform::clock::NEVER;
+use crate::platform::descriptor::DescriptorTable;
+use crate::platform::memory::{Memory, Ptr};
+use crate::platform::procfs::{self, Activity};
+use crate::platform::runtimes::GoRuntime;
+use crate::platform::syscall::types::Sigaction;
+use crate::platform::tracee::{self, Stop, TraceError};
+use crate::platform::{image, sys};
+
+/// A process of the program.
+pub struct Process {
+    pub pid: Pid,
+    pub parent: Option<Pid>,
+    /// See [`Tracee::code`](tracee::Tracee::code).
+    pub code: u64,
+    pub descriptors: DescriptorTable,
+    /// Whether signals may be pending for which no thread has been chosen.
+    pub has_new_signals: bool,
+    /// The thread that must run before the others, to take a signal.
+    pub signal_target: Option<Pid>,
+    /// The disposition of SIGSEGV, which a trapped read of the time stamp counter can reset.
+    pub segv_action: Option<Sigaction>,
+    pub cpu_time: u64,
+    pub children_cpu_time: u64,
+    pub next_timer_id: i32,
+    pub go: Option<GoRuntime>,
+}
+
+impl Process {
+    pub fn new(pid: Pid, descriptors: DescriptorTable) -> Process {
+        Process {
+            pid,
+            parent: None,
+            code: 0,
+            descriptors,
+            has_new_signals: false,
+            signal_target: None,
+            segv_action: None,
+            cpu_time: 0,
+            children_cpu_time: 0,
+            next_timer_id: 0,
+            go: None,
+        }
+    }
+}
+
+impl Kernel {
+    pub(super) fn add_process(&mut self, process: Process) -> i32 {
+        let id = self.ids.allocate(process.pid);
+        self.options.machine.set_owner(id, Some(self.options.index));
+        self.processes.push(process);
+        id
+    }
+
+    pub(super) fn add_thread(&mut self, thread: Thread) {
+        let tid = thread.tid;
+        self.threads.push(thread);
+        self.wake(tid, Resume::Continue);
+    }
+
+    pub(super) fn on_clone(&mut self, tid: Pid, is_vfork: bool) -> Result<Next, TraceError> {
+        let child = Pid::from_raw(ptrace::getevent(tid)? as i32);
+        // The child starts with SIGSTOP, which its first resumption discards.
+        tracee::expect_stop(child)?;
+        let Thread { pid, affinity, .. } = *self.thread(tid);
+        if std::fs::exists(format!("/proc/{pid}/task/{child}")).unwrap_or_default() {
+            self.ids.allocate(child);
+            self.add_thread(Thread { affinity, ..Thread::new(child, pid) });
+            self.process(pid).go.iter_mut().for_each(|go| go.on_new_thread(child));
+            return Ok(Next::Resume(0));
+        }
+        let Process { code, segv_action, .. } = *self.process(pid);
+        let descriptors = DescriptorTable::new(child).inspect_err(|_| self.kill_process(child))?;
+        let id = self.add_process(Process {
+            parent: Some(pid),
+            code,
+            segv_action,
+            ..Process::new(child, descriptors)
+        });
+        self.add_thread(Thread { affinity, ..Thread::new(child, child) });
+        if is_vfork {
+            self.enqueue(tid, State::Vforked(child), NEVER);
+            return Ok(Next::Schedule);
+        }
+        self.prepare_resume(tid, Resume::FinishClone(id))
+    }
+
+    /// Gives a thread the ID of its leader, as `execve` has done.
+    pub(super) fn become_leader(&mut self, tid: Pid) {
+        let pid = self.thread(tid).pid;
+        self.threads.retain(|thread| thread.tid != pid);
+        self.ids.release(tid);
+        self.thread(tid).tid = pid;
+    }
+
+    pub(super) fn on_exec(&mut self, pid: Pid) -> Result<Next, TraceError> {
+        self.threads.retain(|thread| thread.pid != pid || thread.tid == pid);
+        self.timers.retain(|timer| timer.pid != pid || !matches!(timer.notification, Notification::Posix(_)));
+        self.refusal.take_if(|refusal| self.threads.iter().all(|thread| thread.tid != refusal.tid));
+        tracee::step_syscall(pid)?;
+        self.load_image(pid)?;
+        self.release_vfork_parent(pid);
+        Ok(Next::Schedule)
+    }
+
+    /// Prepares a process that is stopped before the first instruction of a program.
+    pub(super) fn load_image(&mut self, pid: Pid) -> Result<(), TraceError> {
+        let mut random = [0; 16];
+        self.random.fill_bytes(&mut random);
+        let code = image::prepare(pid, &self.clock, random)?.code;
+        let process = self.process(pid);
+        (process.code, process.segv_action, process.go) = (code, None, GoRuntime::detect(pid));
+        let startup = self.options.startup_time.as_ref().and_then(|startup_time| {
+            let executable = std::fs::read_link(format!("/proc/{pid}/exe")).ok()?;
+            Some(startup_time(&executable, self.stdio.has_written_stdout).as_nanos() as u64)
+        });
+        match startup {
+            Some(startup @ 1..) => self.enqueue(pid, State::Starting, self.clock.now() + startup),
+            _ => self.wake(pid, Resume::Continue),
+        }
+        Ok(())
+    }
+
+    fn release_vfork_parent(&mut self, child: Pid) {
+        let parent =
+            self.threads.iter().find(|thread| matches!(thread.state, State::Vforked(pid) if pid == child));
+        if let Some(tid) = parent.map(|thread| thread.tid) {
+            self.wake(tid, Resume::FinishClone(self.ids.to_virtual(child.as_raw())));
+        }
+    }
+
+    fn siblings(&self, pid: Pid) -> Vec<Pid> {
+        self.threads
+            .iter()
+            .filter(|thread| thread.pid == pid && thread.tid != pid)
+            .map(|thread| thread.tid)
+            .collect()
+    }
+
+    fn remove_thread(&mut self, tid: Pid) {
+        self.threads.retain(|thread| thread.tid != tid);
+        self.ids.release(tid);
+    }
+
+    /// Collects threads that `execve` or a fatal signal has killed. Both wait for the tracer to do that.
+    pub(super) fn collect_killed_siblings(&mut self, pid: Pid, running: Pid) {
+        for tid in self.siblings(pid) {
+            if tid != running && matches!(tracee::try_wait(tid), Some(Stop::Exited(_))) {
+                self.refusal
+                    .iter_mut()
+                    .filter(|refusal| refusal.tid == tid)
+                    .for_each(|refusal| refusal.tid = running);
+                self.remove_thread(tid);
+            }
+        }
+    }
+
+    /// Handles a leader that is dead. Returns false if the whole process is exiting.
+    pub(super) fn on_leader_exit(&mut self, pid: Pid) -> bool {
+        let lives_on = self.siblings(pid).into_iter().any(|tid| procfs::activity(tid) == Activity::Stopped);
+        if lives_on {
+            self.enqueue(pid, State::Zombie, NEVER);
+            self.wake_changed_futexes();
+        }
+        lives_on
+    }
+
+    pub(super) fn on_thread_exit(&mut self, tid: Pid, status: i32) {
+        let pid = self.thread(tid).pid;
+        if tid == pid {
+            return self.on_process_exit(pid, status);
+        }
+        self.remove_thread(tid);
+        let is_last = self.siblings(pid).is_empty() && matches!(self.thread(pid).state, State::Zombie);
+        if libc::WIFSIGNALED(status) || is_last {
+            return self.reap(pid);
+        }
+        self.wake_changed_futexes();
+    }
+
+    /// Handles a thread that was killed while the tracer worked with it.
+    pub(super) fn on_killed(&mut self, pid: Pid, tid: Pid, status: Option<i32>) {
+        match status {
+            Some(status) if tid == pid => self.on_process_exit(pid, status),
+            _ => self.kill_process(pid),
+        }
+    }
+
+    /// Does the wake-ups of an exit: the kernel clears the word of `set_tid_address`, and marks robust futexes.
+    /// Its own wake-ups miss threads that the tracer holds.
+    fn wake_changed_futexes(&mut self) {
+        let has_changed = |thread: &&Thread| {
+            thread.futex().is_some_and(|futex| {
+                !matches!(futex.key, FutexKey::Private(..))
+                    && Memory(thread.tid).read(Ptr::<u32>::new(futex.address)) != Ok(futex.value)
+            })
+        };
+        let woken: Vec<Pid> = self.threads.iter().filter(has_changed).map(|thread| thread.tid).collect();
+        woken.into_iter().for_each(|tid| self.wake(tid, Resume::Return(0)));
+    }
+
+    /// Waits for all threads of a process that is exiting.
+    pub fn reap(&mut self, pid: Pid) {
+        // The leader is reported last.
+        for tid in self.siblings(pid) {
+            wait_for_exit(tid, || {});
+            self.remove_thread(tid);
+        }
+        // A thread that was killed as it was created is unknown, and would hold up its leader.
+        let status = wait_for_exit(pid, || {
+            let tasks = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+            let tids = tasks.filter_map(|task| task.file_name().to_str()?.parse().ok()).map(Pid::from_raw);
+            tids.filter(|tid| *tid != pid).for_each(|tid| _ = tracee::try_wait(tid));
+        });
+        self.on_process_exit(pid, status);
+    }
+
+    fn on_process_exit(&mut self, pid: Pid, status: i32) {
+        let Some(index) = self.processes.iter().position(|process| process.pid == pid) else { return };
+        let process = self.processes.remove(index);
+        self.threads.retain(|thread| thread.pid != pid);
+        self.timers
+            .retain(|timer| timer.pid != pid || matches!(timer.notification, Notification::File { .. }));
+        self.options.machine.set_owner(self.ids.to_virtual(pid.as_raw()), None);
+        if pid == self.root {
+            self.status = Some(ExitStatus::from_raw(status));
+        } else if status == 0 {
+            self.refusal.take_if(|refusal| refusal.tid == pid);
+        }
+        if let Some(parent) = process.parent.and_then(|parent| self.find_process(parent)) {
+            parent.children_cpu_time += process.cpu_time + process.children_cpu_time;
+        }
+        self.release_vfork_parent(pid);
+        self.wake_changed_futexes();
+        self.on_child_change();
+    }
+
+    /// Tells all processes that one has exited, stopped or continued. That may have raised SIGCHLD, or the
+    /// signal of `PR_SET_PDEATHSIG`.
+    pub fn on_child_change(&mut self) {
+        self.epoch += 1;
+        self.processes.iter_mut().for_each(|process| process.has_new_signals = true);
+        self.unblock_all(|thread| matches!(thread.state, State::Blocked(Wait::Child)));
+    }
+
+    pub fn kill_process(&mut self, pid: Pid) {
+        let _ = kill(pid, Signal::SIGKILL);
+        self.reap(pid);
+    }
+
+    /// Kills all processes, which get no chance to react.
+    pub fn kill(&mut self) {
+        self.refusal = None;
+        while let Some(pid) = self.processes.first().map(|process| process.pid) {
+            self.kill_process(pid);
+        }
+    }
+}
+
+/// Returns the wait status of a dying thread. Calls `on_tick` at each tick of the watchdog.
+fn wait_for_exit(tid: Pid, on_tick: impl Fn()) -> i32 {
+    loop {
+        match tracee::wait(tid) {
+            Some(Stop::Exited(status)) => return status,
+            Some(Stop::Vanished) => return libc::SIGKILL,
+            Some(_) => drop(sys::resume(tid, 0)),
+            None => on_tick(),
+        }
+    }
+}

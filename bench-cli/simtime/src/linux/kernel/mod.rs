@@ -1,0 +1,214 @@
+//! The part of the kernel that is simulated: which thread runs, what it waits for, and when it wakes.
+
+pub mod ids;
+mod lifecycle;
+mod polling;
+mod progress;
+mod scheduler;
+mod signals;
+mod stops;
+pub mod thread;
+pub mod timers;
+
+use std::io;
+use std::process::{Command, ExitStatus};
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use nix::sys::ptrace;
+use nix::unistd::Pid;
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::SeedableRng as _;
+use rustix::time::{ClockId, clock_gettime};
+use syscalls::Sysno;
+
+use self::ids::Ids;
+pub use self::lifecycle::Process;
+use self::progress::BusyPeriod;
+pub use self::stops::Next;
+use self::thread::Thread;
+use self::timers::Timer;
+use super::clock::{Clock, SECOND};
+use super::descriptor::DescriptorTable;
+use super::stdio::Stdio;
+use super::syscall::table::Profile;
+use super::tracee::{self, TraceError, Tracee};
+use super::watchdog::Watchdog;
+use super::{filter, runtimes, sys};
+use crate::{Error, Options};
+
+/// The simulated kernel of one program.
+pub struct Kernel {
+    pub options: Options,
+    pub clock: Clock,
+    pub stdio: Stdio,
+    /// In the order of their creation, so each leader comes before its other threads.
+    pub threads: Vec<Thread>,
+    pub processes: Vec<Process>,
+    pub timers: Vec<Timer>,
+    pub ids: Ids,
+    /// The program's random bytes. The scheduler has a stream of its own.
+    pub random: ChaCha8Rng,
+    /// The addresses of the program's Unix domain sockets.
+    pub bound_addresses: Vec<Vec<u8>>,
+    /// Only the receiving thread can poll a signalfd, so this switches off polling by the tracer.
+    pub has_signalfd: bool,
+    /// How many outputs the program may still make before it is killed.
+    pub outputs_left: Option<u64>,
+    pub refusal: Option<Refusal>,
+    /// The exit status of the first process.
+    pub status: Option<ExitStatus>,
+    /// Counts whatever may have changed the state of a descriptor: a thread has run, or the tracer did I/O.
+    pub epoch: u64,
+    root: Pid,
+    /// The caller's time. The clock may be slightly ahead, since reading it takes time.
+    now: u64,
+    /// Orders the run queue and the wait queues.
+    sequence: u64,
+    /// Counts the scheduler's random decisions at `now`.
+    decisions: u64,
+    /// The time up to which the running thread has been charged.
+    charged_until: u64,
+    busy: BusyPeriod,
+    _watchdog: Rc<Watchdog>,
+}
+
+/// A call that failed with `ENOSYS` although the real kernel has it. Most programs have another way.
+#[derive(Clone, Copy, Debug)]
+pub struct Refusal {
+    pub call: Sysno,
+    pub tid: Pid,
+    /// Whether the program has written to stdout since.
+    pub is_answering: bool,
+}
+
+impl Kernel {
+    /// Starts a program, and holds it before its first instruction.
+    pub fn start(mut command: Command, options: Options) -> Result<Kernel, Error> {
+        let watchdog = Watchdog::current().map_err(|error| Error::Start(error.into()))?;
+        let clock = Clock::new(options.now).map_err(Error::Start)?;
+        let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
+        let is_go = runtimes::is_go(command.get_program().as_ref());
+        sys::trace(&mut command, filter::program(Profile { is_go, counts_outputs: options.counts_outputs }));
+        // Files get their timestamps from the coarse clock.
+        let real = clock_gettime(ClockId::RealtimeCoarse);
+        options.machine.add_program(
+            options.index,
+            i128::from(real.tv_sec) * i128::from(SECOND) + i128::from(real.tv_nsec),
+        );
+        let root = Pid::from_raw(command.spawn().map_err(spawn_error)?.id() as i32);
+        // The command holds the program's ends of the pipes open.
+        drop(command);
+        let mut kernel = Kernel {
+            ids: Ids::new(options.seed),
+            random: ChaCha8Rng::seed_from_u64(options.seed),
+            now: options.now,
+            charged_until: options.now,
+            busy: BusyPeriod::default(),
+            options,
+            clock,
+            stdio,
+            threads: Vec::new(),
+            processes: Vec::new(),
+            timers: Vec::new(),
+            bound_addresses: Vec::new(),
+            has_signalfd: false,
+            outputs_left: None,
+            refusal: None,
+            status: None,
+            epoch: 0,
+            root,
+            sequence: 0,
+            decisions: 0,
+            _watchdog: watchdog,
+        };
+        kernel.attach().map_err(|error| {
+            kernel.kill_process(root);
+            match error {
+                TraceError::Unsupported(reason) => Error::NotSimulated(reason),
+                TraceError::Killed(_) => Error::Start(io::Error::other("it was killed as it started")),
+            }
+        })?;
+        Ok(kernel)
+    }
+
+    /// Takes control of the first process, which stops after `execve` because of `PTRACE_TRACEME`.
+    fn attach(&mut self) -> Result<(), TraceError> {
+        use ptrace::Options as O;
+        tracee::expect_stop(self.root)?;
+        let events =
+            O::PTRACE_O_TRACECLONE | O::PTRACE_O_TRACEFORK | O::PTRACE_O_TRACEVFORK | O::PTRACE_O_TRACEEXEC;
+        ptrace::setoptions(
+            self.root,
+            events | O::PTRACE_O_TRACESECCOMP | O::PTRACE_O_TRACESYSGOOD | O::PTRACE_O_EXITKILL,
+        )?;
+        let descriptors = DescriptorTable::new(self.root).and_then(|table| table.copy(0).map(|_| table));
+        let descriptors = descriptors.map_err(|errno| match errno {
+            Errno::EMFILE | Errno::ENFILE | Errno::ESRCH => errno.into(),
+            _ => TraceError::Unsupported(not_permitted("pidfd_getfd")),
+        })?;
+        self.add_process(Process::new(self.root, descriptors));
+        self.add_thread(Thread::new(self.root, self.root));
+        self.load_image(self.root)
+    }
+
+    pub fn write_input(&mut self, bytes: &[u8]) {
+        self.stdio.write(bytes);
+        self.epoch += 1;
+        self.refusal.take_if(|refusal| refusal.is_answering);
+        self.on_input();
+    }
+
+    pub fn find_thread(&mut self, tid: Pid) -> Option<&mut Thread> {
+        self.threads.iter_mut().find(|thread| thread.tid == tid)
+    }
+
+    pub fn thread(&mut self, tid: Pid) -> &mut Thread {
+        self.find_thread(tid).expect("a live thread")
+    }
+
+    pub fn find_process(&mut self, pid: Pid) -> Option<&mut Process> {
+        self.processes.iter_mut().find(|process| process.pid == pid)
+    }
+
+    pub fn process(&mut self, pid: Pid) -> &mut Process {
+        self.find_process(pid).expect("a live process")
+    }
+
+    pub fn tracee(&mut self, tid: Pid) -> Tracee {
+        let pid = self.thread(tid).pid;
+        Tracee { tid, code: self.process(pid).code }
+    }
+
+    /// Adds the simulated time since the last call to the CPU-time clocks of the running thread.
+    pub fn charge(&mut self, tid: Pid) {
+        let now = self.clock.now();
+        let spent = now.saturating_sub(std::mem::replace(&mut self.charged_until, now));
+        self.add_cpu_time(tid, spent);
+    }
+
+    fn add_cpu_time(&mut self, tid: Pid, spent: u64) {
+        let thread = self.thread(tid);
+        thread.cpu_time += spent;
+        let pid = thread.pid;
+        self.process(pid).cpu_time += spent;
+    }
+}
+
+impl Drop for Kernel {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+fn spawn_error(error: io::Error) -> Error {
+    match error.raw_os_error().map(Errno::from_raw) {
+        Some(sys::PTRACE_REFUSED) => Error::NotSimulated(not_permitted("ptrace")),
+        Some(sys::SECCOMP_REFUSED) => Error::NotSimulated("this system does not permit seccomp".to_owned()),
+        _ => Error::Start(error),
+    }
+}
+
+fn not_permitted(call: &str) -> String {
+    format!("this system does not permit {call}; in a Docker container, --cap-add SYS_PTRACE does")
+}

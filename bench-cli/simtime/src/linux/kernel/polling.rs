@@ -1,0 +1,116 @@
+//! Time steps for threads that poll instead of blocking.
+//!
+//! A poll is a call that returns at once without having done anything: `sched_yield`, a wait with a timeout of
+//! zero, a read that would block, a long series of clock reads. Only time steps let such a loop reach its
+//! deadline. They start near the real cost of a poll, since event loops also poll between useful work. A thread
+//! that still has not blocked after thousands of polls gets large steps, which make it cheap to simulate.
+
+use nix::unistd::Pid;
+
+use super::Kernel;
+use super::thread::{Resume, State};
+
+/// So many polls in a row take no time.
+const FREE_POLLS: u64 = 8;
+/// The first small step, and its growth with each poll, in nanoseconds.
+const SMALL_STEP: u64 = 1_000;
+const SMALL_GROWTH: u64 = 16;
+/// After so many small steps, a thread gets large ones.
+const MAX_SMALL_STEPS: u64 = 4_096;
+/// Large steps double from the first to the second value. They delay a poller's timers, but not its input.
+const MIN_LARGE_STEP: u64 = 125_000;
+const MAX_LARGE_STEP: u64 = 1_000_000;
+/// How far steps may move the clock ahead of the caller's time.
+const MAX_LEAD: u64 = 100_000;
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct PollCount {
+    /// Polls since the last input or output.
+    consecutive: u64,
+    /// Steps since the thread last blocked.
+    steps: u64,
+}
+
+impl PollCount {
+    /// Counts a poll, and returns the time that it takes.
+    fn step(&mut self) -> u64 {
+        self.consecutive += 1;
+        let Some(excess) = self.consecutive.checked_sub(FREE_POLLS + 1) else { return 0 };
+        self.steps += 1;
+        if self.has_large_steps() {
+            (MIN_LARGE_STEP << excess.min(8)).min(MAX_LARGE_STEP)
+        } else {
+            SMALL_STEP + excess * SMALL_GROWTH
+        }
+    }
+
+    pub fn has_large_steps(self) -> bool {
+        self.steps > MAX_SMALL_STEPS
+    }
+
+    pub fn on_progress(&mut self) {
+        self.consecutive = 0;
+    }
+}
+
+impl Kernel {
+    /// Counts a poll of a thread, which continues after the others and after its time step.
+    pub fn yield_thread(&mut self, tid: Pid, resume: Resume) {
+        let polls = &mut self.thread(tid).polls;
+        let step = polls.step();
+        if polls.steps == MAX_SMALL_STEPS + 1 {
+            self.options.machine.add_poller(self.options.index);
+        }
+        self.add_cpu_time(tid, step);
+        let until = self.clock.now() + step;
+        if until > self.now + MAX_LEAD {
+            self.enqueue(tid, State::Throttled(resume), until);
+        } else {
+            self.clock.advance_to(until);
+            self.wake(tid, resume);
+            self.thread(tid).has_yielded = true;
+        }
+    }
+
+    /// Restarts the growth of steps: the program has something to do.
+    pub(super) fn on_progress(&mut self) {
+        self.threads.iter_mut().for_each(|thread| thread.polls.on_progress());
+    }
+
+    pub(super) fn on_input(&mut self) {
+        self.on_progress();
+        self.unblock_all(|thread| matches!(thread.state, State::Throttled(_)));
+    }
+
+    /// Forgets the polls of threads that are blocked while time passes.
+    pub(super) fn on_idle(&mut self) {
+        for thread in self.threads.iter_mut().filter(|thread| matches!(thread.state, State::Blocked(_))) {
+            thread.polls = PollCount::default();
+        }
+        if !self.threads.iter().any(|thread| matches!(thread.state, State::Throttled(_))) {
+            self.busy = Default::default();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_thousand_polls_take_about_as_long_as_on_a_machine() {
+        let mut polls = PollCount::default();
+        let total: u64 = (0..1_000).map(|_| polls.step()).sum();
+        assert!((1_000_000..20_000_000).contains(&total), "{total}");
+        assert!(!polls.has_large_steps());
+    }
+
+    #[test]
+    fn an_endless_poller_reaches_the_largest_step_soon_after_each_input() {
+        let mut polls = PollCount::default();
+        assert_eq!((0..5_000).map(|_| polls.step()).last(), Some(MAX_LARGE_STEP));
+        polls.on_progress();
+        let steps: Vec<u64> = (0..12).map(|_| polls.step()).collect();
+        assert_eq!(steps[7..], [0, 125_000, 250_000, 500_000, MAX_LARGE_STEP]);
+    }
+}

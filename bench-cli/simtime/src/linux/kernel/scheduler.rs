@@ -1,0 +1,194 @@
+//! Chooses the thread that runs next, and wakes blocked threads.
+
+use nix::unistd::Pid;
+use rustix::event::PollFlags;
+
+use super::Kernel;
+use super::thread::{Resume, State, Thread, Wait};
+use crate::Error;
+use crate::platform::clock::NEVER;
+use crate::platform::descriptor::{self, Watch};
+use crate::platform::runtimes;
+use crate::platform::stdio::PIPE_CAPACITY;
+use crate::platform::tracee::TraceError;
+
+/// One decision in so many picks any runnable thread instead of the first, as a machine with many cores might.
+const OUT_OF_TURN: u64 = 16;
+/// A deadline more than a century ahead counts as none.
+const MAX_DEADLINE: u64 = 1 << 62;
+/// Output times are rounded down to this, so that a few more reads of the clock do not change them.
+const OUTPUT_RESOLUTION: u64 = 16_000;
+
+impl Kernel {
+    /// Runs threads, one at a time, until none is runnable and nothing more is due at `now`.
+    pub fn run(&mut self, now: u64) -> Result<(), Error> {
+        if now > self.now {
+            (self.now, self.decisions) = (now, 0);
+        }
+        self.clock.advance_to(now);
+        loop {
+            self.ensure_progress().map_err(Error::NotSimulated)?;
+            self.dispatch_signals();
+            if !self.has_urgent_thread() {
+                self.poll_descriptors().map_err(Error::NotSimulated)?;
+                self.retry_waiters();
+                if !self.has_urgent_thread() && self.expire_next() {
+                    continue;
+                }
+            }
+            let Some(tid) = self.pick() else { break };
+            let pid = self.thread(tid).pid;
+            match self.run_thread(tid) {
+                Ok(()) => {}
+                Err(TraceError::Killed(status)) => self.on_killed(pid, tid, status),
+                Err(TraceError::Unsupported(reason)) => return Err(Error::NotSimulated(reason)),
+            }
+        }
+        self.on_idle();
+        Ok(())
+    }
+
+    /// Returns the earliest deadline of a thread or timer.
+    pub fn next_deadline(&self) -> Option<u64> {
+        let threads = self.first_sleeper().map(|thread| thread.deadline);
+        let timers = self.first_timer().map(|index| self.timers[index].expires);
+        threads.into_iter().chain(timers).min().filter(|deadline| *deadline < MAX_DEADLINE)
+    }
+
+    fn first_sleeper(&self) -> Option<&Thread> {
+        let sleepers = self
+            .threads
+            .iter()
+            .filter(|thread| thread.deadline != NEVER && !runtimes::can_sleep_on(self, thread));
+        sleepers.min_by_key(|thread| (thread.deadline, thread.sequence))
+    }
+
+    /// Expires the earliest timer or deadline, if it is due.
+    fn expire_next(&mut self) -> bool {
+        let sleeper = self.first_sleeper().map(|thread| (thread.deadline, thread.tid));
+        let sleeper = sleeper.filter(|(deadline, _)| *deadline <= self.now);
+        if self.expire_timer(sleeper.map_or(self.now, |(deadline, _)| deadline)) {
+            return true;
+        }
+        sleeper.inspect(|(_, tid)| self.unblock(*tid)).is_some()
+    }
+
+    fn has_urgent_thread(&self) -> bool {
+        self.threads.iter().any(|thread| thread.is_runnable() && !thread.has_yielded)
+    }
+
+    /// Returns the first thread of the run queue, or sometimes a random one. Threads that yielded come last.
+    fn pick(&mut self) -> Option<Pid> {
+        let is_urgent = self.has_urgent_thread();
+        let mut queue: Vec<&Thread> = self
+            .threads
+            .iter()
+            .filter(|thread| thread.is_runnable() && thread.has_yielded != is_urgent)
+            .collect();
+        queue.sort_by_key(|thread| thread.sequence);
+        let mut chosen = *queue.first()?;
+        if queue.len() > 1 {
+            self.decisions += 1;
+            let random = mix(mix(mix(self.options.seed) ^ self.now) ^ self.decisions);
+            if random.is_multiple_of(OUT_OF_TURN) {
+                chosen = queue[(random / OUT_OF_TURN) as usize % queue.len()];
+            }
+        }
+        let (tid, pid) = (chosen.tid, chosen.pid);
+        // Whichever thread runs first takes a process's signal.
+        let target = self.process(pid).signal_target.take();
+        Some(
+            target
+                .filter(|tid| self.find_thread(*tid).is_some_and(|thread| thread.is_runnable()))
+                .unwrap_or(tid),
+        )
+    }
+
+    /// Moves a thread to another state, and to the end of that state's queue.
+    pub fn enqueue(&mut self, tid: Pid, state: State, deadline: u64) {
+        self.sequence += 1;
+        let sequence = self.sequence;
+        let thread = self.thread(tid);
+        (thread.state, thread.deadline, thread.sequence, thread.has_yielded) =
+            (state, deadline, sequence, false);
+    }
+
+    pub fn wake(&mut self, tid: Pid, resume: Resume) {
+        self.enqueue(tid, State::Runnable(resume), NEVER);
+    }
+
+    /// Ends a thread's wait. The handler of a blocked call finds out why.
+    pub fn unblock(&mut self, tid: Pid) {
+        match self.thread(tid).state {
+            State::Blocked(_) => self.wake(tid, Resume::Retry),
+            State::Throttled(resume) => self.wake(tid, resume),
+            State::Starting => self.wake(tid, Resume::Continue),
+            _ => {}
+        }
+    }
+
+    pub fn unblock_all(&mut self, is_selected: impl Fn(&Thread) -> bool) {
+        let selected: Vec<Pid> =
+            self.threads.iter().filter(|thread| is_selected(thread)).map(|thread| thread.tid).collect();
+        selected.into_iter().for_each(|tid| self.unblock(tid));
+    }
+
+    fn retry_waiters(&mut self) {
+        let epoch = self.epoch;
+        self.unblock_all(|thread| {
+            matches!(thread.state, State::Blocked(Wait::Activity))
+                && thread.call.as_ref().is_some_and(|call| call.blocked_at != epoch)
+        });
+    }
+
+    /// Moves bytes through the standard streams, and wakes the threads whose descriptors are ready. One `poll`
+    /// serves both.
+    fn poll_descriptors(&mut self) -> Result<(), String> {
+        let ready = loop {
+            self.epoch += u64::from(self.stdio.flush());
+            let pipes = self.stdio.readers().map(|pipe| (pipe, PollFlags::IN));
+            let watches = self.threads.iter().flat_map(Thread::watches).map(Watch::request);
+            let ready = descriptor::ready(pipes.into_iter().chain(watches));
+            // A full pipe is at least half used. Emptying it may have made it writable.
+            if self.drain([ready[0], ready[1]])? < PIPE_CAPACITY / 2 {
+                break ready;
+            }
+            self.epoch += 1;
+        };
+        let mut ready = &ready[2..];
+        for index in 0..self.threads.len() {
+            let thread = &mut self.threads[index];
+            let own;
+            (own, ready) = ready.split_at(thread.watches().len());
+            let Some(call) = thread.call.as_mut().filter(|_| !own.is_empty()) else { continue };
+            let (tid, is_ready) = (thread.tid, own.contains(&true));
+            call.readiness = Some((self.epoch, is_ready));
+            if is_ready && call.blocked_at == self.epoch {
+                // The descriptor was ready all along, so the thread has not waited.
+                self.yield_thread(tid, Resume::Retry);
+            } else if is_ready {
+                self.wake(tid, Resume::Retry);
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads stdout and stderr, where selected. Returns the number of bytes.
+    pub(super) fn drain(&mut self, selected: [bool; 2]) -> Result<usize, String> {
+        if selected[0] {
+            self.on_progress();
+            self.refusal.iter_mut().for_each(|refusal| refusal.is_answering = true);
+        }
+        let ahead = self.clock.now() - self.now;
+        self.stdio
+            .drain(selected, self.now + ahead - ahead % OUTPUT_RESOLUTION)
+            .map_err(|error| error.to_string())
+    }
+}
+
+/// The finalizer of SplitMix64. Each decision is a hash of the time, so an extra one does not shift the others.
+fn mix(value: u64) -> u64 {
+    let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    value ^ (value >> 31)
+}

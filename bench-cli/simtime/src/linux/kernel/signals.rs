@@ -1,0 +1,172 @@
+//! Signals. The real kernel queues and delivers them; this module wakes the thread that Linux would choose.
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::unistd::Pid;
+use syscalls::Sysno;
+
+use super::Kernel;
+use super::stops::Next;
+use super::thread::{Resume, State, Thread, Wait};
+use crate::platform::arch::Registers;
+use crate::platform::clock::{MONOTONIC_OFFSET, NEVER};
+use crate::platform::memory::Memory;
+use crate::platform::procfs::{self, Signals};
+use crate::platform::sys;
+use crate::platform::syscall::types::{Siginfo, Sigset};
+use crate::platform::tracee::TraceError;
+
+/// The signals whose default action is to do nothing.
+const IGNORED_BY_DEFAULT: Sigset =
+    Sigset::from_signals(&[libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH]);
+
+/// Returns those of the pending signals that end a wait of the thread. The kernel also queues ignored signals
+/// for a traced process, but they must not interrupt a call.
+fn wanted(thread: &Thread, signals: Signals, pending: Sigset) -> Sigset {
+    let ignored = signals.ignored | (IGNORED_BY_DEFAULT & !signals.caught);
+    let blocked = thread.call.as_ref().and_then(|call| call.sigmask).unwrap_or(signals.blocked);
+    let awaited = match thread.state {
+        State::Blocked(Wait::Signals(set)) => set,
+        _ => Sigset::EMPTY,
+    };
+    pending & (!(blocked | ignored) | awaited)
+}
+
+impl Kernel {
+    /// Returns whether a pending signal interrupts the thread's call, and if so, whether it has a handler.
+    pub fn interruption(&mut self, tid: Pid) -> Option<bool> {
+        let signals = procfs::signals(tid);
+        let pending = wanted(self.thread(tid), signals, signals.thread_pending | signals.process_pending);
+        (!pending.is_empty()).then(|| !(pending & signals.caught).is_empty())
+    }
+
+    /// Wakes a thread to which a signal has been sent, unless it blocks or ignores the signal.
+    pub fn notify_thread(&mut self, tid: Pid) {
+        self.epoch += 1;
+        if self.find_thread(tid).is_some() && self.interruption(tid).is_some() {
+            self.interrupt(tid);
+        }
+    }
+
+    fn interrupt(&mut self, tid: Pid) {
+        let thread = self.thread(tid);
+        thread.is_signalled = true;
+        if matches!(thread.state, State::Blocked(_) | State::Throttled(_)) {
+            self.unblock(tid);
+        }
+    }
+
+    pub fn has_new_signals(&self) -> bool {
+        self.processes.iter().any(|process| process.has_new_signals)
+    }
+
+    /// Chooses a thread for the signals of each process, and reaps processes that were killed.
+    pub(super) fn dispatch_signals(&mut self) {
+        let mut index = 0;
+        while let Some(process) = self.processes.get(index) {
+            index += 1;
+            if process.has_new_signals && process.signal_target.is_none() && !self.dispatch_to(process.pid) {
+                index = 0;
+            }
+        }
+    }
+
+    /// Returns false if the process was killed.
+    fn dispatch_to(&mut self, pid: Pid) -> bool {
+        let leader = procfs::signals(pid);
+        let pending = leader.process_pending;
+        if pending.contains(libc::SIGKILL) {
+            self.reap(pid);
+            return false;
+        }
+        if matches!(self.thread(pid).state, State::Stopped)
+            && (pending | leader.thread_pending).contains(libc::SIGCONT)
+        {
+            self.wake(pid, Resume::Continue);
+            self.on_child_change();
+        }
+        // Linux prefers the leader, which comes first.
+        let target =
+            self.threads.iter().filter(|thread| thread.pid == pid && !pending.is_empty()).find(|thread| {
+                matches!(thread.state, State::Runnable(_) | State::Blocked(_) | State::Throttled(_))
+                    && !wanted(thread, procfs::signals(thread.tid), pending).is_empty()
+            });
+        let target = target.map(|thread| thread.tid);
+        target.inspect(|tid| self.interrupt(*tid));
+        // The target may leave some signals to other threads, so the process is looked at again after it ran.
+        let process = self.process(pid);
+        (process.signal_target, process.has_new_signals) = (target, target.is_some());
+        true
+    }
+
+    /// Handles a signal-delivery-stop or a group-stop of the running thread.
+    pub(super) fn on_signal(&mut self, tid: Pid, signal: i32) -> Result<Next, TraceError> {
+        let pid = self.thread(tid).pid;
+        let mut info = match sys::siginfo(tid) {
+            Err(Errno::EINVAL) => return self.on_group_stop(pid),
+            info => info?,
+        };
+        if signal == libc::SIGSEGV && info.code == libc::SI_KERNEL && self.read_counter(tid)? {
+            self.yield_thread(tid, Resume::Continue);
+            return Ok(Next::Schedule);
+        }
+        if signal == libc::SIGCONT {
+            self.on_child_change();
+        }
+        self.on_dequeue(pid, &mut info);
+        sys::set_siginfo(tid, &info)?;
+        Ok(Next::Resume(signal))
+    }
+
+    /// Corrects a signal that a process takes from its queue: senders get their virtual ID, and timers their
+    /// overrun count.
+    pub fn on_dequeue(&mut self, pid: Pid, info: &mut Siginfo) {
+        let is_from_tracer = info.pid == std::process::id() as i32;
+        match info.code {
+            libc::SI_TIMER => info.uid = self.on_timer_signal(pid, info.pid),
+            libc::SI_USER if is_from_tracer && info.signo == libc::SIGALRM => {
+                *info = Siginfo::new(libc::SIGALRM, libc::SI_KERNEL)
+            }
+            libc::SI_USER | libc::SI_QUEUE | libc::SI_TKILL => info.pid = self.ids.to_virtual(info.pid),
+            1.. if info.signo == libc::SIGCHLD => {
+                info.pid = self.ids.to_virtual(info.pid);
+                info.cpu_times = [0; 2];
+            }
+            _ => {}
+        }
+    }
+
+    fn on_group_stop(&mut self, pid: Pid) -> Result<Next, TraceError> {
+        if self.threads.iter().any(|thread| thread.pid == pid && thread.tid != pid) {
+            return Err(TraceError::Unsupported(
+                "it stops a process with several threads by a signal".to_owned(),
+            ));
+        }
+        self.enqueue(pid, State::Stopped, NEVER);
+        self.on_child_change();
+        Ok(Next::Schedule)
+    }
+
+    /// Emulates the faulting instruction if it reads the time stamp counter.
+    fn read_counter(&mut self, tid: Pid) -> Result<bool, TraceError> {
+        let now = || MONOTONIC_OFFSET + self.clock.tick();
+        let Some(registers) = Registers::get(tid)?.read_counter(Memory(tid), now) else { return Ok(false) };
+        self.charge(tid);
+        let pid = self.thread(tid).pid;
+        // A fault while SIGSEGV is blocked or ignored resets its disposition, and unblocks it.
+        if let Some(action) = self.process(pid).segv_action {
+            let signals = procfs::signals(tid);
+            if !(signals.caught | signals.ignored).contains(libc::SIGSEGV) {
+                let tracee = self.tracee(tid);
+                tracee.enter_seccomp_stop(registers)?;
+                let arguments = [libc::SIGSEGV as u64, tracee.scratch(&[action])?.0, 0, 8, 0, 0];
+                tracee.inject(registers, Sysno::rt_sigaction, arguments)?;
+                if action.handler != libc::SIG_IGN as u64 {
+                    sys::set_signal_mask(tid, signals.blocked | Sigset::from_signals(&[libc::SIGSEGV]))?;
+                }
+            }
+        }
+        registers.set(tid)?;
+        Ok(true)
+    }
+}

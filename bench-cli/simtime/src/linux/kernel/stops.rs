@@ -1,0 +1,155 @@
+//! Follows the running thread from stop to stop.
+
+use std::time::{Duration, Instant};
+
+use nix::libc;
+use nix::unistd::Pid;
+
+use super::Kernel;
+use super::progress::processor_time;
+use super::thread::{PendingCall, Resume, State};
+use crate::LONGEST_COMPUTATION;
+use crate::platform::arch::Registers;
+use crate::platform::procfs::{self, Activity};
+use crate::platform::sys;
+use crate::platform::syscall::types::{RESTART_CODES, Siginfo};
+use crate::platform::syscall::{self, table};
+use crate::platform::tracee::{self, MAX_SLEEP, Stop, TraceError};
+
+/// What happens after a stop has been handled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Next {
+    /// The thread runs on, and receives this signal unless it is 0.
+    Resume(i32),
+    /// The thread is no longer running.
+    Schedule,
+}
+
+impl Kernel {
+    /// Runs a runnable thread until it blocks, yields or ends.
+    pub(super) fn run_thread(&mut self, mut tid: Pid) -> Result<(), TraceError> {
+        let thread = self.thread(tid);
+        let State::Runnable(resume) = std::mem::replace(&mut thread.state, State::Running) else {
+            unreachable!("the scheduler picks runnable threads")
+        };
+        let (pid, cpu) = (thread.pid, thread.affinity.trailing_zeros());
+        self.clock.switch_to(cpu);
+        self.charged_until = self.clock.now();
+        let mut next = self.prepare_resume(tid, resume)?;
+        while let Next::Resume(signal) = next {
+            self.epoch += 1;
+            sys::resume(tid, signal)?;
+            let mut stop = self.wait_for_stop(pid, tid)?;
+            if stop == Some(Stop::Vanished) && tid != pid {
+                stop = Some(tracee::expect_stop(pid)?);
+                self.become_leader(tid);
+                tid = pid;
+            }
+            let Some(stop) = stop else { break };
+            self.charge(tid);
+            next = self.on_stop(tid, stop)?;
+            self.ensure_progress().map_err(TraceError::Unsupported)?;
+        }
+        Ok(())
+    }
+
+    /// Completes the pending call of the running thread as `resume` says.
+    pub fn prepare_resume(&mut self, tid: Pid, resume: Resume) -> Result<Next, TraceError> {
+        if resume == Resume::Retry {
+            self.busy.count_stop();
+            return syscall::handle(self, tid);
+        }
+        match (resume, self.thread(tid).call.take()) {
+            (Resume::Return(result), Some(call)) => call.registers.skipped(result).set(tid)?,
+            (Resume::FinishClone(id), _) => {
+                tracee::step_syscall(tid)?;
+                Registers::get(tid)?.with_result(id.into()).set(tid)?;
+            }
+            _ => {}
+        }
+        Ok(Next::Resume(0))
+    }
+
+    fn on_stop(&mut self, tid: Pid, stop: Stop) -> Result<Next, TraceError> {
+        self.busy.count_stop();
+        match stop {
+            Stop::Seccomp => {
+                self.thread(tid).call = Some(PendingCall::new(Registers::get(tid)?));
+                syscall::handle(self, tid)
+            }
+            Stop::Clone | Stop::Vfork => self.on_clone(tid, stop == Stop::Vfork),
+            Stop::Exec => self.on_exec(tid),
+            Stop::Signal(libc::SIGSTOP) if self.thread(tid).is_interrupted_by_tracer => {
+                self.take_over_call(tid)
+            }
+            Stop::Signal(signal) => self.on_signal(tid, signal),
+            Stop::Exited(status) => {
+                self.on_thread_exit(tid, status);
+                Ok(Next::Schedule)
+            }
+            Stop::Vanished => Err(TraceError::Killed(None)),
+            Stop::Syscall => Ok(Next::Resume(0)),
+        }
+    }
+
+    /// Waits for the running thread, and checks on it at each tick of the watchdog. Returns `None` for a leader
+    /// that has exited while other threads live on, which `waitpid` does not report.
+    fn wait_for_stop(&mut self, pid: Pid, tid: Pid) -> Result<Option<Stop>, TraceError> {
+        let (mut computing_since, mut asleep_since) = (None::<Duration>, None::<Instant>);
+        loop {
+            if let Some(stop) = tracee::wait(tid) {
+                return Ok(Some(stop));
+            }
+            self.busy.count_tick();
+            self.ensure_progress().map_err(TraceError::Unsupported)?;
+            self.collect_killed_siblings(pid, tid);
+            match procfs::activity(tid) {
+                Activity::Dead if tid == pid && self.on_leader_exit(pid) => return Ok(None),
+                Activity::Dead | Activity::Stopped => {}
+                Activity::Running => {
+                    asleep_since = None;
+                    let used = processor_time(pid);
+                    if used.saturating_sub(*computing_since.get_or_insert(used)) > LONGEST_COMPUTATION {
+                        let seconds = LONGEST_COMPUTATION.as_secs_f64();
+                        return Err(TraceError::Unsupported(format!(
+                            "it computes for {seconds:.1} s without waiting"
+                        )));
+                    }
+                }
+                // Pipes are only drained while the thread sleeps. Otherwise, the result of a non-blocking write
+                // would depend on real time.
+                Activity::Sleeping(..) if self.drain([true; 2]).map_err(TraceError::Unsupported)? > 0 => {
+                    asleep_since = None;
+                }
+                Activity::Sleeping(number, fd) => {
+                    if table::can_take_over(number) && procfs::regular_file(tid, fd as i32).is_none() {
+                        if !std::mem::replace(&mut self.thread(tid).is_interrupted_by_tracer, true) {
+                            sys::queue_signal(pid, Some(tid), &Siginfo::new(libc::SIGSTOP, libc::SI_QUEUE))?;
+                        }
+                    } else if asleep_since.get_or_insert_with(Instant::now).elapsed() > MAX_SLEEP {
+                        return Err(TraceError::blocked_in(number));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Gives a read or write to its handler after the tracer has interrupted it. The filter passes those on the
+    /// standard streams, since they are frequent and rarely block.
+    fn take_over_call(&mut self, tid: Pid) -> Result<Next, TraceError> {
+        self.thread(tid).is_interrupted_by_tracer = false;
+        let registers = Registers::get(tid)?;
+        let result = registers.result();
+        let was_interrupted =
+            result > 0 || result == -i64::from(libc::EINTR) || RESTART_CODES.contains(&-result);
+        if !was_interrupted || !table::can_take_over(registers.number()) {
+            return Ok(Next::Resume(0));
+        }
+        self.tracee(tid).enter_seccomp_stop(registers)?;
+        registers.set(tid)?;
+        let call =
+            PendingCall { transferred: result.max(0) as u64, has_slept: true, ..PendingCall::new(registers) };
+        self.thread(tid).call = Some(call);
+        syscall::handle(self, tid)
+    }
+}

@@ -1,0 +1,182 @@
+//! The state of a thread.
+
+use nix::unistd::Pid;
+
+use super::polling::PollCount;
+use crate::machine::FileId;
+use crate::platform::arch::Registers;
+use crate::platform::clock::NEVER;
+use crate::platform::descriptor::Watch;
+use crate::platform::syscall::types::Sigset;
+
+/// The CPU mask of the simulated machine. With one CPU, many runtimes start a single worker thread, and
+/// programs that are correct on any laptop deadlock.
+pub const ALL_CPUS: u64 = 0b11;
+
+/// A traced thread.
+#[derive(Debug)]
+pub struct Thread {
+    pub tid: Pid,
+    pub pid: Pid,
+    pub state: State,
+    /// The system call at whose entry the thread is held.
+    pub call: Option<PendingCall>,
+    /// When the thread becomes runnable by itself.
+    pub deadline: u64,
+    /// The position in the run queue, or in the wait queue.
+    pub sequence: u64,
+    /// Whether the thread runs only after all others.
+    pub has_yielded: bool,
+    pub polls: PollCount,
+    /// Whether a signal may be pending that this thread must take.
+    pub is_signalled: bool,
+    /// Whether the tracer has sent SIGSTOP to interrupt a sleep in the real kernel.
+    pub is_interrupted_by_tracer: bool,
+    /// A call that was interrupted without a handler, and the deadline that it keeps when it is restarted.
+    pub restart: Option<(Registers, u64)>,
+    pub cpu_time: u64,
+    pub affinity: u64,
+    /// The descriptor of its last `epoll_wait`, which need not be validated again.
+    pub last_epoll_fd: Option<i32>,
+}
+
+#[derive(Debug)]
+pub enum State {
+    Runnable(Resume),
+    /// At most one thread is running.
+    Running,
+    Blocked(Wait),
+    /// The thread polls, and is held for a time step or until input arrives.
+    Throttled(Resume),
+    /// The process is held before its first instruction, for the time that it would take to start.
+    Starting,
+    /// The thread waits until this child calls `execve` or exits.
+    Vforked(Pid),
+    /// Stopped by a signal, until SIGCONT.
+    Stopped,
+    /// A leader that has exited before the other threads.
+    Zombie,
+}
+
+/// How a runnable thread continues.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Resume {
+    /// From its ptrace-stop. The kernel executes a pending system call.
+    Continue,
+    /// The pending system call is skipped, and returns this value.
+    Return(i64),
+    /// The handler of the pending system call runs again.
+    Retry,
+    /// From the middle of `clone`, which returns this virtual process ID.
+    FinishClone(i32),
+}
+
+/// What ends a wait, besides its deadline and a signal.
+#[derive(Debug)]
+pub enum Wait {
+    Nothing,
+    Futex(FutexWait),
+    Descriptors(Vec<Watch>),
+    /// A state change of a child process.
+    Child,
+    /// One of these signals becomes pending, even if it is blocked.
+    Signals(Sigset),
+    /// A condition that only the thread itself can test. Its handler runs again after any activity.
+    Activity,
+}
+
+#[derive(Debug)]
+pub struct FutexWait {
+    pub key: FutexKey,
+    pub bitset: u32,
+    /// The futex word, and the value that it had.
+    pub address: u64,
+    pub value: u32,
+}
+
+/// Identifies a futex, as the kernel's `union futex_key` does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FutexKey {
+    /// With `FUTEX_PRIVATE_FLAG`.
+    Private(Pid, u64),
+    /// Without that flag, in a private mapping.
+    Anonymous(Pid, u64),
+    /// In a shared mapping, by offset.
+    Shared(FileId, u64),
+}
+
+/// A system call that has not completed. Its handler may run several times.
+#[derive(Debug)]
+pub struct PendingCall {
+    pub registers: Registers,
+    pub is_first_attempt: bool,
+    /// When the call times out.
+    pub deadline: Option<u64>,
+    /// The signal mask that replaces the thread's during the call.
+    pub sigmask: Option<Sigset>,
+    /// The bytes that a read or write has already transferred.
+    pub transferred: u64,
+    /// Whether the call was passed through, and interrupted because it slept in the real kernel.
+    pub has_slept: bool,
+    /// Whether the call is a plain read of a pipe, which the kernel completes once the pipe is readable.
+    pub is_reading_pipe: bool,
+    /// The kernel's epoch when the call blocked.
+    pub blocked_at: u64,
+    /// The result of the last poll of its descriptors, and the epoch at which that holds.
+    pub readiness: Option<(u64, bool)>,
+}
+
+impl PendingCall {
+    pub fn new(registers: Registers) -> PendingCall {
+        PendingCall {
+            registers,
+            is_first_attempt: true,
+            deadline: None,
+            sigmask: None,
+            transferred: 0,
+            has_slept: false,
+            is_reading_pipe: false,
+            blocked_at: 0,
+            readiness: None,
+        }
+    }
+}
+
+impl Thread {
+    pub fn new(tid: Pid, pid: Pid) -> Thread {
+        Thread {
+            tid,
+            pid,
+            state: State::Runnable(Resume::Continue),
+            call: None,
+            deadline: NEVER,
+            sequence: 0,
+            has_yielded: false,
+            polls: PollCount::default(),
+            is_signalled: false,
+            is_interrupted_by_tracer: false,
+            restart: None,
+            cpu_time: 0,
+            affinity: ALL_CPUS,
+            last_epoll_fd: None,
+        }
+    }
+
+    pub fn is_runnable(&self) -> bool {
+        matches!(self.state, State::Runnable(_))
+    }
+
+    pub fn watches(&self) -> &[Watch] {
+        match &self.state {
+            State::Blocked(Wait::Descriptors(watches)) => watches,
+            _ => &[],
+        }
+    }
+
+    pub fn futex(&self) -> Option<&FutexWait> {
+        match &self.state {
+            State::Blocked(Wait::Futex(futex)) => Some(futex),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Interval timers, POSIX timers and timerfds. The real kernel never arms one.
+
+use std::os::fd::OwnedFd;
+
+use nix::libc;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use super::Kernel;
+use crate::platform::clock::NEVER;
+use crate::platform::syscall::types::{Clock, Siginfo};
+use crate::platform::{procfs, sys};
+
+#[derive(Debug)]
+pub struct Timer {
+    pub pid: Pid,
+    pub clock: Clock,
+    pub notification: Notification,
+    /// [`NEVER`] while the timer is disarmed.
+    pub expires: u64,
+    /// 0 for a one-shot timer.
+    pub interval: u64,
+}
+
+/// What happens when a timer expires.
+#[derive(Debug)]
+pub enum Notification {
+    /// `ITIMER_REAL` sends SIGALRM.
+    Alarm,
+    Posix(PosixTimer),
+    /// A timerfd is an eventfd whose counter the tracer increments. The tracer keeps no copy, which would keep
+    /// the file in epoll sets after `close`. It finds the file by its ID; `fd` is where it was last seen.
+    File {
+        id: u32,
+        fd: i32,
+    },
+}
+
+#[derive(Debug)]
+pub struct PosixTimer {
+    pub id: i32,
+    /// `None` for `SIGEV_NONE`.
+    pub signal: Option<i32>,
+    pub value: u64,
+    /// The receiver for `SIGEV_THREAD_ID`.
+    pub thread: Option<Pid>,
+    /// The expirations since its signal was queued, while that is pending.
+    pub pending_overrun: Option<u64>,
+    /// What `timer_getoverrun` returns.
+    pub last_overrun: u32,
+}
+
+impl Timer {
+    pub fn new(pid: Pid, clock: Clock, notification: Notification) -> Timer {
+        Timer { pid, clock, notification, expires: NEVER, interval: 0 }
+    }
+
+    /// Returns the interval and the time until the next expiration, which is 0 only for a disarmed timer.
+    pub fn setting(&self, now: u64) -> (u64, u64) {
+        (self.interval, if self.expires == NEVER { 0 } else { self.expires.saturating_sub(now).max(1) })
+    }
+
+    /// Moves a due timer past `now`. Returns how often it has expired.
+    fn forward(&mut self, now: u64) -> u64 {
+        let Some(missed) = (now - self.expires).checked_div(self.interval) else {
+            self.expires = NEVER;
+            return 1;
+        };
+        self.expires = self.expires.saturating_add((missed + 1).saturating_mul(self.interval));
+        missed + 1
+    }
+}
+
+impl Kernel {
+    pub(super) fn first_timer(&self) -> Option<usize> {
+        (0..self.timers.len()).min_by_key(|index| self.timers[*index].expires)
+    }
+
+    /// Expires all timers that are due by the program's own clock.
+    pub fn expire_timers(&mut self) {
+        while self.expire_timer(self.clock.now()) {}
+    }
+
+    /// Expires the earliest timer if it is due by `limit`.
+    pub(super) fn expire_timer(&mut self, limit: u64) -> bool {
+        let Some(index) = self.first_timer().filter(|index| self.timers[*index].expires <= limit) else {
+            return false;
+        };
+        let timer = &mut self.timers[index];
+        let (pid, count) = (timer.pid, timer.forward(self.clock.now()));
+        self.epoch += 1;
+        match &mut timer.notification {
+            Notification::Alarm => {
+                let _ = kill(pid, Signal::SIGALRM);
+                self.process(pid).has_new_signals = true;
+            }
+            Notification::Posix(posix) => {
+                posix.expire(pid, count);
+                match posix.thread {
+                    Some(tid) => self.notify_thread(tid),
+                    None => self.process(pid).has_new_signals = true,
+                }
+            }
+            Notification::File { .. } => match self.timerfd(index) {
+                Some(file) => drop(rustix::io::write(file, &count.to_ne_bytes())),
+                None => drop(self.timers.remove(index)),
+            },
+        }
+        true
+    }
+
+    /// Returns a copy of a timerfd, unless all its descriptors have been closed.
+    fn timerfd(&mut self, index: usize) -> Option<OwnedFd> {
+        let Timer { pid, notification: Notification::File { id, fd }, .. } = &mut self.timers[index] else {
+            return None;
+        };
+        let everywhere = self
+            .processes
+            .iter()
+            .flat_map(|process| procfs::descriptors(process.pid).map(|fd| (process.pid, fd)));
+        (*pid, *fd) = std::iter::once((*pid, *fd))
+            .chain(everywhere)
+            .find(|&(pid, fd)| procfs::eventfd_id(pid, fd) == Some(*id))?;
+        self.processes.iter().find(|process| process.pid == *pid)?.descriptors.copy(*fd).ok()
+    }
+
+    pub fn posix_timer(&mut self, pid: Pid, id: i32) -> Option<(usize, &mut PosixTimer)> {
+        self.timers.iter_mut().enumerate().find_map(|(index, timer)| match &mut timer.notification {
+            Notification::Posix(posix) if timer.pid == pid && posix.id == id => Some((index, posix)),
+            _ => None,
+        })
+    }
+
+    /// Notes that the signal of a POSIX timer has been delivered. Returns its overrun count.
+    pub(super) fn on_timer_signal(&mut self, pid: Pid, id: i32) -> u32 {
+        let Some((_, posix)) = self.posix_timer(pid, id) else { return 0 };
+        posix.last_overrun = posix.pending_overrun.take().unwrap_or_default().min(i32::MAX as u64) as u32;
+        posix.last_overrun
+    }
+}
+
+impl PosixTimer {
+    /// Queues the timer's signal, or counts an overrun if the last one is still pending.
+    fn expire(&mut self, pid: Pid, count: u64) {
+        let Some(signal) = self.signal else { return };
+        let is_pending = || {
+            let signals = procfs::signals(self.thread.unwrap_or(pid));
+            (signals.thread_pending | signals.process_pending).contains(signal)
+        };
+        self.pending_overrun = Some(match self.pending_overrun {
+            Some(overrun) if is_pending() => overrun.saturating_add(count),
+            _ => {
+                let info =
+                    Siginfo { pid: self.id, value: self.value, ..Siginfo::new(signal, libc::SI_TIMER) };
+                let _ = sys::queue_signal(pid, self.thread, &info);
+                count - 1
+            }
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_periodic_timer_counts_missed_expirations_and_keeps_its_phase() {
+        let mut timer = Timer {
+            expires: 100,
+            interval: 30,
+            ..Timer::new(Pid::from_raw(1), Clock::Monotonic, Notification::Alarm)
+        };
+        assert_eq!((timer.forward(100), timer.expires), (1, 130));
+        assert_eq!((timer.forward(225), timer.setting(225)), (4, (30, 25)));
+        timer.interval = 0;
+        assert_eq!((timer.forward(900), timer.setting(900)), (1, (0, 0)));
+    }
+}

@@ -1,0 +1,131 @@
+//! What `/proc` says about a traced thread.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::PathBuf;
+
+use nix::unistd::Pid;
+
+use super::syscall::types::Sigset;
+use crate::machine::FileId;
+
+/// The state of a thread in the real kernel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Activity {
+    /// Running, preempted, or waiting for a disk.
+    Running,
+    /// In an interruptible sleep in the system call with this number and first argument.
+    Sleeping(i64, u64),
+    Stopped,
+    Dead,
+}
+
+pub fn activity(tid: Pid) -> Activity {
+    match state(tid) {
+        Some('S') => {}
+        Some('t' | 'T') => return Activity::Stopped,
+        Some('Z' | 'X') | None => return Activity::Dead,
+        Some(_) => return Activity::Running,
+    }
+    // A thread sets its state before it checks whether it must sleep, and may be preempted in between. Only
+    // this file says whether it has left the run queue.
+    let text = fs::read_to_string(format!("/proc/{tid}/syscall")).unwrap_or_default();
+    let mut fields = text.split(' ');
+    let number = fields.next().and_then(|number| number.parse().ok()).filter(|number| *number >= 0);
+    let argument = fields.next().and_then(|argument| hex(argument.trim_start_matches("0x")));
+    match number.zip(argument) {
+        // In between, the thread may have run on to a ptrace-stop.
+        Some((number, argument)) if state(tid) == Some('S') => Activity::Sleeping(number, argument),
+        _ => Activity::Running,
+    }
+}
+
+fn state(tid: Pid) -> Option<char> {
+    let bytes = fs::read(format!("/proc/{tid}/task/{tid}/stat")).ok()?;
+    // The name before the state may hold any bytes.
+    let name_end = bytes.iter().rposition(|byte| *byte == b')')?;
+    bytes.get(name_end + 2).copied().map(char::from)
+}
+
+/// The signal sets of a thread.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Signals {
+    pub thread_pending: Sigset,
+    pub process_pending: Sigset,
+    pub blocked: Sigset,
+    pub ignored: Sigset,
+    pub caught: Sigset,
+}
+
+pub fn signals(tid: Pid) -> Signals {
+    let bytes = fs::read(format!("/proc/{tid}/status")).unwrap_or_default();
+    let text = String::from_utf8_lossy(&bytes);
+    let set = |name| Sigset(field(&text, name).and_then(hex).unwrap_or_default());
+    Signals {
+        thread_pending: set("SigPnd:"),
+        process_pending: set("ShdPnd:"),
+        blocked: set("SigBlk:"),
+        ignored: set("SigIgn:"),
+        caught: set("SigCgt:"),
+    }
+}
+
+fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    text.lines().find_map(|line| line.strip_prefix(name)).map(str::trim)
+}
+
+fn hex(text: &str) -> Option<u64> {
+    u64::from_str_radix(text, 16).ok()
+}
+
+/// Returns the file and offset behind an address, if the mapping is shared.
+pub fn shared_mapping(tid: Pid, address: u64) -> Option<(FileId, u64)> {
+    let bytes = fs::read(format!("/proc/{tid}/maps")).ok()?;
+    String::from_utf8_lossy(&bytes).lines().find_map(|line| {
+        let mut fields = line.split(' ');
+        let (start, end) = fields.next()?.split_once('-')?;
+        let start = hex(start)?;
+        if !(start..hex(end)?).contains(&address) || !fields.next()?.ends_with('s') {
+            return None;
+        }
+        let offset = hex(fields.next()?)? + (address - start);
+        let (major, minor) = fields.next()?.split_once(':')?;
+        let device = rustix::fs::makedev(hex(major)? as u32, hex(minor)? as u32);
+        Some(((device, fields.next()?.parse().ok()?), offset))
+    })
+}
+
+pub fn descriptor_path(tid: Pid, fd: i32) -> PathBuf {
+    format!("/proc/{tid}/fd/{fd}").into()
+}
+
+/// Returns the ID of a descriptor's file if it is a regular one.
+pub fn regular_file(tid: Pid, fd: i32) -> Option<FileId> {
+    let metadata = fs::metadata(descriptor_path(tid, fd)).ok().filter(fs::Metadata::is_file)?;
+    Some((metadata.dev(), metadata.ino()))
+}
+
+pub fn descriptors(tid: Pid) -> impl Iterator<Item = i32> {
+    let entries = fs::read_dir(format!("/proc/{tid}/fd")).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+}
+
+/// Returns the ID that identifies an eventfd across `dup` and `fork`. IDs of closed eventfds are reused.
+pub fn eventfd_id(tid: Pid, fd: i32) -> Option<u32> {
+    field(&fs::read_to_string(format!("/proc/{tid}/fdinfo/{fd}")).ok()?, "eventfd-id:")?.parse().ok()
+}
+
+/// Returns the value of an entry of the auxiliary vector.
+pub fn auxiliary_vector(pid: Pid) -> impl Fn(u64) -> Option<u64> {
+    let bytes = fs::read(format!("/proc/{pid}/auxv")).unwrap_or_default();
+    move |key| {
+        let mut pairs = bytes.chunks_exact(16).map(bytemuck::pod_read_unaligned::<[u64; 2]>);
+        pairs.find(|[found, _]| *found == key).map(|[_, value]| value)
+    }
+}
+
+/// Returns whether a descriptor is an anonymous inode of a kind, such as `[signalfd]`.
+pub fn is_anonymous(tid: Pid, fd: i32, kind: &str) -> bool {
+    let target = fs::read_link(descriptor_path(tid, fd)).unwrap_or_default();
+    target.to_str().and_then(|target| target.strip_prefix("anon_inode:")) == Some(kind)
+}

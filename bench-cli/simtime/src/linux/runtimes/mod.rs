@@ -1,0 +1,147 @@
+//! Shortcuts for language runtimes. Without them, results would be as exact, but slower.
+//!
+//! Only Go has any. Ruby's timer thread and its `SIGVTALRM` timer need none.
+//!
+//! - The runtime's monitor thread, `sysmon`, wakes every 20 µs to 10 ms. It has work only while another thread
+//!   holds a processor outside the scheduler, so it sleeps on at all other times.
+//! - Standard input is made non-blocking if the program reads it through `os.Stdin`. The runtime then waits for
+//!   it with epoll, holds no processor, and its reads need not be traced.
+
+mod pclntab;
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
+use std::sync::Arc;
+
+use nix::libc;
+use nix::unistd::Pid;
+use syscalls::Sysno;
+
+use self::pclntab::Functions;
+use super::filter;
+use super::kernel::Kernel;
+use super::kernel::thread::{State, Thread, Wait};
+use super::memory::{Memory, PAGE_SIZE};
+use super::procfs;
+use super::syscall::table::Profile;
+use super::syscall::{Call, SyscallError};
+
+/// How many callers of a system call are searched for a function.
+const MAX_FRAMES: usize = 6;
+
+/// Returns whether an executable was built by Go's linker, which writes this note into the first page.
+pub fn is_go(executable: &Path) -> bool {
+    const NOTE: &[u8] = b"\x04\0\0\0Go\0\0";
+    let mut page = Vec::new();
+    let read = File::open(executable).and_then(|file| file.take(PAGE_SIZE).read_to_end(&mut page));
+    read.is_ok() && page.windows(NOTE.len()).any(|bytes| bytes == NOTE)
+}
+
+/// What is known about the runtime of a Go process.
+pub struct GoRuntime {
+    functions: Arc<Functions>,
+    /// The address at which a position-independent executable is loaded.
+    bias: u64,
+    sysmon: Option<Pid>,
+    /// The epoll descriptor of the runtime's network poller.
+    netpoll_fd: Option<u64>,
+    stdin: Stdin,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stdin {
+    Untouched,
+    /// The package `os` was told that the descriptor is non-blocking, and has added it to the poller.
+    Registered,
+    /// The first read has shown who reads.
+    Decided,
+}
+
+impl GoRuntime {
+    pub fn detect(pid: Pid) -> Option<GoRuntime> {
+        let executable = format!("/proc/{pid}/exe");
+        let functions =
+            is_go(executable.as_ref()).then(|| Functions::from_executable(executable.as_ref()))??;
+        let bias = procfs::auxiliary_vector(pid)(libc::AT_ENTRY)?.wrapping_sub(functions.entry);
+        Some(GoRuntime { functions, bias, sysmon: None, netpoll_fd: None, stdin: Stdin::Untouched })
+    }
+
+    /// Notes a new thread. The runtime starts `sysmon` first.
+    pub fn on_new_thread(&mut self, tid: Pid) {
+        self.sysmon.get_or_insert(tid);
+    }
+
+    /// Returns whether the scheduler has parked a thread, as opposed to a goroutine's own system call.
+    fn is_parked(&self, thread: &Thread) -> bool {
+        let (State::Blocked(wait), Some(call)) = (&thread.state, &thread.call) else { return false };
+        match wait {
+            Wait::Descriptors(_) => self.netpoll_fd == Some(call.registers.arguments()[0]),
+            _ => self.functions.parks.contains(call.registers.instruction_pointer().wrapping_sub(self.bias)),
+        }
+    }
+}
+
+/// Returns whether a thread is `sysmon`, and has nothing to do at its deadline.
+pub fn can_sleep_on(kernel: &Kernel, thread: &Thread) -> bool {
+    let go = kernel
+        .processes
+        .iter()
+        .find(|process| process.pid == thread.pid)
+        .and_then(|process| process.go.as_ref());
+    go.is_some_and(|go| {
+        go.sysmon == Some(thread.tid)
+            && kernel.threads.iter().all(|other| other.pid != thread.pid || go.is_parked(other))
+    })
+}
+
+/// Notes a wait for an epoll descriptor.
+pub fn on_epoll_wait(call: &mut Call) {
+    let (registers, memory) = (call.registers, Memory(call.tid));
+    if let Some(go) = call.process().go.as_mut().filter(|go| go.netpoll_fd.is_none()) {
+        let mut callers = registers.callers(memory).take(MAX_FRAMES);
+        if callers.any(|address| go.functions.netpoll.contains(address.wrapping_sub(go.bias))) {
+            go.netpoll_fd = Some(registers.arguments()[0]);
+        }
+    }
+}
+
+/// Returns the flags to add to the result of `fcntl(fd, F_GETFL)`. The package `os` asks first.
+pub fn extra_status_flags(call: &mut Call, fd: i32) -> i32 {
+    match &mut call.process().go {
+        Some(go) if fd == 0 && go.stdin == Stdin::Untouched => {
+            go.stdin = Stdin::Registered;
+            libc::O_NONBLOCK
+        }
+        _ => 0,
+    }
+}
+
+/// Handles a read of standard input that is about to block. Returns whether the descriptor is non-blocking now.
+pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
+    let (registers, memory) = (call.registers, Memory(call.tid));
+    if let Some(go) = call.process().go.as_mut().filter(|go| go.stdin == Stdin::Registered) {
+        go.stdin = Stdin::Decided;
+        // A program that calls `syscall.Read` itself would not expect EAGAIN.
+        let mut callers = registers.callers(memory).take(MAX_FRAMES);
+        if callers.any(|address| go.functions.poll_read.contains(address.wrapping_sub(go.bias))) {
+            return Ok(rustix::io::ioctl_fionbio(call.descriptor(0)?, true).is_ok());
+        }
+    }
+    if call.pending().has_slept && call.is_first_attempt() {
+        trace_stdin_reads(call)?;
+    }
+    Ok(false)
+}
+
+/// Adds the filter of other programs, so that further reads do not have to wait for the watchdog.
+fn trace_stdin_reads(call: &mut Call) -> Result<(), SyscallError> {
+    let program = filter::program(Profile { is_go: false, counts_outputs: false });
+    let mut words = vec![program.len() as u64, 0];
+    words.extend(program.iter().map(|instruction| bytemuck::cast::<_, u64>(*instruction)));
+    // A `struct sock_fprog`, followed by its instructions.
+    let address = call.tracee.scratch(&words)?;
+    call.memory().write(address.field(8), &(address.0 + 16))?;
+    let flags = libc::SECCOMP_FILTER_FLAG_TSYNC | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+    call.inject(Sysno::seccomp, [libc::SECCOMP_SET_MODE_FILTER.into(), flags, address.0, 0, 0, 0]).map(drop)
+}

@@ -1,0 +1,140 @@
+//! All unsafe code of this crate.
+
+#![allow(unsafe_code)]
+
+use std::io;
+use std::os::fd::AsFd;
+use std::os::unix::process::CommandExt as _;
+use std::process::Command;
+use std::ptr::NonNull;
+use std::sync::OnceLock;
+use std::sync::atomic::AtomicU64;
+
+use bytemuck::Zeroable as _;
+use nix::errno::Errno;
+use nix::libc::{self, c_long, c_uint};
+use nix::sys::personality::{self, Persona};
+use nix::sys::ptrace;
+use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
+use nix::unistd::Pid;
+use rustix::mm::{MapFlags, ProtFlags, mmap, munmap};
+
+use super::filter::Instruction;
+use super::syscall::types::{Siginfo, Sigset};
+
+/// The errors by which a child reports that `ptrace` or `seccomp` was refused. `execve` returns neither.
+pub const PTRACE_REFUSED: Errno = Errno::ENOTRECOVERABLE;
+pub const SECCOMP_REFUSED: Errno = Errno::EOWNERDEAD;
+
+/// Makes the spawning thread the tracer of the command, with a seccomp filter and fixed addresses.
+pub fn trace(command: &mut Command, filter: &'static [Instruction]) {
+    let attach = move || {
+        // Some containers refuse this; see `has_fixed_addresses`.
+        let _ = personality::set(Persona::ADDR_NO_RANDOMIZE);
+        ptrace::traceme().map_err(|_| PTRACE_REFUSED)?;
+        let program =
+            libc::sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut().cast() };
+        nix::sys::prctl::set_no_new_privs().map_err(|_| SECCOMP_REFUSED)?;
+        // Without SPEC_ALLOW, kernels before 5.16 would slow the program down with Spectre mitigations.
+        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+        // SAFETY: `program` points to `len` instructions with the layout of `sock_filter`; the kernel only
+        // reads them.
+        let result =
+            unsafe { libc::syscall(libc::SYS_seccomp, libc::SECCOMP_SET_MODE_FILTER, flags, &program) };
+        Errno::result(result).map(drop).map_err(|_| io::Error::from(SECCOMP_REFUSED))
+    };
+    // SAFETY: between fork and exec, only async-signal-safe operations are allowed. The closure makes system
+    // calls, and neither allocates nor locks.
+    unsafe { command.pre_exec(attach) };
+}
+
+/// Resumes a stopped thread, and delivers `signal` unless it is 0. `nix` lacks the real-time signals.
+pub fn resume(tid: Pid, signal: i32) -> nix::Result<()> {
+    // SAFETY: this request accesses no memory of this process.
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_CONT, tid.as_raw(), 0, c_long::from(signal)) }).map(drop)
+}
+
+const PTRACE_GETSIGMASK: c_uint = 0x420a;
+const PTRACE_SETSIGMASK: c_uint = 0x420b;
+
+pub fn signal_mask(tid: Pid) -> nix::Result<Sigset> {
+    let mut mask = Sigset::EMPTY;
+    // SAFETY: the kernel writes as many bytes as the third argument says.
+    let result = unsafe { libc::ptrace(PTRACE_GETSIGMASK, tid.as_raw(), size_of::<Sigset>(), &raw mut mask) };
+    Errno::result(result).map(|_| mask)
+}
+
+pub fn set_signal_mask(tid: Pid, mask: Sigset) -> nix::Result<()> {
+    // SAFETY: the kernel reads as many bytes as the third argument says.
+    let result =
+        unsafe { libc::ptrace(PTRACE_SETSIGMASK, tid.as_raw(), size_of::<Sigset>(), &raw const mask) };
+    Errno::result(result).map(drop)
+}
+
+const _: () = assert!(size_of::<Siginfo>() == size_of::<libc::siginfo_t>());
+
+pub fn siginfo(tid: Pid) -> nix::Result<Siginfo> {
+    let mut info = Siginfo::zeroed();
+    // SAFETY: `Siginfo` has the size of `siginfo_t`, and any bytes are valid for it.
+    let result = unsafe { libc::ptrace(libc::PTRACE_GETSIGINFO, tid.as_raw(), 0, &raw mut info) };
+    Errno::result(result).map(|_| info)
+}
+
+pub fn set_siginfo(tid: Pid, info: &Siginfo) -> nix::Result<()> {
+    // SAFETY: `Siginfo` has the size of `siginfo_t`.
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, tid.as_raw(), 0, info) }).map(drop)
+}
+
+/// Queues a signal for a process, or for one of its threads.
+pub fn queue_signal(pid: Pid, tid: Option<Pid>, info: &Siginfo) -> nix::Result<()> {
+    let (pid, signal) = (pid.as_raw(), info.signo);
+    // SAFETY: `Siginfo` has the size of `siginfo_t`, which the kernel only reads.
+    let result = unsafe {
+        match tid {
+            Some(tid) => libc::syscall(libc::SYS_rt_tgsigqueueinfo, pid, tid.as_raw(), signal, info),
+            None => libc::syscall(libc::SYS_rt_sigqueueinfo, pid, signal, info),
+        }
+    };
+    Errno::result(result).map(drop)
+}
+
+/// Ignored by default, and rarely used for anything else.
+pub const WATCHDOG_SIGNAL: Signal = Signal::SIGURG;
+
+/// Makes [`WATCHDOG_SIGNAL`] interrupt system calls, in the whole process.
+pub fn catch_watchdog_signal() -> nix::Result<()> {
+    extern "C" fn nothing(_: libc::c_int) {}
+    static CAUGHT: OnceLock<nix::Result<()>> = OnceLock::new();
+    *CAUGHT.get_or_init(|| {
+        // Without SA_RESTART, calls fail with EINTR.
+        let action = SigAction::new(SigHandler::Handler(nothing), SaFlags::empty(), SigSet::empty());
+        // SAFETY: the handler does nothing.
+        unsafe { sigaction(WATCHDOG_SIGNAL, &action) }.map(drop)
+    })
+}
+
+/// The first `N` words of a file, in a shared mapping.
+pub struct SharedWords<const N: usize>(NonNull<[AtomicU64; N]>);
+
+impl<const N: usize> SharedWords<N> {
+    /// Maps a file that is long enough, and sealed against shrinking.
+    pub fn map(file: impl AsFd) -> io::Result<Self> {
+        let protection = ProtFlags::READ | ProtFlags::WRITE;
+        // SAFETY: the kernel chooses an unused address.
+        let address = unsafe { mmap(std::ptr::null_mut(), 8 * N, protection, MapFlags::SHARED, file, 0) }?;
+        NonNull::new(address.cast()).map(SharedWords).ok_or_else(|| io::ErrorKind::OutOfMemory.into())
+    }
+
+    pub fn words(&self) -> &[AtomicU64; N] {
+        // SAFETY: the mapping is aligned and lives as long as `self`. Other processes may write to it, which
+        // atomics allow.
+        unsafe { self.0.as_ref() }
+    }
+}
+
+impl<const N: usize> Drop for SharedWords<N> {
+    fn drop(&mut self) {
+        // SAFETY: no reference to the mapping outlives `self`.
+        let _ = unsafe { munmap(self.0.as_ptr().cast(), 8 * N) };
+    }
+}

@@ -1,0 +1,244 @@
+//! What a handler can do: read arguments, inject calls, and wait.
+
+use std::os::fd::OwnedFd;
+
+use nix::errno::Errno;
+use nix::unistd::Pid;
+use rustix::event::PollFlags;
+use syscalls::Sysno;
+
+use super::types::{Pollfd, Sigset};
+use super::{Action, SyscallError, SyscallResult, unsupported};
+use crate::platform::arch::Registers;
+use crate::platform::clock::NEVER;
+use crate::platform::descriptor::{self, DescriptorTable, Watch};
+use crate::platform::kernel::thread::{PendingCall, State, Thread, Wait};
+use crate::platform::kernel::{Kernel, Process};
+use crate::platform::memory::{Memory, Ptr};
+use crate::platform::tracee::{Tracee, call_name};
+
+/// The highest error number that a call can return.
+const MAX_ERRNO: i64 = 4095;
+
+/// A system call of the running thread.
+pub struct Call<'a> {
+    pub kernel: &'a mut Kernel,
+    pub tid: Pid,
+    pub pid: Pid,
+    pub tracee: Tracee,
+    pub registers: Registers,
+    /// Set by a handler if the call returns at once without having done anything. The thread then yields.
+    pub is_poll: bool,
+}
+
+/// Why a call does not wait any longer for its condition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Wakeup {
+    TimedOut,
+    Interrupted,
+}
+
+/// A descriptor, and the events that end a wait for it.
+pub type Interest = (i32, PollFlags);
+
+impl<'a> Call<'a> {
+    pub fn new(kernel: &'a mut Kernel, tid: Pid) -> Call<'a> {
+        let tracee = kernel.tracee(tid);
+        let thread = kernel.thread(tid);
+        let call = thread.call.as_mut().expect("a pending call");
+        let registers = call.registers;
+        if let Some((interrupted, deadline)) = thread.restart.take()
+            && interrupted.instruction_pointer() == registers.instruction_pointer()
+            && interrupted.arguments() == registers.arguments()
+        {
+            call.deadline = Some(deadline);
+        }
+        Call { pid: thread.pid, kernel, tid, tracee, registers, is_poll: false }
+    }
+
+    pub fn name(&self) -> String {
+        call_name(self.registers.number())
+    }
+
+    pub fn number(&self) -> Sysno {
+        Sysno::new(self.registers.number() as usize).expect("only known calls have a handler")
+    }
+
+    pub fn thread(&mut self) -> &mut Thread {
+        self.kernel.thread(self.tid)
+    }
+
+    pub fn process(&mut self) -> &mut Process {
+        self.kernel.process(self.pid)
+    }
+
+    pub fn pending(&mut self) -> &mut PendingCall {
+        self.thread().call.as_mut().expect("a pending call")
+    }
+
+    pub fn is_first_attempt(&mut self) -> bool {
+        self.pending().is_first_attempt
+    }
+
+    pub fn memory(&self) -> Memory {
+        self.tracee.memory()
+    }
+
+    pub fn now(&self) -> u64 {
+        self.kernel.clock.now()
+    }
+
+    /// Executes another system call in the thread. It must not block.
+    pub fn inject(&mut self, number: Sysno, arguments: [u64; 6]) -> Result<i64, SyscallError> {
+        match self.tracee.inject(self.registers, number, arguments)? {
+            result if (-MAX_ERRNO..0).contains(&result) => Err(Errno::from_raw(-result as i32).into()),
+            result => Ok(result),
+        }
+    }
+
+    /// Executes this call with some arguments replaced, each given with its index.
+    pub fn execute_with(&mut self, replaced: &[(usize, u64)]) -> Result<i64, SyscallError> {
+        let mut arguments = self.registers.arguments();
+        replaced.iter().for_each(|&(index, value)| arguments[index] = value);
+        self.inject(self.number(), arguments)
+    }
+
+    pub fn execute(&mut self) -> Result<i64, SyscallError> {
+        self.execute_with(&[])
+    }
+
+    /// Completes the call in the kernel, as a poll.
+    pub fn poll_natively(&mut self) -> SyscallResult {
+        self.is_poll = true;
+        Ok(Action::Native)
+    }
+
+    /// Translates a process ID, a thread ID or a negated process group ID for the real kernel.
+    pub fn real_id(&self, id: i32) -> Result<i32, SyscallError> {
+        match self.kernel.ids.to_real(id) {
+            None if self.kernel.options.machine.has_process(id.wrapping_abs()) => {
+                Err(unsupported(format_args!("calls {} for a process of another node", self.name())))
+            }
+            // The kernel rejects a virtual ID that no longer exists.
+            real => Ok(real.unwrap_or(id)),
+        }
+    }
+
+    pub fn virtual_id(&self, real: i64) -> i64 {
+        self.kernel.ids.to_virtual(real as i32).into()
+    }
+
+    /// Returns a copy of one of the process's descriptors.
+    pub fn descriptor(&mut self, fd: i32) -> Result<OwnedFd, SyscallError> {
+        let copy = match self.process().descriptors.copy(fd) {
+            // The leader has exited.
+            Err(Errno::ESRCH | Errno::EBADF)
+                if matches!(self.kernel.thread(self.pid).state, State::Zombie) =>
+            {
+                DescriptorTable::from_thread(self.tid).and_then(|table| table.copy(fd))
+            }
+            copy => copy,
+        };
+        copy.map_err(|errno| match errno {
+            Errno::EBADF => errno.into(),
+            _ => unsupported(format_args!(
+                "calls {} on a descriptor that cannot be copied ({errno})",
+                self.name()
+            )),
+        })
+    }
+
+    /// Returns the deadline for a relative timeout, which counts from the first attempt.
+    pub fn deadline_after(&mut self, timeout: Option<u64>) -> u64 {
+        let deadline = timeout.map_or(NEVER, |timeout| self.now().saturating_add(timeout));
+        *self.pending().deadline.get_or_insert(deadline)
+    }
+
+    /// Replaces the thread's signal mask while the call waits, unless `sigmask` is null.
+    pub fn set_sigmask(&mut self, sigmask: Ptr<Sigset>, sigsetsize: u64) -> Result<(), SyscallError> {
+        if !sigmask.is_null() && sigsetsize != size_of::<Sigset>() as u64 {
+            return Err(Errno::EINVAL.into());
+        }
+        self.pending().sigmask =
+            self.memory().read_optional(sigmask)?.map(|mask| mask & !Sigset::UNBLOCKABLE);
+        Ok(())
+    }
+
+    /// Returns whether a signal may interrupt the call before it blocks.
+    pub fn may_be_interrupted(&mut self) -> bool {
+        self.thread().is_signalled || self.pending().sigmask.is_some()
+    }
+
+    /// Blocks the thread, unless the deadline has passed or a signal is pending.
+    pub fn wait(
+        &mut self,
+        deadline: u64,
+        condition: impl FnOnce(&mut Self) -> Result<Wait, SyscallError>,
+    ) -> Result<Wakeup, SyscallError> {
+        self.wait_until(deadline, deadline, condition)
+    }
+
+    /// Like [`Call::wait`], but runs the handler again at `retry_at`.
+    pub fn wait_until(
+        &mut self,
+        deadline: u64,
+        retry_at: u64,
+        condition: impl FnOnce(&mut Self) -> Result<Wait, SyscallError>,
+    ) -> Result<Wakeup, SyscallError> {
+        if deadline <= self.now() {
+            self.is_poll = self.is_first_attempt();
+            return Ok(Wakeup::TimedOut);
+        }
+        if self.may_be_interrupted() {
+            self.thread().is_signalled = false;
+            if let Some(has_handler) = self.kernel.interruption(self.tid) {
+                self.thread().restart = (!has_handler).then_some((self.registers, deadline));
+                return Ok(Wakeup::Interrupted);
+            }
+        }
+        let (wait, epoch) = (condition(self)?, self.kernel.epoch);
+        let pending = self.pending();
+        (pending.is_first_attempt, pending.blocked_at, pending.readiness) = (false, epoch, None);
+        self.kernel.enqueue(self.tid, State::Blocked(wait), retry_at);
+        Err(SyscallError::Blocked)
+    }
+
+    /// Returns the condition that one of the descriptors is ready.
+    pub fn watch(&mut self, interests: &[Interest]) -> Result<Wait, SyscallError> {
+        if self.kernel.has_signalfd {
+            return Ok(Wait::Activity);
+        }
+        self.copy_all(interests).map(Wait::Descriptors)
+    }
+
+    fn copy_all(&mut self, interests: &[Interest]) -> Result<Vec<Watch>, SyscallError> {
+        interests.iter().map(|&(fd, events)| Ok(Watch { file: self.descriptor(fd)?, events })).collect()
+    }
+
+    /// Returns whether one of the descriptors is ready, or is not open.
+    pub fn is_ready(&mut self, interests: &[Interest]) -> Result<bool, SyscallError> {
+        let epoch = self.kernel.epoch;
+        if let Some((_, is_ready)) = self.pending().readiness.filter(|(at, _)| *at == epoch) {
+            return Ok(is_ready);
+        }
+        if self.kernel.has_signalfd {
+            return self.poll_in_tracee(interests);
+        }
+        match self.copy_all(interests) {
+            Ok(watches) => Ok(descriptor::ready(watches.iter().map(Watch::request)).contains(&true)),
+            Err(SyscallError::Failed(_)) => Ok(true),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn poll_in_tracee(&mut self, interests: &[Interest]) -> Result<bool, SyscallError> {
+        let fds: Vec<Pollfd> =
+            interests.iter().map(|&(fd, events)| Pollfd { fd, events: events.bits(), revents: 0 }).collect();
+        let address = self.tracee.scratch(&fds)?;
+        if self.inject(Sysno::ppoll, [address.0, fds.len() as u64, self.tracee.zeros(), 0, 0, 0])? == 0 {
+            return Ok(false);
+        }
+        let fds = self.memory().read_slice(address, fds.len())?;
+        Ok(fds.iter().any(|fd| fd.revents & (fd.events | PollFlags::NVAL.bits()) != 0))
+    }
+}

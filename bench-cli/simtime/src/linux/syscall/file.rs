@@ -1,0 +1,272 @@
+//! Files: their timestamps, their locks, and which programs share them.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::PathBuf;
+
+use nix::errno::Errno;
+use nix::libc;
+
+use super::types::{Flock, Stat, Statx, Timespec};
+use super::{Action, Call, Restart, SyscallError, SyscallResult, unsupported};
+use crate::Schedule;
+use crate::machine::{Access, FileId};
+use crate::platform::clock::{NEVER, REALTIME_OFFSET};
+use crate::platform::kernel::thread::Wait;
+use crate::platform::memory::Ptr;
+use crate::platform::{procfs, runtimes};
+
+/// How often a thread tries for a lock that another program may hold, in nanoseconds.
+const LOCK_RETRY: u64 = 200_000;
+/// Files that show the real clock.
+const CLOCK_FILES: [&[u8]; 2] = [b"/proc/uptime", b"/dev/rtc"];
+
+/// Counts an output, and kills the program before it if [`Program::kill_after`](crate::Program::kill_after)
+/// says so.
+pub fn count_output(call: &mut Call) -> SyscallResult {
+    let Some(left) = call.kernel.outputs_left else { return Ok(Action::Native) };
+    call.kernel.outputs_left = left.checked_sub(1);
+    if left > 0 {
+        return Ok(Action::Native);
+    }
+    call.kernel.kill();
+    Ok(Action::Gone)
+}
+
+/// Handles a call that changes the file behind `fd`.
+pub fn modify(call: &mut Call, fd: i32) -> SyscallResult {
+    let Some(file) = procfs::regular_file(call.tid, fd) else { return Ok(Action::Native) };
+    call.kernel.options.machine.modify_file(file, call.now());
+    count_output(call)
+}
+
+pub fn copy_file_range(call: &mut Call, _fd_in: i32, _off_in: u64, fd_out: i32) -> SyscallResult {
+    modify(call, fd_out)
+}
+
+fn ensure_exclusive(call: &Call, file: FileId, access: Access) -> Result<(), SyscallError> {
+    if call.kernel.options.machine.use_file(file, call.kernel.options.index, access) {
+        return Ok(());
+    }
+    Err(unsupported("shares a file with a program that runs in parallel"))
+}
+
+/// Returns a path below `/proc` with real IDs, or `None` if it has no virtual ones.
+fn real_path(call: &Call, path: &[u8]) -> Result<Option<Vec<u8>>, SyscallError> {
+    if !path.starts_with(b"/proc/") {
+        return Ok(None);
+    }
+    let mut parts = Vec::new();
+    for part in path.split(|byte| *byte == b'/') {
+        let id = str::from_utf8(part).ok().and_then(|part| part.parse().ok());
+        parts.push(
+            id.map(|id| call.real_id(id))
+                .transpose()?
+                .map_or_else(|| part.to_vec(), |id| id.to_string().into_bytes()),
+        );
+    }
+    Ok(Some(parts.join(&b'/')).filter(|real| real != path))
+}
+
+/// Executes a call whose argument `index` is a path.
+fn execute_with_path(call: &mut Call, index: usize) -> Result<i64, SyscallError> {
+    let path = call.memory().read_path(Ptr::new(call.registers.arguments()[index])).unwrap_or_default();
+    let Some(mut path) = real_path(call, &path)? else { return call.execute() };
+    path.push(0);
+    call.execute_with(&[(index, call.tracee.scratch(&path)?.0)])
+}
+
+/// Handles a call that needs nothing but real IDs in the path in its argument `INDEX`.
+pub fn with_path<const INDEX: usize>(call: &mut Call) -> SyscallResult {
+    let path = call.memory().read_path(Ptr::new(call.registers.arguments()[INDEX])).unwrap_or_default();
+    match real_path(call, &path)? {
+        Some(_) => execute_with_path(call, INDEX).map(Action::Return),
+        None => Ok(Action::Native),
+    }
+}
+
+/// Returns the path by which the tracer reaches a file of the process.
+fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
+    let directory = match dirfd {
+        libc::AT_FDCWD => format!("/proc/{}/cwd", call.tid).into(),
+        _ => procfs::descriptor_path(call.tid, dirfd),
+    };
+    if path.is_empty() { directory } else { directory.join(OsStr::from_bytes(path)) }
+}
+
+pub fn open(call: &mut Call, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
+    open_file(call, libc::AT_FDCWD, (0, pathname), flags)
+}
+
+pub fn creat(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
+    open(call, pathname, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC)
+}
+
+pub fn openat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
+    open_file(call, dirfd, (1, pathname), flags)
+}
+
+/// `how` starts with the flags.
+pub fn openat2(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, how: Ptr<u64>) -> SyscallResult {
+    openat(call, dirfd, pathname, call.memory().read(how)? as i32)
+}
+
+fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), flags: i32) -> SyscallResult {
+    let path = call.memory().read_path(pathname)?;
+    if CLOCK_FILES.contains(&&*path) {
+        return Err(unsupported(format_args!("calls {} for {}", call.name(), path.escape_ascii())));
+    }
+    let truncates = flags & libc::O_TRUNC != 0;
+    if truncates && let Action::Gone = count_output(call)? {
+        return Ok(Action::Gone);
+    }
+    let creates = flags & libc::O_TMPFILE == libc::O_TMPFILE
+        || (flags & libc::O_CREAT != 0 && !resolve(call, dirfd, &path).exists());
+    let fd = execute_with_path(call, index)?;
+    let is_virtual = path.starts_with(b"/proc/") || path.starts_with(b"/sys/");
+    if !is_virtual && let Some(file) = procfs::regular_file(call.tid, fd as i32) {
+        let machine = &call.kernel.options.machine;
+        if creates {
+            machine.create_file(file);
+        }
+        if creates || truncates {
+            machine.modify_file(file, call.now());
+        }
+        let is_written = creates || flags & libc::O_ACCMODE != libc::O_RDONLY;
+        ensure_exclusive(call, file, if is_written { Access::Write } else { Access::Read })?;
+    }
+    Ok(Action::Return(fd))
+}
+
+/// Executes a call that sets the timestamps of a file to the current time.
+fn touch(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
+    let result = call.execute()?;
+    let path = if pathname.is_null() { Vec::new() } else { call.memory().read_path(pathname)? };
+    if let Ok(metadata) = std::fs::metadata(resolve(call, dirfd, &path)) {
+        call.kernel.options.machine.modify_file((metadata.dev(), metadata.ino()), call.now());
+    }
+    Ok(Action::Return(result))
+}
+
+pub fn mkdir(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
+    touch(call, libc::AT_FDCWD, pathname)
+}
+
+/// Also handles `utimensat`.
+pub fn mkdirat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
+    touch(call, dirfd, pathname)
+}
+
+/// Replaces the timestamps that the real kernel has set during this simulation. Returns whether there were any.
+fn correct_times(call: &Call, file: FileId, modified: Timespec, times: &mut [Timespec]) -> bool {
+    let machine = &call.kernel.options.machine;
+    let real = |time: Timespec| i128::from(time.to_nanos().unwrap_or_default());
+    let mut is_any = false;
+    for time in times.iter_mut().filter(|time| machine.is_since_boot(real(**time), real_time())) {
+        *time = Timespec::from_nanos(
+            REALTIME_OFFSET + machine.modification_time(file, real(modified), call.now()),
+        );
+        is_any = true;
+    }
+    is_any
+}
+
+fn real_time() -> i128 {
+    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i128
+}
+
+fn correct_stat(call: &mut Call, statbuf: Ptr<Stat>) -> SyscallResult {
+    let mut stat = call.memory().read(statbuf)?;
+    if correct_times(call, (stat.dev, stat.ino), stat.times[1], &mut stat.times) {
+        call.memory().write(statbuf, &stat)?;
+    }
+    Ok(Action::Return(0))
+}
+
+/// Also handles `lstat`.
+pub fn stat(call: &mut Call, _pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
+    execute_with_path(call, 0)?;
+    correct_stat(call, statbuf)
+}
+
+pub fn fstat(call: &mut Call, _fd: i32, statbuf: Ptr<Stat>) -> SyscallResult {
+    call.execute()?;
+    correct_stat(call, statbuf)
+}
+
+pub fn fstatat(call: &mut Call, _dirfd: i32, _pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
+    execute_with_path(call, 1)?;
+    correct_stat(call, statbuf)
+}
+
+pub fn statx(
+    call: &mut Call,
+    _dirfd: i32,
+    _pathname: Ptr<u8>,
+    _flags: i32,
+    _mask: u32,
+    statxbuf: Ptr<Statx>,
+) -> SyscallResult {
+    execute_with_path(call, 1)?;
+    let mut stat = call.memory().read(statxbuf)?;
+    let file = (rustix::fs::makedev(stat.dev[0], stat.dev[1]), stat.ino);
+    if correct_times(call, file, stat.times[3], &mut stat.times) {
+        call.memory().write(statxbuf, &stat)?;
+    }
+    Ok(Action::Return(0))
+}
+
+/// Takes a lock by its non-blocking form, in which argument 1 is `attempt`.
+fn lock(call: &mut Call, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
+    if let Ok(metadata) = std::fs::metadata(procfs::descriptor_path(call.tid, fd)) {
+        ensure_exclusive(call, (metadata.dev(), metadata.ino()), Access::Write)?;
+    }
+    match call.execute_with(&[(1, attempt as u64)]) {
+        Err(SyscallError::Failed(Errno::EAGAIN)) if waits => {}
+        result => {
+            call.is_poll = result.is_err();
+            return result.map(Action::Return);
+        }
+    }
+    // With a parallel schedule, no other program has used the file, so the holder is this program or a stranger.
+    let is_alone =
+        call.kernel.threads.len() == 1 && call.kernel.options.machine.schedule() == Schedule::Parallel;
+    if is_alone {
+        return Err(unsupported(format_args!(
+            "calls {} for a lock that a process outside the run holds",
+            call.name()
+        )));
+    }
+    call.wait_until(NEVER, call.now() + LOCK_RETRY, |_| Ok(Wait::Activity))?;
+    Ok(Restart::IfRequested.into())
+}
+
+pub fn flock(call: &mut Call, fd: i32, op: i32) -> SyscallResult {
+    lock(call, fd, op | libc::LOCK_NB, op & libc::LOCK_NB == 0)
+}
+
+pub fn fcntl(call: &mut Call, fd: i32, op: i32, arg: u64) -> SyscallResult {
+    match op {
+        libc::F_SETLK | libc::F_SETLKW => lock(call, fd, libc::F_SETLK, op == libc::F_SETLKW),
+        libc::F_OFD_SETLK | libc::F_OFD_SETLKW => lock(call, fd, libc::F_OFD_SETLK, op == libc::F_OFD_SETLKW),
+        libc::F_GETLK | libc::F_OFD_GETLK => {
+            call.execute()?;
+            let lock: Flock = call.memory().read(Ptr::new(arg))?;
+            call.memory()
+                .write(Ptr::new(arg), &Flock { pid: call.kernel.ids.to_virtual(lock.pid), ..lock })?;
+            Ok(Action::Return(0))
+        }
+        libc::F_GETFL => match runtimes::extra_status_flags(call, fd) {
+            0 => Ok(Action::Native),
+            extra => Ok(Action::Return(call.execute()? | i64::from(extra))),
+        },
+        // These make the kernel send signals.
+        libc::F_SETOWN | F_SETOWN_EX | libc::F_SETLEASE | libc::F_NOTIFY => {
+            Err(unsupported("calls fcntl for signal-driven I/O"))
+        }
+        _ => Ok(Action::Native),
+    }
+}
+
+const F_SETOWN_EX: i32 = 15;

@@ -1,0 +1,207 @@
+//! Processes: their IDs, their children, and the CPUs that they run on.
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::unistd::Pid;
+
+use super::types::{Rusage, Siginfo};
+use super::{Action, Call, Restart, SyscallError, SyscallResult, time, unsupported};
+use crate::platform::clock::NEVER;
+use crate::platform::kernel::Refusal;
+use crate::platform::kernel::thread::{ALL_CPUS, Thread, Wait};
+use crate::platform::memory::Ptr;
+use crate::platform::sys;
+use crate::platform::tracee::TraceError;
+
+/// Handles the calls whose result is a process or thread ID, such as `getpid`.
+pub fn get_id(call: &mut Call) -> SyscallResult {
+    let real = call.execute()?;
+    Ok(Action::Return(call.virtual_id(real)))
+}
+
+pub fn getpid(call: &mut Call) -> SyscallResult {
+    Ok(Action::Return(call.virtual_id(call.pid.as_raw().into())))
+}
+
+pub fn gettid(call: &mut Call) -> SyscallResult {
+    Ok(Action::Return(call.virtual_id(call.tid.as_raw().into())))
+}
+
+/// Also handles `getsid`.
+pub fn getpgid(call: &mut Call, pid: i32) -> SyscallResult {
+    let real = call.execute_with(&[(0, call.real_id(pid)? as u64)])?;
+    Ok(Action::Return(call.virtual_id(real)))
+}
+
+pub fn setpgid(call: &mut Call, pid: i32, pgid: i32) -> SyscallResult {
+    call.execute_with(&[(0, call.real_id(pid)? as u64), (1, call.real_id(pgid)? as u64)]).map(Action::Return)
+}
+
+/// Handles a call that needs nothing but the real ID in its first argument.
+pub fn with_pid(call: &mut Call, pid: i32) -> SyscallResult {
+    call.execute_with(&[(0, call.real_id(pid)? as u64)]).map(Action::Return)
+}
+
+/// Handles `getpriority`, `ioprio_get` and their setters. A user ID in `who` is not a virtual ID, so it stays.
+pub fn with_who(call: &mut Call, _which: i32, who: i32) -> SyscallResult {
+    call.execute_with(&[(1, call.real_id(who)? as u64)]).map(Action::Return)
+}
+
+/// Also handles `capset`. The header is a version and a process ID.
+pub fn capget(call: &mut Call, hdrp: Ptr<[i32; 2]>) -> SyscallResult {
+    let [version, pid] = call.memory().read(hdrp)?;
+    if pid == 0 {
+        return Ok(Action::Native);
+    }
+    let header = call.tracee.scratch(&[version, call.real_id(pid)?])?;
+    call.execute_with(&[(0, header.0)]).map(Action::Return)
+}
+
+/// The tracer learns of the new process or thread by a ptrace event.
+pub fn clone(call: &mut Call, flags: u64) -> SyscallResult {
+    const NAMESPACES: i32 = libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWUSER;
+    let flags = flags as i32;
+    let has_own_descriptors = flags & libc::CLONE_THREAD != 0 && flags & libc::CLONE_FILES == 0;
+    if flags & (libc::CLONE_UNTRACED | NAMESPACES) != 0 || has_own_descriptors {
+        return Err(unsupported(format_args!("calls {} with the flags {flags:#x}", call.name())));
+    }
+    Ok(Action::Native)
+}
+
+/// `cl_args` starts with the flags.
+pub fn clone3(call: &mut Call, cl_args: Ptr<u64>) -> SyscallResult {
+    call.memory().read(cl_args).map_or(Ok(Action::Native), |flags| clone(call, flags))
+}
+
+pub fn exit_group(call: &mut Call) -> SyscallResult {
+    sys::resume(call.tid, 0).map_err(TraceError::from)?;
+    call.kernel.reap(call.pid);
+    Ok(Action::Gone)
+}
+
+/// Waits for a child unless `WNOHANG` is set.
+fn wait_for_child(call: &mut Call, options: i32) -> SyscallResult {
+    if options & libc::WNOHANG != 0 {
+        call.is_poll = true;
+        return Ok(Action::Return(0));
+    }
+    call.wait(NEVER, |_| Ok(Wait::Child))?;
+    Ok(Restart::IfRequested.into())
+}
+
+pub fn wait4(
+    call: &mut Call,
+    pid: i32,
+    _wstatus: Ptr<i32>,
+    options: i32,
+    rusage: Ptr<Rusage>,
+) -> SyscallResult {
+    match call.execute_with(&[(0, call.real_id(pid)? as u64), (2, (options | libc::WNOHANG) as u64)])? {
+        0 => wait_for_child(call, options),
+        child => {
+            time::correct_usage(call, rusage, 0)?;
+            Ok(Action::Return(call.virtual_id(child)))
+        }
+    }
+}
+
+pub fn waitid(
+    call: &mut Call,
+    idtype: u32,
+    id: i32,
+    infop: Ptr<Siginfo>,
+    options: i32,
+    rusage: Ptr<Rusage>,
+) -> SyscallResult {
+    // Only `si_pid` says whether a child has changed its state.
+    let infop = if infop.is_null() { call.tracee.scratch(&[Siginfo::new(0, 0)])? } else { infop };
+    call.execute_with(&[(1, call.real_id(id)? as u64), (2, infop.0), (3, (options | libc::WNOHANG) as u64)])?;
+    let si_pid = infop.field::<i32>(std::mem::offset_of!(Siginfo, pid) as u64);
+    let child = call.memory().read(si_pid)?;
+    if child != 0 {
+        call.memory().write(si_pid, &call.kernel.ids.to_virtual(child))?;
+        time::correct_usage(call, rusage, 0)?;
+        return Ok(Action::Return(0));
+    }
+    if idtype == libc::P_PIDFD && options & libc::WNOHANG == 0 {
+        let flags = rustix::fs::fcntl_getfl(call.descriptor(id)?);
+        if flags.is_ok_and(|flags| flags.contains(rustix::fs::OFlags::NONBLOCK)) {
+            call.is_poll = true;
+            return Err(Errno::EAGAIN.into());
+        }
+    }
+    wait_for_child(call, options)
+}
+
+pub fn sched_yield(call: &mut Call) -> SyscallResult {
+    call.is_poll = true;
+    Ok(Action::Return(0))
+}
+
+/// Returns the thread that a call for affinities names. Those outside the program have the caller's mask.
+fn affinity_owner<'a>(call: &'a mut Call, pid: i32) -> Result<&'a mut Thread, SyscallError> {
+    let tid = Pid::from_raw(call.real_id(pid)?);
+    if call.kernel.find_thread(tid).is_some() {
+        return Ok(call.kernel.thread(tid));
+    }
+    if pid != 0 && !std::fs::exists(format!("/proc/{tid}")).unwrap_or_default() {
+        return Err(Errno::ESRCH.into());
+    }
+    Ok(call.thread())
+}
+
+pub fn sched_getaffinity(call: &mut Call, pid: i32, cpusetsize: u32, mask: Ptr<u64>) -> SyscallResult {
+    if cpusetsize == 0 || !cpusetsize.is_multiple_of(8) {
+        return Err(Errno::EINVAL.into());
+    }
+    let affinity = affinity_owner(call, pid)?.affinity;
+    call.memory().write(mask, &affinity)?;
+    Ok(Action::Return(8))
+}
+
+pub fn sched_setaffinity(call: &mut Call, pid: i32, cpusetsize: u32, mask: Ptr<u8>) -> SyscallResult {
+    let cpus = if cpusetsize == 0 { 0 } else { u64::from(call.memory().read(mask)?) & ALL_CPUS };
+    let thread = affinity_owner(call, pid)?;
+    if cpus == 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    thread.affinity = cpus;
+    let cpu = call.thread().affinity.trailing_zeros();
+    call.kernel.clock.switch_to(cpu);
+    Ok(Action::Return(0))
+}
+
+pub fn getcpu(call: &mut Call, cpu: Ptr<u32>, node: Ptr<u32>) -> SyscallResult {
+    call.memory().write_optional(cpu, &call.thread().affinity.trailing_zeros())?;
+    call.memory().write_optional(node, &0)?;
+    Ok(Action::Return(0))
+}
+
+/// Fails, so that glibc asks the vDSO for the CPU. Every program must handle a kernel without `rseq`.
+pub fn rseq(_: &mut Call) -> SyscallResult {
+    Err(Errno::ENOSYS.into())
+}
+
+/// Fails a call as an older kernel does. The simulation ends if the program cannot do without the call.
+pub fn refuse(call: &mut Call) -> SyscallResult {
+    call.kernel.refusal = Some(Refusal { call: call.number(), tid: call.tid, is_answering: false });
+    Err(Errno::ENOSYS.into())
+}
+
+pub fn prctl(call: &mut Call, op: i32, arg2: u64) -> SyscallResult {
+    const PR_SET_SYSCALL_USER_DISPATCH: i32 = 59;
+    match op {
+        libc::PR_SET_TSC | libc::PR_SET_SECCOMP | PR_SET_SYSCALL_USER_DISPATCH => {
+            Err(unsupported(format_args!("calls prctl with operation {op}")))
+        }
+        // The tracer could no longer access the process's memory.
+        libc::PR_SET_DUMPABLE if arg2 == 0 => Err(unsupported("calls prctl to become undumpable")),
+        libc::PR_GET_TSC => {
+            call.memory().write(Ptr::new(arg2), &libc::PR_TSC_ENABLE).map(|()| Ok(Action::Return(0)))?
+        }
+        libc::PR_SET_PTRACER => {
+            call.execute_with(&[(1, i64::from(call.real_id(arg2 as i32)?) as u64)]).map(Action::Return)
+        }
+        _ => Ok(Action::Native),
+    }
+}

@@ -1,0 +1,321 @@
+//! Says for each system call whether it is emulated or passed through. All others are unsupported.
+
+use std::sync::LazyLock;
+
+use nix::libc;
+use syscalls::Sysno::{self, *};
+
+use super::{
+    Call, SyscallResult, file, futex, io, poll, process, random, signal, socket, time, timer, unsupported,
+};
+use crate::platform::memory::Ptr;
+
+/// What decides the filter of a program.
+#[derive(Clone, Copy, Debug)]
+pub struct Profile {
+    pub is_go: bool,
+    pub counts_outputs: bool,
+}
+
+/// When the filter lets a call through. Conditions name an argument by its index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Pass {
+    Always,
+    Never,
+    IfEqual(u8, u32),
+    UnlessEqual(u8, u32),
+    IfBelow(u8, u32),
+}
+
+type Handler = Box<dyn Fn(&mut Call) -> SyscallResult + Send + Sync>;
+
+enum Entry {
+    /// The call involves neither time, waiting, randomness nor process IDs.
+    Passed,
+    /// The rule names the cases in which the handler would only pass the call through.
+    Emulated(Handler, fn(Profile) -> Pass),
+    Unsupported,
+}
+
+struct Table(Vec<Entry>);
+
+static TABLE: LazyLock<Table> = LazyLock::new(|| {
+    let mut table = Table((0..=Sysno::last().id()).map(|_| Entry::Unsupported).collect());
+    table.add_common();
+    #[cfg(target_arch = "x86_64")]
+    table.add_legacy();
+    table
+});
+
+/// Writes to the standard streams are too frequent to trace. The watchdog finds those that block.
+fn standard_output(profile: Profile) -> Pass {
+    if profile.counts_outputs { Pass::IfEqual(0, 2) } else { Pass::IfBelow(0, 3) }
+}
+
+fn unless_counted(profile: Profile) -> Pass {
+    if profile.counts_outputs { Pass::Never } else { Pass::Always }
+}
+
+/// Go's standard input is non-blocking; see [`runtimes`](crate::platform::runtimes).
+fn go_stdin(profile: Profile) -> Pass {
+    if profile.is_go { Pass::IfEqual(0, 0) } else { Pass::Never }
+}
+
+/// Go's scheduler reads the clock between its polls, which is enough to advance time.
+fn go_netpoll(profile: Profile) -> Pass {
+    if profile.is_go { Pass::IfEqual(3, 0) } else { Pass::Never }
+}
+
+fn own_process(_: Profile) -> Pass {
+    Pass::IfEqual(0, 0)
+}
+
+impl Table {
+    #[rustfmt::skip]
+    fn add_common(&mut self) {
+        self.emulate(&[clock_gettime], time::clock_gettime);
+        self.emulate(&[clock_getres], time::clock_getres);
+        self.emulate(&[gettimeofday], time::gettimeofday);
+        self.emulate(&[times], time::times);
+        self.emulate(&[getrusage], time::getrusage);
+        self.emulate(&[sysinfo], time::sysinfo);
+        self.emulate(&[clock_settime], time::clock_settime);
+        self.emulate(&[settimeofday], time::settimeofday);
+        self.emulate(&[adjtimex], time::adjtimex);
+        self.emulate(&[clock_adjtime], time::clock_adjtime);
+        self.emulate(&[nanosleep], time::nanosleep);
+        self.emulate(&[clock_nanosleep], time::clock_nanosleep);
+
+        self.emulate(&[getitimer], timer::getitimer);
+        self.emulate(&[setitimer], timer::setitimer);
+        self.emulate(&[timer_create], timer::timer_create);
+        self.emulate(&[timer_settime], timer::timer_settime);
+        self.emulate(&[timer_gettime], timer::timer_gettime);
+        self.emulate(&[timer_getoverrun], timer::timer_getoverrun);
+        self.emulate(&[timer_delete], timer::timer_delete);
+        self.emulate(&[timerfd_create], timer::timerfd_create);
+        self.emulate(&[timerfd_settime], timer::timerfd_settime);
+        self.emulate(&[timerfd_gettime], timer::timerfd_gettime);
+        self.emulate(&[eventfd2], timer::eventfd);
+
+        self.emulate(&[ppoll], poll::ppoll);
+        self.emulate(&[pselect6], poll::pselect6);
+        self.emulate_unless(&[epoll_pwait], poll::epoll_pwait, go_netpoll);
+        self.emulate(&[epoll_pwait2], poll::epoll_pwait2);
+
+        self.emulate(&[futex], futex::futex);
+
+        self.emulate(&[kill], signal::kill);
+        self.emulate(&[tkill], signal::tkill);
+        self.emulate(&[tgkill, rt_tgsigqueueinfo], signal::tgkill);
+        self.emulate(&[rt_sigqueueinfo], signal::rt_sigqueueinfo);
+        self.emulate(&[pidfd_send_signal], signal::pidfd_send_signal);
+        self.emulate_unless(&[rt_sigaction], signal::rt_sigaction, |_| Pass::UnlessEqual(0, libc::SIGSEGV as u32));
+        self.emulate(&[rt_sigsuspend], signal::rt_sigsuspend);
+        self.emulate(&[rt_sigtimedwait], signal::rt_sigtimedwait);
+        self.emulate(&[signalfd4], signal::signalfd);
+
+        self.emulate(&[getpid], process::getpid);
+        self.emulate(&[gettid], process::gettid);
+        self.emulate(&[getppid, setsid], process::get_id);
+        self.emulate(&[getpgid, getsid], process::getpgid);
+        self.emulate(&[setpgid], process::setpgid);
+        self.emulate_unless(&[
+            get_robust_list, pidfd_open, prlimit64, process_vm_readv, process_vm_writev, sched_getattr,
+            sched_getparam, sched_getscheduler, sched_rr_get_interval, sched_setattr, sched_setparam,
+            sched_setscheduler,
+        ], process::with_pid, own_process);
+        self.emulate(&[getpriority, setpriority, ioprio_get, ioprio_set], process::with_who);
+        self.emulate(&[capget, capset], process::capget);
+        self.emulate(&[clone], process::clone);
+        self.emulate(&[clone3], process::clone3);
+        self.emulate(&[exit_group], process::exit_group);
+        self.emulate(&[wait4], process::wait4);
+        self.emulate(&[waitid], process::waitid);
+        self.emulate(&[sched_yield], process::sched_yield);
+        self.emulate(&[sched_getaffinity], process::sched_getaffinity);
+        self.emulate(&[sched_setaffinity], process::sched_setaffinity);
+        self.emulate(&[getcpu], process::getcpu);
+        self.emulate(&[prctl], process::prctl);
+        self.emulate(&[rseq], process::rseq);
+        self.emulate(&[io_uring_setup, futex_waitv], process::refuse);
+
+        self.emulate(&[getrandom], random::getrandom);
+
+        self.emulate_unless(&[read], io::read, go_stdin);
+        self.emulate(&[readv], io::readv);
+        self.emulate(&[pread64], io::pread64);
+        self.emulate(&[preadv], io::preadv);
+        self.emulate(&[preadv2], io::preadv2);
+        self.emulate_unless(&[write], io::write, standard_output);
+        self.emulate_unless(&[writev], io::writev, standard_output);
+        self.emulate(&[pwritev2], io::pwritev2);
+
+        self.emulate(&[bind], socket::bind);
+        self.emulate(&[connect], socket::connect);
+        self.emulate(&[accept, accept4], socket::accept);
+        self.emulate(&[recvfrom], socket::recvfrom);
+        self.emulate(&[recvmsg], socket::recvmsg);
+        self.emulate(&[sendto], socket::sendto);
+        self.emulate(&[sendmsg], socket::sendmsg);
+        self.emulate(&[getsockopt], socket::getsockopt);
+
+        self.emulate(&[openat], file::openat);
+        self.emulate(&[openat2], file::openat2);
+        self.emulate(&[fstat], file::fstat);
+        self.emulate(&[newfstatat], file::fstatat);
+        self.emulate(&[statx], file::statx);
+        self.emulate(&[faccessat, faccessat2, readlinkat], file::with_path::<1>);
+        self.emulate(&[mkdirat, utimensat], file::mkdirat);
+        self.emulate(&[pwrite64, pwritev, ftruncate], file::modify);
+        self.emulate(&[copy_file_range], file::copy_file_range);
+        self.emulate_unless(&[renameat, renameat2, truncate, unlinkat], file::count_output, unless_counted);
+        self.emulate(&[flock], file::flock);
+        self.emulate(&[fcntl], file::fcntl);
+
+        // Memory.
+        self.pass(&[
+            brk, get_mempolicy, madvise, mbind, membarrier, memfd_create, mincore, mlock, mlock2, mlockall, mmap,
+            mprotect, mremap, mseal, msync, munlock, munlockall, munmap, pkey_alloc, pkey_free, pkey_mprotect,
+            set_mempolicy,
+        ]);
+        // Descriptors. If one of these blocks after all, the watchdog ends the simulation.
+        self.pass(&[
+            close, close_range, dup, dup3, epoll_create1, epoll_ctl, getpeername, getsockname, inotify_add_watch,
+            inotify_init1, inotify_rm_watch, ioctl, listen, lseek, pipe2, sendfile, setsockopt, shutdown, socket,
+            socketpair, splice, tee, vmsplice,
+        ]);
+        // File systems.
+        self.pass(&[
+            chdir, fadvise64, fallocate, fchdir, fchmod, fchmodat, fchmodat2, fchown, fchownat, fdatasync,
+            fgetxattr, flistxattr, fremovexattr, fsetxattr, fstatfs, fsync, getcwd, getdents64, getxattr, lgetxattr,
+            linkat, listxattr, llistxattr, lremovexattr, lsetxattr, mknodat, name_to_handle_at, readahead,
+            removexattr, setxattr, statfs, symlinkat, sync, sync_file_range, syncfs, umask,
+        ]);
+        // The calling thread. `execve` causes a ptrace event.
+        self.pass(&[
+            execve, execveat, exit, getegid, geteuid, getgid, getgroups, getresgid, getresuid, getrlimit, getuid,
+            personality, rt_sigpending, rt_sigprocmask, rt_sigreturn, sched_get_priority_max, sched_get_priority_min,
+            set_robust_list, set_tid_address, setfsgid, setfsuid, setgid, setgroups, setregid, setresgid, setresuid,
+            setreuid, setrlimit, setuid, sigaltstack, uname,
+        ]);
+    }
+
+    /// Adds the calls that newer architectures lack.
+    #[cfg(target_arch = "x86_64")]
+    #[rustfmt::skip]
+    fn add_legacy(&mut self) {
+        self.emulate(&[time], time::time);
+        self.emulate(&[alarm], timer::alarm);
+        self.emulate(&[eventfd], timer::eventfd);
+        self.emulate(&[poll], poll::poll);
+        self.emulate(&[select], poll::select);
+        self.emulate_unless(&[epoll_wait], poll::epoll_wait, go_netpoll);
+        self.emulate(&[pause], signal::pause);
+        self.emulate(&[signalfd], signal::signalfd);
+        self.emulate(&[getpgrp], process::get_id);
+        self.emulate(&[open], file::open);
+        self.emulate(&[creat], file::creat);
+        self.emulate(&[stat, lstat], file::stat);
+        self.emulate(&[access, readlink], file::with_path::<0>);
+        self.emulate(&[mkdir, utime, utimes], file::mkdir);
+        self.emulate_unless(&[rename, unlink], file::count_output, unless_counted);
+        self.pass(&[
+            arch_prctl, chmod, chown, dup2, epoll_create, fork, futimesat, getdents, inotify_init, lchown, link,
+            map_shadow_stack, mknod, pipe, rmdir, symlink, vfork,
+        ]);
+    }
+
+    fn pass(&mut self, calls: &[Sysno]) {
+        calls.iter().for_each(|call| self.insert(*call, Entry::Passed));
+    }
+
+    fn emulate<A>(&mut self, calls: &[Sysno], handler: impl IntoHandler<A>) {
+        self.emulate_unless(calls, handler, |_| Pass::Never);
+    }
+
+    fn emulate_unless<A>(
+        &mut self,
+        calls: &[Sysno],
+        handler: impl IntoHandler<A>,
+        pass: fn(Profile) -> Pass,
+    ) {
+        calls.iter().for_each(|call| self.insert(*call, Entry::Emulated(handler.into_handler(), pass)));
+    }
+
+    fn insert(&mut self, call: Sysno, entry: Entry) {
+        let previous = std::mem::replace(&mut self.0[call.id() as usize], entry);
+        debug_assert!(matches!(previous, Entry::Unsupported), "{call} is listed twice");
+    }
+}
+
+/// Returns the rule of the filter for each call, in the order of their numbers.
+pub fn pass_rules(profile: Profile) -> impl Iterator<Item = Pass> {
+    TABLE.0.iter().map(move |entry| match entry {
+        Entry::Passed => Pass::Always,
+        Entry::Emulated(_, pass) => pass(profile),
+        Entry::Unsupported => Pass::Never,
+    })
+}
+
+/// Returns whether a call's handler can continue it after it has blocked in the real kernel.
+pub fn can_take_over(number: i64) -> bool {
+    matches!(Sysno::new(number as usize), Some(read | write | writev | sendto | sendmsg))
+}
+
+pub(super) fn dispatch(call: &mut Call) -> SyscallResult {
+    match TABLE.0.get(call.registers.number() as usize) {
+        Some(Entry::Emulated(handler, _)) => handler(call),
+        Some(Entry::Passed) => Ok(super::Action::Native),
+        // The kernel does not know the number either.
+        _ if call.registers.number() < 0 => Ok(super::Action::Native),
+        Some(Entry::Unsupported) | None => Err(unsupported(format_args!("calls {}", call.name()))),
+    }
+}
+
+/// A type that a handler's argument can have.
+trait FromRegister {
+    fn from_register(value: u64) -> Self;
+}
+
+impl<T> FromRegister for Ptr<T> {
+    fn from_register(value: u64) -> Self {
+        Ptr::new(value)
+    }
+}
+
+macro_rules! integer_arguments {
+    ($($integer:ty),*) => {$(
+        impl FromRegister for $integer {
+            fn from_register(value: u64) -> Self {
+                value as $integer
+            }
+        }
+    )*};
+}
+integer_arguments!(i32, u32, i64, u64);
+
+/// A function that takes a [`Call`] and the first arguments of the system call. `A` is the tuple of their types.
+trait IntoHandler<A>: Copy {
+    fn into_handler(self) -> Handler;
+}
+
+macro_rules! handler_with {
+    ($($argument:ident $index:tt),*) => {
+        impl<Function, $($argument: FromRegister),*> IntoHandler<($($argument,)*)> for Function
+        where
+            Function: Fn(&mut Call, $($argument),*) -> SyscallResult + Copy + Send + Sync + 'static,
+        {
+            fn into_handler(self) -> Handler {
+                Box::new(move |call| self(call, $($argument::from_register(call.registers.arguments()[$index])),*))
+            }
+        }
+    };
+}
+handler_with!();
+handler_with!(A 0);
+handler_with!(A 0, B 1);
+handler_with!(A 0, B 1, C 2);
+handler_with!(A 0, B 1, C 2, D 3);
+handler_with!(A 0, B 1, C 2, D 3, E 4);
+handler_with!(A 0, B 1, C 2, D 3, E 4, F 5);

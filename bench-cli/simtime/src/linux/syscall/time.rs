@@ -1,0 +1,228 @@
+//! Reading and setting clocks, and sleeping.
+
+use bytemuck::Zeroable as _;
+use nix::errno::Errno;
+use nix::libc;
+use nix::unistd::Pid;
+
+use super::types::{Clock, Rusage, Timespec, Timeval, Timex, Tms};
+use super::{Action, Call, Restart, SyscallError, SyscallResult, Wakeup, unsupported};
+use crate::platform::clock::{MONOTONIC_OFFSET, SECOND};
+use crate::platform::kernel::thread::Wait;
+use crate::platform::memory::Ptr;
+
+/// `USER_HZ` is 100.
+const CLOCK_TICK: u64 = SECOND / 100;
+
+/// A negative clock ID has the complement of a process or thread ID above these bits.
+const CPUCLOCK_BITS: u32 = 3;
+const CPUCLOCK_PERTHREAD: i32 = 4;
+/// With these low bits, a negative clock ID names a device.
+const CLOCKFD: i32 = 3;
+
+/// Decodes a clock ID.
+pub fn clock(call: &mut Call, clockid: i32) -> Result<Clock, SyscallError> {
+    Ok(match clockid {
+        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => Clock::Realtime,
+        libc::CLOCK_MONOTONIC
+        | libc::CLOCK_MONOTONIC_RAW
+        | libc::CLOCK_MONOTONIC_COARSE
+        | libc::CLOCK_BOOTTIME => Clock::Monotonic,
+        libc::CLOCK_PROCESS_CPUTIME_ID => Clock::ProcessCpu(call.pid),
+        libc::CLOCK_THREAD_CPUTIME_ID => Clock::ThreadCpu(call.tid),
+        libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
+            // They exist only on machines with a real-time clock.
+            nix::time::clock_getres(nix::time::ClockId::from_raw(clockid))?;
+            if clockid == libc::CLOCK_REALTIME_ALARM { Clock::Realtime } else { Clock::Monotonic }
+        }
+        ..0 if clockid & CLOCKFD != CLOCKFD => cpu_clock(call, clockid)?,
+        _ => return Err(Errno::EINVAL.into()),
+    })
+}
+
+fn cpu_clock(call: &mut Call, clockid: i32) -> Result<Clock, SyscallError> {
+    let is_thread = clockid & CPUCLOCK_PERTHREAD != 0;
+    let id = match !(clockid >> CPUCLOCK_BITS) {
+        0 => call.tid,
+        id => Pid::from_raw(call.real_id(id)?),
+    };
+    match call.kernel.find_thread(id).map(|thread| thread.pid) {
+        Some(pid) if is_thread && pid == call.pid => Ok(Clock::ThreadCpu(id)),
+        Some(pid) if !is_thread && (pid == id || id == call.tid) => Ok(Clock::ProcessCpu(pid)),
+        None if !is_thread && nix::time::clock_getcpuclockid(id).is_ok() => Err(unsupported(format_args!(
+            "calls {} for the CPU time of a process outside the run",
+            call.name()
+        ))),
+        _ => Err(Errno::EINVAL.into()),
+    }
+}
+
+/// Decodes the ID of a clock that can time a sleep or a timer.
+pub fn timer_clock(call: &mut Call, clockid: i32) -> Result<Clock, SyscallError> {
+    match clockid {
+        libc::CLOCK_MONOTONIC_RAW | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_MONOTONIC_COARSE => {
+            Err(Errno::EOPNOTSUPP.into())
+        }
+        libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
+            Err(unsupported(format_args!("calls {} with an alarm clock", call.name())))
+        }
+        _ => clock(call, clockid),
+    }
+}
+
+/// Converts a relative or absolute time of a clock into simulated time.
+pub fn expiration(call: &Call, clock: Clock, time: u64, is_absolute: bool) -> Result<u64, SyscallError> {
+    let offset = clock
+        .offset()
+        .ok_or_else(|| unsupported(format_args!("calls {} with a CPU-time clock", call.name())))?;
+    Ok(if is_absolute { time.saturating_sub(offset) } else { call.now().saturating_add(time) })
+}
+
+/// Reads a clock in nanoseconds. A loop around the call is a busy wait, so it counts as a poll.
+fn read(call: &mut Call, clock: Clock) -> u64 {
+    let now = call.kernel.clock.tick();
+    call.kernel.charge(call.tid);
+    call.is_poll = true;
+    match clock {
+        Clock::ProcessCpu(pid) => call.kernel.process(pid).cpu_time,
+        Clock::ThreadCpu(tid) => call.kernel.thread(tid).cpu_time,
+        Clock::Realtime | Clock::Monotonic => now + clock.offset().unwrap_or_default(),
+    }
+}
+
+pub fn clock_gettime(call: &mut Call, clockid: i32, tp: Ptr<Timespec>) -> SyscallResult {
+    let clock = clock(call, clockid)?;
+    call.memory().write(tp, &Timespec::from_nanos(read(call, clock)))?;
+    Ok(Action::Return(0))
+}
+
+pub fn clock_getres(call: &mut Call, clockid: i32, res: Ptr<Timespec>) -> SyscallResult {
+    if clockid >= 0 {
+        return Ok(Action::Native);
+    }
+    clock(call, clockid)?;
+    call.memory().write_optional(res, &Timespec::from_nanos(1))?;
+    Ok(Action::Return(0))
+}
+
+pub fn gettimeofday(call: &mut Call, tv: Ptr<Timeval>, tz: Ptr<[i32; 2]>) -> SyscallResult {
+    call.memory().write_optional(tv, &Timeval::from_nanos(read(call, Clock::Realtime)))?;
+    call.memory().write_optional(tz, &[0, 0])?;
+    Ok(Action::Return(0))
+}
+
+pub fn time(call: &mut Call, tloc: Ptr<i64>) -> SyscallResult {
+    let seconds = (read(call, Clock::Realtime) / SECOND) as i64;
+    call.memory().write_optional(tloc, &seconds)?;
+    Ok(Action::Return(seconds))
+}
+
+pub fn times(call: &mut Call, buf: Ptr<Tms>) -> SyscallResult {
+    let ticks = read(call, Clock::Monotonic) / CLOCK_TICK;
+    let process = call.process();
+    let tms = Tms {
+        utime: process.cpu_time / CLOCK_TICK,
+        cutime: process.children_cpu_time / CLOCK_TICK,
+        stime: 0,
+        cstime: 0,
+    };
+    call.memory().write_optional(buf, &tms)?;
+    Ok(Action::Return(ticks as i64))
+}
+
+pub fn getrusage(call: &mut Call, who: i32, usage: Ptr<Rusage>) -> SyscallResult {
+    call.execute()?;
+    let cpu_time = match who {
+        libc::RUSAGE_SELF => read(call, Clock::ProcessCpu(call.pid)),
+        libc::RUSAGE_THREAD => read(call, Clock::ThreadCpu(call.tid)),
+        _ => call.process().children_cpu_time,
+    };
+    correct_usage(call, usage, cpu_time)?;
+    Ok(Action::Return(0))
+}
+
+/// Replaces the times of a `struct rusage`, and clears the counters that depend on the machine's load.
+pub fn correct_usage(call: &Call, usage: Ptr<Rusage>, cpu_time: u64) -> nix::Result<()> {
+    let Some(Rusage { maxrss, .. }) = call.memory().read_optional(usage)? else { return Ok(()) };
+    call.memory().write(usage, &Rusage { utime: Timeval::from_nanos(cpu_time), maxrss, ..Rusage::zeroed() })
+}
+
+/// `info` points to the uptime, which the three load averages follow.
+pub fn sysinfo(call: &mut Call, info: Ptr<[u64; 4]>) -> SyscallResult {
+    call.execute()?;
+    call.memory().write(info, &[(MONOTONIC_OFFSET + call.now()).div_ceil(SECOND), 0, 0, 0])?;
+    Ok(Action::Return(0))
+}
+
+/// Fails as it does without `CAP_SYS_TIME`. A program that reads the simulated time and sets it again would
+/// otherwise move the machine's clock.
+pub fn clock_settime(call: &mut Call, clockid: i32, tp: Ptr<Timespec>) -> SyscallResult {
+    if clockid >= 0 && clockid != libc::CLOCK_REALTIME {
+        return Err(Errno::EINVAL.into());
+    }
+    let time = call.memory().read(tp)?;
+    if clock(call, clockid)? == Clock::Realtime {
+        time.to_nanos()?;
+    }
+    Err(Errno::EPERM.into())
+}
+
+/// Fails like [`clock_settime`].
+pub fn settimeofday(call: &mut Call, tv: Ptr<Timeval>, tz: Ptr<[i32; 2]>) -> SyscallResult {
+    call.memory().read_optional(tv)?.map(Timeval::to_nanos).transpose()?;
+    call.memory().read_optional(tz)?;
+    Err(Errno::EPERM.into())
+}
+
+pub fn adjtimex(call: &mut Call, buf: Ptr<Timex>) -> SyscallResult {
+    clock_adjtime(call, libc::CLOCK_REALTIME, buf)
+}
+
+/// Only reads the clock's state; see [`clock_settime`].
+pub fn clock_adjtime(call: &mut Call, clockid: i32, buf: Ptr<Timex>) -> SyscallResult {
+    let modes = call.memory().read(buf)?.modes;
+    clock(call, clockid)?;
+    if clockid != libc::CLOCK_REALTIME {
+        return Err(Errno::EOPNOTSUPP.into());
+    }
+    if modes != 0 && modes != libc::ADJ_OFFSET_SS_READ {
+        return Err(Errno::EPERM.into());
+    }
+    let state = call.execute()?;
+    let time = Timeval::from_nanos(read(call, Clock::Realtime));
+    call.memory().write(buf, &Timex { time, ..call.memory().read(buf)? })?;
+    Ok(Action::Return(state))
+}
+
+pub fn nanosleep(call: &mut Call, duration: Ptr<Timespec>, rem: Ptr<Timespec>) -> SyscallResult {
+    clock_nanosleep(call, libc::CLOCK_MONOTONIC, 0, duration, rem)
+}
+
+pub fn clock_nanosleep(
+    call: &mut Call,
+    clockid: i32,
+    flags: i32,
+    t: Ptr<Timespec>,
+    remain: Ptr<Timespec>,
+) -> SyscallResult {
+    let is_absolute = flags & libc::TIMER_ABSTIME != 0;
+    let deadline = match call.pending().deadline {
+        Some(deadline) => deadline,
+        None => {
+            let clock = timer_clock(call, clockid)?;
+            match (clockid, clock) {
+                (libc::CLOCK_THREAD_CPUTIME_ID, _) => return Err(Errno::EOPNOTSUPP.into()),
+                (_, Clock::ThreadCpu(tid)) if tid == call.tid => return Err(Errno::EINVAL.into()),
+                _ => expiration(call, clock, call.memory().read(t)?.to_nanos()?, is_absolute)?,
+            }
+        }
+    };
+    call.pending().deadline = Some(deadline);
+    if call.wait(deadline, |_| Ok(Wait::Nothing))? == Wakeup::TimedOut {
+        return Ok(Action::Return(0));
+    }
+    if !is_absolute {
+        call.memory().write_optional(remain, &Timespec::from_nanos(deadline - call.now()))?;
+    }
+    Ok(Restart::WithoutHandler.into())
+}

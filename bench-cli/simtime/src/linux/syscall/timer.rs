@@ -1,0 +1,237 @@
+//! Interval timers, POSIX timers and timerfds.
+
+use std::os::fd::AsFd as _;
+
+use bytemuck::Zeroable as _;
+use nix::errno::Errno;
+use nix::libc;
+use nix::unistd::Pid;
+use rustix::event::PollFlags;
+use syscalls::Sysno;
+
+use super::types::{Clock, Itimerspec, Itimerval, Sigevent, Timespec, Timeval};
+use super::{Action, Call, SyscallError, SyscallResult, time, unsupported};
+use crate::platform::clock::{NEVER, SECOND};
+use crate::platform::kernel::timers::{Notification, PosixTimer, Timer};
+use crate::platform::memory::Ptr;
+use crate::platform::{descriptor, procfs};
+
+const MAX_SIGNAL: i32 = 64;
+
+/// Arms or disarms a timer. Returns its previous interval and remaining time.
+fn set(
+    call: &mut Call,
+    index: usize,
+    [interval, value]: [u64; 2],
+    is_absolute: bool,
+) -> Result<[u64; 2], SyscallError> {
+    let clock = call.kernel.timers[index].clock;
+    let expires = if value == 0 { NEVER } else { time::expiration(call, clock, value, is_absolute)? };
+    let old = get(call, index);
+    let timer = &mut call.kernel.timers[index];
+    (timer.expires, timer.interval) = (expires, interval);
+    call.kernel.expire_timers();
+    Ok(old)
+}
+
+fn get(call: &Call, index: usize) -> [u64; 2] {
+    call.kernel.timers[index].setting(call.now()).into()
+}
+
+fn read_itimerspec(call: &Call, value: Ptr<Itimerspec>) -> nix::Result<[u64; 2]> {
+    let [interval, value] = call.memory().read(value)?;
+    Ok([interval.to_nanos()?, value.to_nanos()?])
+}
+
+/// Only a timerfd keeps its interval when it is disarmed.
+fn without_idle_interval([interval, value]: [u64; 2]) -> [u64; 2] {
+    [if value == 0 { 0 } else { interval }, value]
+}
+
+/// Returns the index of the process's `ITIMER_REAL`.
+fn real_itimer(call: &mut Call) -> usize {
+    call.kernel.expire_timers();
+    let (pid, timers) = (call.pid, &mut call.kernel.timers);
+    let existing =
+        timers.iter().position(|timer| timer.pid == pid && matches!(timer.notification, Notification::Alarm));
+    existing.unwrap_or_else(|| {
+        timers.push(Timer::new(pid, Clock::Monotonic, Notification::Alarm));
+        timers.len() - 1
+    })
+}
+
+fn to_itimerval(setting: [u64; 2]) -> Itimerval {
+    // An armed timer must not look disarmed.
+    setting.map(|nanos| Timeval::from_nanos(if nanos == 0 { 0 } else { nanos.max(1_000) }))
+}
+
+pub fn alarm(call: &mut Call, seconds: u32) -> SyscallResult {
+    let index = real_itimer(call);
+    let [_, remaining] = set(call, index, [0, u64::from(seconds) * SECOND], false)?;
+    let rounded = ((remaining + SECOND / 2) / SECOND).max(u64::from(remaining > 0));
+    Ok(Action::Return(rounded as i64))
+}
+
+pub fn getitimer(call: &mut Call, which: i32, curr_value: Ptr<Itimerval>) -> SyscallResult {
+    if which != libc::ITIMER_REAL {
+        return Ok(Action::Native);
+    }
+    let index = real_itimer(call);
+    call.memory().write(curr_value, &to_itimerval(get(call, index)))?;
+    Ok(Action::Return(0))
+}
+
+pub fn setitimer(
+    call: &mut Call,
+    which: i32,
+    new_value: Ptr<Itimerval>,
+    old_value: Ptr<Itimerval>,
+) -> SyscallResult {
+    let [interval, value] = call.memory().read_optional(new_value)?.unwrap_or_default();
+    let setting = without_idle_interval([interval.to_nanos()?, value.to_nanos()?]);
+    match which {
+        libc::ITIMER_REAL => {}
+        libc::ITIMER_VIRTUAL | libc::ITIMER_PROF if setting[1] != 0 => {
+            return Err(unsupported("calls setitimer for CPU time"));
+        }
+        _ => return Ok(Action::Native),
+    }
+    let index = real_itimer(call);
+    let old = set(call, index, setting, false)?;
+    call.memory().write_optional(old_value, &to_itimerval(old))?;
+    Ok(Action::Return(0))
+}
+
+pub fn timer_create(call: &mut Call, clockid: i32, sevp: Ptr<Sigevent>, timerid: Ptr<i32>) -> SyscallResult {
+    let id = call.process().next_timer_id;
+    let default =
+        Sigevent { value: id as u64, signo: libc::SIGALRM, notify: libc::SIGEV_SIGNAL, ..Sigevent::zeroed() };
+    let event = call.memory().read_optional(sevp)?.unwrap_or(default);
+    let clock = time::timer_clock(call, clockid)?;
+    let thread = match event.notify {
+        libc::SIGEV_NONE | libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => None,
+        libc::SIGEV_THREAD_ID => {
+            let thread = call.kernel.find_thread(Pid::from_raw(call.real_id(event.thread_id)?));
+            Some(thread.filter(|thread| thread.pid == call.pid).ok_or(Errno::EINVAL)?.tid)
+        }
+        _ => return Err(Errno::EINVAL.into()),
+    };
+    let signal = (event.notify != libc::SIGEV_NONE).then_some(event.signo);
+    if signal.is_some_and(|signal| !(1..=MAX_SIGNAL).contains(&signal)) {
+        return Err(Errno::EINVAL.into());
+    }
+    call.memory().write(timerid, &id)?;
+    call.process().next_timer_id = id.wrapping_add(1) & i32::MAX;
+    let posix = PosixTimer { id, signal, value: event.value, thread, pending_overrun: None, last_overrun: 0 };
+    call.kernel.timers.push(Timer::new(call.pid, clock, Notification::Posix(posix)));
+    Ok(Action::Return(0))
+}
+
+fn posix_timer<'a>(call: &'a mut Call, timerid: i32) -> nix::Result<(usize, &'a mut PosixTimer)> {
+    call.kernel.expire_timers();
+    call.kernel.posix_timer(call.pid, timerid).ok_or(Errno::EINVAL)
+}
+
+pub fn timer_settime(
+    call: &mut Call,
+    timerid: i32,
+    flags: i32,
+    new_value: Ptr<Itimerspec>,
+    old_value: Ptr<Itimerspec>,
+) -> SyscallResult {
+    if new_value.is_null() {
+        return Err(Errno::EINVAL.into());
+    }
+    let setting = without_idle_interval(read_itimerspec(call, new_value)?);
+    let (index, posix) = posix_timer(call, timerid)?;
+    (posix.pending_overrun, posix.last_overrun) = (posix.pending_overrun.map(|_| 0), 0);
+    let old = set(call, index, setting, flags & libc::TIMER_ABSTIME != 0)?;
+    call.memory().write_optional(old_value, &old.map(Timespec::from_nanos))?;
+    Ok(Action::Return(0))
+}
+
+pub fn timer_gettime(call: &mut Call, timerid: i32, curr_value: Ptr<Itimerspec>) -> SyscallResult {
+    let (index, _) = posix_timer(call, timerid)?;
+    call.memory().write(curr_value, &get(call, index).map(Timespec::from_nanos))?;
+    call.is_poll = true;
+    Ok(Action::Return(0))
+}
+
+pub fn timer_getoverrun(call: &mut Call, timerid: i32) -> SyscallResult {
+    Ok(Action::Return(posix_timer(call, timerid)?.1.last_overrun.into()))
+}
+
+pub fn timer_delete(call: &mut Call, timerid: i32) -> SyscallResult {
+    let (index, _) = posix_timer(call, timerid)?;
+    call.kernel.timers.remove(index);
+    Ok(Action::Return(0))
+}
+
+fn timerfd_index(call: &Call, id: u32) -> Option<usize> {
+    call.kernel
+        .timers
+        .iter()
+        .position(|timer| matches!(timer.notification, Notification::File { id: own, .. } if own == id))
+}
+
+/// Returns the ID of a new eventfd, and forgets a closed timerfd that had the same one.
+fn claim_eventfd_id(call: &mut Call, fd: i64) -> Option<u32> {
+    let id = procfs::eventfd_id(call.tid, fd as i32)?;
+    timerfd_index(call, id).map(|index| call.kernel.timers.remove(index));
+    Some(id)
+}
+
+pub fn eventfd(call: &mut Call) -> SyscallResult {
+    let fd = call.execute()?;
+    claim_eventfd_id(call, fd);
+    Ok(Action::Return(fd))
+}
+
+pub fn timerfd_create(call: &mut Call, clockid: i32, flags: i32) -> SyscallResult {
+    // The kernel validates the arguments. The flags mean the same for an eventfd.
+    let unused = call.execute()?;
+    call.inject(Sysno::close, [unused as u64, 0, 0, 0, 0, 0])?;
+    let clock = time::timer_clock(call, clockid)?;
+    let fd = call.inject(Sysno::eventfd2, [0, flags as u64, 0, 0, 0, 0])?;
+    let id = claim_eventfd_id(call, fd)
+        .ok_or_else(|| unsupported("calls timerfd_create on a kernel without eventfd IDs"))?;
+    call.kernel.timers.push(Timer::new(call.pid, clock, Notification::File { id, fd: fd as i32 }));
+    Ok(Action::Return(fd))
+}
+
+fn timerfd(call: &mut Call, fd: i32) -> Result<usize, SyscallError> {
+    call.kernel.expire_timers();
+    match procfs::eventfd_id(call.tid, fd).and_then(|id| timerfd_index(call, id)) {
+        Some(index) => Ok(index),
+        None => Err(call.descriptor(fd).err().unwrap_or(Errno::EINVAL.into())),
+    }
+}
+
+/// Ignores `TFD_TIMER_CANCEL_ON_SET`, since the clock is never set.
+pub fn timerfd_settime(
+    call: &mut Call,
+    fd: i32,
+    flags: i32,
+    new_value: Ptr<Itimerspec>,
+    old_value: Ptr<Itimerspec>,
+) -> SyscallResult {
+    let setting = read_itimerspec(call, new_value)?;
+    if flags & !(libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET) != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    let (index, file) = (timerfd(call, fd)?, call.descriptor(fd)?);
+    // Setting a timer clears its count of expirations.
+    if descriptor::ready(std::iter::once((file.as_fd(), PollFlags::IN))) == [true] {
+        let _ = rustix::io::read(&file, &mut [0; 8]);
+    }
+    let old = set(call, index, setting, flags & libc::TFD_TIMER_ABSTIME != 0)?;
+    call.memory().write_optional(old_value, &old.map(Timespec::from_nanos))?;
+    Ok(Action::Return(0))
+}
+
+pub fn timerfd_gettime(call: &mut Call, fd: i32, curr_value: Ptr<Itimerspec>) -> SyscallResult {
+    let index = timerfd(call, fd)?;
+    call.memory().write(curr_value, &get(call, index).map(Timespec::from_nanos))?;
+    call.is_poll = true;
+    Ok(Action::Return(0))
+}

@@ -1,0 +1,210 @@
+//! Control of one traced thread: its stops, and system calls that the tracer injects.
+
+use std::time::{Duration, Instant};
+
+use bytemuck::Pod;
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::ptrace;
+use nix::unistd::Pid;
+use rustix::process::{WaitOptions, WaitStatus, waitpid};
+use syscalls::Sysno;
+
+use super::arch::{self, Registers};
+use super::clock::SHARED_SIZE;
+use super::memory::{Memory, PAGE_SIZE, Ptr};
+use super::procfs::{self, Activity};
+use super::sys;
+use super::syscall::types::Sigset;
+
+/// How long a passed call may sleep in the real kernel, for example on a network file system, before it counts
+/// as blocked.
+pub const MAX_SLEEP: Duration = Duration::from_millis(500);
+
+/// A state change of a thread, as `waitpid` reports it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// The entry of a call that the filter traces.
+    Seccomp,
+    /// The entry or exit of a call, after `PTRACE_SYSCALL`.
+    Syscall,
+    Clone,
+    Vfork,
+    Exec,
+    /// A signal-delivery-stop or a group-stop.
+    Signal(i32),
+    /// The thread has ended, with this wait status.
+    Exited(i32),
+    /// The thread ID no longer exists: `execve` has given the thread the ID of its leader.
+    Vanished,
+}
+
+impl From<WaitStatus> for Stop {
+    fn from(status: WaitStatus) -> Stop {
+        let Some(signal) = status.stopping_signal() else { return Stop::Exited(status.as_raw()) };
+        match status.as_raw() >> 16 {
+            libc::PTRACE_EVENT_SECCOMP => Stop::Seccomp,
+            libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK => Stop::Clone,
+            libc::PTRACE_EVENT_VFORK => Stop::Vfork,
+            libc::PTRACE_EVENT_EXEC => Stop::Exec,
+            _ if signal == libc::SIGTRAP | 0x80 => Stop::Syscall,
+            _ => Stop::Signal(signal),
+        }
+    }
+}
+
+/// Why the tracer cannot go on with a thread.
+#[derive(Debug)]
+pub enum TraceError {
+    /// The thread was killed. Holds its wait status if that has been collected.
+    Killed(Option<i32>),
+    /// The program cannot be simulated, for this reason.
+    Unsupported(String),
+}
+
+impl From<Errno> for TraceError {
+    fn from(errno: Errno) -> TraceError {
+        match errno {
+            Errno::ESRCH => TraceError::Killed(None),
+            _ => TraceError::Unsupported(format!("tracing it failed: {}", errno.desc())),
+        }
+    }
+}
+
+impl TraceError {
+    pub fn blocked_in(number: i64) -> TraceError {
+        TraceError::Unsupported(format!("it blocks in {}, which is not simulated", call_name(number)))
+    }
+}
+
+pub fn call_name(number: i64) -> String {
+    Sysno::new(number as usize).map_or_else(|| format!("system call {number}"), |call| call.name().to_owned())
+}
+
+/// Waits for a thread's next stop. Returns `None` if the watchdog interrupted the wait.
+pub fn wait(tid: Pid) -> Option<Stop> {
+    wait_with(tid, WaitOptions::empty())
+}
+
+pub fn try_wait(tid: Pid) -> Option<Stop> {
+    wait_with(tid, WaitOptions::NOHANG)
+}
+
+fn wait_with(tid: Pid, options: WaitOptions) -> Option<Stop> {
+    let options = options | WaitOptions::from_bits_retain(libc::__WALL as u32);
+    match waitpid(rustix::process::Pid::from_raw(tid.as_raw()), options) {
+        Ok(changed) => changed.map(|(_, status)| status.into()),
+        Err(rustix::io::Errno::INTR) => None,
+        Err(_) => Some(Stop::Vanished),
+    }
+}
+
+/// Waits for a stop that needs no other thread to run.
+pub fn expect_stop(tid: Pid) -> Result<Stop, TraceError> {
+    let mut asleep_since = None;
+    loop {
+        match wait(tid) {
+            Some(Stop::Exited(status)) => return Err(TraceError::Killed(Some(status))),
+            Some(Stop::Vanished) => return Err(TraceError::Killed(None)),
+            Some(stop) => return Ok(stop),
+            None => match procfs::activity(tid) {
+                // The exit of a leader is only reported after those of the other threads.
+                Activity::Dead => return Err(TraceError::Killed(None)),
+                Activity::Sleeping(number, _) => {
+                    if asleep_since.get_or_insert_with(Instant::now).elapsed() > MAX_SLEEP {
+                        return Err(TraceError::blocked_in(number));
+                    }
+                }
+                Activity::Running | Activity::Stopped => asleep_since = None,
+            },
+        }
+    }
+}
+
+/// Resumes a thread until it enters or leaves a system call.
+pub fn step_syscall(tid: Pid) -> Result<(), TraceError> {
+    loop {
+        ptrace::syscall(tid, None)?;
+        match expect_stop(tid)? {
+            Stop::Syscall => return Ok(()),
+            Stop::Seccomp => {}
+            stop => return Err(unexpected(stop)),
+        }
+    }
+}
+
+fn unexpected(stop: Stop) -> TraceError {
+    TraceError::Unsupported(format!("it was stopped from outside ({stop:?})"))
+}
+
+/// A thread of a process whose image has been prepared.
+#[derive(Clone, Copy, Debug)]
+pub struct Tracee {
+    pub tid: Pid,
+    /// The address of [`arch::CODE`]. The shared memory follows on the next page.
+    pub code: u64,
+}
+
+/// The first bytes of the shared memory hold the clock; zeros follow up to this offset, then scratch space.
+const ZEROS_OFFSET: u64 = 64;
+const SCRATCH_OFFSET: u64 = 128;
+
+impl Tracee {
+    pub fn memory(self) -> Memory {
+        Memory(self.tid)
+    }
+
+    /// Returns the address of 64 zero bytes, such as a timeout of zero.
+    pub fn zeros(self) -> u64 {
+        self.code + PAGE_SIZE + ZEROS_OFFSET
+    }
+
+    /// Copies an argument of an injected call into the process, where it stays until the next such copy.
+    pub fn scratch<T: Pod>(self, values: &[T]) -> Result<Ptr<T>, TraceError> {
+        if size_of_val(values) as u64 > SHARED_SIZE - SCRATCH_OFFSET {
+            return Err(Errno::E2BIG.into());
+        }
+        let pointer = Ptr::new(self.code + PAGE_SIZE + SCRATCH_OFFSET);
+        self.memory().write_slice(pointer, values)?;
+        Ok(pointer)
+    }
+
+    /// Executes a system call in a thread that is in a seccomp stop with these registers. Afterwards the
+    /// thread is in such a stop again, with the same registers. Returns the raw result.
+    pub fn inject(self, registers: Registers, number: Sysno, arguments: [u64; 6]) -> Result<i64, TraceError> {
+        let result = self.run_to_trap(registers.with_call(number, arguments))?;
+        registers.set(self.tid)?;
+        Ok(result)
+    }
+
+    /// Moves a thread from any other stop into a seccomp stop. The caller sets its registers afterwards.
+    pub fn enter_seccomp_stop(self, registers: Registers) -> Result<(), TraceError> {
+        self.run_to_trap(registers.skipped(0)).map(drop)
+    }
+
+    fn run_to_trap(self, registers: Registers) -> Result<i64, TraceError> {
+        with_signals_blocked(self.tid, || {
+            registers.with_instruction_pointer(self.code + arch::TRAP_OFFSET).set(self.tid)?;
+            sys::resume(self.tid, 0)?;
+            match expect_stop(self.tid)? {
+                Stop::Seccomp => {}
+                stop => return Err(unexpected(stop)),
+            }
+            let trapped = Registers::get(self.tid)?;
+            debug_assert_eq!(trapped.number(), arch::TRAP_NUMBER);
+            Ok(trapped.arguments()[0] as i64)
+        })
+    }
+}
+
+/// Keeps signal handlers from running while the tracer has borrowed a thread.
+pub fn with_signals_blocked<T>(
+    tid: Pid,
+    action: impl FnOnce() -> Result<T, TraceError>,
+) -> Result<T, TraceError> {
+    let mask = sys::signal_mask(tid)?;
+    sys::set_signal_mask(tid, Sigset::FULL)?;
+    let result = action()?;
+    sys::set_signal_mask(tid, mask)?;
+    Ok(result)
+}

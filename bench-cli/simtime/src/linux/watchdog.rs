@@ -1,0 +1,41 @@
+//! A periodic signal that interrupts the tracer's `waitpid`, which has no timeout.
+
+use std::cell::RefCell;
+use std::rc::{Rc, Weak};
+use std::time::Duration;
+
+use nix::sys::signal::{SigEvent, SigevNotify};
+use nix::sys::time::TimeSpec;
+use nix::sys::timer::{Expiration, Timer, TimerSetTimeFlags};
+use nix::time::ClockId;
+use nix::unistd::gettid;
+
+use super::sys::{WATCHDOG_SIGNAL, catch_watchdog_signal};
+
+/// How often the tracer looks at a thread that has not stopped.
+const INTERVAL: Duration = Duration::from_millis(2);
+
+/// A timer that interrupts the blocking calls of the thread that created it.
+pub struct Watchdog {
+    _timer: Timer,
+}
+
+impl Watchdog {
+    /// Returns the watchdog of this thread. All programs of a thread share one.
+    pub fn current() -> nix::Result<Rc<Watchdog>> {
+        thread_local!(static WATCHDOG: RefCell<Weak<Watchdog>> = RefCell::default());
+        WATCHDOG.with_borrow_mut(|shared| {
+            if let Some(watchdog) = shared.upgrade() {
+                return Ok(watchdog);
+            }
+            catch_watchdog_signal()?;
+            let thread_id = gettid().as_raw();
+            let notify = SigevNotify::SigevThreadId { signal: WATCHDOG_SIGNAL, thread_id, si_value: 0 };
+            let mut timer = Timer::new(ClockId::CLOCK_MONOTONIC, SigEvent::new(notify))?;
+            timer.set(Expiration::Interval(TimeSpec::from(INTERVAL)), TimerSetTimeFlags::empty())?;
+            let watchdog = Rc::new(Watchdog { _timer: timer });
+            *shared = Rc::downgrade(&watchdog);
+            Ok(watchdog)
+        })
+    }
+}

@@ -1,0 +1,202 @@
+//! State that the programs of one simulation share.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+/// How the caller runs the programs of a machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Schedule {
+    /// In parallel, each at a simulated time of its own. This is only exact while they share no files.
+    #[default]
+    Parallel,
+    /// One at a time, in the order of simulated time.
+    Lockstep,
+}
+
+/// The machine on which several programs run. Clones refer to the same machine.
+#[derive(Clone, Default)]
+pub struct Machine(Arc<Shared>);
+
+#[derive(Default)]
+struct Shared {
+    schedule: Schedule,
+    is_interrupted: Option<Box<dyn Fn() -> bool + Send + Sync>>,
+    is_cancelled: AtomicBool,
+    needs_lockstep: AtomicBool,
+    /// The real time at which the first program started, in nanoseconds since the epoch.
+    boot_time: OnceLock<i128>,
+    tables: Mutex<Tables>,
+}
+
+#[derive(Default)]
+struct Tables {
+    files: HashMap<FileId, FileState>,
+    /// The program of each live process, by virtual process ID.
+    owners: HashMap<i32, usize>,
+    programs: HashSet<usize>,
+    first_poller: Option<usize>,
+}
+
+/// The device and inode number of a file.
+pub(crate) type FileId = (u64, u64);
+
+/// How a program uses a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Access {
+    Read,
+    /// It writes or locks the file.
+    Write,
+}
+
+#[derive(Default)]
+struct FileState {
+    first_user: Option<usize>,
+    is_shared: bool,
+    is_written: bool,
+    futex_user: Option<usize>,
+    /// The simulated time of the last modification.
+    modified: Option<u64>,
+    /// The real timestamp of that modification, once `stat` has shown it.
+    real_timestamp: Option<i128>,
+}
+
+impl Machine {
+    /// Creates a machine. Its programs stop within milliseconds once `is_interrupted` returns true.
+    pub fn new(schedule: Schedule, is_interrupted: impl Fn() -> bool + Send + Sync + 'static) -> Machine {
+        Machine(Arc::new(Shared {
+            schedule,
+            is_interrupted: Some(Box::new(is_interrupted)),
+            ..Shared::default()
+        }))
+    }
+
+    /// Returns the schedule that the caller has promised.
+    pub fn schedule(&self) -> Schedule {
+        self.0.schedule
+    }
+
+    /// Makes all current and future calls of [`Program::run`](crate::Program::run) fail.
+    pub fn cancel(&self) {
+        self.0.is_cancelled.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether a program failed because it shares a file with another. The simulation can be repeated
+    /// with [`Schedule::Lockstep`].
+    pub fn needs_lockstep(&self) -> bool {
+        self.0.needs_lockstep.load(Ordering::Relaxed)
+    }
+
+    /// Returns the lowest index of a program that has polled for so long that it got large time steps.
+    pub fn first_poller(&self) -> Option<usize> {
+        self.tables().first_poller
+    }
+
+    fn tables(&self) -> MutexGuard<'_, Tables> {
+        self.0.tables.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn is_cancelled(&self) -> bool {
+        self.0.is_cancelled.load(Ordering::Relaxed) || self.0.is_interrupted.as_ref().is_some_and(|is| is())
+    }
+
+    pub(crate) fn add_program(&self, program: usize, real_time: i128) {
+        self.0.boot_time.get_or_init(|| real_time);
+        self.tables().programs.insert(program);
+    }
+
+    pub(crate) fn program_count(&self) -> usize {
+        self.tables().programs.len()
+    }
+
+    pub(crate) fn add_poller(&self, program: usize) {
+        let mut tables = self.tables();
+        tables.first_poller = Some(tables.first_poller.map_or(program, |first| first.min(program)));
+    }
+
+    pub(crate) fn set_owner(&self, pid: i32, program: Option<usize>) {
+        match program {
+            Some(program) => self.tables().owners.insert(pid, program),
+            None => self.tables().owners.remove(&pid),
+        };
+    }
+
+    pub(crate) fn has_process(&self, pid: i32) -> bool {
+        self.tables().owners.contains_key(&pid)
+    }
+
+    /// Records the use of a file. Returns false if the result would depend on the order of parallel programs.
+    pub(crate) fn use_file(&self, file: FileId, program: usize, access: Access) -> bool {
+        let mut tables = self.tables();
+        let state = tables.files.entry(file).or_default();
+        state.is_shared |= *state.first_user.get_or_insert(program) != program;
+        state.is_written |= access == Access::Write;
+        let is_race = state.is_shared && state.is_written && self.0.schedule == Schedule::Parallel;
+        self.0.needs_lockstep.fetch_or(is_race, Ordering::Relaxed);
+        !is_race
+    }
+
+    /// Forgets an earlier file with the same inode number.
+    pub(crate) fn create_file(&self, file: FileId) {
+        self.tables().files.remove(&file);
+    }
+
+    /// Records a futex in a mapped file. Returns false if another program has one there, too.
+    pub(crate) fn use_futex(&self, file: FileId, program: usize) -> bool {
+        *self.tables().files.entry(file).or_default().futex_user.get_or_insert(program) == program
+    }
+
+    pub(crate) fn modify_file(&self, file: FileId, now: u64) {
+        let mut tables = self.tables();
+        let state = tables.files.entry(file).or_default();
+        (state.modified, state.real_timestamp) = (Some(now), None);
+    }
+
+    /// Returns whether a real timestamp was made during this simulation.
+    pub(crate) fn is_since_boot(&self, real_timestamp: i128, real_time: i128) -> bool {
+        self.0.boot_time.get().is_some_and(|boot| (*boot..=real_time).contains(&real_timestamp))
+    }
+
+    /// Returns the simulated time of a file's last modification. One that was not traced counts from `now`.
+    pub(crate) fn modification_time(&self, file: FileId, real_timestamp: i128, now: u64) -> u64 {
+        let mut tables = self.tables();
+        let state = tables.files.entry(file).or_default();
+        if state.real_timestamp.replace(real_timestamp).is_some_and(|seen| seen != real_timestamp) {
+            state.modified = None;
+        }
+        *state.modified.get_or_insert(now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_needs_lockstep_if_it_is_written_and_shared_in_any_order() {
+        use Access::{Read, Write};
+        for (uses, is_race) in [
+            ([(0, Read), (1, Read)], false),
+            ([(0, Write), (0, Read)], false),
+            ([(0, Write), (1, Read)], true),
+            ([(0, Read), (1, Write)], true),
+        ] {
+            for schedule in [Schedule::Parallel, Schedule::Lockstep] {
+                let machine = Machine::new(schedule, || false);
+                let is_exact =
+                    uses.iter().all(|&(program, access)| machine.use_file((1, 1), program, access));
+                assert_eq!(is_exact, !is_race || schedule == Schedule::Lockstep, "{uses:?}");
+                assert_eq!(machine.needs_lockstep(), !is_exact);
+            }
+        }
+    }
+
+    #[test]
+    fn a_file_keeps_its_modification_time_until_it_changes() {
+        let machine = Machine::default();
+        machine.modify_file((1, 1), 5);
+        assert_eq!(machine.modification_time((1, 1), 700, 8), 5);
+        assert_eq!(machine.modification_time((1, 1), 700, 9), 5);
+        assert_eq!(machine.modification_time((1, 1), 701, 10), 10);
+    }
+}
