@@ -54,6 +54,7 @@ struct FileState {
     first_user: Option<usize>,
     is_shared: bool,
     is_written: bool,
+    has_been_locked: bool,
     futex_user: Option<usize>,
     /// The simulated time of the last modification.
     modified: Option<u64>,
@@ -134,6 +135,14 @@ impl Machine {
         let is_race = state.is_shared && state.is_written && self.0.schedule == Schedule::Parallel;
         self.0.needs_lockstep.fetch_or(is_race, Ordering::Relaxed);
         !is_race
+    }
+
+    /// Records whether an attempt to lock a file succeeded. Returns whether any ever has on this machine.
+    pub(crate) fn lock_file(&self, file: FileId, is_locked: bool) -> bool {
+        let mut tables = self.tables();
+        let state = tables.files.entry(file).or_default();
+        state.has_been_locked |= is_locked;
+        state.has_been_locked
     }
 
     /// Forgets an earlier file with the same inode number.

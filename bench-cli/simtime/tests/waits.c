@@ -3,6 +3,7 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -12,6 +13,8 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
@@ -210,10 +213,38 @@ static void with_threads(void) {
     }
 }
 
+static void with_message_queue(void) { syscall(SYS_msgget, -1, 0); }
+
+// Connects to a listener of its own.
+static void with_tcp(void) {
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t length = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    bind(listener, (struct sockaddr *)&address, length);
+    listen(listener, 1);
+    getsockname(listener, (struct sockaddr *)&address, &length);
+    connect(socket(AF_INET, SOCK_STREAM, 0), (struct sockaddr *)&address, length);
+}
+
+static void with_io_uring(void) { syscall(SYS_io_uring_setup, 0, NULL); }
+
+// Doubles its work until that takes a microsecond, as .NET does when it starts. Then prints its process ID.
+static void with_calibration(void) {
+    struct timespec start, end;
+    long work = 16;
+    do {
+        clock_gettime(CLOCK_MONOTONIC, &start);
+        for (volatile long i = work *= 2; i > 0;) i--;
+        clock_gettime(CLOCK_MONOTONIC, &end);
+    } while (end.tv_nsec - start.tv_nsec <= 1000);
+    dprintf(1, "%d\n", getpid());
+}
+
 int main(int count, char **arguments) {
     static const struct { const char *name; void (*run)(void); } ways[] = {
         {"select", with_select}, {"poll", with_poll}, {"timerfd", with_timerfd}, {"alarm", with_alarm},
         {"clock", with_clock}, {"input", with_input}, {"sleep", with_sleep}, {"condition", with_condition}, {"busy-wait", with_busy_wait},
+        {"message-queue", with_message_queue}, {"tcp", with_tcp}, {"io-uring", with_io_uring}, {"calibration", with_calibration},
         {"flag", with_flag}, {"long-lines", with_long_lines}, {"children", with_children}, {"threads", with_threads},
     };
     for (size_t i = 0; count > 1 && i < sizeof ways / sizeof *ways; i++)

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use simtime::{Error, Output, Program, Stream};
+use simtime::{Error, Machine, Options, Output, Program, Stream};
 
 const MS: u64 = 1_000_000;
 
@@ -86,13 +86,57 @@ fn a_bounded_busy_wait_takes_the_time_that_it_waits_for() {
 }
 
 #[test]
-fn a_program_that_never_waits_is_not_simulated() {
-    for (way, why) in [("flag", "without waiting"), ("clock", "all the time"), ("input", "all the time")] {
-        let began = std::time::Instant::now();
-        let error = run(&mut start(way, 1), 2_000 * MS).expect_err(way);
-        assert!(matches!(&error, Error::NotSimulated(text) if text.contains(why)), "{error}");
-        println!("{way}: {:?}", began.elapsed());
+fn a_program_that_spins_without_a_system_call_is_not_simulated() {
+    let error = run(&mut start("flag", 1), 2_000 * MS).expect_err("a spinning thread");
+    assert!(matches!(&error, Error::NotSimulated(text) if text.contains("without waiting")), "{error}");
+}
+
+#[test]
+fn a_program_that_polls_gets_its_input_at_once_and_its_ticks_within_a_step() {
+    let lines = lines(&run(&mut start("clock", 1), 2_010 * MS).expect("a simulated program"));
+    let times = |text: &str| -> Vec<u64> {
+        lines.iter().filter(|(_, line)| line == text).map(|(at, _)| *at).collect()
+    };
+    assert_eq!(times("hello"), [50, 300, 550, 800, 1_050, 1_300, 1_550, 1_800]);
+    assert_eq!(times("tick").len(), 20, "{lines:?}");
+    assert!(
+        times("tick").iter().zip(1..).all(|(at, tick)| (tick * 100..=tick * 100 + 1).contains(at)),
+        "{lines:?}"
+    );
+    let output = run(&mut start("input", 1), 2_000 * MS).expect("a simulated program");
+    assert_eq!(output.len(), 8);
+}
+
+#[test]
+fn a_cancelled_machine_stops_a_thread_that_computes() {
+    let machine = Machine::default();
+    let mut command = Command::new(&*WAITS);
+    command.arg("flag");
+    let options = Options { machine: machine.clone(), ..Options::default() };
+    let mut program = Program::with_options(command, options).expect("a simulated program");
+    std::thread::spawn(move || machine.cancel());
+    let error = program.run(0).expect_err("a cancelled program");
+    assert!(error.to_string().contains("cancelled"), "{error}");
+}
+
+#[test]
+fn unsupported_calls_are_named() {
+    for (way, reason) in [
+        ("message-queue", "it calls msgget, which is not simulated"),
+        ("tcp", "it calls connect to reach 127.0.0.1:"),
+        ("io-uring", "it ends after calling io_uring_setup"),
+    ] {
+        let error = run(&mut start(way, 1), 100 * MS).expect_err(way);
+        assert!(matches!(&error, Error::NotSimulated(text) if text.starts_with(reason)), "{error}");
     }
+}
+
+#[test]
+fn a_calibration_loop_ends_and_the_process_id_follows_from_the_seed() {
+    let pid = |seed| lines(&run(&mut start("calibration", seed), MS).expect("a simulated program"));
+    assert_eq!(pid(1).len(), 1);
+    assert_eq!(pid(1), pid(1));
+    assert_ne!(pid(1), pid(2));
 }
 
 #[test]

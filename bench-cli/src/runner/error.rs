@@ -86,14 +86,10 @@ fn is_exhausted(error: &io::Error) -> bool {
 impl RunError {
     /// The error of the simulation of the node `name`.
     pub(super) fn of_node(name: &str, error: simtime::Error) -> RunError {
-        RunError::of_simulation(&format!("node {name}"), error)
-    }
-
-    fn of_simulation(subject: &str, error: simtime::Error) -> RunError {
         match error {
             simtime::Error::Start(error) => RunError::Io(error),
             simtime::Error::NotSimulated(reason) => {
-                RunError::NotSimulated(format!("{subject} cannot run in simulated time: {reason}"))
+                RunError::NotSimulated(format!("node {name} cannot run in simulated time: {reason}"))
             }
         }
     }
@@ -122,12 +118,6 @@ impl RunError {
             RunError::Limit { .. } | RunError::NotSimulated(_) | RunError::Io(_) => true,
             RunError::Node { .. } | RunError::SetUp { .. } | RunError::Interrupted(_) => false,
         }
-    }
-}
-
-impl From<simtime::Error> for RunError {
-    fn from(error: simtime::Error) -> RunError {
-        RunError::of_simulation("a node", error)
     }
 }
 

@@ -45,7 +45,6 @@ mod repetition;
 mod resends;
 mod signals;
 mod simulated;
-#[allow(dead_code)]
 mod startup;
 mod store;
 
@@ -53,6 +52,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use simtime::Machine;
 
 use crate::edn::Value;
 use crate::harness::checker::story::Story;
@@ -168,13 +168,14 @@ pub fn run(spec: &Spec) -> Result<TestedRun, RunError> {
 /// run falls back. The run's lines appear on the terminal after that call.
 pub(crate) fn execute(spec: &Spec, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
     let (mut spec, mut fallback, mut directory) = (spec.clone(), None, None);
-    let mut result = run_once(&spec, None, &mut || on_clock(None), &mut directory);
-    if let Err(RunError::NotSimulated(reason)) = &result
-        && spec.output_kill.is_none()
-    {
+    let attempt = if spec.output_kill.is_none() { Attempt::First } else { Attempt::Only };
+    let mut result = simulated::on_machine(|machine| {
+        run_once(&spec, attempt, machine, &mut || on_clock(None), &mut directory)
+    });
+    if let (Err(RunError::NotSimulated(reason)), Attempt::First) = (&result, attempt) {
         on_clock(Some(reason));
         (spec.clock, fallback) = (ClockKind::Real, Some(reason.clone()));
-        result = run_once(&spec, fallback.as_deref(), &mut || (), &mut directory);
+        result = run_once(&spec, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut directory);
     }
     ExecutedRun { spec, fallback, result, directory }
 }
@@ -184,14 +185,32 @@ pub(crate) fn execute(spec: &Spec, on_clock: &mut dyn FnMut(Option<&str>)) -> Ex
 /// # Errors
 /// As for [`run`], and if the nodes cannot run in simulated time.
 pub fn run_as_specified(spec: &Spec) -> Result<TestedRun, RunError> {
-    run_once(spec, None, &mut || (), &mut None)
+    simulated::on_machine(|machine| run_once(spec, Attempt::Only, machine, &mut || (), &mut None))
+}
+
+#[derive(Clone, Copy)]
+enum Attempt<'a> {
+    /// The run may still fall back to real time.
+    First,
+    /// The run must keep its clock.
+    Only,
+    /// The run is in real time for this reason.
+    Fallback(&'a str),
+}
+
+/// Rejects the failure of a run in which a node polled with large time steps, since those may be its cause.
+fn ensure_exact(spec: &Spec, machine: &Machine, has_failed: impl FnOnce() -> bool) -> Result<(), RunError> {
+    let Some(poller) = machine.first_poller().filter(|_| has_failed()) else { return Ok(()) };
+    let reason = "it polls without sleeping, and the time steps for that may be why the run failed";
+    Err(RunError::of_node(&spec.names[poller], simtime::Error::NotSimulated(reason.to_owned())))
 }
 
 /// Executes the run by the specified clock. Calls `on_simulated` once a simulated run cannot fall back any
 /// more. Sets `directory` once the history is there.
 fn run_once(
     spec: &Spec,
-    fallback: Option<&str>,
+    attempt: Attempt<'_>,
+    machine: &Machine,
     on_simulated: &mut dyn FnMut(),
     directory: &mut Option<PathBuf>,
 ) -> Result<TestedRun, RunError> {
@@ -205,14 +224,24 @@ fn run_once(
         log.hold();
     }
     log.line(&format!("Running in {}", store.path().display()))?;
-    if let Some(reason) = fallback {
+    if let Attempt::Fallback(reason) = attempt {
         store.write(FALLBACK_FILE, reason)?;
         log.quiet_line(&format!("Nodes run in real time, since {reason}"))?;
     }
     let mut history = History::default();
     let signals = CaughtSignals::catch()?;
-    let ran = driver::drive(spec, &store, &mut log, &mut history, None);
+    let mut ran = driver::drive(spec, &store, &mut log, &mut history, None, machine);
     orphans::end_run(store.path());
+    if machine.needs_lockstep() {
+        // Whatever else ended the run, it is repeated.
+        ran = Err(RunError::NotSimulated("nodes share a file".to_owned()));
+    } else if let Attempt::First = attempt {
+        let has_failed = || match &ran {
+            Ok(_) => checker::check(&history, &spec.settings).validity() != Validity::Valid,
+            Err(error) => !error.is_runners(),
+        };
+        ran = ensure_exact(spec, machine, has_failed).and(ran);
+    }
     // A signal may be the cause of any error, and must not be lost before the next run.
     let ran = signals.arrived().map_or(ran, |signal| Err(RunError::Interrupted(signal)));
     drop(signals);

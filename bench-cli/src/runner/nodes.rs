@@ -10,6 +10,7 @@ use rustix::process::Signal;
 
 use super::clock::Clock;
 use super::error::RunError;
+use super::names::AddressBook;
 use super::output_tail::OutputTail;
 use super::process::NodeProcess;
 use super::simulated::{SimulatedProcess, Workers};
@@ -62,7 +63,12 @@ impl Nodes {
     /// Lets time advance until `next`, or until nodes have written something, or can read what waits for
     /// them. Returns these nodes. In real time, it may also be none of both, after `LONGEST_WAIT` or a
     /// signal.
-    pub(super) fn advance(&mut self, clock: &mut Clock, next: Time) -> Result<Vec<NodeId>, RunError> {
+    pub(super) fn advance(
+        &mut self,
+        clock: &mut Clock,
+        next: Time,
+        names: &AddressBook,
+    ) -> Result<Vec<NodeId>, RunError> {
         match clock {
             Clock::Real(begin) => {
                 let timeout = next.saturating_since(Time::ZERO + begin.elapsed());
@@ -73,7 +79,7 @@ impl Nodes {
                 *now = next.min(of_nodes.unwrap_or(Time::NEVER)).max(*now);
                 let mut ready = Vec::new();
                 for (node, process) in self.simulated() {
-                    if process.run(*now)? {
+                    if process.run(*now).map_err(|error| RunError::of_node(names.of(node), error))? {
                         ready.push(node);
                     }
                 }

@@ -6,9 +6,12 @@
 use std::io;
 use std::time::Duration;
 
+use simtime::Machine;
+
 pub use super::error::Refusal;
 use super::json::{self, Body};
 use super::log::{Log, Verbosity};
+use super::simulated::on_machine;
 use super::store::Store;
 use super::{ClockKind, RunError, Spec, driver, unanswered};
 use crate::harness::address::NodeId;
@@ -33,7 +36,7 @@ fn start<T>(
     names: &[String],
     settings: Settings,
     clock: ClockKind,
-    drive: impl FnOnce(&Spec, &Store, &mut Log) -> T,
+    drive: impl Fn(&Spec, &Store, &mut Log, &Machine) -> T,
 ) -> io::Result<T> {
     let folder = tempfile::tempdir()?;
     let latency = Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
@@ -51,7 +54,7 @@ fn start<T>(
     };
     let store = Store::create(&spec.directory, spec.settings.workload)?;
     let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;
-    let outcome = drive(&spec, &store, &mut log);
+    let outcome = on_machine(|machine| drive(&spec, &store, &mut log, machine));
     orphans::end_run(store.path());
     Ok(outcome)
 }
@@ -134,8 +137,8 @@ pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<Pr
         time_limit: Duration::from_secs(1),
         ..Settings::default()
     };
-    start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log| {
-        let history = driver::drive_main_phase(spec, store, log)?;
+    start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log, machine| {
+        let history = driver::drive_main_phase(spec, store, log, machine)?;
         if let Some((_, line)) = log.refused().first() {
             return Ok(vec![ProbeFault { what: format!("it {}", line.what()), remedy: Some(line.advice()) }]);
         }

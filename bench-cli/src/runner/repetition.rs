@@ -6,8 +6,10 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
+use simtime::Machine;
 
 use super::log::{Log, Verbosity};
+use super::simulated::on_machine;
 use super::store::Store;
 use super::{CaughtSignals, ClockKind, ExecutedRun, HISTORY_FILE, RunError, Spec, driver, with_data_folder};
 use crate::harness::history::History;
@@ -47,9 +49,12 @@ impl ExecutedRun {
             // Until the directory is removed.
             let signals = CaughtSignals::catch()?;
             // Next to the first run, so that DATA_DIR has the same length: it shifts the node's addresses.
-            let store = Store::create_unlinked(&self.spec.directory, self.spec.settings.workload)?;
-            let repetition = self.compare(first, &store);
-            fs::remove_dir_all(store.path())?;
+            let repetition = on_machine(|machine| {
+                let store = Store::create_unlinked(&self.spec.directory, self.spec.settings.workload)?;
+                let repetition = self.compare(first, &store, machine);
+                fs::remove_dir_all(store.path())?;
+                repetition
+            });
             signals.arrived().map(Repetition::Interrupted).map_or(repetition, Ok)
         };
         checked().unwrap_or_else(|error| {
@@ -58,13 +63,13 @@ impl ExecutedRun {
         })
     }
 
-    fn compare(&self, first: &Path, store: &Store) -> Result<Repetition, RunError> {
+    fn compare(&self, first: &Path, store: &Store, machine: &Machine) -> Result<Repetition, RunError> {
         let verbosity = Verbosity { silent: true, ..Verbosity::default() };
         let spec = with_data_folder(&Spec { verbosity, ..self.spec.clone() }, store)?;
         let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
         let mut history = History::default();
         let deadline = Instant::now() + MAX_DURATION;
-        let again = driver::drive(&spec, store, &mut log, &mut history, Some(deadline));
+        let again = driver::drive(&spec, store, &mut log, &mut history, Some(deadline), machine);
         orphans::end_run(store.path());
         let is_cut = match &again {
             Err(RunError::Interrupted(signal)) => return Ok(Repetition::Interrupted(*signal)),

@@ -22,6 +22,9 @@ struct Flags {
     holders: AtomicUsize,
 }
 
+/// Whether the handlers are installed. Reading [`FLAGS`] would install them.
+static IS_CATCHING: AtomicBool = AtomicBool::new(false);
+
 static FLAGS: LazyLock<io::Result<Flags>> = LazyLock::new(|| {
     let flags = Flags::default();
     for signal in SIGNALS.map(Signal::as_raw) {
@@ -46,6 +49,7 @@ impl CaughtSignals {
             flags.arrived.store(0, Ordering::SeqCst);
             flags.default_applies.store(false, Ordering::SeqCst);
         }
+        IS_CATCHING.store(true, Ordering::SeqCst);
         Ok(CaughtSignals(flags))
     }
 
@@ -53,6 +57,14 @@ impl CaughtSignals {
     pub fn arrived(&self) -> Option<Signal> {
         Signal::from_named_raw(self.0.arrived.load(Ordering::SeqCst) as i32)
     }
+}
+
+/// Returns whether a signal has been caught that no run has reported yet.
+pub(super) fn has_arrived() -> bool {
+    IS_CATCHING.load(Ordering::SeqCst)
+        && FLAGS.as_ref().is_ok_and(|flags| {
+            flags.holders.load(Ordering::SeqCst) > 0 && flags.arrived.load(Ordering::SeqCst) != 0
+        })
 }
 
 impl Drop for CaughtSignals {

@@ -60,7 +60,7 @@ fn a_test_that_falls_back_says_so_first_and_promises_no_repetition() {
     let output = run(&place, TEST);
     let said = stdout(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
-    assert!(said.starts_with("Nodes run in real time, since "), "{said}");
+    assert!(said.starts_with("Nodes run in real time, since node n1 cannot run in "), "{said}");
     assert_eq!(said.matches("simulated time").count(), 1, "{said}");
     assert_eq!(said.matches("Running in").count(), 1, "{said}");
     let again = said.lines().find_map(|line| line.strip_prefix("To run this test again: "));
@@ -96,7 +96,7 @@ fn a_signal_prevents_the_fallback() {
 fn doctor_and_auto_predict_a_fallback_at_the_first_operation() {
     let Some(place) = place_with_node("compute()") else { return };
     let said = stdout(&run(&place, "doctor --engine simulated -w echo --bin node.py"));
-    assert!(said.contains("note  clock: this node runs in real time, since "), "{said}");
+    assert!(said.contains("note  clock: this node runs in real time, since node n1 "), "{said}");
     let planned = run(&place, "sweep --dry-run -w echo --bin node.py");
     assert!(stdout(&planned).contains("--real-time"), "{}", stderr(&planned));
 }

@@ -6,12 +6,13 @@ use bytemuck::{Pod, Zeroable};
 use nix::libc::{self, BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W};
 
 use super::arch::AUDIT_ARCH;
+use super::memory::{Memory, Ptr};
 use super::syscall::table::{self, Pass, Profile};
 
 /// `struct sock_filter`.
 #[repr(C)]
 #[derive(Clone, Copy, Debug, Pod, Zeroable)]
-pub struct Instruction {
+struct Instruction {
     code: u16,
     jump_if_true: u8,
     jump_if_false: u8,
@@ -44,8 +45,18 @@ fn if_equal(value: u32) -> Instruction {
     instruction(BPF_JMP | BPF_JEQ | BPF_K, value, 0, 1)
 }
 
+/// Writes a filter to `address` in a traced process. Returns the arguments of `seccomp` that install it.
+pub fn write(profile: Profile, memory: Memory, address: u64) -> nix::Result<[u64; 6]> {
+    let (program, fprog) = (program(profile), Ptr::new(address));
+    memory.write(fprog, &[program.len() as u64, address + 16])?;
+    memory.write_slice(fprog.field(16), program)?;
+    // Without SPEC_ALLOW, kernels before 5.16 would slow the program down with Spectre mitigations.
+    let flags = libc::SECCOMP_FILTER_FLAG_TSYNC | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+    Ok([libc::SECCOMP_SET_MODE_FILTER.into(), flags, address, 0, 0, 0])
+}
+
 /// Returns the filter for a profile. It traces every call that the table does not pass, unknown ones included.
-pub fn program(profile: Profile) -> &'static [Instruction] {
+fn program(profile: Profile) -> &'static [Instruction] {
     static PROGRAMS: [OnceLock<Vec<Instruction>>; 4] = [const { OnceLock::new() }; 4];
     PROGRAMS[2 * usize::from(profile.is_go) + usize::from(profile.counts_outputs)]
         .get_or_init(|| compile(profile))

@@ -13,16 +13,24 @@ use syscalls::Sysno;
 use super::arch::{self, Registers, VDSO_FUNCTIONS};
 use super::clock::{Clock, SHARED_SIZE};
 use super::memory::{Memory, PAGE_SIZE, Ptr};
-use super::procfs;
+use super::syscall::table::Profile;
 use super::tracee::{self, TraceError, Tracee};
+use super::{filter, procfs};
 
-/// Prepares a process that is stopped before the first instruction of a program.
-pub fn prepare(pid: Pid, clock: &Clock, random: [u8; 16]) -> Result<Tracee, TraceError> {
+/// Prepares a process that is stopped before the first instruction of a program. The first process gets the
+/// filter for `profile`, and the others inherit it.
+pub fn prepare(
+    pid: Pid,
+    clock: &Clock,
+    random: [u8; 16],
+    profile: Option<Profile>,
+) -> Result<Tracee, TraceError> {
     let registers = Registers::get(pid)?;
     if !registers.is_native() {
         return Err(TraceError::Unsupported("it is a 32-bit program".to_owned()));
     }
-    let tracee = Tracee { tid: pid, code: tracee::with_signals_blocked(pid, || map_code(pid, registers))? };
+    let tracee =
+        Tracee { tid: pid, code: tracee::with_signals_blocked(pid, || map_code(pid, registers, profile))? };
     tracee.enter_seccomp_stop(registers)?;
     let call = |number, arguments| ensure_success(number, tracee.inject(registers, number, arguments)?);
     let shared = tracee.code + PAGE_SIZE;
@@ -50,13 +58,13 @@ const READ_WRITE: u64 = (libc::PROT_READ | libc::PROT_WRITE) as u64;
 fn ensure_success(number: Sysno, result: i64) -> Result<u64, TraceError> {
     u64::try_from(result).map_err(|_| {
         let error = Errno::from_raw(-result as i32).desc();
-        TraceError::Unsupported(format!("the clock cannot be mapped into it ({number}: {error})"))
+        TraceError::Unsupported(format!("this system does not permit {number} ({error})"))
     })
 }
 
 /// Maps [`arch::CODE`] and room for the shared memory. The kernel chooses the address, since sanitizers
 /// reject mappings outside the usual ranges. Injection needs this code, so the call borrows the entry point.
-fn map_code(pid: Pid, registers: Registers) -> Result<u64, TraceError> {
+fn map_code(pid: Pid, registers: Registers, profile: Option<Profile>) -> Result<u64, TraceError> {
     let (memory, entry) = (Memory(pid), registers.instruction_pointer());
     let original = memory.read_slice(Ptr::<u8>::new(entry), arch::SYSCALL_INSTRUCTION.len())?;
     memory.write_code(entry, arch::SYSCALL_INSTRUCTION)?;
@@ -70,6 +78,9 @@ fn map_code(pid: Pid, registers: Registers) -> Result<u64, TraceError> {
     let code = call(Sysno::mmap, [0, PAGE_SIZE + SHARED_SIZE, READ_WRITE, flags, u64::MAX, 0])?;
     memory.write_slice(Ptr::new(code), arch::CODE)?;
     call(Sysno::mprotect, [code, PAGE_SIZE, (libc::PROT_READ | libc::PROT_EXEC) as u64, 0, 0, 0])?;
+    if let Some(profile) = profile {
+        call(Sysno::seccomp, filter::write(profile, memory, code + PAGE_SIZE)?)?;
+    }
     memory.write_code(entry, &original)?;
     Ok(code)
 }

@@ -110,11 +110,6 @@ pub fn descriptors(tid: Pid) -> impl Iterator<Item = i32> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
-/// Returns the ID that identifies an eventfd across `dup` and `fork`. IDs of closed eventfds are reused.
-pub fn eventfd_id(tid: Pid, fd: i32) -> Option<u32> {
-    field(&fs::read_to_string(format!("/proc/{tid}/fdinfo/{fd}")).ok()?, "eventfd-id:")?.parse().ok()
-}
-
 /// Returns the value of an entry of the auxiliary vector.
 pub fn auxiliary_vector(pid: Pid) -> impl Fn(u64) -> Option<u64> {
     let bytes = fs::read(format!("/proc/{pid}/auxv")).unwrap_or_default();

@@ -3,7 +3,7 @@
 #![allow(unsafe_code)]
 
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 use std::ptr::NonNull;
@@ -19,29 +19,19 @@ use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction
 use nix::unistd::Pid;
 use rustix::mm::{MapFlags, ProtFlags, mmap, munmap};
 
-use super::filter::Instruction;
 use super::syscall::types::{Siginfo, Sigset};
 
-/// The errors by which a child reports that `ptrace` or `seccomp` was refused. `execve` returns neither.
+/// The error by which a child reports that `ptrace` was refused. `execve` never returns it.
 pub const PTRACE_REFUSED: Errno = Errno::ENOTRECOVERABLE;
-pub const SECCOMP_REFUSED: Errno = Errno::EOWNERDEAD;
 
-/// Makes the spawning thread the tracer of the command, with a seccomp filter and fixed addresses.
-pub fn trace(command: &mut Command, filter: &'static [Instruction]) {
-    let attach = move || {
+/// Makes the spawning thread the tracer of the command, which gets fixed addresses and may install a filter.
+pub fn trace(command: &mut Command) {
+    let attach = || {
         // Some containers refuse this; see `has_fixed_addresses`.
         let _ = personality::set(Persona::ADDR_NO_RANDOMIZE);
-        ptrace::traceme().map_err(|_| PTRACE_REFUSED)?;
-        let program =
-            libc::sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut().cast() };
-        nix::sys::prctl::set_no_new_privs().map_err(|_| SECCOMP_REFUSED)?;
-        // Without SPEC_ALLOW, kernels before 5.16 would slow the program down with Spectre mitigations.
-        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-        // SAFETY: `program` points to `len` instructions with the layout of `sock_filter`; the kernel only
-        // reads them.
-        let result =
-            unsafe { libc::syscall(libc::SYS_seccomp, libc::SECCOMP_SET_MODE_FILTER, flags, &program) };
-        Errno::result(result).map(drop).map_err(|_| io::Error::from(SECCOMP_REFUSED))
+        nix::sys::prctl::set_no_new_privs()
+            .and_then(|()| ptrace::traceme())
+            .map_err(|_| PTRACE_REFUSED.into())
     };
     // SAFETY: between fork and exec, only async-signal-safe operations are allowed. The closure makes system
     // calls, and neither allocates nor locks.
@@ -96,6 +86,14 @@ pub fn queue_signal(pid: Pid, tid: Option<Pid>, info: &Siginfo) -> nix::Result<(
         }
     };
     Errno::result(result).map(drop)
+}
+
+/// Sets the count of expirations of a timerfd, and wakes its readers.
+pub fn set_timerfd_ticks(file: impl AsFd, ticks: u64) -> nix::Result<()> {
+    const TFD_IOC_SET_TICKS: libc::Ioctl = libc::_IOW::<u64>(b'T' as u32, 0);
+    // SAFETY: the request reads one `u64`.
+    Errno::result(unsafe { libc::ioctl(file.as_fd().as_raw_fd(), TFD_IOC_SET_TICKS, &raw const ticks) })
+        .map(drop)
 }
 
 /// Ignored by default, and rarely used for anything else.

@@ -6,6 +6,7 @@ use bytemuck::Pod;
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::ptrace;
+use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use rustix::process::{WaitOptions, WaitStatus, waitpid};
 use syscalls::Sysno;
@@ -185,10 +186,18 @@ impl Tracee {
     fn run_to_trap(self, registers: Registers) -> Result<i64, TraceError> {
         with_signals_blocked(self.tid, || {
             registers.with_instruction_pointer(self.code + arch::TRAP_OFFSET).set(self.tid)?;
-            sys::resume(self.tid, 0)?;
-            match expect_stop(self.tid)? {
-                Stop::Seccomp => {}
-                stop => return Err(unexpected(stop)),
+            let mut has_stop_signal = false;
+            loop {
+                sys::resume(self.tid, 0)?;
+                match expect_stop(self.tid)? {
+                    Stop::Seccomp => break,
+                    // It cannot be blocked, so it is discarded here and sent again.
+                    Stop::Signal(libc::SIGSTOP) => has_stop_signal = true,
+                    stop => return Err(unexpected(stop)),
+                }
+            }
+            if has_stop_signal {
+                kill(self.tid, Signal::SIGSTOP)?;
             }
             let trapped = Registers::get(self.tid)?;
             debug_assert_eq!(trapped.number(), arch::TRAP_NUMBER);

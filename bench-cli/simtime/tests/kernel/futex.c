@@ -157,9 +157,16 @@ static void *contend_for_pi_futex(void *unused) {
     return unused;
 }
 
+// The ID that the kernel writes to memory. Under simulation, gettid returns a virtual one.
+static pid_t kernel_tid(void) {
+    char target[64] = "";
+    MUST(readlink("/proc/thread-self", target, sizeof target - 1));
+    return atoi(strrchr(target, '/') + 1);
+}
+
 static void *take_pi_futex(void *unused) {
     SHOW(futex(&word, FUTEX_LOCK_PI, 0, NULL, NULL, 0));
-    CHECK((pid_t)(word & FUTEX_TID_MASK) == gettid());
+    CHECK((pid_t)(word & FUTEX_TID_MASK) == kernel_tid());
     SHOW(futex(&word, FUTEX_UNLOCK_PI, 0, NULL, NULL, 0));
     return unused;
 }
@@ -167,7 +174,7 @@ static void *take_pi_futex(void *unused) {
 static void test_lock_pi(void) {
     SHOW(futex(&word, FUTEX_UNLOCK_PI, 0, NULL, NULL, 0));
     SHOW(futex(&word, FUTEX_LOCK_PI, 0, NULL, NULL, 0));
-    CHECK((pid_t)word == gettid());
+    CHECK((pid_t)word == kernel_tid());
     SHOW(futex(&word, FUTEX_LOCK_PI, 0, NULL, NULL, 0));
     pthread_t thread = start_thread(take_pi_futex, NULL);
     AWAIT(__atomic_load_n(&word, __ATOMIC_SEQ_CST) & FUTEX_WAITERS);

@@ -191,20 +191,6 @@ static void test_datagrams(void) {
     SHOW_INTERRUPTED(0, send(sockets.writer, pattern, PIPE_BUF, 0));
 }
 
-static void test_recvmmsg(void) {
-    struct pipe sockets = new_sockets(SOCK_DGRAM);
-    struct iovec iov = {buffer, 10};
-    struct mmsghdr messages[3];
-    for (size_t i = 0; i < COUNT(messages); i++) messages[i] = (struct mmsghdr){*MESSAGE(&iov, 1), 0};
-    SHOW(recvmmsg(sockets.reader, messages, 3, MSG_DONTWAIT, NULL));
-    SHOW_WAIT(later(put_word, sockets.writer), recvmmsg(sockets.reader, messages, 3, MSG_WAITFORONE, NULL));
-    SHOW(messages[0].msg_len);
-    iov.iov_len = 4;
-    SHOW(sendmmsg(sockets.writer, messages, 3, 0));
-    SHOW(recvmmsg(sockets.reader, messages, 3, 0, NULL));
-    SHOW(messages[2].msg_len);
-}
-
 static void test_send(void) {
     pthread_t reader;
     struct pipe sockets = new_sockets(SOCK_STREAM);
@@ -255,7 +241,6 @@ static struct sockaddr_un address = {AF_UNIX, "socket"};
 static int new_socket(int flags) { return MUST(socket(AF_UNIX, SOCK_STREAM | flags, 0)); }
 static int connect_to_listener(int fd) { return connect(fd, (struct sockaddr *)&address, sizeof address); }
 static void connect_client(int flags) { MUST(connect_to_listener(new_socket(flags))); }
-static void accept_client(int listener) { MUST(accept(listener, NULL, NULL)); }
 
 // Returns a listener whose backlog holds one connection.
 static int new_listener(void) {
@@ -298,15 +283,6 @@ static void test_connect(void) {
     SHOW(connect_to_listener(new_socket(SOCK_NONBLOCK)));
     close(listener);
     SHOW(connect_to_listener(new_socket(0)));
-}
-
-static void test_connect_with_full_backlog(void) {
-    int listener = new_listener(), fd = new_socket(0);
-    connect_client(0);
-    SHOW_INTERRUPTED(0, connect_to_listener(fd));
-    set_timeout(fd, SO_SNDTIMEO, SOCKET_TIMEOUT);
-    SHOW_WAIT(connect_to_listener(fd));
-    SHOW_WAIT(later(accept_client, listener), connect_to_listener(new_socket(0)));
 }
 
 // Returns another open file description of the same file.
@@ -397,8 +373,8 @@ static void test_f_ofd_setlkw(void) {
 int main(int argc, char **argv) {
     static const struct test_case cases[] = {
         CASE(read_pipe), CASE(read_socket), CASE(readv), CASE(write_pipe), CASE(write_socket), CASE(sigpipe),
-        CASE(recv), CASE(msg_waitall), CASE(datagrams), CASE(recvmmsg), CASE(send), CASE(so_rcvtimeo),
-        CASE(so_sndtimeo), CASE(accept), CASE(connect), CASE(connect_with_full_backlog), CASE(flock),
+        CASE(recv), CASE(msg_waitall), CASE(datagrams), CASE(send), CASE(so_rcvtimeo),
+        CASE(so_sndtimeo), CASE(accept), CASE(connect), CASE(flock),
         CASE(f_setlkw), CASE(f_setlkw_deadlock), CASE(f_ofd_setlkw),
     };
     for (int i = 0; i < LARGE; i++) pattern[i] = i % 251;

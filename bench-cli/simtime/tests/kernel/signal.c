@@ -243,6 +243,14 @@ static void *accept_sigusr1(void *unused) {
     return (void *)(long)sigwaitinfo(SET(SIGUSR1), NULL);
 }
 
+static _Atomic bool is_standing_by;
+
+static void *stand_by(void *unused) {
+    is_standing_by = true;
+    pause();
+    return unused;
+}
+
 static void test_process_directed_signal(void) {
     subject = "the only thread that does not block it";
     block(SIGUSR1);
@@ -263,9 +271,11 @@ static void test_process_directed_signal(void) {
 
     subject = "the main thread if it can";
     unblock(SIGUSR1);
-    bystander = start_thread(sleep_undisturbed, NULL);
+    bystander = start_thread(stand_by, NULL);
+    // A thread that is still starting changes its mask, and may take the signal then.
+    AWAIT(is_standing_by);
     signal_process(SIGUSR1);
-    SHOW(join(bystander));
+    AWAIT(caught[SIGUSR1] == 3);
     CHECK(caught[SIGUSR1] == 3 && caught_by == getpid());
 }
 

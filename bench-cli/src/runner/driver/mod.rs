@@ -11,6 +11,7 @@ use node::Time;
 use rustix::event::Timespec;
 use rustix::process::Signal;
 use rustix::time::{ClockId, clock_gettime};
+use simtime::{Machine, Schedule};
 
 use self::node_output::shortened;
 use super::Spec;
@@ -67,14 +68,15 @@ pub(super) fn drive(
     log: &mut Log,
     history: &mut History,
     deadline: Option<Instant>,
+    machine: &Machine,
 ) -> Result<Ran, RunError> {
-    let mut driver = Driver::new(spec, store, log, Some(CaughtSignals::catch()?))?;
+    let mut driver = Driver::new(spec, store, log, machine, Some(CaughtSignals::catch()?))?;
     driver.deadline = deadline;
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);
     let output_tails = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
-    driver.nodes.kill(driver.names.nodes());
+    driver.kill_all();
     let now = driver.now();
     let Driver { mut run, lateness, mut journal, .. } = driver;
     journal.complete(&mut run, now, |Body(text)| text);
@@ -87,13 +89,18 @@ pub(super) fn drive(
 /// is left when this returns.
 ///
 /// Signals are not caught: they end this process.
-pub(super) fn initialise_first(spec: &Spec, store: &Store, log: &mut Log) -> Result<Duration, Box<Refusal>> {
-    let mut driver = Driver::new(spec, store, log, None)?;
+pub(super) fn initialise_first(
+    spec: &Spec,
+    store: &Store,
+    log: &mut Log,
+    machine: &Machine,
+) -> Result<Duration, Box<Refusal>> {
+    let mut driver = Driver::new(spec, store, log, machine, None)?;
     driver.launches = vec![(Duration::ZERO, NodeId(0))];
     let start = driver.now();
     let outcome = driver.run_until(|phase| *phase != RunPhase::Init(spec.names.len()));
     let took = driver.now().saturating_since(start);
-    driver.nodes.kill(driver.names.nodes());
+    driver.kill_all();
     // Messages to nodes that are not there are never received.
     let servers = driver.run.message_counts().servers;
     outcome.map(|_| took).map_err(|error| {
@@ -104,10 +111,15 @@ pub(super) fn initialise_first(spec: &Spec, store: &Store, log: &mut Log) -> Res
 
 /// Runs the nodes and the harness until the operations of the main phase have ended. Returns their history.
 /// No process is left when this returns.
-pub(super) fn drive_main_phase(spec: &Spec, store: &Store, log: &mut Log) -> Result<History, RunError> {
-    let mut driver = Driver::new(spec, store, log, None)?;
+pub(super) fn drive_main_phase(
+    spec: &Spec,
+    store: &Store,
+    log: &mut Log,
+    machine: &Machine,
+) -> Result<History, RunError> {
+    let mut driver = Driver::new(spec, store, log, machine, None)?;
     let outcome = driver.run_until(|phase| matches!(phase, RunPhase::Recovery(_)));
-    driver.nodes.kill(driver.names.nodes());
+    driver.kill_all();
     outcome.map(|_| driver.run.into_history())
 }
 
@@ -118,6 +130,7 @@ struct Driver<'a> {
     node_logs: PathBuf,
     run: Run<Body>,
     clock: Clock,
+    machine: Machine,
     /// `None` if signals end this process.
     signals: Option<CaughtSignals>,
     /// When to give the run up, by the real clock.
@@ -142,6 +155,7 @@ impl<'a> Driver<'a> {
         spec: &'a Spec,
         store: &Store,
         log: &'a mut Log,
+        machine: &Machine,
         signals: Option<CaughtSignals>,
     ) -> Result<Driver<'a>, RunError> {
         let count = spec.names.len();
@@ -157,6 +171,7 @@ impl<'a> Driver<'a> {
             node_logs: store.file("node-logs"),
             run,
             clock: Clock::new(spec.clock),
+            machine: machine.clone(),
             signals,
             deadline: None,
             names: AddressBook::new(&spec.names),
@@ -175,6 +190,16 @@ impl<'a> Driver<'a> {
         self.clock.now()
     }
 
+    /// Kills all nodes, without waiting for what they were doing ahead of the run.
+    fn kill_all(&mut self) {
+        self.machine.cancel();
+        self.nodes.kill(self.names.nodes());
+    }
+
+    fn is_parallel(&self) -> bool {
+        self.machine.schedule() == Schedule::Parallel
+    }
+
     /// Starts a node's process, which begins to run at `at` in simulated time.
     fn start(&mut self, node: NodeId, at: Time) -> Result<NodeProcess, RunError> {
         // A node that was killed must not choose the same random numbers again.
@@ -185,7 +210,17 @@ impl<'a> Driver<'a> {
             Clock::Real(_) => Host::Real,
             Clock::Simulated(_) => {
                 let (noise, counts_outputs) = (self.spec.settings.noise, self.is_fragile(node));
-                let start = Start { at, seed, noise, counts_outputs };
+                let count = self.spec.names.len();
+                let competitors = if self.starts > count as u64 { 1 } else { count };
+                let start = Start {
+                    node,
+                    machine: self.machine.clone(),
+                    competitors,
+                    at,
+                    seed,
+                    noise,
+                    counts_outputs,
+                };
                 Host::Simulated { workers: self.nodes.workers(), start }
             }
         };
@@ -241,7 +276,9 @@ impl<'a> Driver<'a> {
                 let process = self.start(node, start + after)?;
                 self.nodes.add(node, process);
             }
-            self.nodes.simulated().for_each(|(_, process)| process.begin());
+            if self.is_parallel() {
+                self.nodes.simulated().for_each(|(_, process)| process.begin());
+            }
         }
         let mut launches = std::mem::take(&mut self.launches).into_iter().peekable();
         let mut set_up = None;
@@ -326,7 +363,7 @@ impl<'a> Driver<'a> {
     /// nodes.
     fn wait(&mut self, limit: Time) -> Result<(), RunError> {
         self.give_ahead();
-        let ready = self.nodes.advance(&mut self.clock, self.run.next_deadline().min(limit))?;
+        let ready = self.nodes.advance(&mut self.clock, self.run.next_deadline().min(limit), &self.names)?;
         self.check_signals()?;
         if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
             return Err(RunError::Limit { what: "the run has reached its deadline".to_owned() });
@@ -357,7 +394,9 @@ impl<'a> Driver<'a> {
     /// has to wait.
     fn give_ahead(&mut self) {
         let faults = self.spec.settings.nemesis.faults;
-        if faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some() {
+        let may_be_stopped =
+            faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
+        if may_be_stopped || !self.is_parallel() {
             return;
         }
         let quiet_until = self.run.quiet_until(self.clock.now());

@@ -115,8 +115,10 @@ impl NodeProcess {
                     RealProcess::start(command).map(Execution::Real).map_err(simtime::Error::Start)
                 }
                 // Nothing outlives it, and its environment is the same in each run.
-                Host::Simulated { workers, start } => SimulatedProcess::start(workers, command, *start)
-                    .map(|process| Execution::Simulated(Box::new(process))),
+                Host::Simulated { workers, start } => {
+                    SimulatedProcess::start(workers, command, start.clone())
+                        .map(|process| Execution::Simulated(Box::new(process)))
+                }
             }
         };
         let execution = execute(Command::new(bin)).or_else(|error| match &error {

@@ -14,12 +14,22 @@ use std::sync::mpsc::Receiver;
 
 use node::Time;
 use rustix::process::Signal;
-use simtime::{Error, Output, Stream};
+use simtime::{Error, Machine, Output, Schedule, Stream};
 
 pub(super) use self::timed_program::Start;
 use self::timed_program::{Activity, TimedProgram};
 use self::workers::Worker;
 pub(super) use self::workers::Workers;
+
+/// Runs `attempt` with nodes in parallel, and again in lockstep if they turn out to share a file.
+pub(super) fn on_machine<T>(mut attempt: impl FnMut(&Machine) -> T) -> T {
+    let parallel = Machine::new(Schedule::Parallel, super::signals::has_arrived);
+    let outcome = attempt(&parallel);
+    if !parallel.needs_lockstep() {
+        return outcome;
+    }
+    attempt(&Machine::new(Schedule::Lockstep, super::signals::has_arrived))
+}
 
 /// A node's program as the driver sees it.
 #[derive(Debug)]
@@ -49,10 +59,10 @@ impl SimulatedProcess {
         start: Start,
     ) -> Result<SimulatedProcess, Error> {
         Ok(SimulatedProcess {
+            next_wake: start.at,
             worker: workers.start(command, start)?,
             outbox: VecDeque::new(),
             ahead: Vec::new(),
-            next_wake: start.at,
             given: None,
             is_stdout_ignored: false,
             status: None,

@@ -5,15 +5,19 @@
 //! on a network without latency.
 
 use std::collections::VecDeque;
+use std::path::Path;
 use std::process::{Command, ExitStatus};
+use std::sync::Arc;
 use std::time::Duration;
 
 use node::Time;
-use simtime::{Error, Output, Program};
+use simtime::{Error, Machine, Options, Output, Program};
 
+use crate::harness::address::NodeId;
 use crate::harness::delays::{HostDelays, RecentDeliveries, StageDelays};
 use crate::harness::rng_streams::{Purpose, RngStream};
 use crate::harness::settings::Noise;
+use crate::runner::startup;
 
 /// The time that a program takes for a message. The fastest one needs more, and some make ids from a clock
 /// with microseconds.
@@ -40,13 +44,17 @@ pub(super) struct TimedProgram {
 }
 
 /// How a program starts.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone)]
 pub(in crate::runner) struct Start {
+    pub(in crate::runner) node: NodeId,
+    pub(in crate::runner) machine: Machine,
+    /// How many nodes start together, and compete for the processors.
+    pub(in crate::runner) competitors: usize,
     /// When it runs for the first time.
     pub(in crate::runner) at: Time,
     /// Decides its random numbers.
     pub(in crate::runner) seed: u64,
-    /// The machine that it is on.
+    /// The load of the machine.
     pub(in crate::runner) noise: Noise,
     /// Whether it may be killed between two outputs.
     pub(in crate::runner) counts_outputs: bool,
@@ -68,10 +76,15 @@ pub(super) struct Activity {
 impl TimedProgram {
     /// Starts a program.
     pub(super) fn start(command: Command, start: Start) -> Result<TimedProgram, Error> {
-        let Start { at, seed, noise, counts_outputs } = start;
+        let Start { node, machine, competitors, at, seed, noise, counts_outputs } = start;
+        let startup_time = Arc::new(move |executable: &Path, is_answering: bool| {
+            startup::delay(executable, if is_answering { 1 } else { competitors }, seed)
+        });
+        let (now, index) = (at.as_nanos(), node.index());
+        let options = Options { now, seed, counts_outputs, machine, index, startup_time: Some(startup_time) };
         let delays = HostDelays::of(noise);
         Ok(TimedProgram {
-            program: Program::start(command, at.as_nanos(), seed, counts_outputs)?,
+            program: Program::with_options(command, options)?,
             now: at,
             inbox: VecDeque::new(),
             timer: Some((at, at)),

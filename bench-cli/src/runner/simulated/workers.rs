@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel, sync_channel};
 use std::thread::JoinHandle;
 
-use simtime::Error;
+use simtime::{Error, Schedule};
 
 use super::timed_program::{Start, TimedProgram};
 use crate::supervise::process::cores;
@@ -39,7 +39,8 @@ impl Workers {
     pub(super) fn start(&mut self, command: Command, start: Start) -> Result<Worker, Error> {
         let program = self.started;
         self.started += 1;
-        if self.threads.len() < cores().get() {
+        let threads = if start.machine.schedule() == Schedule::Lockstep { 1 } else { cores().get() };
+        if self.threads.len() < threads {
             let (jobs, received) = channel::<WorkerTask>();
             let turn = *self.first_turn.get_or_insert_with(next_turn) + self.threads.len();
             let execute = move || {

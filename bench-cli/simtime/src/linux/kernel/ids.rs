@@ -1,7 +1,8 @@
 //! Virtual process and thread IDs, which are the same in every run.
 //!
 //! They lie above the kernel's `PID_MAX_LIMIT`, so they never equal a real ID. A real ID that a program learns
-//! in another way, for example from `/proc/self/stat`, therefore keeps working.
+//! in another way, for example from `/proc/self/stat`, therefore keeps working. The IDs that the kernel itself
+//! writes to memory, for `clone` and for futexes with an owner, stay real.
 
 use std::collections::HashMap;
 

@@ -18,6 +18,7 @@ use crate::platform::descriptor::DescriptorTable;
 use crate::platform::memory::{Memory, Ptr};
 use crate::platform::procfs::{self, Activity};
 use crate::platform::runtimes::GoRuntime;
+use crate::platform::syscall::table::Profile;
 use crate::platform::syscall::types::Sigaction;
 use crate::platform::tracee::{self, Stop, TraceError};
 use crate::platform::{image, sys};
@@ -113,16 +114,16 @@ impl Kernel {
         self.timers.retain(|timer| timer.pid != pid || !matches!(timer.notification, Notification::Posix(_)));
         self.refusal.take_if(|refusal| self.threads.iter().all(|thread| thread.tid != refusal.tid));
         tracee::step_syscall(pid)?;
-        self.load_image(pid)?;
+        self.load_image(pid, None)?;
         self.release_vfork_parent(pid);
         Ok(Next::Schedule)
     }
 
     /// Prepares a process that is stopped before the first instruction of a program.
-    pub(super) fn load_image(&mut self, pid: Pid) -> Result<(), TraceError> {
+    pub(super) fn load_image(&mut self, pid: Pid, profile: Option<Profile>) -> Result<(), TraceError> {
         let mut random = [0; 16];
         self.random.fill_bytes(&mut random);
-        let code = image::prepare(pid, &self.clock, random)?.code;
+        let code = image::prepare(pid, &self.clock, random, profile)?.code;
         let process = self.process(pid);
         (process.code, process.segv_action, process.go) = (code, None, GoRuntime::detect(pid));
         let startup = self.options.startup_time.as_ref().and_then(|startup_time| {

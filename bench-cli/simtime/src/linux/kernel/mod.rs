@@ -34,7 +34,7 @@ use super::stdio::Stdio;
 use super::syscall::table::Profile;
 use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
-use super::{filter, runtimes, sys};
+use super::{runtimes, sys};
 use crate::{Error, Options};
 
 /// The simulated kernel of one program.
@@ -89,7 +89,8 @@ impl Kernel {
         let clock = Clock::new(options.now).map_err(Error::Start)?;
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
         let is_go = runtimes::is_go(command.get_program().as_ref());
-        sys::trace(&mut command, filter::program(Profile { is_go, counts_outputs: options.counts_outputs }));
+        let profile = Profile { is_go, counts_outputs: options.counts_outputs };
+        sys::trace(&mut command);
         // Files get their timestamps from the coarse clock.
         let real = clock_gettime(ClockId::RealtimeCoarse);
         options.machine.add_program(
@@ -122,7 +123,7 @@ impl Kernel {
             decisions: 0,
             _watchdog: watchdog,
         };
-        kernel.attach().map_err(|error| {
+        kernel.attach(profile).map_err(|error| {
             kernel.kill_process(root);
             match error {
                 TraceError::Unsupported(reason) => Error::NotSimulated(reason),
@@ -133,7 +134,7 @@ impl Kernel {
     }
 
     /// Takes control of the first process, which stops after `execve` because of `PTRACE_TRACEME`.
-    fn attach(&mut self) -> Result<(), TraceError> {
+    fn attach(&mut self, profile: Profile) -> Result<(), TraceError> {
         use ptrace::Options as O;
         tracee::expect_stop(self.root)?;
         let events =
@@ -149,7 +150,7 @@ impl Kernel {
         })?;
         self.add_process(Process::new(self.root, descriptors));
         self.add_thread(Thread::new(self.root, self.root));
-        self.load_image(self.root)
+        self.load_image(self.root, Some(profile))
     }
 
     pub fn write_input(&mut self, bytes: &[u8]) {
@@ -204,7 +205,6 @@ impl Drop for Kernel {
 fn spawn_error(error: io::Error) -> Error {
     match error.raw_os_error().map(Errno::from_raw) {
         Some(sys::PTRACE_REFUSED) => Error::NotSimulated(not_permitted("ptrace")),
-        Some(sys::SECCOMP_REFUSED) => Error::NotSimulated("this system does not permit seccomp".to_owned()),
         _ => Error::Start(error),
     }
 }

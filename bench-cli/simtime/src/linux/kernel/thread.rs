@@ -120,6 +120,8 @@ pub struct PendingCall {
     pub has_slept: bool,
     /// Whether the call is a plain read of a pipe, which the kernel completes once the pipe is readable.
     pub is_reading_pipe: bool,
+    /// The process that holds the record lock for which the call waits.
+    pub lock_holder: Option<Pid>,
     /// The kernel's epoch when the call blocked.
     pub blocked_at: u64,
     /// The result of the last poll of its descriptors, and the epoch at which that holds.
@@ -136,6 +138,7 @@ impl PendingCall {
             transferred: 0,
             has_slept: false,
             is_reading_pipe: false,
+            lock_holder: None,
             blocked_at: 0,
             readiness: None,
         }

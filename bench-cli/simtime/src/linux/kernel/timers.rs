@@ -1,15 +1,17 @@
 //! Interval timers, POSIX timers and timerfds. The real kernel never arms one.
 
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsFd as _, OwnedFd};
 
 use nix::libc;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use rustix::event::PollFlags;
+use rustix::time::{Itimerspec, TimerfdTimerFlags, Timespec, timerfd_gettime, timerfd_settime};
 
 use super::Kernel;
 use crate::platform::clock::NEVER;
 use crate::platform::syscall::types::{Clock, Siginfo};
-use crate::platform::{procfs, sys};
+use crate::platform::{descriptor, procfs, sys};
 
 #[derive(Debug)]
 pub struct Timer {
@@ -20,6 +22,8 @@ pub struct Timer {
     pub expires: u64,
     /// 0 for a one-shot timer.
     pub interval: u64,
+    /// Expirations before simulated time 0 that have not been reported.
+    pub missed: u64,
 }
 
 /// What happens when a timer expires.
@@ -28,10 +32,11 @@ pub enum Notification {
     /// `ITIMER_REAL` sends SIGALRM.
     Alarm,
     Posix(PosixTimer),
-    /// A timerfd is an eventfd whose counter the tracer increments. The tracer keeps no copy, which would keep
-    /// the file in epoll sets after `close`. It finds the file by its ID; `fd` is where it was last seen.
+    /// The tracer sets the timerfd's count of expirations. It keeps no copy, which would keep the file in epoll
+    /// sets after `close`. It finds the file by an ID, stored as the interval of the disarmed real timer. `fd`
+    /// is where the file was last seen.
     File {
-        id: u32,
+        id: i64,
         fd: i32,
     },
 }
@@ -52,7 +57,7 @@ pub struct PosixTimer {
 
 impl Timer {
     pub fn new(pid: Pid, clock: Clock, notification: Notification) -> Timer {
-        Timer { pid, clock, notification, expires: NEVER, interval: 0 }
+        Timer { pid, clock, notification, expires: NEVER, interval: 0, missed: 0 }
     }
 
     /// Returns the interval and the time until the next expiration, which is 0 only for a disarmed timer.
@@ -60,20 +65,26 @@ impl Timer {
         (self.interval, if self.expires == NEVER { 0 } else { self.expires.saturating_sub(now).max(1) })
     }
 
+    pub fn due(&self) -> u64 {
+        if self.missed > 0 { 0 } else { self.expires }
+    }
+
     /// Moves a due timer past `now`. Returns how often it has expired.
     fn forward(&mut self, now: u64) -> u64 {
-        let Some(missed) = (now - self.expires).checked_div(self.interval) else {
+        let before_start = std::mem::take(&mut self.missed);
+        let Some(late) = now.checked_sub(self.expires) else { return before_start };
+        let Some(missed) = late.checked_div(self.interval) else {
             self.expires = NEVER;
             return 1;
         };
         self.expires = self.expires.saturating_add((missed + 1).saturating_mul(self.interval));
-        missed + 1
+        before_start + missed + 1
     }
 }
 
 impl Kernel {
     pub(super) fn first_timer(&self) -> Option<usize> {
-        (0..self.timers.len()).min_by_key(|index| self.timers[*index].expires)
+        (0..self.timers.len()).min_by_key(|index| self.timers[*index].due())
     }
 
     /// Expires all timers that are due by the program's own clock.
@@ -83,7 +94,7 @@ impl Kernel {
 
     /// Expires the earliest timer if it is due by `limit`.
     pub(super) fn expire_timer(&mut self, limit: u64) -> bool {
-        let Some(index) = self.first_timer().filter(|index| self.timers[*index].expires <= limit) else {
+        let Some(index) = self.first_timer().filter(|index| self.timers[*index].due() <= limit) else {
             return false;
         };
         let timer = &mut self.timers[index];
@@ -102,7 +113,7 @@ impl Kernel {
                 }
             }
             Notification::File { .. } => match self.timerfd(index) {
-                Some(file) => drop(rustix::io::write(file, &count.to_ne_bytes())),
+                Some(file) => drop(sys::set_timerfd_ticks(&file, take_ticks(&file).saturating_add(count))),
                 None => drop(self.timers.remove(index)),
             },
         }
@@ -114,14 +125,45 @@ impl Kernel {
         let Timer { pid, notification: Notification::File { id, fd }, .. } = &mut self.timers[index] else {
             return None;
         };
-        let everywhere = self
-            .processes
+        let processes = &self.processes;
+        let everywhere = processes.iter().flat_map(|process| {
+            let timerfds = procfs::descriptors(process.pid)
+                .filter(|fd| procfs::is_anonymous(process.pid, *fd, "[timerfd]"));
+            timerfds.map(|fd| (process.pid, fd))
+        });
+        let (owner, file) = std::iter::once((*pid, *fd)).chain(everywhere).find_map(|(pid, fd)| {
+            let file = processes.iter().find(|process| process.pid == pid)?.descriptors.copy(fd).ok()?;
+            (timerfd_id(&file) == Some(*id)).then_some(((pid, fd), file))
+        })?;
+        (*pid, *fd) = owner;
+        Some(file)
+    }
+
+    pub fn add_timerfd(&mut self, pid: Pid, clock: Clock, fd: i32, file: &OwnedFd) -> nix::Result<()> {
+        // Timerfds that were closed while disarmed are not noticed otherwise.
+        let is_replaced = |timer: &Timer| {
+            timer.pid == pid && matches!(timer.notification, Notification::File { fd: old, .. } if old == fd)
+        };
+        if let Some(index) =
+            self.timers.iter().position(is_replaced).filter(|index| self.timerfd(*index).is_none())
+        {
+            self.timers.remove(index);
+        }
+        let id = self.epoch as i64;
+        sys::set_timerfd_ticks(file, 1)?;
+        // This also clears the count, which only tested the ioctl.
+        let setting =
+            Itimerspec { it_interval: Timespec { tv_sec: id, tv_nsec: 0 }, it_value: Timespec::default() };
+        timerfd_settime(file, TimerfdTimerFlags::empty(), &setting).map_err(descriptor::errno)?;
+        self.timers.push(Timer::new(pid, clock, Notification::File { id, fd }));
+        Ok(())
+    }
+
+    pub fn find_timerfd(&self, file: &OwnedFd) -> Option<usize> {
+        let wanted = timerfd_id(file)?;
+        self.timers
             .iter()
-            .flat_map(|process| procfs::descriptors(process.pid).map(|fd| (process.pid, fd)));
-        (*pid, *fd) = std::iter::once((*pid, *fd))
-            .chain(everywhere)
-            .find(|&(pid, fd)| procfs::eventfd_id(pid, fd) == Some(*id))?;
-        self.processes.iter().find(|process| process.pid == *pid)?.descriptors.copy(*fd).ok()
+            .position(|timer| matches!(timer.notification, Notification::File { id, .. } if id == wanted))
     }
 
     pub fn posix_timer(&mut self, pid: Pid, id: i32) -> Option<(usize, &mut PosixTimer)> {
@@ -137,6 +179,19 @@ impl Kernel {
         posix.last_overrun = posix.pending_overrun.take().unwrap_or_default().min(i32::MAX as u64) as u32;
         posix.last_overrun
     }
+}
+
+fn timerfd_id(file: &OwnedFd) -> Option<i64> {
+    timerfd_gettime(file).ok().map(|setting| setting.it_interval.tv_sec)
+}
+
+/// Clears a timerfd's count of expirations, and returns it.
+pub fn take_ticks(file: &OwnedFd) -> u64 {
+    let mut ticks = [0; 8];
+    if descriptor::ready(std::iter::once((file.as_fd(), PollFlags::IN))) == [true] {
+        let _ = rustix::io::read(file, &mut ticks);
+    }
+    u64::from_ne_bytes(ticks)
 }
 
 impl PosixTimer {

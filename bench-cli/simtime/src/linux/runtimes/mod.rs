@@ -136,12 +136,7 @@ pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
 
 /// Adds the filter of other programs, so that further reads do not have to wait for the watchdog.
 fn trace_stdin_reads(call: &mut Call) -> Result<(), SyscallError> {
-    let program = filter::program(Profile { is_go: false, counts_outputs: false });
-    let mut words = vec![program.len() as u64, 0];
-    words.extend(program.iter().map(|instruction| bytemuck::cast::<_, u64>(*instruction)));
-    // A `struct sock_fprog`, followed by its instructions.
-    let address = call.tracee.scratch(&words)?;
-    call.memory().write(address.field(8), &(address.0 + 16))?;
-    let flags = libc::SECCOMP_FILTER_FLAG_TSYNC | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-    call.inject(Sysno::seccomp, [libc::SECCOMP_SET_MODE_FILTER.into(), flags, address.0, 0, 0, 0]).map(drop)
+    let address = call.tracee.scratch::<u8>(&[])?.0;
+    let arguments = filter::write(Profile { is_go: false, counts_outputs: false }, call.memory(), address)?;
+    call.inject(Sysno::seccomp, arguments).map(drop)
 }

@@ -7,10 +7,11 @@ use std::path::PathBuf;
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::unistd::Pid;
+use syscalls::Sysno;
 
 use super::types::{Flock, Stat, Statx, Timespec};
 use super::{Action, Call, Restart, SyscallError, SyscallResult, unsupported};
-use crate::Schedule;
 use crate::machine::{Access, FileId};
 use crate::platform::clock::{NEVER, REALTIME_OFFSET};
 use crate::platform::kernel::thread::Wait;
@@ -219,27 +220,51 @@ pub fn statx(
 
 /// Takes a lock by its non-blocking form, in which argument 1 is `attempt`.
 fn lock(call: &mut Call, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
-    if let Ok(metadata) = std::fs::metadata(procfs::descriptor_path(call.tid, fd)) {
-        ensure_exclusive(call, (metadata.dev(), metadata.ino()), Access::Write)?;
+    let Ok(metadata) = std::fs::metadata(procfs::descriptor_path(call.tid, fd)) else {
+        return Ok(Action::Native);
+    };
+    let file = (metadata.dev(), metadata.ino());
+    ensure_exclusive(call, file, Access::Write)?;
+    let result = call.execute_with(&[(1, attempt as u64)]);
+    let has_been_locked = call.kernel.options.machine.lock_file(file, result.is_ok());
+    if !matches!(result, Err(SyscallError::Failed(Errno::EAGAIN))) {
+        return result.map(Action::Return);
     }
-    match call.execute_with(&[(1, attempt as u64)]) {
-        Err(SyscallError::Failed(Errno::EAGAIN)) if waits => {}
-        result => {
-            call.is_poll = result.is_err();
-            return result.map(Action::Return);
-        }
-    }
-    // With a parallel schedule, no other program has used the file, so the holder is this program or a stranger.
-    let is_alone =
-        call.kernel.threads.len() == 1 && call.kernel.options.machine.schedule() == Schedule::Parallel;
-    if is_alone {
+    if !has_been_locked {
         return Err(unsupported(format_args!(
             "calls {} for a lock that a process outside the run holds",
             call.name()
         )));
     }
+    if !waits {
+        call.is_poll = true;
+        return Err(Errno::EAGAIN.into());
+    }
+    if call.number() == Sysno::fcntl && attempt == libc::F_SETLK {
+        ensure_no_deadlock(call, fd)?;
+    }
     call.wait_until(NEVER, call.now() + LOCK_RETRY, |_| Ok(Wait::Activity))?;
     Ok(Restart::IfRequested.into())
+}
+
+/// Fails with `EDEADLK` if the holder of a record lock waits for the caller, directly or through others.
+fn ensure_no_deadlock(call: &mut Call, fd: i32) -> Result<(), SyscallError> {
+    let wanted: Flock = call.memory().read(Ptr::new(call.registers.arguments()[2]))?;
+    let conflict = call.tracee.scratch(&[wanted])?;
+    call.inject(Sysno::fcntl, [fd as u64, libc::F_GETLK as u64, conflict.0, 0, 0, 0])?;
+    let holder = Pid::from_raw(call.memory().read(conflict)?.pid);
+    let threads = &call.kernel.threads;
+    let awaited = |pid: &Pid| {
+        threads
+            .iter()
+            .filter(|thread| thread.pid == *pid)
+            .find_map(|thread| thread.call.as_ref()?.lock_holder)
+    };
+    if std::iter::successors(Some(holder), awaited).take(threads.len()).any(|pid| pid == call.pid) {
+        return Err(Errno::EDEADLK.into());
+    }
+    call.pending().lock_holder = Some(holder);
+    Ok(())
 }
 
 pub fn flock(call: &mut Call, fd: i32, op: i32) -> SyscallResult {

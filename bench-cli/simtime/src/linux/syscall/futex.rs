@@ -192,6 +192,12 @@ fn wake_op(
 /// Tries to take a priority-inheritance futex whenever another thread has run.
 fn lock_pi(call: &mut Call, futex_op: i32, timeout: Ptr<Timespec>, clock: Clock) -> SyscallResult {
     let deadline = deadline(call, timeout, clock, true)?;
+    let owner = call.memory().read(Ptr::<u32>::new(call.registers.arguments()[0]))? & libc::FUTEX_TID_MASK;
+    if call.kernel.ids.to_real(owner as i32).is_some() {
+        return Err(unsupported(
+            "calls futex with priority inheritance, on a word that holds the result of gettid",
+        ));
+    }
     let try_lock = futex_op & libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_TRYLOCK_PI;
     match call.execute_with(&[(1, try_lock as u64), (3, 0)]) {
         Err(SyscallError::Failed(Errno::EAGAIN)) => match call.wait(deadline, |_| Ok(Wait::Activity))? {

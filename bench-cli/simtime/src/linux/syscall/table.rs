@@ -96,7 +96,6 @@ impl Table {
         self.emulate(&[timerfd_create], timer::timerfd_create);
         self.emulate(&[timerfd_settime], timer::timerfd_settime);
         self.emulate(&[timerfd_gettime], timer::timerfd_gettime);
-        self.emulate(&[eventfd2], timer::eventfd);
 
         self.emulate(&[ppoll], poll::ppoll);
         self.emulate(&[pselect6], poll::pselect6);
@@ -181,9 +180,9 @@ impl Table {
         ]);
         // Descriptors. If one of these blocks after all, the watchdog ends the simulation.
         self.pass(&[
-            close, close_range, dup, dup3, epoll_create1, epoll_ctl, getpeername, getsockname, inotify_add_watch,
-            inotify_init1, inotify_rm_watch, ioctl, listen, lseek, pipe2, sendfile, setsockopt, shutdown, socket,
-            socketpair, splice, tee, vmsplice,
+            close, close_range, dup, dup3, epoll_create1, epoll_ctl, eventfd2, getpeername, getsockname,
+            inotify_add_watch, inotify_init1, inotify_rm_watch, ioctl, listen, lseek, pipe2, sendfile,
+            setsockopt, shutdown, socket, socketpair, splice, tee, vmsplice,
         ]);
         // File systems.
         self.pass(&[
@@ -207,7 +206,6 @@ impl Table {
     fn add_legacy(&mut self) {
         self.emulate(&[time], time::time);
         self.emulate(&[alarm], timer::alarm);
-        self.emulate(&[eventfd], timer::eventfd);
         self.emulate(&[poll], poll::poll);
         self.emulate(&[select], poll::select);
         self.emulate_unless(&[epoll_wait], poll::epoll_wait, go_netpoll);
@@ -221,8 +219,8 @@ impl Table {
         self.emulate(&[mkdir, utime, utimes], file::mkdir);
         self.emulate_unless(&[rename, unlink], file::count_output, unless_counted);
         self.pass(&[
-            arch_prctl, chmod, chown, dup2, epoll_create, fork, futimesat, getdents, inotify_init, lchown, link,
-            map_shadow_stack, mknod, pipe, rmdir, symlink, vfork,
+            arch_prctl, chmod, chown, dup2, epoll_create, eventfd, fork, futimesat, getdents, inotify_init, lchown,
+            link, map_shadow_stack, mknod, pipe, rmdir, symlink, vfork,
         ]);
     }
 

@@ -1,20 +1,17 @@
 //! Interval timers, POSIX timers and timerfds.
 
-use std::os::fd::AsFd as _;
+use std::os::fd::OwnedFd;
 
 use bytemuck::Zeroable as _;
 use nix::errno::Errno;
 use nix::libc;
 use nix::unistd::Pid;
-use rustix::event::PollFlags;
-use syscalls::Sysno;
 
 use super::types::{Clock, Itimerspec, Itimerval, Sigevent, Timespec, Timeval};
 use super::{Action, Call, SyscallError, SyscallResult, time, unsupported};
 use crate::platform::clock::{NEVER, SECOND};
-use crate::platform::kernel::timers::{Notification, PosixTimer, Timer};
+use crate::platform::kernel::timers::{Notification, PosixTimer, Timer, take_ticks};
 use crate::platform::memory::Ptr;
-use crate::platform::{descriptor, procfs};
 
 const MAX_SIGNAL: i32 = 64;
 
@@ -29,7 +26,14 @@ fn set(
     let expires = if value == 0 { NEVER } else { time::expiration(call, clock, value, is_absolute)? };
     let old = get(call, index);
     let timer = &mut call.kernel.timers[index];
-    (timer.expires, timer.interval) = (expires, interval);
+    (timer.expires, timer.interval, timer.missed) = (expires, interval, 0);
+    // A periodic timer that starts before simulated time 0 keeps its phase, and counts what it has missed.
+    let before_start = clock.offset().unwrap_or_default().saturating_sub(value);
+    if is_absolute && value != 0 && interval != 0 && before_start != 0 {
+        let periods = before_start.div_ceil(interval);
+        timer.expires = periods * interval - before_start;
+        timer.missed = periods;
+    }
     call.kernel.expire_timers();
     Ok(old)
 }
@@ -167,44 +171,19 @@ pub fn timer_delete(call: &mut Call, timerid: i32) -> SyscallResult {
     Ok(Action::Return(0))
 }
 
-fn timerfd_index(call: &Call, id: u32) -> Option<usize> {
+pub fn timerfd_create(call: &mut Call, clockid: i32, _flags: i32) -> SyscallResult {
+    let fd = call.execute()? as i32;
+    let (clock, file) = (time::timer_clock(call, clockid)?, call.descriptor(fd)?);
     call.kernel
-        .timers
-        .iter()
-        .position(|timer| matches!(timer.notification, Notification::File { id: own, .. } if own == id))
+        .add_timerfd(call.pid, clock, fd, &file)
+        .map_err(|_| unsupported("calls timerfd_create on a kernel without TFD_IOC_SET_TICKS"))?;
+    Ok(Action::Return(fd.into()))
 }
 
-/// Returns the ID of a new eventfd, and forgets a closed timerfd that had the same one.
-fn claim_eventfd_id(call: &mut Call, fd: i64) -> Option<u32> {
-    let id = procfs::eventfd_id(call.tid, fd as i32)?;
-    timerfd_index(call, id).map(|index| call.kernel.timers.remove(index));
-    Some(id)
-}
-
-pub fn eventfd(call: &mut Call) -> SyscallResult {
-    let fd = call.execute()?;
-    claim_eventfd_id(call, fd);
-    Ok(Action::Return(fd))
-}
-
-pub fn timerfd_create(call: &mut Call, clockid: i32, flags: i32) -> SyscallResult {
-    // The kernel validates the arguments. The flags mean the same for an eventfd.
-    let unused = call.execute()?;
-    call.inject(Sysno::close, [unused as u64, 0, 0, 0, 0, 0])?;
-    let clock = time::timer_clock(call, clockid)?;
-    let fd = call.inject(Sysno::eventfd2, [0, flags as u64, 0, 0, 0, 0])?;
-    let id = claim_eventfd_id(call, fd)
-        .ok_or_else(|| unsupported("calls timerfd_create on a kernel without eventfd IDs"))?;
-    call.kernel.timers.push(Timer::new(call.pid, clock, Notification::File { id, fd: fd as i32 }));
-    Ok(Action::Return(fd))
-}
-
-fn timerfd(call: &mut Call, fd: i32) -> Result<usize, SyscallError> {
+fn timerfd(call: &mut Call, fd: i32) -> Result<(usize, OwnedFd), SyscallError> {
     call.kernel.expire_timers();
-    match procfs::eventfd_id(call.tid, fd).and_then(|id| timerfd_index(call, id)) {
-        Some(index) => Ok(index),
-        None => Err(call.descriptor(fd).err().unwrap_or(Errno::EINVAL.into())),
-    }
+    let file = call.descriptor(fd)?;
+    Ok((call.kernel.find_timerfd(&file).ok_or(Errno::EINVAL)?, file))
 }
 
 /// Ignores `TFD_TIMER_CANCEL_ON_SET`, since the clock is never set.
@@ -219,18 +198,16 @@ pub fn timerfd_settime(
     if flags & !(libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET) != 0 {
         return Err(Errno::EINVAL.into());
     }
-    let (index, file) = (timerfd(call, fd)?, call.descriptor(fd)?);
+    let (index, file) = timerfd(call, fd)?;
     // Setting a timer clears its count of expirations.
-    if descriptor::ready(std::iter::once((file.as_fd(), PollFlags::IN))) == [true] {
-        let _ = rustix::io::read(&file, &mut [0; 8]);
-    }
+    take_ticks(&file);
     let old = set(call, index, setting, flags & libc::TFD_TIMER_ABSTIME != 0)?;
     call.memory().write_optional(old_value, &old.map(Timespec::from_nanos))?;
     Ok(Action::Return(0))
 }
 
 pub fn timerfd_gettime(call: &mut Call, fd: i32, curr_value: Ptr<Itimerspec>) -> SyscallResult {
-    let index = timerfd(call, fd)?;
+    let (index, _) = timerfd(call, fd)?;
     call.memory().write(curr_value, &get(call, index).map(Timespec::from_nanos))?;
     call.is_poll = true;
     Ok(Action::Return(0))
