@@ -26,6 +26,7 @@ const MONOTONIC: usize = 0;
 const READS: usize = 1;
 const EPOCH: usize = 2;
 const CPU: usize = 3;
+const CPU_TIME_OFFSETS: usize = 4;
 
 /// The time that a read of the clock takes, as on real hardware.
 const FAST_READ: u64 = 32;
@@ -36,7 +37,7 @@ const SLOW_READ: u64 = 1_024;
 /// The clock of one program. It never steps back.
 pub struct Clock {
     file: OwnedFd,
-    shared: SharedWords<4>,
+    shared: SharedWords<6>,
 }
 
 impl Clock {
@@ -73,8 +74,11 @@ impl Clock {
         self.now()
     }
 
-    /// Prepares the shared memory for the thread that runs next.
-    pub fn switch_to(&self, cpu: u32) {
+    /// Prepares the shared memory for the thread that runs next. `cpu_times` are those of its process and its own.
+    pub fn switch_to(&self, cpu: u32, cpu_times: [u64; 2]) {
+        for (index, time) in (CPU_TIME_OFFSETS..).zip(cpu_times) {
+            self.word(index).store(time.wrapping_sub(self.word(MONOTONIC).load(Relaxed)), Relaxed);
+        }
         self.word(READS).store(0, Relaxed);
         self.word(CPU).store(cpu.into(), Relaxed);
     }

@@ -8,6 +8,7 @@
         .set    reads, start + 4104             # clock reads since the thread was scheduled
         .set    epoch, start + 4112             # CLOCK_REALTIME minus CLOCK_MONOTONIC
         .set    cpu, start + 4120               # what getcpu returns
+        .set    cputime, start + 4128           # the process's and the thread's CPU time, minus CLOCK_MONOTONIC
 
 start:  jmp     clock_gettime                   # the entry points, 16 bytes each
         .balign 16, 0xcc
@@ -48,11 +49,16 @@ now:    mov     rcx, [rip + reads]
 clock_gettime:
         cmp     edi, 11
         ja      2f
-        mov     ecx, 0x8f3                      # all clocks but the CPU-time and alarm clocks
+        mov     ecx, 0x8ff                      # all clocks but the alarm clocks
         bt      ecx, edi
         jnc     2f
         call    now
-        mov     ecx, 0x821                      # REALTIME, REALTIME_COARSE, TAI
+        lea     ecx, [rdi - 2]                  # PROCESS_CPUTIME_ID, THREAD_CPUTIME_ID
+        cmp     ecx, 1
+        ja      3f
+        lea     rdx, [rip + cputime]
+        add     rax, [rdx + 8 * rcx]
+3:      mov     ecx, 0x821                      # REALTIME, REALTIME_COARSE, TAI
         bt      ecx, edi
         jnc     1f
         add     rax, [rip + epoch]

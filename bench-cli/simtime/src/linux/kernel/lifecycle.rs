@@ -248,14 +248,18 @@ impl Kernel {
         }
         self.release_vfork_parent(pid);
         self.wake_changed_futexes();
-        self.on_child_change();
+        self.on_child_change(process.parent, pid);
     }
 
-    /// Tells all processes that one has exited, stopped or continued. That may have raised SIGCHLD, or the
-    /// signal of `PR_SET_PDEATHSIG`.
-    pub fn on_child_change(&mut self) {
+    /// Tells its relatives that a process has exited, stopped or continued. That may have raised SIGCHLD, or the
+    /// signal of `PR_SET_PDEATHSIG`. An orphan may have been adopted by any process.
+    pub fn on_child_change(&mut self, parent: Option<Pid>, pid: Pid) {
         self.epoch += 1;
-        self.processes.iter_mut().for_each(|process| process.has_new_signals = true);
+        let is_orphan = parent.and_then(|parent| self.find_process(parent)).is_none();
+        for process in &mut self.processes {
+            process.has_new_signals |=
+                is_orphan || Some(process.pid) == parent || process.parent == Some(pid);
+        }
         self.unblock_all(|thread| matches!(thread.state, State::Blocked(Wait::Child)));
     }
 

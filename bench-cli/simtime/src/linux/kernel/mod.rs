@@ -188,6 +188,14 @@ impl Kernel {
         self.add_cpu_time(tid, spent);
     }
 
+    /// Shows the vDSO the CPU and the CPU-time clocks of the running thread.
+    pub fn switch_to(&mut self, tid: Pid) {
+        self.charge(tid);
+        let Thread { pid, affinity, cpu_time, .. } = *self.thread(tid);
+        let process_time = self.process(pid).cpu_time;
+        self.clock.switch_to(affinity.trailing_zeros(), [process_time, cpu_time]);
+    }
+
     fn add_cpu_time(&mut self, tid: Pid, spent: u64) {
         let thread = self.thread(tid);
         thread.cpu_time += spent;

@@ -1,18 +1,24 @@
-//! The limit that ends the simulation of a program that never becomes idle.
+//! Programs that never become idle: time passes for them, and a limit ends their simulation.
 
 use std::time::Duration;
 
-use nix::time::clock_getcpuclockid;
+use nix::time::{ClockId, clock_getcpuclockid};
 use nix::unistd::Pid;
 
 use super::Kernel;
+use super::thread::State;
 use crate::LONGEST_COMPUTATION;
 
 /// The most processor time that a program may use without becoming idle. It is the time that Maelstrom gives a
 /// node to start, so it allows for compilers and virtual machines.
 const MAX_BUSY_TIME: Duration = Duration::from_secs(10);
-/// The tracer's share of the cost of a ptrace-stop, roughly.
-const STOP_COST: Duration = Duration::from_micros(10);
+/// After so many stops without becoming idle, each further one takes `STOP_TIME`. Threads that hand work back
+/// and forth until a deadline would never reach it otherwise.
+const FREE_STOPS: u32 = 20_000;
+/// About the real cost of a system call with a context switch, in nanoseconds.
+const STOP_TIME: u64 = 5_000;
+/// How far a busy program may run ahead of the caller's time, in nanoseconds.
+const TIME_SLICE: u64 = 1_000_000;
 /// Processor time is measured after so many stops. A tick of the watchdog counts as a quarter of them.
 const CHECK_INTERVAL: u32 = 256;
 
@@ -32,9 +38,8 @@ struct Sample {
 }
 
 impl BusyPeriod {
-    pub fn count_stop(&mut self) {
-        self.stops = self.stops.saturating_add(1);
-        self.since_check += 1;
+    pub fn is_long(&self) -> bool {
+        self.stops > FREE_STOPS
     }
 
     pub fn count_tick(&mut self) {
@@ -44,10 +49,25 @@ impl BusyPeriod {
 
 /// Returns the real processor time that a process has used.
 pub fn processor_time(pid: Pid) -> Duration {
-    clock_getcpuclockid(pid).and_then(nix::time::ClockId::now).map(Duration::from).unwrap_or_default()
+    clock_getcpuclockid(pid).and_then(ClockId::now).map(Duration::from).unwrap_or_default()
 }
 
 impl Kernel {
+    pub(super) fn count_stop(&mut self) {
+        self.busy.stops = self.busy.stops.saturating_add(1);
+        self.busy.since_check += 1;
+        if self.busy.is_long() {
+            self.clock.advance_to(self.clock.now() + STOP_TIME);
+        }
+    }
+
+    /// Returns whether a busy program must let the caller's time catch up.
+    pub(super) fn is_preempted(&self) -> bool {
+        self.busy.is_long()
+            && self.clock.now() > self.now + TIME_SLICE
+            && self.threads.iter().any(|thread| matches!(thread.state, State::Runnable(_) | State::Running))
+    }
+
     /// Fails if the simulation is cancelled, or has long been slower than real time without a pause.
     pub(super) fn ensure_progress(&mut self) -> Result<(), String> {
         if self.options.machine.is_cancelled() {
@@ -61,8 +81,11 @@ impl Kernel {
         }
         self.busy.since_check = 0;
         let programs: Duration = self.processes.iter().map(|process| processor_time(process.pid)).sum();
+        // The other programs of the machine are probably as expensive, and share two tracers.
+        let sharers = self.options.machine.program_count().div_ceil(2) as u32;
+        let tracer = ClockId::CLOCK_THREAD_CPUTIME_ID.now().map(Duration::from).unwrap_or_default();
         let sample = Sample {
-            cost: programs + STOP_COST * self.busy.stops,
+            cost: programs + tracer / sharers,
             simulated_time: self.clock.now(),
             has_poller: self.threads.iter().any(|thread| thread.polls.has_large_steps()),
         };
@@ -71,8 +94,7 @@ impl Kernel {
         let start = *self.busy.start.get_or_insert(sample);
         let cost = sample.cost.saturating_sub(start.cost);
         let elapsed = Duration::from_nanos(sample.simulated_time - start.simulated_time);
-        // The other programs of the machine are probably as expensive, and two of them run at a time.
-        let is_slower = cost * self.options.machine.program_count().div_ceil(2) as u32 > elapsed;
+        let is_slower = cost * sharers > elapsed;
         match sample.has_poller {
             true if is_slower && cost > LONGEST_COMPUTATION => {
                 Err("it polls without sleeping, and simulating that is slower than real time".to_owned())

@@ -26,6 +26,14 @@ impl Kernel {
             (self.now, self.decisions) = (now, 0);
         }
         self.clock.advance_to(now);
+        if self.is_preempted() {
+            return Ok(());
+        }
+        if self.has_urgent_thread() && self.busy.is_long() {
+            // Threads that keep each other busy must not starve timers and input.
+            self.poll_descriptors().map_err(Error::NotSimulated)?;
+            while self.expire_next() {}
+        }
         loop {
             self.ensure_progress().map_err(Error::NotSimulated)?;
             self.dispatch_signals();
@@ -35,6 +43,10 @@ impl Kernel {
                 if !self.has_urgent_thread() && self.expire_next() {
                     continue;
                 }
+            }
+            if self.is_preempted() {
+                // Output is collected now, since the program is not idle when this returns.
+                return self.poll_descriptors().map_err(Error::NotSimulated);
             }
             let Some(tid) = self.pick() else { break };
             let pid = self.thread(tid).pid;
@@ -51,8 +63,9 @@ impl Kernel {
     /// Returns the earliest deadline of a thread or timer.
     pub fn next_deadline(&self) -> Option<u64> {
         let threads = self.first_sleeper().map(|thread| thread.deadline);
-        let timers = self.first_timer().map(|index| self.timers[index].expires);
-        threads.into_iter().chain(timers).min().filter(|deadline| *deadline < MAX_DEADLINE)
+        let timers = self.first_timer().map(|index| self.timers[index].due());
+        let preempted = self.threads.iter().any(Thread::is_runnable).then(|| self.clock.now());
+        threads.into_iter().chain(timers).chain(preempted).min().filter(|deadline| *deadline < MAX_DEADLINE)
     }
 
     fn first_sleeper(&self) -> Option<&Thread> {

@@ -83,7 +83,7 @@ impl Kernel {
             && (pending | leader.thread_pending).contains(libc::SIGCONT)
         {
             self.wake(pid, Resume::Continue);
-            self.on_child_change();
+            self.on_job_control(pid);
         }
         // Linux prefers the leader, which comes first.
         let target =
@@ -111,7 +111,7 @@ impl Kernel {
             return Ok(Next::Schedule);
         }
         if signal == libc::SIGCONT {
-            self.on_child_change();
+            self.on_job_control(pid);
         }
         self.on_dequeue(pid, &mut info);
         sys::set_siginfo(tid, &info)?;
@@ -136,6 +136,11 @@ impl Kernel {
         }
     }
 
+    fn on_job_control(&mut self, pid: Pid) {
+        let parent = self.process(pid).parent;
+        self.on_child_change(parent, pid);
+    }
+
     fn on_group_stop(&mut self, pid: Pid) -> Result<Next, TraceError> {
         if self.threads.iter().any(|thread| thread.pid == pid && thread.tid != pid) {
             return Err(TraceError::Unsupported(
@@ -143,7 +148,7 @@ impl Kernel {
             ));
         }
         self.enqueue(pid, State::Stopped, NEVER);
-        self.on_child_change();
+        self.on_job_control(pid);
         Ok(Next::Schedule)
     }
 

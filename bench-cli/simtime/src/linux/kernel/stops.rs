@@ -32,9 +32,9 @@ impl Kernel {
         let State::Runnable(resume) = std::mem::replace(&mut thread.state, State::Running) else {
             unreachable!("the scheduler picks runnable threads")
         };
-        let (pid, cpu) = (thread.pid, thread.affinity.trailing_zeros());
-        self.clock.switch_to(cpu);
+        let pid = thread.pid;
         self.charged_until = self.clock.now();
+        self.switch_to(tid);
         let mut next = self.prepare_resume(tid, resume)?;
         while let Next::Resume(signal) = next {
             self.epoch += 1;
@@ -49,6 +49,10 @@ impl Kernel {
             self.charge(tid);
             next = self.on_stop(tid, stop)?;
             self.ensure_progress().map_err(TraceError::Unsupported)?;
+            if next == Next::Resume(0) && self.is_preempted() {
+                self.wake(tid, Resume::Continue);
+                break;
+            }
         }
         Ok(())
     }
@@ -56,7 +60,7 @@ impl Kernel {
     /// Completes the pending call of the running thread as `resume` says.
     pub fn prepare_resume(&mut self, tid: Pid, resume: Resume) -> Result<Next, TraceError> {
         if resume == Resume::Retry {
-            self.busy.count_stop();
+            self.count_stop();
             return syscall::handle(self, tid);
         }
         match (resume, self.thread(tid).call.take()) {
@@ -71,7 +75,7 @@ impl Kernel {
     }
 
     fn on_stop(&mut self, tid: Pid, stop: Stop) -> Result<Next, TraceError> {
-        self.busy.count_stop();
+        self.count_stop();
         match stop {
             Stop::Seccomp => {
                 self.thread(tid).call = Some(PendingCall::new(Registers::get(tid)?));

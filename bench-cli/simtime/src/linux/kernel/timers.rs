@@ -13,6 +13,9 @@ use crate::platform::clock::NEVER;
 use crate::platform::syscall::types::{Clock, Siginfo};
 use crate::platform::{descriptor, procfs, sys};
 
+/// A pending signal can be discarded without being delivered, so its timer is looked at after this time anyway.
+const MAX_DEFERRAL: u64 = 10_000_000;
+
 #[derive(Debug)]
 pub struct Timer {
     pub pid: Pid,
@@ -24,6 +27,8 @@ pub struct Timer {
     pub interval: u64,
     /// Expirations before simulated time 0 that have not been reported.
     pub missed: u64,
+    /// While its signal is pending, a timer only counts overruns, so it need not expire before this time.
+    pub deferred_until: u64,
 }
 
 /// What happens when a timer expires.
@@ -57,16 +62,21 @@ pub struct PosixTimer {
 
 impl Timer {
     pub fn new(pid: Pid, clock: Clock, notification: Notification) -> Timer {
-        Timer { pid, clock, notification, expires: NEVER, interval: 0, missed: 0 }
+        Timer { pid, clock, notification, expires: NEVER, interval: 0, missed: 0, deferred_until: 0 }
     }
 
     /// Returns the interval and the time until the next expiration, which is 0 only for a disarmed timer.
     pub fn setting(&self, now: u64) -> (u64, u64) {
-        (self.interval, if self.expires == NEVER { 0 } else { self.expires.saturating_sub(now).max(1) })
+        let remaining = match now.checked_sub(self.expires) {
+            _ if self.expires == NEVER => 0,
+            None => self.expires - now,
+            Some(late) => late.checked_rem(self.interval).map_or(1, |phase| self.interval - phase),
+        };
+        (self.interval, remaining)
     }
 
     pub fn due(&self) -> u64 {
-        if self.missed > 0 { 0 } else { self.expires }
+        if self.missed > 0 { 0 } else { self.expires.max(self.deferred_until) }
     }
 
     /// Moves a due timer past `now`. Returns how often it has expired.
@@ -107,6 +117,7 @@ impl Kernel {
             }
             Notification::Posix(posix) => {
                 posix.expire(pid, count);
+                timer.deferred_until = self.clock.now() + MAX_DEFERRAL;
                 match posix.thread {
                     Some(tid) => self.notify_thread(tid),
                     None => self.process(pid).has_new_signals = true,
@@ -175,8 +186,13 @@ impl Kernel {
 
     /// Notes that the signal of a POSIX timer has been delivered. Returns its overrun count.
     pub(super) fn on_timer_signal(&mut self, pid: Pid, id: i32) -> u32 {
+        let Some((index, _)) = self.posix_timer(pid, id) else { return 0 };
+        let timer = &mut self.timers[index];
+        let deferred =
+            if std::mem::take(&mut timer.deferred_until) == 0 { 0 } else { timer.forward(self.clock.now()) };
         let Some((_, posix)) = self.posix_timer(pid, id) else { return 0 };
-        posix.last_overrun = posix.pending_overrun.take().unwrap_or_default().min(i32::MAX as u64) as u32;
+        let overrun = posix.pending_overrun.take().unwrap_or_default().saturating_add(deferred);
+        posix.last_overrun = overrun.min(i32::MAX as u64) as u32;
         posix.last_overrun
     }
 }

@@ -166,8 +166,7 @@ pub fn sched_setaffinity(call: &mut Call, pid: i32, cpusetsize: u32, mask: Ptr<u
         return Err(Errno::EINVAL.into());
     }
     thread.affinity = cpus;
-    let cpu = call.thread().affinity.trailing_zeros();
-    call.kernel.clock.switch_to(cpu);
+    call.kernel.switch_to(call.tid);
     Ok(Action::Return(0))
 }
 

@@ -34,7 +34,11 @@ pub fn kill(call: &mut Call, pid: i32, sig: i32) -> SyscallResult {
         call.is_poll = true;
         return call.execute_with(&replaced).map(Action::Return);
     }
-    send_to_processes(call, &replaced)
+    match call.kernel.find_process(Pid::from_raw(replaced[0].1 as i32)) {
+        Some(process) => process.has_new_signals = true,
+        None => return send_to_processes(call, &replaced),
+    }
+    call.execute_with(&replaced).map(Action::Return)
 }
 
 pub fn rt_sigqueueinfo(call: &mut Call, tgid: i32, _sig: i32, _info: Ptr<Siginfo>) -> SyscallResult {

@@ -96,13 +96,13 @@ pub fn clock_gettime(call: &mut Call, clockid: i32, tp: Ptr<Timespec>) -> Syscal
     Ok(Action::Return(0))
 }
 
-pub fn clock_getres(call: &mut Call, clockid: i32, res: Ptr<Timespec>) -> SyscallResult {
+pub fn clock_getres(call: &mut Call, clockid: i32) -> SyscallResult {
     if clockid >= 0 {
         return Ok(Action::Native);
     }
-    clock(call, clockid)?;
-    call.memory().write_optional(res, &Timespec::from_nanos(1))?;
-    Ok(Action::Return(0))
+    let id = call.real_id(!(clockid >> CPUCLOCK_BITS))?;
+    let real = !id << CPUCLOCK_BITS | clockid & ((1 << CPUCLOCK_BITS) - 1);
+    call.execute_with(&[(0, real as u64)]).map(Action::Return)
 }
 
 pub fn gettimeofday(call: &mut Call, tv: Ptr<Timeval>, tz: Ptr<[i32; 2]>) -> SyscallResult {

@@ -26,7 +26,7 @@ fn set(
     let expires = if value == 0 { NEVER } else { time::expiration(call, clock, value, is_absolute)? };
     let old = get(call, index);
     let timer = &mut call.kernel.timers[index];
-    (timer.expires, timer.interval, timer.missed) = (expires, interval, 0);
+    (timer.expires, timer.interval, timer.missed, timer.deferred_until) = (expires, interval, 0, 0);
     // A periodic timer that starts before simulated time 0 keeps its phase, and counts what it has missed.
     let before_start = clock.offset().unwrap_or_default().saturating_sub(value);
     if is_absolute && value != 0 && interval != 0 && before_start != 0 {
