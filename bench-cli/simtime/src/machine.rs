@@ -55,7 +55,7 @@ struct FileState {
     is_shared: bool,
     is_written: bool,
     has_been_locked: bool,
-    futex_user: Option<usize>,
+    claimant: Option<usize>,
     /// The simulated time of the last modification.
     modified: Option<u64>,
     /// The real timestamp of that modification, once `stat` has shown it.
@@ -150,9 +150,9 @@ impl Machine {
         self.tables().files.remove(&file);
     }
 
-    /// Records a futex in a mapped file. Returns false if another program has one there, too.
-    pub(crate) fn use_futex(&self, file: FileId, program: usize) -> bool {
-        *self.tables().files.entry(file).or_default().futex_user.get_or_insert(program) == program
+    /// Claims a file on which threads wait for each other. Returns false if another program has claimed it.
+    pub(crate) fn claim_file(&self, file: FileId, program: usize) -> bool {
+        *self.tables().files.entry(file).or_default().claimant.get_or_insert(program) == program
     }
 
     pub(crate) fn modify_file(&self, file: FileId, now: u64) {

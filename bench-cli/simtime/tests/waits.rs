@@ -193,6 +193,18 @@ fn a_program_that_cannot_run_is_an_error_of_its_own() {
 }
 
 #[test]
+fn opening_a_named_pipe_waits_for_its_other_end() {
+    let fifo = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("fifo-{}", std::process::id()));
+    let script =
+        "mkfifo $0; (sleep .1; echo a >$0) & cat $0; wait; (sleep .1; cat $0) & echo b >$0; wait; rm $0";
+    let mut command = Command::new("/bin/sh");
+    command.args(["-c", script]).arg(fifo);
+    let mut program = Program::start(command, 0, 1, false).expect("a simulated program");
+    let output = run(&mut program, 300 * MS).expect("a simulated program");
+    assert_eq!(lines(&output), [(100, "a".to_owned()), (200, "b".to_owned())]);
+}
+
+#[test]
 fn the_end_of_a_program_is_known() {
     let mut command = Command::new("/bin/sh");
     command.args(["-c", "cat | (read x; echo $x; exit 3); exit 4"]);

@@ -10,6 +10,7 @@ mod stops;
 pub mod thread;
 pub mod timers;
 
+use std::collections::HashSet;
 use std::io;
 use std::process::{Command, ExitStatus};
 use std::rc::Rc;
@@ -35,6 +36,7 @@ use super::syscall::table::Profile;
 use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
 use super::{runtimes, sys};
+use crate::machine::FileId;
 use crate::{Error, Options};
 
 /// The simulated kernel of one program.
@@ -51,6 +53,8 @@ pub struct Kernel {
     pub random: ChaCha8Rng,
     /// The addresses of the program's Unix domain sockets.
     pub bound_addresses: Vec<Vec<u8>>,
+    /// The named pipes that the program has opened for reading.
+    pub fifos_with_reader: HashSet<FileId>,
     /// Only the receiving thread can poll a signalfd, so this switches off polling by the tracer.
     pub has_signalfd: bool,
     /// How many outputs the program may still make before it is killed.
@@ -90,6 +94,7 @@ impl Kernel {
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
         let is_go = runtimes::is_go(command.get_program().as_ref());
         let profile = Profile { is_go, counts_outputs: options.counts_outputs };
+        runtimes::set_environment(&mut command);
         sys::trace(&mut command);
         // Files get their timestamps from the coarse clock.
         let real = clock_gettime(ClockId::RealtimeCoarse);
@@ -113,6 +118,7 @@ impl Kernel {
             processes: Vec::new(),
             timers: Vec::new(),
             bound_addresses: Vec::new(),
+            fifos_with_reader: HashSet::new(),
             has_signalfd: false,
             outputs_left: None,
             refusal: None,

@@ -122,6 +122,8 @@ pub struct PendingCall {
     pub is_reading_pipe: bool,
     /// The process that holds the record lock for which the call waits.
     pub lock_holder: Option<Pid>,
+    /// The descriptor of a named pipe that waits for a writer.
+    pub opened_fd: Option<i64>,
     /// The kernel's epoch when the call blocked.
     pub blocked_at: u64,
     /// The result of the last poll of its descriptors, and the epoch at which that holds.
@@ -139,6 +141,7 @@ impl PendingCall {
             has_slept: false,
             is_reading_pipe: false,
             lock_holder: None,
+            opened_fd: None,
             blocked_at: 0,
             readiness: None,
         }

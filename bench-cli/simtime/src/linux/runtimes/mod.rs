@@ -4,6 +4,8 @@
 //!
 //! - The runtime's monitor thread, `sysmon`, wakes every 20 µs to 10 ms. It has work only while another thread
 //!   holds a processor outside the scheduler, so it sleeps on at all other times.
+//! - `GOMAXPROCS` is 1 unless the user has set it, while `runtime.NumCPU` is 2. Only one thread runs at a time
+//!   anyway, and waking a second one for each goroutine makes a run 1.7 times as expensive.
 //! - Standard input is made non-blocking if the program reads it through `os.Stdin`. The runtime then waits for
 //!   it with epoll, holds no processor, and its reads need not be traced.
 
@@ -12,6 +14,7 @@ mod pclntab;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 
 use nix::libc;
@@ -29,6 +32,14 @@ use super::syscall::{Call, SyscallError};
 
 /// How many callers of a system call are searched for a function.
 const MAX_FRAMES: usize = 6;
+
+/// Adds the variables of the shortcuts. Every command gets them, since a script may start a Go program.
+pub fn set_environment(command: &mut Command) {
+    const NAME: &str = "GOMAXPROCS";
+    if std::env::var_os(NAME).is_none() && command.get_envs().all(|(name, _)| name != NAME) {
+        command.env(NAME, "1");
+    }
+}
 
 /// Returns whether an executable was built by Go's linker, which writes this note into the first page.
 pub fn is_go(executable: &Path) -> bool {

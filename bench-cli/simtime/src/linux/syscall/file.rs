@@ -2,7 +2,7 @@
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
 use std::path::PathBuf;
 
 use nix::errno::Errno;
@@ -11,7 +11,7 @@ use nix::unistd::Pid;
 use syscalls::Sysno;
 
 use super::types::{Flock, Stat, Statx, Timespec};
-use super::{Action, Call, Restart, SyscallError, SyscallResult, unsupported};
+use super::{Action, Call, Restart, SyscallError, SyscallResult, fifo, unsupported};
 use crate::machine::{Access, FileId};
 use crate::platform::clock::{NEVER, REALTIME_OFFSET};
 use crate::platform::kernel::thread::Wait;
@@ -118,14 +118,23 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
     if CLOCK_FILES.contains(&&*path) {
         return Err(unsupported(format_args!("calls {} for {}", call.name(), path.escape_ascii())));
     }
+    // These paths name other files for the tracer, and never a named pipe.
+    let is_virtual =
+        [&b"/proc/"[..], b"/sys/", b"/dev/fd/", b"/dev/std"].iter().any(|prefix| path.starts_with(prefix));
+    let existing = (!is_virtual).then(|| std::fs::metadata(resolve(call, dirfd, &path)).ok()).flatten();
+    if let Some(fifo) = existing.as_ref().filter(|file| file.file_type().is_fifo())
+        && flags & (libc::O_PATH | libc::O_DIRECTORY) == 0
+        && matches!(call.number().name(), "open" | "openat")
+    {
+        return fifo::open(call, (fifo.dev(), fifo.ino()), index + 1, flags);
+    }
     let truncates = flags & libc::O_TRUNC != 0;
     if truncates && let Action::Gone = count_output(call)? {
         return Ok(Action::Gone);
     }
-    let creates = flags & libc::O_TMPFILE == libc::O_TMPFILE
-        || (flags & libc::O_CREAT != 0 && !resolve(call, dirfd, &path).exists());
+    let creates =
+        flags & libc::O_TMPFILE == libc::O_TMPFILE || (flags & libc::O_CREAT != 0 && existing.is_none());
     let fd = execute_with_path(call, index)?;
-    let is_virtual = path.starts_with(b"/proc/") || path.starts_with(b"/sys/");
     if !is_virtual && let Some(file) = procfs::regular_file(call.tid, fd as i32) {
         let machine = &call.kernel.options.machine;
         if creates {

@@ -33,7 +33,7 @@ impl Word {
         let Some((file, offset)) = procfs::shared_mapping(call.tid, self.address.0) else {
             return Ok(FutexKey::Anonymous(call.pid, self.address.0));
         };
-        if !call.kernel.options.machine.use_futex(file, call.kernel.options.index) {
+        if !call.kernel.options.machine.claim_file(file, call.kernel.options.index) {
             return Err(unsupported("shares a futex with another node"));
         }
         Ok(FutexKey::Shared(file, offset))

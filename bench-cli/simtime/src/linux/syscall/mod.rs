@@ -5,6 +5,7 @@
 //! a handler lets the real kernel do the work, in a form that cannot block.
 
 mod call;
+mod fifo;
 mod file;
 mod futex;
 mod io;
