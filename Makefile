@@ -109,7 +109,7 @@ results: reference records parity kills kafka tuned tables ## Measure everything
 test: ## Run every test
 	$(CARGO) test --locked --workspace --no-run
 	$(CARGO) test --locked --workspace --lib --examples --test it -- --test-threads=4
-	$(CARGO) test --locked --workspace --test waits --test real_time
+	$(CARGO) test --locked --workspace --test kernel --test waits --test real_time
 	$(CARGO) test --locked --workspace --doc
 
 # A factor on the number of cases of `make test`.
@@ -143,7 +143,7 @@ NODES ?=
 ONLY ?=
 
 .PHONY: clocks
-clocks: ## Compare runs in simulated time with runs in real time, for the table in engines.md (about 10 minutes)
+clocks: ## Compare runs in simulated time with runs in real time (about 10 minutes)
 	$(if $(NODES),NODES=$(abspath $(NODES))) ONLY='$(ONLY)' $(CARGO) bench --locked -p bench-cli --bench clocks
 
 .PHONY: bench

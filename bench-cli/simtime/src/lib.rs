@@ -11,7 +11,7 @@
 //! a passed call that blocks after all, and a thread that computes for [`LONGEST_COMPUTATION`] without a
 //! system call. The kernel is the specification: `tests/kernel` compares each emulated call with it.
 //!
-//! Computing takes no simulated time. Reading the clock takes about 0.1 µs, and a thread that polls is moved
+//! Computing takes no simulated time. Reading the clock takes 0.1 to 1 µs, and a thread that polls is moved
 //! on in growing steps.
 //!
 //! # How it works

@@ -83,7 +83,7 @@ fn a_failed_test_prints_the_command_that_repeats_it() {
 
 /// A node that looks at the clock or at its input all the time never waits.
 #[test]
-fn a_node_that_never_waits_runs_in_real_time() {
+fn a_node_that_polls_runs_in_simulated_time() {
     if !has_python() {
         return;
     }
@@ -106,18 +106,10 @@ while True:
         print(json.dumps({'src': line['dest'], 'dest': line['src'], 'body': body}), flush=True)
 ",
     );
-    let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 10 --time-limit 4");
+    let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 10 --time-limit 1");
     let printed = stdout(&output);
     assert!(output.status.success(), "{printed}");
-    assert!(printed.contains("cannot run in simulated time: it looks"), "{printed}");
-    let sweep = |engine: &str| {
-        let mut command = bench_cli();
-        command.args(["sweep", "--dry-run", "-w", "echo", "--engine", engine, "--bin"]).arg(&bin);
-        command.current_dir(folder.path()).output().expect("a planned sweep")
-    };
-    let auto = sweep("auto");
-    assert!(stdout(&auto).contains("--real-time"), "{}", stderr(&auto));
-    assert!(stderr(&sweep("simulated")).contains("use --engine embedded"));
+    assert!(printed.starts_with("Nodes run in simulated time"), "{printed}");
 }
 
 /// `taskset` and Slurm give a process some of the cores.

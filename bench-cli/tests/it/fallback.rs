@@ -79,6 +79,59 @@ fn json_has_the_clock_of_a_test_that_fell_back() {
 }
 
 #[test]
+fn a_node_that_connects_to_a_server_falls_back_and_the_simulated_engine_refuses_it() {
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = server.local_addr().unwrap().port();
+    let connects = format!("import socket; socket.create_connection(('127.0.0.1', {port})).close()");
+    let Some(place) = place_with_node(&connects) else { return };
+    let output = run(&place, TEST);
+    let (said, reason) = (stdout(&output), format!("it calls connect to reach 127.0.0.1:{port}"));
+    assert!(output.status.success() && said.lines().next().unwrap().contains(&reason), "{said}");
+    let refused = run(&place, "sweep --dry-run -w echo --engine simulated --bin node.py");
+    assert!(!refused.status.success() && stderr(&refused).contains(&reason), "{}", stderr(&refused));
+}
+
+#[test]
+fn a_failure_of_a_node_that_polls_is_decided_in_real_time() {
+    let polls_and_fails = "body['echo'] = [os.sched_yield() for _ in range(4200)] and 'wrong'";
+    let Some(place) = place_with_node(polls_and_fails) else { return };
+    let output = run(&place, &TEST.replace("--rate 20", "--rate 4"));
+    let said = stdout(&output);
+    assert_eq!(output.status.code(), Some(1), "{said}");
+    assert!(
+        said.starts_with("Nodes run in real time") && said.contains("it polls without sleeping"),
+        "{said}"
+    );
+}
+
+#[test]
+fn nodes_that_share_a_locked_file_stay_simulated_and_repeat() {
+    let Some(place) = has_python().then(Place::new) else { return };
+    let text = "#!/usr/bin/env python3
+import fcntl, json, os, sys, time
+for line in map(json.loads, sys.stdin):
+    body = {'type': line['body']['type'] + '_ok', 'in_reply_to': line['body']['msg_id']}
+    with open(os.path.dirname(sys.argv[0]) + '/counter', 'a') as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        time.sleep(0.01)
+        if body['type'] == 'generate_ok':
+            file.write('x'), file.flush()
+            body['id'] = file.tell()
+    print(json.dumps({'src': line['dest'], 'dest': line['src'], 'body': body}), flush=True)
+";
+    program(&place.path("node.py"), text);
+    let history = || {
+        let flags = "-w unique-ids --node-count 3 --rate 80 --availability total --time-limit 1 --seed 1";
+        let output = run(&place, &format!("test {flags} --no-plots --bin node.py"));
+        let said = stdout(&output);
+        assert!(output.status.success() && said.starts_with("Nodes run in simulated time"), "{said}");
+        fs::remove_file(place.path("counter")).unwrap();
+        fs::read_to_string(place.path("store/latest/history.edn")).unwrap()
+    };
+    assert_eq!(history(), history());
+}
+
+#[test]
 fn a_signal_prevents_the_fallback() {
     let Some(place) = place_with_node("compute()") else { return };
     let child = command(&place, TEST).stdout(Stdio::piped()).spawn().unwrap();

@@ -30,8 +30,9 @@ const CPU_TIME_OFFSETS: usize = 4;
 
 /// The time that a read of the clock takes, as on real hardware.
 const FAST_READ: u64 = 32;
-/// About one read in ten takes this much longer, as if an interrupt had come. Computing takes no time, so a
-/// calibration loop that doubles its work until it measures a microsecond would not end otherwise.
+/// The first 96 reads after a thread is scheduled take this much longer, and then about one in ten. Computing
+/// takes no time, so a calibration loop that multiplies its work until it measures a microsecond, as those of
+/// .NET do, would not end otherwise.
 const SLOW_READ: u64 = 1_024;
 
 /// The clock of one program. It never steps back.

@@ -38,10 +38,12 @@ now:    mov     rcx, [rip + reads]
         xor     ecx, ecx
 1:      mov     rax, [rip + monotonic]
         add     rax, 32
-        mov     edx, 0x80200400                 # reads 10, 21 and 31 of every 32 are slow
+        cmp     qword ptr [rip + reads], 96     # the first reads are slow
+        jbe     3f
+        mov     edx, 0x80200400                 # and then reads 10, 21 and 31 of every 32
         bt      edx, ecx
         jnc     2f
-        add     rax, 1024
+3:      add     rax, 1024
 2:      mov     [rip + monotonic], rax
         ret
 
