@@ -1,6 +1,7 @@
 //! What `/proc` says about a traced thread.
 
 use std::fs;
+use std::io::Read as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
@@ -58,8 +59,12 @@ pub struct Signals {
 }
 
 pub fn signals(tid: Pid) -> Signals {
-    let bytes = fs::read(format!("/proc/{tid}/status")).unwrap_or_default();
-    let text = String::from_utf8_lossy(&bytes);
+    // Signals are frequent, and `fs::read` would take six reads for a file without a size.
+    let mut bytes = Vec::with_capacity(4096);
+    let _ = fs::File::open(format!("/proc/{tid}/status"))
+        .and_then(|file| file.take(u64::MAX).read_to_end(&mut bytes));
+    let start = bytes.windows(8).position(|window| window == b"\nSigPnd:").unwrap_or_default();
+    let text = String::from_utf8_lossy(&bytes[start..]);
     let set = |name| Sigset(field(&text, name).and_then(hex).unwrap_or_default());
     Signals {
         thread_pending: set("SigPnd:"),

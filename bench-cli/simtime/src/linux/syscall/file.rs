@@ -13,7 +13,7 @@ use syscalls::Sysno;
 use super::types::{Flock, Stat, Statx, Timespec};
 use super::{Action, Call, Restart, SyscallError, SyscallResult, fifo, unsupported};
 use crate::machine::{Access, FileId};
-use crate::platform::clock::{NEVER, REALTIME_OFFSET};
+use crate::platform::clock::{NEVER, REALTIME_OFFSET, SECOND};
 use crate::platform::kernel::thread::Wait;
 use crate::platform::memory::Ptr;
 use crate::platform::{procfs, runtimes};
@@ -87,6 +87,11 @@ pub fn with_path<const INDEX: usize>(call: &mut Call) -> SyscallResult {
     }
 }
 
+/// Returns whether a path may name another file for the tracer than for the process.
+fn is_virtual(path: &[u8]) -> bool {
+    [&b"/proc/"[..], b"/sys/", b"/dev/fd/", b"/dev/std"].iter().any(|prefix| path.starts_with(prefix))
+}
+
 /// Returns the path by which the tracer reaches a file of the process.
 fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
     let directory = match dirfd {
@@ -118,15 +123,19 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
     if CLOCK_FILES.contains(&&*path) {
         return Err(unsupported(format_args!("calls {} for {}", call.name(), path.escape_ascii())));
     }
-    // These paths name other files for the tracer, and never a named pipe.
-    let is_virtual =
-        [&b"/proc/"[..], b"/sys/", b"/dev/fd/", b"/dev/std"].iter().any(|prefix| path.starts_with(prefix));
+    let is_virtual = is_virtual(&path);
     let existing = (!is_virtual).then(|| std::fs::metadata(resolve(call, dirfd, &path)).ok()).flatten();
     if let Some(fifo) = existing.as_ref().filter(|file| file.file_type().is_fifo())
         && flags & (libc::O_PATH | libc::O_DIRECTORY) == 0
         && matches!(call.number().name(), "open" | "openat")
     {
         return fifo::open(call, (fifo.dev(), fifo.ino()), index + 1, flags);
+    }
+    if !is_virtual && flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) == libc::O_RDONLY {
+        if let Some(file) = existing.filter(std::fs::Metadata::is_file) {
+            ensure_exclusive(call, (file.dev(), file.ino()), Access::Read)?;
+        }
+        return Ok(Action::Native);
     }
     let truncates = flags & libc::O_TRUNC != 0;
     if truncates && let Action::Gone = count_output(call)? {
@@ -194,30 +203,53 @@ fn correct_stat(call: &mut Call, statbuf: Ptr<Stat>) -> SyscallResult {
     Ok(Action::Return(0))
 }
 
+/// Returns whether a file is missing or older than the simulation, so that `stat` needs no correction.
+/// Interpreters ask for hundreds of such files as they start.
+fn is_unchanged(call: &Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
+    let path = call.memory().read_path(pathname).unwrap_or_default();
+    let is_new = |file: std::fs::Metadata| {
+        let changed = i128::from(file.ctime()) * i128::from(SECOND) + i128::from(file.ctime_nsec());
+        call.kernel.options.machine.is_since_boot(changed, real_time())
+    };
+    !is_virtual(&path) && !std::fs::metadata(resolve(call, dirfd, &path)).is_ok_and(is_new)
+}
+
 /// Also handles `lstat`.
-pub fn stat(call: &mut Call, _pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
+pub fn stat(call: &mut Call, pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
+    if is_unchanged(call, libc::AT_FDCWD, pathname) {
+        return Ok(Action::Native);
+    }
     execute_with_path(call, 0)?;
     correct_stat(call, statbuf)
 }
 
-pub fn fstat(call: &mut Call, _fd: i32, statbuf: Ptr<Stat>) -> SyscallResult {
+pub fn fstat(call: &mut Call, fd: i32, statbuf: Ptr<Stat>) -> SyscallResult {
+    if is_unchanged(call, fd, Ptr::new(0)) {
+        return Ok(Action::Native);
+    }
     call.execute()?;
     correct_stat(call, statbuf)
 }
 
-pub fn fstatat(call: &mut Call, _dirfd: i32, _pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
+pub fn fstatat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
+    if is_unchanged(call, dirfd, pathname) {
+        return Ok(Action::Native);
+    }
     execute_with_path(call, 1)?;
     correct_stat(call, statbuf)
 }
 
 pub fn statx(
     call: &mut Call,
-    _dirfd: i32,
-    _pathname: Ptr<u8>,
+    dirfd: i32,
+    pathname: Ptr<u8>,
     _flags: i32,
     _mask: u32,
     statxbuf: Ptr<Statx>,
 ) -> SyscallResult {
+    if is_unchanged(call, dirfd, pathname) {
+        return Ok(Action::Native);
+    }
     execute_with_path(call, 1)?;
     let mut stat = call.memory().read(statxbuf)?;
     let file = (rustix::fs::makedev(stat.dev[0], stat.dev[1]), stat.ino);
