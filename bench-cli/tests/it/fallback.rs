@@ -87,6 +87,7 @@ fn a_node_that_connects_to_a_server_falls_back_and_the_simulated_engine_refuses_
     let output = run(&place, TEST);
     let (said, reason) = (stdout(&output), format!("it calls connect to reach 127.0.0.1:{port}"));
     assert!(output.status.success() && said.lines().next().unwrap().contains(&reason), "{said}");
+    program(&place.path("node.py"), &format!("#!/usr/bin/env python3\n{connects}\n"));
     let refused = run(&place, "sweep --dry-run -w echo --engine simulated --bin node.py");
     assert!(!refused.status.success() && stderr(&refused).contains(&reason), "{}", stderr(&refused));
 }
