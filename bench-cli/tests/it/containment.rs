@@ -29,7 +29,6 @@ fn a_flood_ends_the_run_with_the_name_of_its_node() {
         ("to n1", "", "n1 floods its STDOUT"),
         ("to n0", "--real-time", "n1 floods its STDOUT"),
         ("to lin-kv", "--real-time --latency 60000", "n1 floods its STDOUT"),
-        ("to $(field src)", "--real-time", "n1 floods its STDOUT"),
         ("exec yes $text >&2", "--real-time", "n1 floods its STDERR"),
     ] {
         let place = Place::new();

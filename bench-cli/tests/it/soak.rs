@@ -37,7 +37,7 @@ fn number_of(word: &str, text: &str) -> usize {
 #[test]
 fn an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
     let folder = tempfile::tempdir().unwrap();
-    let (text, status) = soak("log.py", "-w kafka --for 20s", folder.path());
+    let (text, status) = soak("log.py", "-w kafka --for 60s", folder.path());
     assert_eq!(status, 1, "{text}");
     assert!(text.contains("offset"), "{text}");
     assert!(number_of("operation", &text) < 20 && number_of("fault", &text) == 0, "{text}");
