@@ -30,6 +30,8 @@ const BACKLOG: Duration = Duration::from_millis(10);
 #[derive(Debug)]
 pub(super) struct TimedProgram {
     program: Program,
+    /// When its runtime has started. Earlier messages wait until then.
+    ready_at: Time,
     now: Time,
     /// Text that the program has not read, and when it does.
     inbox: VecDeque<(Time, Vec<u8>)>,
@@ -83,11 +85,14 @@ impl TimedProgram {
         let (now, index) = (at.as_nanos(), node.index());
         let options = Options { now, seed, counts_outputs, machine, index, startup_time: Some(startup_time) };
         let delays = HostDelays::of(noise);
+        let program = Program::with_options(command, options)?;
+        let ready_at = program.next_deadline().map_or(at, Time::from_nanos);
         Ok(TimedProgram {
-            program: Program::with_options(command, options)?,
+            program,
+            ready_at,
             now: at,
             inbox: VecDeque::new(),
-            timer: Some((at, at)),
+            timer: Some((ready_at, ready_at)),
             is_paused: false,
             last_written: at,
             delays,
@@ -99,7 +104,7 @@ impl TimedProgram {
     /// Delivers a message at a time after which no earlier one comes, and lets the program handle it and all
     /// before.
     pub(super) fn deliver(&mut self, at: Time, text: Vec<u8>) -> Result<Activity, Error> {
-        let readable_at = self.stages.stdin.after(at, &mut self.rng);
+        let readable_at = self.stages.stdin.after(at.max(self.ready_at), &mut self.rng);
         let wakes_at = self.stages.wakeup.after(readable_at, &mut self.rng).max(self.now);
         self.inbox.push_back((wakes_at, text));
         self.advance(if self.is_paused { at } else { wakes_at })
