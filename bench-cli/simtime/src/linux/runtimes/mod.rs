@@ -1,6 +1,7 @@
 //! Shortcuts for language runtimes. Without them, results would be as exact, but slower.
 //!
-//! Only Go has any. Ruby's timer thread and its `SIGVTALRM` timer need none.
+//! Ruby's timer thread and its `SIGVTALRM` timer need none. The JVM gets no directory for its performance
+//! counters; see [`is_denied`]. .NET and Erlang get [`ENVIRONMENT`]. The others are for Go:
 //!
 //! - The runtime's monitor thread, `sysmon`, wakes every 20 µs to 10 ms. It has work only while another thread
 //!   holds a processor outside the scheduler, so it sleeps on at all other times.
@@ -33,12 +34,27 @@ use super::syscall::{Call, SyscallError};
 /// How many callers of a system call are searched for a function.
 const MAX_FRAMES: usize = 6;
 
-/// Adds the variables of the shortcuts. Every command gets them, since a script may start a Go program.
+/// Variables for every command, since a script may start any runtime. Those of .NET and Erlang stop idle worker
+/// threads from spinning, which is in vain while no other thread runs.
+const ENVIRONMENT: [(&str, &str); 3] = [
+    ("GOMAXPROCS", "1"),
+    ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
+    ("ERL_AFLAGS", "+sbwt none +sbwtdcpu none +sbwtdio none"),
+];
+
+/// Adds the variables of [`ENVIRONMENT`] that the user has not set.
 pub fn set_environment(command: &mut Command) {
-    const NAME: &str = "GOMAXPROCS";
-    if std::env::var_os(NAME).is_none() && command.get_envs().all(|(name, _)| name != NAME) {
-        command.env(NAME, "1");
+    for (name, value) in ENVIRONMENT {
+        if std::env::var_os(name).is_none() && command.get_envs().all(|(set, _)| set != name) {
+            command.env(name, value);
+        }
     }
+}
+
+/// Returns whether a path must not be opened or created. Each JVM locks the counter files of all others to
+/// remove stale ones, which would put the nodes in lockstep. Without the directory, it uses private memory.
+pub fn is_denied(path: &[u8]) -> bool {
+    path.starts_with(b"/tmp/hsperfdata_")
 }
 
 /// Returns whether an executable was built by Go's linker, which writes this note into the first page.

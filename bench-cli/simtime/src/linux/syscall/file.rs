@@ -123,6 +123,9 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
     if CLOCK_FILES.contains(&&*path) {
         return Err(unsupported(format_args!("calls {} for {}", call.name(), path.escape_ascii())));
     }
+    if runtimes::is_denied(&path) {
+        return Err(Errno::EACCES.into());
+    }
     let is_virtual = is_virtual(&path);
     let existing = (!is_virtual).then(|| std::fs::metadata(resolve(call, dirfd, &path)).ok()).flatten();
     if let Some(fifo) = existing.as_ref().filter(|file| file.file_type().is_fifo())

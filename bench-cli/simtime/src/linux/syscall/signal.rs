@@ -29,6 +29,11 @@ fn send_to_thread(call: &mut Call, tid: i32, sig: i32, replaced: &[(usize, u64)]
 }
 
 pub fn kill(call: &mut Call, pid: i32, sig: i32) -> SyscallResult {
+    // A node may ask whether the process in a shared PID file lives.
+    if sig == 0 && call.kernel.options.machine.has_process(pid) {
+        call.is_poll = true;
+        return Ok(Action::Return(0));
+    }
     let replaced = [(0, call.real_id(pid)? as u64)];
     if sig == 0 {
         call.is_poll = true;
