@@ -23,6 +23,9 @@ const MAX_LARGE_STEP: u64 = 1_000_000;
 /// How far steps may move the clock ahead of the caller's time.
 const MAX_LEAD: u64 = 100_000;
 
+/// A shorter pause does not end a busy period. It is the timer slack of Linux.
+const MIN_IDLE: u64 = 50_000;
+
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PollCount {
     /// Polls since the last input or output.
@@ -87,7 +90,10 @@ impl Kernel {
         for thread in self.threads.iter_mut().filter(|thread| matches!(thread.state, State::Blocked(_))) {
             thread.polls = PollCount::default();
         }
-        if !self.threads.iter().any(|thread| matches!(thread.state, State::Throttled(_))) {
+        let is_polling = self.threads.iter().any(|thread| matches!(thread.state, State::Throttled(_)));
+        let wakes_soon =
+            || self.next_deadline().is_some_and(|deadline| deadline < self.clock.now() + MIN_IDLE);
+        if !is_polling && !wakes_soon() {
             self.busy = Default::default();
         }
     }
