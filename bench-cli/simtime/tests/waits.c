@@ -213,6 +213,24 @@ static void with_threads(void) {
     }
 }
 
+static void *pass_byte(void *pipes) {
+    char byte = 0;
+    while (write(((int *)pipes)[0], &byte, 1) == 1 && read(((int *)pipes)[1], &byte, 1) == 1);
+    return pipes;
+}
+
+// Two threads keep each other busy, while a third one sleeps often and briefly.
+static void with_ping_pong(void) {
+    int a[2], b[2];
+    pthread_t thread;
+    if (pipe(a) || pipe(b)) return;
+    int first[] = {a[1], b[0]}, second[] = {b[1], a[0]};
+    pthread_create(&thread, 0, pass_byte, first);
+    pthread_create(&thread, 0, pass_byte, second);
+    for (long due = now_ms() + 5; now_ms() < due;) usleep(1);
+    tick();
+}
+
 static void with_message_queue(void) { syscall(SYS_msgget, -1, 0); }
 
 // Connects to a listener of its own.
@@ -245,7 +263,7 @@ int main(int count, char **arguments) {
         {"select", with_select}, {"poll", with_poll}, {"timerfd", with_timerfd}, {"alarm", with_alarm},
         {"clock", with_clock}, {"input", with_input}, {"sleep", with_sleep}, {"condition", with_condition}, {"busy-wait", with_busy_wait},
         {"message-queue", with_message_queue}, {"tcp", with_tcp}, {"io-uring", with_io_uring}, {"calibration", with_calibration},
-        {"flag", with_flag}, {"long-lines", with_long_lines}, {"children", with_children}, {"threads", with_threads},
+        {"ping-pong", with_ping_pong}, {"flag", with_flag}, {"long-lines", with_long_lines}, {"children", with_children}, {"threads", with_threads},
     };
     for (size_t i = 0; count > 1 && i < sizeof ways / sizeof *ways; i++)
         if (!strcmp(arguments[1], ways[i].name)) ways[i].run();

@@ -120,6 +120,12 @@ fn a_cancelled_machine_stops_a_thread_that_computes() {
 }
 
 #[test]
+fn time_passes_for_a_program_that_is_never_idle() {
+    let lines = lines(&run(&mut start("ping-pong", 1), 20 * MS).expect("a simulated program"));
+    assert!(matches!(&*lines, [(5..=7, tick)] if tick == "tick"), "{lines:?}");
+}
+
+#[test]
 fn unsupported_calls_are_named() {
     for (way, reason) in [
         ("message-queue", "it calls msgget, which is not simulated"),

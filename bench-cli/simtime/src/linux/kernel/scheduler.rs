@@ -62,10 +62,13 @@ impl Kernel {
 
     /// Returns the earliest deadline of a thread or timer.
     pub fn next_deadline(&self) -> Option<u64> {
+        // A preempted program handles nothing, not even an earlier deadline, until the caller has caught up.
+        if self.threads.iter().any(Thread::is_runnable) {
+            return Some(self.clock.now());
+        }
         let threads = self.first_sleeper().map(|thread| thread.deadline);
         let timers = self.first_timer().map(|index| self.timers[index].due());
-        let preempted = self.threads.iter().any(Thread::is_runnable).then(|| self.clock.now());
-        threads.into_iter().chain(timers).chain(preempted).min().filter(|deadline| *deadline < MAX_DEADLINE)
+        threads.into_iter().chain(timers).min().filter(|deadline| *deadline < MAX_DEADLINE)
     }
 
     fn first_sleeper(&self) -> Option<&Thread> {
