@@ -106,39 +106,11 @@
 //! - A *configuration* has one value for each parameter. Its runs differ only in their seeds.
 //! - A *series* is the configurations that differ only in the parameter on the horizontal axis.
 
-#[macro_use]
-mod terminal;
-
-/// The allocator of every program that uses this library. A simulated run makes and frees thousands of
-/// messages. A sweep of 400 hub runs takes 1.17 times as long with glibc's allocator. If glibc never returns
-/// memory to the system, which is the most that reusing memory between runs could save, it takes 1.06 times
-/// as long.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
-pub mod analysis;
-pub mod campaign;
 pub mod cli;
-pub mod edn;
-pub mod engine;
-pub mod harness;
-pub mod json;
+mod compat;
 mod logging;
-mod markup;
-pub mod model;
-pub mod plot;
-pub mod preflight;
-#[cfg(test)]
-#[path = "../../node/tests/it/props.rs"]
-mod props;
-pub mod record;
-pub mod report;
-pub mod runner;
-pub mod spec;
-pub mod stats;
-pub mod supervise;
-mod text;
-mod wrap;
 
+#[doc(hidden)]
+pub use compat::*;
 pub use cli::soak::search_node;
 pub use cli::test::{NodeFailure, test_node};

@@ -25,7 +25,7 @@ struct AboveBars;
 
 impl Write for AboveBars {
     fn write(&mut self, record: &[u8]) -> io::Result<usize> {
-        crate::terminal::to_stderr(format_args!("{}", String::from_utf8_lossy(record)));
+        bench_test::output::terminal::to_stderr(format_args!("{}", String::from_utf8_lossy(record)));
         Ok(record.len())
     }
 

@@ -73,6 +73,8 @@
 //!
 //! Modules without a link are private: `cargo doc --document-private-items` shows them.
 
+#![warn(missing_docs)]
+
 pub mod command;
 mod config;
 mod link;

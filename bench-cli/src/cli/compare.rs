@@ -5,20 +5,20 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use bench_test::{out, outln, errln};
 use anyhow::bail;
 use clap::{Args, ValueEnum};
+use bench_sweep::analysis::compare::{NEGLIGIBLE, Question, compare, new_failures};
+use bench_sweep::analysis::{Series, Warning, names};
+use bench_sweep::campaign::sweep::Recorded;
+use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_report::{plot, comparison, summary};
+use bench_sweep::record::RunRecord;
+use bench_report::comparison::{Comparison, Shown};
+use bench_sweep::spec::Names;
 
 use super::output;
 use super::sweep::read;
-use crate::analysis::compare::{NEGLIGIBLE, Question, compare, new_failures};
-use crate::analysis::{Series, Warning, names};
-use crate::campaign::sweep::Recorded;
-use crate::campaign::sweep::folder::csv_of;
-use crate::plot;
-use crate::record::RunRecord;
-use crate::report::comparison::{self, Comparison, Shown};
-use crate::report::summary;
-use crate::spec::Names;
 
 /// The exit status of a regression, unlike that of any error.
 const REGRESSION: u8 = 3;
@@ -94,7 +94,7 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     let mut groups: Vec<Vec<Series<'_>>> =
         sweeps.iter().map(|rows| Series::group_named(&names, rows)).collect();
     for (label, series) in labels.iter().zip(&groups) {
-        Warning::fallbacks(series).iter().for_each(|warning| eprintln!("warning: {label}: {warning}"));
+        Warning::fallbacks(series).iter().for_each(|warning| errln!("warning: {label}: {warning}"));
     }
     let others = groups.split_off(1);
     let compared = compare(&question, &groups[0], &others);
@@ -121,16 +121,16 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
         DifferencesFormat::Json => comparison::json(&comparisons)?,
         DifferencesFormat::Markdown => comparison::markdown(&comparisons, shown),
     };
-    print!("{text}");
+    out!("{text}");
     if let Some(file) = &args.output {
         let all: Vec<(String, Vec<Series<'_>>)> =
             labels.into_iter().zip(groups.into_iter().chain(others)).collect();
         plot::write(&plot::overlay::draw(&all)?, file)?;
         let drew = format!("drew {}", file.display());
         match args.format {
-            DifferencesFormat::Text => println!("{drew}"),
+            DifferencesFormat::Text => outln!("{drew}"),
             // Stdout holds one document.
-            DifferencesFormat::Json | DifferencesFormat::Markdown => eprintln!("{drew}"),
+            DifferencesFormat::Json | DifferencesFormat::Markdown => errln!("{drew}"),
         }
     }
     let failed = args.fail_on_regression && regressions > 0;
@@ -164,9 +164,10 @@ fn labels(csvs: &[PathBuf]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use bench_sweep::record::Status;
+    use bench_sweep::examples::example;
+
     use super::*;
-    use crate::record::Status;
-    use crate::record::tests::example;
 
     #[test]
     fn sweeps_are_called_by_their_folders_where_that_tells_them_apart() {

@@ -4,24 +4,27 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use bench_test::{out, outln};
 use clap::Args;
+use bench_test::options::usage::random_seed;
+use bench_sweep::analysis::{Series, Warning};
+use bench_sweep::campaign::confirm;
+use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_report::confirm as report;
+use bench_report::confirm::{Confirmation, LEGEND};
+use bench_sweep::spec::SweepSpec;
+use bench_test::output::wrap;
 
-use super::flags::description::{random_seed, refuse_another_directory, seed_in};
+use super::flags::description::{refuse_another_directory, seed_in};
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::RunArgs;
 use super::output;
-use super::output::artifacts::{self, CONFIRMATION};
-use super::output::typed;
+use super::output::{artifacts, invocation};
+use super::output::artifacts::CONFIRMATION;
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{measure_derived, refuse_the_folder_of};
 use super::sweep::read;
-use crate::analysis::{Series, Warning};
-use crate::campaign::confirm;
-use crate::campaign::sweep::CSV_FILE;
-use crate::report::confirm::{self as report, Confirmation};
-use crate::spec::SweepSpec;
-use crate::wrap;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
 #[derive(Clone, Debug, Args)]
@@ -88,16 +91,16 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     if confirm::is_another_build(&recorded, &directory)? {
         warnings.push(Warning::another_build());
     }
-    println!("{}\n", report::sheet(&confirmations).text(0, output::width()));
-    print!("{}", wrap::wrapped(report::LEGEND, output::width()));
+    outln!("{}\n", bench_report::confirm::sheet(&confirmations).text(0, output::width()));
+    out!("{}", wrap::wrapped(LEGEND, output::width()));
     for warning in &warnings {
-        print!("{}", wrap::wrapped(&format!("warning: {warning}"), output::width()));
+        out!("{}", wrap::wrapped(&format!("warning: {warning}"), output::width()));
     }
-    let command = typed::resume(&typed::own_words(), &directory);
-    artifacts::write(&directory, [(CONFIRMATION, report::markdown(&confirmations, &warnings, &command))])?;
-    println!("wrote {CSV_FILE} and {CONFIRMATION} into {}", directory.display());
+    let command = invocation::resume(&invocation::own_words(), &directory);
+    artifacts::write(&directory, [(CONFIRMATION, bench_report::confirm::markdown(&confirmations, &warnings, &command))])?;
+    outln!("wrote {CSV_FILE} and {CONFIRMATION} into {}", directory.display());
     let all = confirmations.iter().all(Confirmation::is_confirmed);
     let verdict = if all { "confirmed" } else { "not confirmed: some runs did not stay below their limits" };
-    println!("{verdict}");
+    outln!("{verdict}");
     Ok(if all { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

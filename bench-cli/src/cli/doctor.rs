@@ -4,21 +4,23 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use bench_test::outln;
 use anyhow::Context as _;
 use clap::Args;
+use bench_test::options::usage::UsageError;
+use bench_sweep::campaign::sweep::refuse_impossible;
+use bench_sweep::engine::locate::Places;
+use bench_sweep::engine::programs::Programs;
+use bench_harness::settings::{WorkloadKind, NodeCommand, Settings};
+use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
+use bench_test::runner::probe;
+use bench_sweep::spec::file::SpecFile;
+use bench_test::options::value_list::ValueList;
+use bench_test::options::engine::EngineKind;
+use bench_sweep::spec::RunSpec;
 
 use super::flags::description::{ParameterArgs, ProgramArgs};
 use super::flags::engine::{EngineArgs, engine_help};
-use super::usage::UsageError;
-use crate::campaign::sweep::refuse_impossible;
-use crate::engine::locate::Places;
-use crate::engine::programs::Programs;
-use crate::harness::workload::WorkloadKind;
-use crate::preflight::{Finding, Severity, machine, maelstrom, node, tools};
-use crate::runner::probe;
-use crate::spec::file::{SpecFile, ValueList};
-use crate::spec::settings::{NodeCommand, Settings};
-use crate::spec::{EngineKind, RunSpec};
 
 /// Check that this machine and your node are ready for a sweep
 #[derive(Clone, Debug, Args)]
@@ -66,14 +68,14 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     findings.extend([machine::disk(&args.out, RUNS), machine::cores(args.jobs)]);
     findings.extend([machine::timers(), machine::clock()]);
     for finding in &findings {
-        println!("{finding}");
+        outln!("{finding}");
     }
     let faults = findings.iter().filter(|finding| finding.is_fault()).count();
     if faults > 0 {
-        println!("\n{faults} to fix");
+        outln!("\n{faults} to fix");
         return Ok(ExitCode::FAILURE);
     }
-    println!("\nready to sweep");
+    outln!("\nready to sweep");
     Ok(ExitCode::SUCCESS)
 }
 

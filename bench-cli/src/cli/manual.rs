@@ -5,12 +5,11 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
+use bench_test::options::usage::{UsageError, PROGRAM};
+use bench_test::output::terminal;
 
-use super::output::typed;
-use super::usage::UsageError;
+use super::output::invocation;
 use super::{Cli, test};
-use crate::spec::command::PROGRAM;
-use crate::terminal;
 
 /// Print shell completions
 #[derive(Clone, Debug, Args)]
@@ -63,7 +62,7 @@ fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
     program.build();
     let Some(name) = name else { return Ok(program) };
     let command = program.find_subcommand(name).cloned();
-    let unknown = || format!("there is no command {name:?}; {} help lists them", typed::program());
+    let unknown = || format!("there is no command {name:?}; {} help lists them", invocation::program());
     command.ok_or_else(|| UsageError::new(unknown()).into())
 }
 

@@ -3,20 +3,21 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use bench_test::{outln, errln};
 use clap::Args;
+use bench_sweep::campaign::merge;
+use bench_sweep::campaign::merge::Missing;
+use bench_sweep::campaign::sweep::folder;
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::file::SPEC_FILE;
+use bench_sweep::spec::names::first_names;
+use bench_test::options::shell;
+use bench_harness::plural::count;
 
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::output;
-use super::output::artifacts;
-use super::output::typed;
-use crate::campaign::merge::{self, Missing};
-use crate::campaign::sweep::folder;
-use crate::record::RunRecord;
-use crate::spec::file::SPEC_FILE;
-use crate::spec::names::first_names;
-use crate::spec::shell;
-use crate::terminal::count;
+use super::output::{artifacts, invocation};
 
 /// Merge the shards of a sweep
 #[derive(Clone, Debug, Args)]
@@ -64,10 +65,10 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     }
     let merged = merge::merge(out, &shards, args.force)?;
     for (csv, line) in &merged.torn {
-        eprintln!("warning: line {line} of {} is cut off and left out", csv.display());
+        errln!("warning: line {line} of {} is cut off and left out", csv.display());
     }
     if merged.builds > 1 {
-        eprintln!(
+        errln!(
             "warning: {} builds of bench-cli made these shards; the columns bench_version and started_at tell their rows \
              apart",
             merged.builds
@@ -76,15 +77,15 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     let sweep = &merged.sweep;
     output::conclude(sweep, out, Extent::of(args.verbose), &args.limits, &args.formats)?;
     let all = count(sweep.planned, "run");
-    println!("merged {}: {} of {all}", count(shards.len(), "shard"), sweep.records.len());
+    outln!("merged {}: {} of {all}", count(shards.len(), "shard"), sweep.records.len());
     if merged.doubled > 0 {
-        println!("left out {} of runs that have another one", count(merged.doubled, "record"));
+        outln!("left out {} of runs that have another one", count(merged.doubled, "record"));
     }
     for missing in &merged.missing {
-        println!("{}", describe(missing, out));
+        outln!("{}", describe(missing, out));
     }
     if sweep.stopped {
-        println!("then merge again; to execute all missing runs here instead:\n  {}", command(out, ""));
+        outln!("then merge again; to execute all missing runs here instead:\n  {}", command(out, ""));
     }
     let ok = !sweep.stopped && sweep.records.iter().all(RunRecord::is_ok);
     Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -105,5 +106,5 @@ fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
 /// The command that resumes a part of the sweep in `out`.
 fn command(out: &Path, shard: &str) -> String {
     let (spec, out) = (shell::path(&out.join(SPEC_FILE)), shell::path(out));
-    format!("{} sweep --spec {spec} --out {out}{shard}", typed::program())
+    format!("{} sweep --spec {spec} --out {out}{shard}", invocation::program())
 }

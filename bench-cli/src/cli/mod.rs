@@ -29,13 +29,17 @@ mod usage;
 
 use std::process::ExitCode;
 
+use bench_test::errln;
 use clap::{Parser, Subcommand};
+use bench_sweep::engine::programs;
+use bench_sweep::engine::programs::NODE_COMMAND;
+use bench_test::process::{guard, init};
+use bench_test::process::guard::Guard;
 
-pub use self::flags::{limits, settings};
-use self::output::typed;
-use crate::engine::programs::{self, NODE_COMMAND};
-use crate::supervise::guard::{self, Guard};
-use crate::supervise::init;
+pub use self::flags::limits;
+#[doc(hidden)]
+pub use bench_test::options::settings_args as settings;
+use self::output::invocation;
 
 /// Help is at most so many columns wide.
 const HELP_WIDTH: usize = 100;
@@ -124,7 +128,7 @@ pub fn run() -> ExitCode {
         Command::Help { command } => manual::help(command.as_deref()),
     };
     result.unwrap_or_else(|error| {
-        eprintln!("error: {}", typed::within(&format!("{error:#}")));
+        errln!("error: {}", invocation::within(&format!("{error:#}")));
         usage::exit_status(&error)
     })
 }
@@ -185,7 +189,7 @@ pub fn run_as_child() -> Option<ExitCode> {
 fn guarded<T>(work: impl FnOnce() -> T) -> T {
     let guard = std::env::current_exe().and_then(|program| Guard::start(&program));
     if let Err(error) = &guard {
-        eprintln!(
+        errln!(
             "warning: cannot start a guard ({error}); if bench-cli is killed, nodes may be left running"
         );
     }
@@ -203,7 +207,7 @@ mod tests {
     fn messages_know_every_command() {
         let cli = Cli::command();
         let names: BTreeSet<&str> = cli.get_subcommands().map(clap::Command::get_name).collect();
-        assert_eq!(names, crate::wrap::OWN_COMMANDS.into_iter().chain(["help"]).collect());
+        assert_eq!(names, bench_test::output::wrap::OWN_COMMANDS.into_iter().chain(["help"]).collect());
     }
 
     /// clap wraps longer lines, and a wrapped command cannot be pasted into a shell.

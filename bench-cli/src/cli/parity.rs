@@ -3,24 +3,26 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use bench_test::out;
 use anyhow::ensure;
 use clap::Args;
+use bench_sweep::analysis::parity::Parity;
+use bench_sweep::campaign::parity::{RecordedNodes, Reference};
+use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_sweep::record::RunRecord;
+use bench_report::{parity as report, parity};
+use bench_test::options::engine::EngineKind;
 
 use super::flags::description::seed_in;
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::runs::RunArgs;
 use super::output;
-use super::output::artifacts::{self, PARITY_CSV, PARITY_TEXT};
+use super::output::artifacts;
+use super::output::artifacts::{PARITY_CSV, PARITY_TEXT};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{measure_derived, refuse_the_folder_of};
 use super::sweep::read;
 use super::usage::one_of;
-use crate::analysis::parity::Parity;
-use crate::campaign::parity::{RecordedNodes, Reference};
-use crate::campaign::sweep::folder::csv_of;
-use crate::record::RunRecord;
-use crate::report::parity as report;
-use crate::spec::EngineKind;
 
 /// Compare an engine's results with recorded runs of real Maelstrom
 #[derive(Clone, Debug, Args)]
@@ -105,10 +107,10 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
         reference.name
     );
     let engine = records.first().map_or("", |record| record.run.engine.name());
-    let text = |width| report::text(&parity, &reference.name, engine, &records, width);
-    print!("{}", text(output::prose_width()));
+    let text = |width| parity::text(&parity, &reference.name, engine, &records, width);
+    out!("{}", text(output::prose_width()));
     if let Some(out) = &args.out {
-        artifacts::write(out, [(PARITY_TEXT, text(usize::MAX)), (PARITY_CSV, report::csv(&parity)?)])?;
+        artifacts::write(out, [(PARITY_TEXT, text(usize::MAX)), (PARITY_CSV, parity::csv(&parity)?)])?;
     }
     Ok(if parity.is_within() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -3,25 +3,25 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use bench_test::outln;
 use anyhow::{Context as _, ensure};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use bench_test::options::usage::UsageError;
+use bench_sweep::analysis::Series;
+use bench_sweep::campaign::sweep::Recorded;
+use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_report::plot::{page, Content, Recommended};
+use bench_report::plot::page::Page;
+use bench_report::{plot, Sweep};
+use bench_sweep::record::RunRecord;
 
-use super::compare::{self, CompareArgs};
+use super::{compare, output};
+use super::compare::CompareArgs;
 use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
-use super::output;
 use super::output::artifacts::{COMPARISON, LATENCY_FIT};
-use super::output::files::Outputs;
-use super::output::files::{draw_figures, write_all};
-use super::usage::UsageError;
-use crate::analysis::Series;
-use crate::campaign::sweep::Recorded;
-use crate::campaign::sweep::folder::csv_of;
-use crate::plot::page::{self, Page};
-use crate::plot::{self, Content, Recommended};
-use crate::record::RunRecord;
-use crate::report::Sweep;
+use super::output::files::{Outputs, draw_figures, write_all};
 
 /// Redraw the plots and the report of a sweep
 #[derive(Clone, Debug, Args)]
@@ -129,7 +129,7 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     match &args.output {
         Some(file) => {
             plot::write(&args.draw(content)?, file)?;
-            println!("drew {}", file.display());
+            outln!("drew {}", file.display());
         }
         None if args.paper.given() => draw_figures(content, &outputs)?,
         None => write_all(sweep, &outputs, &args.formats)?,

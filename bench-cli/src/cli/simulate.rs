@@ -5,25 +5,25 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
+use bench_test::{out, outln, page};
 use anyhow::bail;
 use clap::Args;
 use node::StrategyKind;
+use bench_test::options::settings_args::SettingsArgs;
+use bench_sweep::campaign::bundled_soak::{Case, CaseFailure};
+use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::engine::in_process::{SimulatedRun, Storage};
+use bench_harness::{checker, history, results};
+use bench_harness::checker::Validity;
+use bench_sweep::record::StableLatencies;
+use bench_test::page::{RunPage, Sent, FILE};
+use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_sweep::spec::parameter::strategy;
+use bench_harness::settings::Settings;
+use bench_harness::plural::count;
+use bench_test::output::wrap;
 
-use super::flags::settings::SettingsArgs;
-use super::output::artifacts;
-use super::output::prose_width;
-use crate::campaign::soak::{Case, CaseFailure};
-use crate::campaign::sweep::CSV_FILE;
-use crate::engine::simulated::{SimulatedRun, Storage};
-use crate::harness::checker::{self, Validity};
-use crate::harness::{history_file, results};
-use crate::record::StableLatencies;
-use crate::report::run_page::{self, RunPage, Sent};
-use crate::spec::durations::{DefaultUnit, parse_duration};
-use crate::spec::parameter::strategy;
-use crate::spec::settings::Settings;
-use crate::terminal::count;
-use crate::wrap;
+use super::output::{artifacts, prose_width};
 
 /// The files of a run.
 const HISTORY: &str = "history.edn";
@@ -107,7 +107,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     });
     if let Some(out) = &args.out {
         let mut history = Vec::new();
-        history_file::write_edn(&finished.history, &mut history)?;
+        history::file::write_edn(&finished.history, &mut history)?;
         let sent = finished.journal.as_ref().map(|journal| Sent::of(&finished.history, journal));
         let page = RunPage {
             title: &case.command(),
@@ -121,11 +121,11 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
         artifacts::write(out, page.files())?;
     }
     if args.edn {
-        println!("{}", *results);
+        outln!("{}", *results);
     } else {
-        print!("{}", summary(&case, &finished));
+        out!("{}", summary(&case, &finished));
         if let Some(out) = &args.out {
-            println!("wrote {HISTORY}, {RESULTS} and {} into {}", run_page::FILE, out.display());
+            outln!("wrote {HISTORY}, {RESULTS} and {} into {}", FILE, out.display());
         }
     }
     if let Err(failure) = checked {
@@ -189,9 +189,10 @@ fn refuse_taken(folder: &Path) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::spec::settings::{Faults, Nemesis};
+    use bench_harness::settings::{Faults, Nemesis};
     use clap::Parser;
+
+    use super::*;
 
     #[derive(Parser)]
     struct Probe {

@@ -3,36 +3,43 @@
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_test::{out, outln, errln};
 use anyhow::bail;
 use clap::Args;
+use bench_test::options::{settings_args, usage};
+use bench_test::options::settings_args::SettingsArgs;
+use bench_test::options::usage::{UsageError, BATCH_TIMEOUT_VARIABLE};
+use bench_sweep::analysis::{Figure, Series, Warning};
+use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options};
+use bench_sweep::campaign::tune;
+use bench_sweep::campaign::tune::{Budget, Ending, Recommendation, TuneResult, TuneSpec};
+use bench_report::advice;
+use bench_report::advice::Described;
+use bench_sweep::spec::{Parameter, Limits, Node, SweepSpec};
+use bench_sweep::spec::file::SpecFile;
+use bench_test::options::value_list::ValueList;
+use bench_test::options::list::Choice;
+use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
+use bench_test::options::engine::EngineKind;
+use bench_harness::plural::count;
+use bench_test::output::wrap;
+use bench_sweep::analysis::advice::describe;
 
-use super::flags::description::{self, DescriptionArgs, strategies_help, timeouts_help};
+use super::flags::{description, limits};
+use super::flags::description::{DescriptionArgs, strategies_help, timeouts_help};
 use super::flags::display::{Extent, FormatArgs};
-use super::flags::limits::{self, LimitArgs};
+use super::flags::limits::LimitArgs;
 use super::flags::runs::{PlaceArgs, RunArgs};
-use super::flags::settings::{self, SettingsArgs};
 use super::output;
-use super::output::artifacts;
+use super::output::{artifacts, invocation};
 use super::output::progress::{Screen, rounded};
-use super::output::typed::{self, Commands};
+use super::output::invocation::Commands;
 use super::signals::{INTERRUPTED, STOPPING};
-use super::usage::{UsageError, one_of};
-use crate::analysis::{Figure, Series, Warning};
-use crate::campaign::sweep::{CSV_FILE, Existing, Options};
-use crate::campaign::tune::{self, Budget, Ending, Recommendation, TuneResult, TuneSpec};
-use crate::report::advice::{self, Described};
-use crate::spec::Parameter;
-use crate::spec::file::{SpecFile, ValueList};
-use crate::spec::list::Choice;
-use crate::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
-use crate::spec::run::BATCH_TIMEOUT_VARIABLE;
-use crate::spec::{EngineKind, Limits, Node, SweepSpec};
-use crate::terminal::count;
-use crate::wrap;
+use super::usage::one_of;
 
 /// Find the best configuration within limits, and confirm it
 #[derive(Clone, Debug, Args)]
-#[command(mut_args(settings::with_lists))]
+#[command(mut_args(settings_args::with_lists))]
 #[command(mut_arg("limit", |arg| arg.long_help(limit_help())))]
 #[command(mut_arg("batch_timeout", |arg| arg.long_help(timeouts_help("up to the longest that the limits allow"))))]
 #[command(mut_arg("strategy", |arg| arg.long_help(strategies_help(STRATEGIES))))]
@@ -140,7 +147,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let mut screen = Screen::new(args.runs.detail());
     let found = tune::run(&spec, &options, &mut screen)?;
     if found.ending == Ending::Interrupted {
-        eprintln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
+        errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
         return Ok(ExitCode::from(INTERRUPTED));
     }
     output::conclude(&found.searched, &directory, Extent::Files, &args.limits, &FormatArgs::default())?;
@@ -168,7 +175,7 @@ impl TuneArgs {
             bail!(UsageError::new("tune itself chooses which configurations to measure; leave --sample out"));
         }
         choose_from(&mut file, &limits);
-        let mut sweep = description::complete(file, directory, !self.force, description::random_seed)?;
+        let mut sweep = description::complete(file, directory, !self.force, usage::random_seed)?;
         self.description.engine.of_node(&mut sweep, choice)?;
         if sweep.grid.repetitions < 2 {
             bail!(UsageError::new("--repetitions 1 is not enough for a check; give at least 2"));
@@ -204,7 +211,7 @@ fn timeouts_within(limits: &Limits, with_zero: bool) -> String {
 /// Prints the first runs of a search.
 fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<ExitCode> {
     let outlook = spec.outlook(options)?;
-    println!(
+    outln!(
         "search: {} of {} configurations once, {} at a time on the {} engine, about {}",
         outlook.first,
         outlook.grid,
@@ -217,21 +224,21 @@ fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<ExitCode>
         Some(Budget::Time(time)) => format!("up to {} with search and check", rounded(time)),
         None => "until no further run would find a better configuration".to_owned(),
     };
-    println!("race: repeat those that may be best, {end}");
+    outln!("race: repeat those that may be best, {end}");
     let fresh = count(spec.sweep.grid.repetitions as usize, "fresh run");
-    println!("check: {fresh} of the best one on the {} engine", spec.sweep.engine);
-    println!("nothing was done");
+    outln!("check: {fresh} of the best one on the {} engine", spec.sweep.engine);
+    outln!("nothing was done");
     Ok(ExitCode::SUCCESS)
 }
 
 /// Prints a sentence, in several lines where a terminal is narrow.
 fn print_sentence(sentence: &str) {
-    print!("{}", wrap::wrapped(sentence, output::prose_width()));
+    out!("{}", wrap::wrapped(sentence, output::prose_width()));
 }
 
 /// Prints how many configurations were tried, and why the search ended.
 fn print_tally(found: &TuneResult) {
-    println!();
+    outln!();
     print_sentence(&format!(
         "tried {} in {}, and checked the best in {}",
         count(found.tried, "configuration"),
@@ -245,7 +252,7 @@ fn print_tally(found: &TuneResult) {
         }
         Ending::Interrupted => "it was interrupted",
     };
-    println!("ended: {why}");
+    outln!("ended: {why}");
 }
 
 /// Prints the best configuration, or that none meets the limits.
@@ -254,21 +261,21 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
     Warning::fallbacks(&series).iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
     if let Some(recommendation) = &found.recommended {
         print_recommendation(recommendation, &found.searched.spec, &spec.limits);
-        println!("  all runs: {}", directory.join(CSV_FILE).display());
+        outln!("  all runs: {}", directory.join(CSV_FILE).display());
         return ExitCode::SUCCESS;
     }
     if found.checks > 0 {
-        println!("no candidate was confirmed; all runs are in {}", directory.display());
+        outln!("no candidate was confirmed; all runs are in {}", directory.display());
         return ExitCode::FAILURE;
     }
-    println!("no configuration reliably meets {}", spec.limits);
+    outln!("no configuration reliably meets {}", spec.limits);
     Warning::lateness(&series).iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
     for answer in advice::answers(
         &series,
         std::slice::from_ref(&spec.limits),
         Some(Described { spec: &found.searched.spec, folder: None }),
     ) {
-        println!("{}", output::on_the_terminal(answer, None));
+        outln!("{}", output::on_the_terminal(answer, None));
     }
     ExitCode::FAILURE
 }
@@ -276,13 +283,13 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
 /// Prints the recommendation, its evidence, and the command that repeats it.
 fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, limits: &Limits) {
     let Recommendation { configuration, sweep } = recommendation;
-    println!("\nrecommended: {}", in_words(sweep, searched));
+    outln!("\nrecommended: {}", in_words(sweep, searched));
     print_sentence(&format!("  meets {limits} with 95 % confidence for one more run"));
-    print_sentence(&format!("  {}: {}", sweep.engine, advice::describe(configuration)));
-    println!("  to repeat it: {}", typed::as_typed(&sweep.command(None), None));
+    print_sentence(&format!("  {}: {}", sweep.engine, describe::describe(configuration)));
+    outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
     let timeout = sweep.grid.values(&Parameter::BatchTimeout).first();
     if let Some(ms) = timeout.and_then(|one| one.value.size()).filter(|_| sweep.node != Node::Bundled) {
-        println!(
+        outln!(
             "  in bench-cli test, write {BATCH_TIMEOUT_VARIABLE}={ms} in front: no flag of it sets a batch timeout"
         );
     }

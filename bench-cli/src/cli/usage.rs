@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_test::errln;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-
-use crate::runner::program::{build_instead, is_executable, on_path};
-pub(super) use crate::spec::command::UsageError;
-use crate::spec::shell;
+use bench_test::process::program::{build_instead, is_executable, on_path};
+use bench_test::options::usage::UsageError;
+use bench_test::options::shell;
 
 /// The exit status of a command that cannot be executed as it was typed.
 const WRONG_USAGE: u8 = 2;
@@ -74,7 +74,7 @@ pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
     let words: Vec<String> =
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     for (word, flag) in with_wrong_dash(&words, flags) {
-        eprintln!("warning: {word} is not the flag --{flag}, which begins with two hyphens");
+        errln!("warning: {word} is not the flag --{flag}, which begins with two hyphens");
     }
 }
 

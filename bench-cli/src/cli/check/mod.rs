@@ -6,18 +6,17 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use bench_test::{errln, explain};
 use anyhow::Context as _;
 use clap::Args;
+use bench_harness::checker::counterexample::Story;
+use bench_harness::{checker, results, verdict};
+use bench_harness::checker::Validity;
+use bench_harness::settings::{ConsistencyModels, WorkloadKind, Availability, Settings};
+use bench_test::page::RunPage;
+use bench_test::output::terminal;
 
 use self::recorded::RecordedRun;
-use crate::harness::checker::story::Story;
-use crate::harness::checker::{self, Validity};
-use crate::harness::results;
-use crate::harness::workload::{ConsistencyModels, WorkloadKind};
-use crate::report::explanation;
-use crate::report::run_page::RunPage;
-use crate::spec::settings::{Availability, Settings};
-use crate::terminal;
 
 /// The exit status for a file that is not a history, as Maelstrom has it for bad arguments.
 const BAD_ARGUMENTS: u8 = 254;
@@ -59,7 +58,7 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
     let run = match RecordedRun::read(&args.history, args.workload) {
         Ok(run) => run,
         Err(error) => {
-            eprintln!("error: {error:#}");
+            errln!("error: {error:#}");
             return Ok(ExitCode::from(BAD_ARGUMENTS));
         }
     };
@@ -71,7 +70,7 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         ..Settings::default()
     };
     let history = &run.history;
-    let report = checker::check(history, &settings);
+    let report = verdict::check(history, &settings);
     let results = match &run.crash {
         None => results::from_history(history, &report),
         Some(crash) => results::of_broken_run(history, &report, crash),
@@ -86,7 +85,7 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
     };
     if let Some(crash) = &run.crash {
         // What its nodes lacked at the end may have been on its way.
-        eprintln!("\nThe run broke: {crash}");
+        errln!("\nThe run broke: {crash}");
         write_page(Validity::Invalid, &[], crash)?;
         return Ok(ExitCode::from(Validity::Invalid.exit_status()));
     }
@@ -94,20 +93,20 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
     if stories.is_empty() {
         stories = checker::never_successful(history, &report.stats);
     }
-    let explained = explanation::text(history, &stories, None);
+    let explained = explain::text(history, &stories, None);
     if !explained.is_empty() {
-        eprintln!("\n{explained}");
+        errln!("\n{explained}");
     }
     for (place, note) in report.workload.notes.iter().enumerate() {
         let is_reason = place == 0 && report.workload.validity == Validity::Unknown;
-        eprintln!("\n{}: {note}.", if is_reason { "Cannot decide" } else { "Note" });
+        errln!("\n{}: {note}.", if is_reason { "Cannot decide" } else { "Note" });
     }
     if report.stats.invocations == 0 {
-        eprintln!("\nNote: this history has no operations, so nothing was checked.");
+        errln!("\nNote: this history has no operations, so nothing was checked.");
     }
     let overlooked = report.workload.overlooked.as_deref();
     if let Some(overlooked) = overlooked {
-        eprintln!("\n{overlooked}");
+        errln!("\n{overlooked}");
     }
     write_page(report.validity(), &stories, overlooked.unwrap_or_default())?;
     Ok(ExitCode::from(report.validity().exit_status()))

@@ -1,19 +1,19 @@
 //! Finds a recorded run, and what its folder says about it.
 
-use std::fs::{self, File};
+use std::fs;
+use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
-
-use crate::edn;
-use crate::engine::child::reported_crash;
-use crate::harness::history::History;
-use crate::harness::history_file;
-use crate::harness::workload::WorkloadKind;
-use crate::runner::{Broken, METRICS_FILE};
-use crate::text;
+use bench_harness::{edn, history};
+use bench_sweep::engine::child::reported_crash;
+use bench_harness::history::History;
+use bench_harness::settings::WorkloadKind;
+use bench_test::store::abort::Broken;
+use bench_test::runner::METRICS_FILE;
+use bench_test::text;
 
 /// A recorded run: its history, and the folder of that.
 pub(super) struct RecordedRun {
@@ -61,19 +61,19 @@ impl RecordedRun {
             let history = file.with_file_name("history.edn");
             bail!("{} has the results of a run; check its history: {}", file.display(), history.display());
         }
-        let Some(workload) = workload.or_else(|| history_file::workload_of(&text, self.workload())) else {
+        let Some(workload) = workload.or_else(|| history::file::workload_of(&text, self.workload())) else {
             bail!(
                 "{} has no read that tells whether it is of a set or of a counter; say which with -w g-set, \
                  -w g-counter or -w pn-counter",
                 file.display()
             );
         };
-        let mut history = history_file::read_edn_of(&text, workload)
+        let mut history = history::file::read_edn_of(&text, workload)
             .with_context(|| format!("{} is not a history", file.display()))?;
-        if history_file::lacks_messages(&history)
+        if history::file::lacks_messages(&history)
             && let Ok(text) = text::read(&file.with_file_name("history.txt"))
         {
-            history_file::add_messages(&mut history, &text);
+            history::file::add_messages(&mut history, &text);
         }
         Ok(history)
     }

@@ -3,19 +3,18 @@
 use std::ffi::OsString;
 
 use clap::{Args as _, Command, FromArgMatches as _};
-
-use super::settings::SettingsArgs;
-use crate::analysis::published;
-use crate::cli::usage::UsageError;
-use crate::edn::Value;
-use crate::harness::address::Address;
-use crate::harness::address::Service;
-use crate::harness::checker;
-use crate::harness::workload::WorkloadKind;
-use crate::runner::TestedRun;
-use crate::runner::journal::Message;
-use crate::spec::Limits;
-use crate::spec::file::{SpecFile, ValueList};
+use bench_test::options::settings_args::SettingsArgs;
+use bench_sweep::analysis::published;
+use bench_test::options::usage::UsageError;
+use bench_harness::edn::Value;
+use bench_harness::address::{Address, Service};
+use bench_harness::checker;
+use bench_harness::settings::WorkloadKind;
+use bench_test::runner::TestedRun;
+use bench_test::store::journal::Message;
+use bench_sweep::spec::Limits;
+use bench_sweep::spec::file::SpecFile;
+use bench_test::options::value_list::ValueList;
 
 /// A line for each run: the name of its challenge, and its flags.
 pub(crate) const LIST: &str = include_str!("../../../data/challenges.txt");
@@ -135,9 +134,10 @@ fn of_results(name: &str, results: &Value) -> (bool, String) {
 
 #[cfg(test)]
 mod tests {
+    use bench_test::options::engine::EngineKind;
+    use bench_harness::settings::Settings;
+
     use super::*;
-    use crate::spec::EngineKind;
-    use crate::spec::settings::Settings;
 
     #[test]
     fn a_challenge_is_found_among_the_flags() {
@@ -156,7 +156,7 @@ mod tests {
             let text = format!(
                 "{{:net {{:servers {{:msgs-per-op {messages}}}}} :workload {{:stable-latencies {{0.5 300, 1 500}}}}}}"
             );
-            crate::edn::parse(&text).expect("results")
+            bench_harness::edn::parse(&text).expect("results")
         };
         assert!(of_results("3d", &results(4.0)).0 && !of_results("3d", &results(40.0)).0);
         let (_, words) = of_results("3e", &results(4.0));
@@ -167,7 +167,7 @@ mod tests {
     #[test]
     fn nodes_that_share_nothing_are_noticed() {
         let results = |sent: u32| {
-            crate::edn::parse(&format!("{{:net {{:servers {{:send-count {sent}}}}}}}")).expect("results")
+            bench_harness::edn::parse(&format!("{{:net {{:servers {{:send-count {sent}}}}}}}")).expect("results")
         };
         assert!(never_exchanged(WorkloadKind::TxnRwRegister, 2, &results(0)));
         assert!(!never_exchanged(WorkloadKind::TxnRwRegister, 2, &results(1)));

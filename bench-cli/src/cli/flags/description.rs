@@ -3,23 +3,23 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
+use bench_test::options::usage::{random_seed, UsageError};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgAction, Args};
 use node::StrategyKind;
+use bench_test::options::settings_args::SettingsArgs;
+use bench_sweep::campaign::sweep::folder;
+use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile};
+use bench_test::options::value_list::ValueList;
+use bench_sweep::spec::parameter::{strategy, BATCH_TIMEOUT, STRATEGY};
+use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
+use bench_test::options::engine::EngineKind;
 
 use super::challenges;
 use super::display::AxisArgs;
 use super::engine::{EngineArgs, EngineReason};
 use super::limits::LimitArgs;
-use super::settings::SettingsArgs;
-use crate::campaign::sweep::folder;
-use crate::cli::usage::UsageError;
-use crate::spec::Parameter;
-use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile, ValueList};
-use crate::spec::parameter::strategy;
-use crate::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
-use crate::spec::template::{ArgsTemplate, EnvTemplate};
-use crate::spec::{EngineKind, SweepSpec};
 
 /// The flags that describe a sweep.
 #[derive(Clone, Debug, Args)]
@@ -256,7 +256,3 @@ pub(crate) fn seed_in(directory: &Path, resumes: bool, default: impl FnOnce() ->
     Ok(there.map_or_else(default, |spec| spec.seed))
 }
 
-/// A seed that differs from one sweep to the next, small enough to type.
-pub(crate) fn random_seed() -> u64 {
-    u64::from(jiff::Timestamp::now().as_nanosecond() as u32)
-}

@@ -5,15 +5,17 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use clap::Args;
+use bench_sweep::campaign::sweep::refuse_impossible;
+use bench_test::options::usage::UsageError;
+use bench_sweep::engine::locate::Places;
+use bench_sweep::engine::programs::Programs;
+use bench_sweep::preflight::maelstrom;
+use bench_test::runner::probe;
+use bench_harness::settings::Faults;
+use bench_test::options::engine::EngineKind;
+use bench_sweep::spec::{Node, SweepSpec};
 
-use crate::campaign::sweep::refuse_impossible;
-use crate::cli::usage::{UsageError, one_of};
-use crate::engine::locate::Places;
-use crate::engine::programs::Programs;
-use crate::preflight::maelstrom;
-use crate::runner::probe;
-use crate::spec::settings::Faults;
-use crate::spec::{EngineKind, Node, SweepSpec};
+use crate::cli::usage::one_of;
 
 /// The flags that choose the engine.
 #[derive(Clone, Debug, Args)]

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use clap::{ArgAction, Args};
-
-use super::settings::positive;
-use crate::analysis::Series;
-use crate::analysis::conditions::Conditions;
-use crate::spec::command::setting_flags;
-use crate::spec::durations::DefaultUnit;
-use crate::spec::{Limits, SweepSpec};
+use bench_test::options::settings_args::positive;
+use bench_sweep::analysis::Series;
+use bench_sweep::analysis::conditions::Conditions;
+use bench_test::options::usage::setting_flags;
+use bench_test::options::durations::DefaultUnit;
+use bench_sweep::spec::{Limits, SweepSpec};
 
 /// Limits. Without any, the challenges 3d and 3e are the limits of their own cluster.
 #[derive(Clone, Debug, Default, Args)]
@@ -94,11 +93,12 @@ fn messages(text: &str) -> Result<f64, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::record::RunRecord;
-    use crate::record::tests::example;
-    use crate::spec::settings::Faults;
+    use bench_sweep::record::RunRecord;
+    use bench_sweep::examples::example;
+    use bench_harness::settings::Faults;
     use clap::Parser;
+
+    use super::*;
 
     #[derive(Parser)]
     struct Probe {

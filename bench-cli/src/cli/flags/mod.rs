@@ -6,4 +6,3 @@ pub mod display;
 pub mod engine;
 pub mod limits;
 pub mod runs;
-pub mod settings;

@@ -6,15 +6,16 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use bench_test::options::settings_args::positive;
+use bench_sweep::campaign::sweep::{Existing, Keep, Options};
+use bench_test::options::usage::UsageError;
+use bench_test::options::durations;
+use bench_test::options::durations::DefaultUnit;
 
-use super::display::Detail;
-use super::display::Extent;
+use super::display::{Detail, Extent};
 use super::engine::EngineArgs;
-use super::settings::positive;
-use crate::campaign::sweep::{Existing, Keep, Options};
 use crate::cli::signals;
-use crate::cli::usage::{UsageError, one_of};
-use crate::spec::durations::{self, DefaultUnit};
+use crate::cli::usage::one_of;
 
 /// The flags that say how runs are executed.
 #[derive(Clone, Debug, Args)]

@@ -1,14 +1,12 @@
 //! The names of the files that are made from a sweep's records, and written next to them.
 
-use std::fs;
-use std::io;
+use std::{fs, io};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
-
-use crate::campaign::sweep::CSV_FILE;
-use crate::plot;
-use crate::spec::file::SPEC_FILE;
+use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_report::plot;
+use bench_sweep::spec::file::SPEC_FILE;
 
 /// The page with everything.
 pub(crate) const REPORT: &str = "report.html";

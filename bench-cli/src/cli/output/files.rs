@@ -2,23 +2,23 @@
 
 use std::path::{Path, PathBuf};
 
+use bench_test::{out, outln};
 use anyhow::Context as _;
+use bench_sweep::analysis::Series;
+use bench_sweep::campaign::sweep::CSV_FILE;
+use bench_sweep::campaign::sweep::folder::replace_file;
+use bench_report::{plot, Picture, Sweep, SweepReport, page, markdown, data};
+use bench_report::plot::{Content, Recommended};
+use bench_sweep::record::RunRecord;
+use bench_sweep::record::distribution::LATENCIES_FILE;
+use bench_report;
+use bench_sweep::spec::names::plain_name;
+use bench_sweep::spec::{Limits, Parameter};
+use bench_test::output::wrap;
 
-use super::artifacts::{
-    FIGURE_FORMATS, FIGURES, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
-};
+use super::artifacts::{FIGURE_FORMATS, FIGURES, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV};
 use super::{absolute, width};
-use crate::analysis::Series;
-use crate::campaign::sweep::CSV_FILE;
-use crate::campaign::sweep::folder::replace_file;
 use crate::cli::flags::display::FormatArgs;
-use crate::plot::{self, Content, Recommended};
-use crate::record::RunRecord;
-use crate::record::distribution::LATENCIES_FILE;
-use crate::report::{self, Picture, Sweep, SweepReport};
-use crate::spec::names::plain_name;
-use crate::spec::{Limits, Parameter};
-use crate::wrap;
 
 /// Where the files made from a CSV are written: next to it. A folder has one `sweep.csv`, but may hold other
 /// CSVs. The names of their files begin with the name of the CSV, so that no file replaces another's.
@@ -90,9 +90,9 @@ pub fn write_all(sweep: Sweep<'_>, outputs: &Outputs, formats: &FormatArgs) -> a
     let latencies = has_latencies.then(|| LATENCIES_FILE.to_owned());
     let written: Vec<String> = written.into_iter().chain([csv.clone()]).chain(latencies).collect();
     let files = format!("in {}: {}", outputs.folder.display(), written.join(", "));
-    print!("\n{}", wrap::wrapped(&files, width()));
+    out!("\n{}", wrap::wrapped(&files, width()));
     if !pictures.is_empty() {
-        print!("{}", wrap::wrapped(&format!("plots: {}", listed(&pictures, &PICTURE_FORMATS)), width()));
+        out!("{}", wrap::wrapped(&format!("plots: {}", listed(&pictures, &PICTURE_FORMATS)), width()));
     }
     Ok(())
 }
@@ -104,11 +104,11 @@ fn write_texts(
     formats: &FormatArgs,
 ) -> anyhow::Result<Vec<String>> {
     let records = report.sweep.records;
-    let mut files = vec![(REPORT, report::page::page(report))];
-    files.push((SUMMARY, report::markdown::summary(report.sweep)));
-    files.push((SUMMARY_CSV, report::data::summary(records)?));
+    let mut files = vec![(REPORT, page::page(report))];
+    files.push((SUMMARY, markdown::summary(report.sweep)));
+    files.push((SUMMARY_CSV, data::summary(records)?));
     if formats.has_json() || outputs.file(JSON).exists() {
-        files.push((JSON, report::data::json(records)?));
+        files.push((JSON, data::json(records)?));
     }
     for (name, text) in &files {
         replace_file(&outputs.file(name), text)?;
@@ -126,7 +126,7 @@ pub(crate) fn draw_figures(content: Content<'_>, outputs: &Outputs) -> anyhow::R
         .with_context(|| format!("cannot make the folder {}", folder.display()))?;
     let pictures = draw_each(content, outputs);
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
-    println!("\nin {}: {}", folder.display(), listed(&pictures, &FIGURE_FORMATS));
+    outln!("\nin {}: {}", folder.display(), listed(&pictures, &FIGURE_FORMATS));
     Ok(())
 }
 
@@ -149,7 +149,7 @@ fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
         match draw(content) {
             Ok(svg) => pictures.push(outputs.picture(name, caption, svg)),
             // The other files are useful without it.
-            Err(reason) => println!("left out {name}: {reason}"),
+            Err(reason) => outln!("left out {name}: {reason}"),
         }
     }
     pictures

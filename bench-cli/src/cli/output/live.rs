@@ -4,13 +4,14 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use bench_sweep::analysis::Series;
+use bench_sweep::campaign::sweep::folder::replace_file;
+use bench_sweep::campaign::sweep::{CSV_FILE, Recorded};
+use bench_report::{RunsDone, Sweep, SweepReport, page};
+
 use super::artifacts::REPORT;
 use super::files::Outputs;
-use crate::analysis::Series;
-use crate::campaign::sweep::folder::replace_file;
-use crate::campaign::sweep::{CSV_FILE, Recorded};
 use crate::cli::flags::limits::LimitArgs;
-use crate::report::{RunsDone, Sweep, SweepReport, page};
 
 /// The least time between two pages.
 const PAUSE: Duration = Duration::from_secs(2);

@@ -1,23 +1,25 @@
 //! What commands print and write. This file prints the tables and recommendations of a sweep.
 
+pub mod invocation;
 pub mod artifacts;
 pub mod files;
 pub mod live;
 pub mod progress;
-pub mod typed;
 
 use std::path::{Component, Path};
 
+use bench_test::{out, outln};
+use bench_sweep::analysis::Series;
+use bench_sweep::campaign::sweep::{CSV_FILE, Ended};
+use bench_report::{advice, Sweep, brief, summary};
+use bench_report::advice::{Answer, Described};
+use bench_test::output::{terminal, wrap};
+
 use self::files::{Outputs, write_all};
 use super::flags::display::{Extent, FormatArgs};
-use super::flags::limits::{self, LimitArgs};
+use super::flags::limits;
+use super::flags::limits::LimitArgs;
 use super::signals;
-use crate::analysis::Series;
-use crate::campaign::sweep::{CSV_FILE, Ended};
-use crate::report::advice::{self, Answer, Described};
-use crate::report::{Sweep, brief, summary};
-use crate::terminal;
-use crate::wrap;
 
 /// The whole path of a folder.
 fn absolute(folder: &Path) -> String {
@@ -53,8 +55,8 @@ pub fn print(sweep: Sweep<'_>, folder: &Path, extent: Extent) {
     let why_no_verdict = limits::why_no_verdict(&series).filter(|_| limits.is_empty());
     match extent {
         Extent::Files => return,
-        Extent::Brief => print!("{}", brief::text(sweep, folder, width())),
-        Extent::Full => println!("{}", summary::text(sweep, folder, prose_width()).trim_end()),
+        Extent::Brief => out!("{}", brief::text(sweep, folder, width())),
+        Extent::Full => outln!("{}", summary::text(sweep, folder, prose_width()).trim_end()),
     }
     let here = std::env::current_dir().ok();
     let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
@@ -67,15 +69,15 @@ pub fn print(sweep: Sweep<'_>, folder: &Path, extent: Extent) {
         // Who has no good configuration yet needs the next step most.
         let unmet = answers.iter_mut().find(|answer| !answer.is_met && !answer.next.is_empty());
         if let Some((_, command)) = unmet.map(|answer| answer.next.remove(0)) {
-            println!("next: {}", typed::as_typed(&command, start.as_deref()));
+            outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
         }
-        return why_no_verdict.iter().for_each(|why| print!("{}", wrap::wrapped(why, width())));
+        return why_no_verdict.iter().for_each(|why| out!("{}", wrap::wrapped(why, width())));
     }
     for answer in answers {
-        println!("\n{}", on_the_terminal(answer, start.as_deref()));
+        outln!("\n{}", on_the_terminal(answer, start.as_deref()));
     }
-    why_no_verdict.iter().for_each(|why| println!("\n{why}"));
-    println!();
+    why_no_verdict.iter().for_each(|why| outln!("\n{why}"));
+    outln!();
 }
 
 /// The columns of a line of text.
@@ -92,7 +94,7 @@ pub(super) fn prose_width() -> usize {
 /// directory `start`, if not here.
 pub(super) fn on_the_terminal(mut answer: Answer, start: Option<&Path>) -> String {
     for (_, command) in &mut answer.next {
-        *command = typed::as_typed(command, start);
+        *command = invocation::as_typed(command, start);
     }
     let lines = |line: &str| match line.strip_prefix("    ") {
         Some(_) => format!("{line}\n"),

@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bench_test::errln;
 use indicatif::{ProgressBar, ProgressStyle};
+use bench_sweep::analysis::Figure;
+use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
+use bench_sweep::engine::Phase;
+use bench_sweep::record::RunRecord;
+use bench_test::output::terminal;
+use bench_harness::plural::{are, count};
 
 use super::artifacts;
 use super::live::LiveReport;
-use crate::analysis::Figure;
-use crate::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
 use crate::cli::flags::display::Detail;
-use crate::engine::Phase;
-use crate::record::RunRecord;
-use crate::terminal::{self, are, count};
 
 /// The terminal as a sweep's observer.
 pub struct Screen {
@@ -49,7 +51,7 @@ impl Screen {
     /// Prints a line, unless the user wants no progress.
     pub fn note(&self, text: &str) {
         if self.detail != Detail::Quiet {
-            eprintln!("{text}");
+            errln!("{text}");
         }
     }
 
@@ -140,14 +142,14 @@ impl Observer for Screen {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         match event {
             Event::Noted(text) => self.note(text),
-            Event::Warned(text) => eprintln!("{text}"),
+            Event::Warned(text) => errln!("{text}"),
             Event::Planned(plan) => self.planned(plan)?,
             Event::Started(index, name) => self.started(index, name),
             Event::Entered(index, phase) => {
                 let bar = &self.runs[&index];
                 bar.set_message(phase.to_string());
                 if self.detail == Detail::Phases && !self.has_bars() {
-                    eprintln!("{}: {phase}", bar.prefix());
+                    errln!("{}: {phase}", bar.prefix());
                 }
             }
             Event::Paced(jobs, why) => {

@@ -1,10 +1,11 @@
 //! Which file or folder a URL reaches: only those below the served folder.
 
-use std::fs;
-use std::io;
+use std::{fs, io};
 use std::path::{Path, PathBuf};
 
-use crate::report::{index, run_page};
+use bench_report::index;
+use bench_test::page;
+use bench_test::page::FILE;
 
 /// The types of pages and of anything that can be read as text.
 pub(super) const PAGE: &str = "text/html; charset=utf-8";
@@ -15,7 +16,7 @@ pub(super) const TEXT: &str = "text/plain; charset=utf-8";
 pub(super) fn kind(path: &Path) -> (&'static str, bool) {
     let extension = path.extension().and_then(|extension| extension.to_str()).unwrap_or_default();
     match extension.to_ascii_lowercase().as_str() {
-        "html" => (PAGE, !path.ends_with("report.html") && !path.ends_with(run_page::FILE)),
+        "html" => (PAGE, !path.ends_with("report.html") && !path.ends_with(FILE)),
         "svg" => ("image/svg+xml", true),
         "png" => ("image/png", false),
         "pdf" => ("application/pdf", false),

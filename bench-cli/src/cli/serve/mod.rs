@@ -13,21 +13,22 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bench_test::outln;
 use anyhow::{Context as _, ensure};
 use clap::Args;
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
-use hyper::header::{self, HeaderValue};
+use hyper::{header, Method, Request, Response, StatusCode};
+use hyper::header::HeaderValue;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
+use bench_test::options::usage::UsageError;
+use bench_report::index;
 
 use self::files::{PAGE, TEXT};
-use super::usage::UsageError;
-use crate::report::index;
 
 /// How long the server waits for the rest of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -102,7 +103,7 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
         format!("cannot listen on {bind}; choose another port with --bind, or any free one with --bind 0")
     })?;
     let address = listener.local_addr()?;
-    println!("serving {} on http://{address}/ (Ctrl-C ends it)", site.shown);
+    outln!("serving {} on http://{address}/ (Ctrl-C ends it)", site.shown);
     loop {
         let stream = tokio::select! {
             _ = interrupt.recv() => return Ok(()),

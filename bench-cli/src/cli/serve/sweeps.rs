@@ -3,13 +3,14 @@
 use std::fs;
 use std::path::Path;
 
-use crate::campaign::sweep::folder::spec_in;
-use crate::campaign::sweep::{CSV_FILE, RUNS_FOLDER, Recorded};
+use bench_sweep::campaign::sweep::folder::spec_in;
+use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, Recorded};
+use bench_sweep::record::csv_file;
+use bench_sweep::record::distribution::LATENCIES_FILE;
+use bench_report::index::Listed;
+use bench_sweep::spec::file::SPEC_FILE;
+
 use crate::cli::output::artifacts::{REPORT, SUMMARY};
-use crate::record::csv_file;
-use crate::record::distribution::LATENCIES_FILE;
-use crate::report::index::Listed;
-use crate::spec::file::SPEC_FILE;
 
 /// How deep sweeps may be below the folder: `results/cluster/tune-1/search` is.
 const DEPTH: usize = 5;
@@ -56,8 +57,9 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
 
 #[cfg(test)]
 mod tests {
+    use bench_sweep::record::parameter_columns::ParameterColumns;
+
     use super::*;
-    use crate::record::parameter_columns::ParameterColumns;
 
     #[test]
     fn sweeps_are_found_wherever_they_are_and_a_writer_is_seen() {

@@ -7,22 +7,25 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use bench_test::{outln, parallel};
 use clap::{Arg, ArgAction, Args};
 use indicatif::{ProgressBar, ProgressStyle};
 use node::StrategyKind;
+use bench_test::options::settings_args::{SettingsArgs, positive};
+use bench_sweep::campaign::bundled_soak;
+use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
+use bench_test::output::sheet::Sheet;
+use bench_report::summary;
+use bench_test::options::durations::DefaultUnit;
+use bench_sweep::spec::parameter::strategy;
+use bench_test::options::setting_table::Setting;
+use bench_sweep::stats::median::Spread;
+use bench_sweep::supervise::process;
+use bench_harness::plural::count;
 
 pub use self::program::search_node;
-use super::flags::settings::{SettingsArgs, positive};
-use super::output::{self, typed};
-use crate::campaign::soak::{self, Case, CaseFailure, Passed};
-use crate::report::sheet::Sheet;
-use crate::report::summary;
-use crate::spec::durations::DefaultUnit;
-use crate::spec::parameter::strategy;
-use crate::spec::setting::Setting;
-use crate::stats::median::Spread;
-use crate::supervise::process;
-use crate::terminal::count;
+use super::output;
+use super::output::invocation;
 
 /// Search for a run that breaks a node
 ///
@@ -75,7 +78,7 @@ pub struct SoakArgs {
 
 impl SoakArgs {
     fn jobs(&self) -> NonZeroUsize {
-        self.jobs.unwrap_or_else(process::cores)
+        self.jobs.unwrap_or_else(parallel::cores)
     }
 }
 
@@ -105,7 +108,7 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
     });
     let bar = ProgressBar::new(runs).with_style(style.expect("the template is well-formed"));
     let (mut passed, mut failed) = (Vec::new(), None);
-    soak::run(numbers, args.jobs().get(), strategies, |case, verdict| {
+    bundled_soak::run(numbers, args.jobs().get(), strategies, |case, verdict| {
         bar.inc(1);
         match verdict {
             Ok(result) => passed.push((case.config.strategy, result)),
@@ -114,12 +117,12 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
         failed.is_none() && args.time.is_none_or(|time| started.elapsed() < time)
     });
     bar.finish_and_clear();
-    println!("{}", table(&passed).text(0, output::width()));
+    outln!("{}", table(&passed).text(0, output::width()));
     if let Some((case, failure)) = failed {
         report(&case, &failure);
         return Ok(ExitCode::FAILURE);
     }
-    println!("{} clean in {:.1} s", count(passed.len(), "run"), started.elapsed().as_secs_f64());
+    outln!("{} clean in {:.1} s", count(passed.len(), "run"), started.elapsed().as_secs_f64());
     Ok(ExitCode::SUCCESS)
 }
 
@@ -143,13 +146,13 @@ fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {
 }
 
 fn report(case: &Case, failure: &CaseFailure) {
-    println!("run {} failed: {failure}", case.seed);
-    println!("  to repeat it: {}", typed::as_typed(&case.command(), None));
+    outln!("run {} failed: {failure}", case.seed);
+    outln!("  to repeat it: {}", invocation::as_typed(&case.command(), None));
     let began = Instant::now();
-    let (reduced, failure) = soak::reduce(case, failure);
+    let (reduced, failure) = bundled_soak::reduce(case, failure);
     if reduced != *case {
         let took = Duration::from_secs(began.elapsed().as_secs());
-        println!("reduced in {}: {failure}", humantime::format_duration(took));
-        println!("  to repeat it: {}", typed::as_typed(&reduced.command(), None));
+        outln!("reduced in {}: {failure}", humantime::format_duration(took));
+        outln!("  to repeat it: {}", invocation::as_typed(&reduced.command(), None));
     }
 }

@@ -4,22 +4,22 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use bench_test::{outln, runner};
 use anyhow::anyhow;
 use clap::Parser;
 use indicatif::{ProgressBar, ProgressStyle};
+use bench_test::search::{EndedSearch, FoundFailure, Search, SearchStage};
+use bench_test::options::usage::UsageError;
+use bench_harness::settings::{WorkloadKind, Faults, Latency, NodeCommand, Settings};
+use bench_test::runner::{DATA_VARIABLE, RunError, Spec, TestedRun};
+use bench_test::options::setting_table::Setting;
+use bench_harness::plural::count;
 
 use super::SoakArgs;
-use crate::campaign::soak::program::{EndedSearch, FoundFailure, Search, SearchStage};
 use crate::cli::flags::challenges;
-use crate::cli::output::typed;
+use crate::cli::output::invocation;
 use crate::cli::signals;
 use crate::cli::test::{NodeFailure, command, explained, settings_of, show_repeat, write_page};
-use crate::cli::usage::UsageError;
-use crate::harness::workload::WorkloadKind;
-use crate::runner::{self, DATA_VARIABLE, RunError, Spec, TestedRun};
-use crate::spec::setting::Setting;
-use crate::spec::settings::{Faults, Latency, NodeCommand, Settings};
-use crate::terminal::count;
 
 /// How long a search takes if nothing is said.
 const TIME: Duration = Duration::from_secs(300);
@@ -27,7 +27,7 @@ const TIME: Duration = Duration::from_secs(300);
 /// Searches, and prints the smallest run that fails.
 pub(super) fn run(args: &SoakArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let search = search(args, bin)?;
-    println!("Searching runs of {} with {}.", search.settings.workload, faults(&search.settings));
+    outln!("Searching runs of {} with {}.", search.settings.workload, faults(&search.settings));
     let style = ProgressStyle::with_template("runs: {pos}, {elapsed}{wide_msg}");
     let bar = ProgressBar::no_length().with_style(style.expect("the template is well-formed"));
     let started = Instant::now();
@@ -45,42 +45,42 @@ pub(super) fn run(args: &SoakArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         _ => error.into(),
     })?;
     if unsteady > 0 {
-        println!(
+        outln!(
             "WARN {} failed, and passed when repeated: the node depends on more than the seed.",
             count(unsteady as usize, "run")
         );
     }
     let took = humantime::format_duration(Duration::from_secs(started.elapsed().as_secs()));
     let Some(found) = found else {
-        println!("{} passed in {took}: {}.", count(passed as usize, "run"), tried(&search));
+        outln!("{} passed in {took}: {}.", count(passed as usize, "run"), tried(&search));
         return Ok(signal.map_or(ExitCode::SUCCESS, |_| ExitCode::from(signals::INTERRUPTED)));
     };
-    println!(
+    outln!(
         "Run {} failed. The smallest run found that fails in the same way, after {took}:",
         passed + unsteady + 1
     );
-    println!("{}\n", sizes(&found));
+    outln!("{}\n", sizes(&found));
     let spec = search.spec(&found.smallest.trial, Path::new("."));
     let run = runner::execute(&spec, &mut |fallback| {
-        fallback.inspect(|reason| println!("Nodes run in real time, since {reason}\n"));
+        fallback.inspect(|reason| outln!("Nodes run in real time, since {reason}\n"));
     });
-    println!("{}", problem(&run.spec, &run.result));
+    outln!("{}", problem(&run.spec, &run.result));
     if let Ok(finished) = &run.result
         && !finished.stories.is_empty()
     {
-        println!("\nMessage by message: {}", write_page(&run.spec, finished)?.display());
+        outln!("\nMessage by message: {}", write_page(&run.spec, finished)?.display());
     }
     if let Some(name) = &args.challenge
         && let Some(latency) = slower(&found.smallest.trial.settings, &search.settings)
     {
-        println!(
+        outln!(
             "\nChallenge {name} has {latency}, unlike this run; test --challenge {name} shows whether it fails, too."
         );
     }
     if !found.is_like_run(&run.result) {
-        println!("\nWARN This run failed twice, and then passed: the node depends on more than the seed.");
+        outln!("\nWARN This run failed twice, and then passed: the node depends on more than the seed.");
     }
-    let interrupted = show_repeat(&run, &command(&run.spec, &typed::program()));
+    let interrupted = show_repeat(&run, &command(&run.spec, &invocation::program()));
     Ok(interrupted.map_or(ExitCode::FAILURE, |_| ExitCode::from(signals::INTERRUPTED)))
 }
 
@@ -208,7 +208,7 @@ fn size(operations: usize) -> String {
 
 /// How large the smallest run is, and how large the first was.
 fn sizes(found: &FoundFailure) -> String {
-    let words = |failing: &crate::campaign::soak::program::Failing| {
+    let words = |failing: &bench_test::search::Failing| {
         let nodes = count(failing.trial.settings.node_count, "node");
         // A crash ends the run before they are counted.
         if failing.failure.is_crash() {
@@ -221,14 +221,13 @@ fn sizes(found: &FoundFailure) -> String {
 
 #[cfg(test)]
 mod tests {
-    use clap::Args as _;
-    use clap::FromArgMatches as _;
+    use clap::{Args as _, FromArgMatches as _};
+    use bench_test::search::Trial;
+    use bench_test::options::usage::PROGRAM;
+    use bench_harness::settings::LatencyDistribution;
 
     use super::*;
-    use crate::campaign::soak::program::Trial;
     use crate::cli::test::TestArgs;
-    use crate::spec::command::PROGRAM;
-    use crate::spec::settings::LatencyDistribution;
 
     fn searched(flags: &str) -> Search {
         let command = SoakArgs::augment_args(clap::Command::new("soak"));

@@ -2,18 +2,19 @@
 
 use std::path::Path;
 
+use bench_test::errln;
 use anyhow::{Context as _, ensure};
+use bench_sweep::campaign::sweep::{CSV_FILE, Existing};
+use bench_test::options::usage::UsageError;
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::SweepSpec;
 
 use super::measure;
-use crate::campaign::sweep::{CSV_FILE, Existing};
 use crate::cli::flags::engine::EngineArgs;
 use crate::cli::flags::runs::RunArgs;
 use crate::cli::output::progress::Screen;
-use crate::cli::output::typed::Commands;
-use crate::cli::signals::{self};
-use crate::cli::usage::UsageError;
-use crate::record::RunRecord;
-use crate::spec::SweepSpec;
+use crate::cli::output::invocation::Commands;
+use crate::cli::signals;
 
 /// Executes a sweep that a command derived from another one, for its records. `None` if it was interrupted;
 /// then the user knows how to resume it. Without an output folder, nothing is kept.
@@ -35,8 +36,8 @@ pub(crate) fn measure_derived(
     let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands)?;
     if ended.stopped {
         match out {
-            Some(_) => eprintln!("interrupted; to resume:\n  {}", commands.resume),
-            None => eprintln!("interrupted; with --out DIR finished runs are saved, and can be resumed"),
+            Some(_) => errln!("interrupted; to resume:\n  {}", commands.resume),
+            None => errln!("interrupted; with --out DIR finished runs are saved, and can be resumed"),
         }
         return Ok(None);
     }

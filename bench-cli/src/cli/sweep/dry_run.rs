@@ -2,11 +2,14 @@
 
 use std::process::ExitCode;
 
-use crate::campaign::sweep::{self, Options};
+use bench_test::{outln, errln};
+use bench_sweep::campaign::sweep;
+use bench_sweep::campaign::sweep::Options;
+use bench_sweep::engine::Engine;
+use bench_sweep::spec::{RunSpec, SweepSpec};
+use bench_harness::plural::count;
+
 use crate::cli::output::progress::{at_once, rounded};
-use crate::engine::Engine;
-use crate::spec::{RunSpec, SweepSpec};
-use crate::terminal::count;
 
 /// Prints the commands of a sweep: of the runs that are `left`, or of all.
 pub(super) fn print_plan(
@@ -17,7 +20,7 @@ pub(super) fn print_plan(
     /// Nobody reads the commands of more runs.
     const MOST: usize = 1000;
     if left.as_ref().is_some_and(Vec::is_empty) {
-        eprintln!("all runs are done already; nothing was done");
+        errln!("all runs are done already; nothing was done");
         return Ok(ExitCode::SUCCESS);
     }
     let (runs, all) = match (left, options.shard) {
@@ -29,8 +32,8 @@ pub(super) fn print_plan(
     let commands = sweep::commands(spec, &runs, options)?;
     for ((name, command), run) in commands.iter().zip(&runs) {
         match command {
-            Some(command) => println!("{command}"),
-            None => println!("{name}: inside bench-cli, with the seed {}", run.seed.unwrap_or_default()),
+            Some(command) => outln!("{command}"),
+            None => outln!("{name}: inside bench-cli, with the seed {}", run.seed.unwrap_or_default()),
         }
     }
     let engine = Engine::new(spec.engine, &options.programs)?;
@@ -45,12 +48,12 @@ pub(super) fn print_plan(
     };
     let duration = jobs.duration(all, each);
     if let Some(sampled) = spec.sampled() {
-        eprintln!("sample: {sampled}");
+        errln!("sample: {sampled}");
     }
     if runs.len() < all {
-        eprintln!("these are the first {} runs", runs.len());
+        errln!("these are the first {} runs", runs.len());
     }
-    eprintln!(
+    errln!(
         "{}, {}, would take about {}; nothing was done",
         count(all, "run"),
         at_once(jobs, all),

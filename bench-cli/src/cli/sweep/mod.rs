@@ -9,28 +9,33 @@ mod slurm;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use bench_test::{outln, errln};
 use anyhow::{anyhow, bail};
 use clap::Args;
+use bench_test::options::usage::random_seed;
+use bench_test::options::{settings_args, shell};
+use bench_test::options::settings_args::SettingsArgs;
+use bench_sweep::analysis::Threshold;
+use bench_sweep::campaign::sweep;
+use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Ended, Existing, Options, Recorded, folder};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::SweepSpec;
+use bench_sweep::supervise::stop::Stop;
+use bench_harness::plural::{are, count};
 
 use self::shard::ShardChoice;
 use self::slurm::ClusterArgs;
-use super::flags::description::{self, DescriptionArgs, random_seed};
+use super::flags::description;
+use super::flags::description::DescriptionArgs;
 use super::flags::display::FormatArgs;
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{PlaceArgs, RunArgs};
-use super::flags::settings::{self, SettingsArgs};
-use super::output;
+use super::{output, signals};
 use super::output::artifacts;
 use super::output::live::LiveReport;
 use super::output::progress::Screen;
-use super::output::typed::Commands;
-use super::signals::{self, INTERRUPTED};
-use crate::analysis::Threshold;
-use crate::campaign::sweep::{self, CSV_FILE, CannotResume, Ended, Existing, Options, Recorded, folder};
-use crate::record::RunRecord;
-use crate::spec::{SweepSpec, shell};
-use crate::supervise::stop::Stop;
-use crate::terminal::{are, count};
+use super::output::invocation::Commands;
+use super::signals::INTERRUPTED;
 
 /// The exit status of a sweep whose runs are all ok, but which crosses a threshold of `--fail-if`.
 const THRESHOLD_CROSSED: u8 = 3;
@@ -40,7 +45,7 @@ const SEED_OF_SHARDS: u64 = 1;
 /// Run a node with many parameter values, and compare the results
 #[derive(Clone, Debug, Args)]
 #[command(
-    mut_args(settings::with_lists),
+    mut_args(settings_args::with_lists),
     after_help = "Examples:
   bench-cli sweep --bin ./my-node --batch-timeout 100,200,400
   bench-cli sweep --bin ./gossip --param fanout=1..=5 --node-args '{fanout}'",
@@ -150,7 +155,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     let options = Options { shard, ..options };
     if args.dry_run {
         if let Some(command) = &args.build {
-            println!("{command}");
+            outln!("{command}");
         }
         sweep::validate(&spec, &options)?;
         artifacts::refuse_strangers(&directory)?;
@@ -180,7 +185,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         }
     }
     if ended.stopped {
-        eprintln!(
+        errln!(
             "interrupted: {} in {}; to resume:\n  {}",
             done(&ended),
             directory.join(CSV_FILE).display(),
@@ -212,13 +217,13 @@ fn report_crossings(thresholds: &[Threshold], records: &[RunRecord]) -> bool {
     for threshold in thresholds {
         let crossings = threshold.crossings(records);
         if crossings.is_empty() {
-            println!("passed: {threshold} holds nowhere");
+            outln!("passed: {threshold} holds nowhere");
             continue;
         }
         crossed = true;
-        println!("FAILED, since {threshold} holds:");
+        outln!("FAILED, since {threshold} holds:");
         for crossing in crossings {
-            println!("  {crossing}");
+            outln!("  {crossing}");
         }
     }
     crossed
@@ -257,7 +262,7 @@ fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
 pub(super) fn read(path: &Path) -> anyhow::Result<Recorded> {
     let sweep = Recorded::read(path)?;
     for warning in sweep.warnings() {
-        eprintln!("warning: {warning}");
+        errln!("warning: {warning}");
     }
     Ok(sweep)
 }

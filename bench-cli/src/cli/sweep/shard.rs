@@ -5,12 +5,13 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use bench_sweep::record::csv_file;
+use bench_sweep::spec::shard::Shard;
+use bench_sweep::supervise::stop::{Stop, StopSignal};
+use bench_test::output::terminal;
+use bench_harness::plural;
 
 use crate::cli::output::progress::Screen;
-use crate::record::csv_file;
-use crate::spec::shard::Shard;
-use crate::supervise::stop::{Stop, StopSignal};
-use crate::terminal;
 
 /// The value of `--shard`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,7 +117,7 @@ fn shard(variable: &str, task: u32, first: u32, count: u32) -> anyhow::Result<Sh
     index.and_then(|index| Shard::new(index, count)).with_context(|| {
         format!(
             "{variable} is {task}, but the tasks of {} are {first} to {}",
-            terminal::count(count as usize, "shard"),
+            plural::count(count as usize, "shard"),
             first + (count - 1)
         )
     })

@@ -5,24 +5,25 @@ use std::num::NonZeroU32;
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_test::{out, outln, errln};
 use anyhow::{Context as _, bail};
 use clap::Args;
+use bench_sweep::campaign::{merge, sweep};
+use bench_sweep::campaign::slurm::{script, ClusterSweep, SlurmPaths, active_jobs, client};
+use bench_sweep::campaign::slurm::script::Scripts;
+use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
+use bench_sweep::campaign::sweep::{CSV_FILE, Ended, Existing, Options, SHARDS_FOLDER, folder};
+use bench_test::options::usage::random_seed;
+use bench_sweep::record::distribution::LATENCIES_FILE;
+use bench_sweep::spec::file::SPEC_FILE;
+use bench_harness::plural::count;
 
-use super::build;
-use super::{SweepArgs, exit_status};
-use crate::campaign::merge;
-use crate::campaign::slurm::script::{self, Scripts};
-use crate::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client};
-use crate::campaign::sweep::folder::ORIGIN_FILE;
-use crate::campaign::sweep::{self, CSV_FILE, Ended, Existing, Options, SHARDS_FOLDER, folder};
-use crate::cli::flags::description::random_seed;
+use super::{build, SweepArgs, exit_status};
 use crate::cli::output::progress::Screen;
-use crate::cli::output::typed::Commands;
-use crate::cli::output::{self, artifacts};
+use crate::cli::output::invocation::Commands;
+use crate::cli::output;
+use crate::cli::output::artifacts;
 use crate::cli::signals::{DETACHING, INTERRUPTED};
-use crate::record::distribution::LATENCIES_FILE;
-use crate::spec::file::SPEC_FILE;
-use crate::terminal::count;
 
 /// The flags of clusters.
 #[derive(Clone, Debug, Args)]
@@ -105,7 +106,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     if let Some(jobs) = jobs
         && !sweep.follow(&jobs, &options, &mut screen)?
     {
-        eprintln!(
+        errln!(
             "detached; jobs {0} keep running. To attach again:\n  {1}\nTo cancel them:\n  {2}",
             jobs.shown(),
             commands.resume,
@@ -121,7 +122,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     };
     output::conclude(&ended, &directory, args.runs.extent(), &args.limits, &args.formats)?;
     if ended.stopped {
-        eprintln!(
+        errln!(
             "missing: {} of {}; to submit again:\n  {}",
             ended.planned - ended.records.len(),
             count(ended.planned, "run"),
@@ -136,19 +137,19 @@ fn print_scripts(args: &SweepArgs, options: &Options, sweep: &ClusterSweep<'_>) 
     // Without Slurm here, no job is known.
     if let Some(jobs) = active_jobs(&options.directory).ok().flatten() {
         let shown = jobs.shown();
-        eprintln!("jobs {shown} execute the sweep now; without --dry-run, bench-cli attaches to them");
+        errln!("jobs {shown} execute the sweep now; without --dry-run, bench-cli attaches to them");
         return Ok(());
     }
     let numbers = sweep.numbers();
     if numbers.is_empty() {
-        eprintln!("all runs are done already; nothing would be submitted");
+        errln!("all runs are done already; nothing would be submitted");
         return Ok(());
     }
     let scripts = scripts(args, options, sweep.shards)?;
     let layout = SlurmPaths(&options.directory);
-    print!("{}", scripts.array(&numbers));
-    println!("\n{}", scripts.merge().trim_end());
-    eprintln!(
+    out!("{}", scripts.array(&numbers));
+    outln!("\n{}", scripts.merge().trim_end());
+    errln!(
         "{} would be submitted as {} and {}; nothing was done",
         count(numbers.len(), "shard"),
         layout.array_script().display(),

@@ -7,17 +7,20 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use clap::builder::Resettable;
 use clap::{Arg, ArgAction, Parser};
+use bench_test::options::usage::random_seed;
+use bench_test::options::settings_args;
+use bench_test::options::settings_args::SettingsArgs;
+use bench_harness::results::Plots;
+use bench_test::options::engine::ClockKind;
+use bench_test::runner::{OutputKill, Spec};
+use bench_test::store::log::Verbosity;
+use bench_test::options::setting_table::Setting;
+use bench_harness::settings::{Latency, NodeCommand, Settings, node_names};
+use bench_test::text;
 
 use super::formats::TestFormat;
 use crate::cli::HELP_WIDTH;
 use crate::cli::flags::challenges;
-use crate::cli::flags::description::random_seed;
-use crate::cli::flags::settings::{self, SettingsArgs};
-use crate::harness::results::Plots;
-use crate::runner::{ClockKind, OutputKill, Spec, Verbosity};
-use crate::spec::setting::Setting;
-use crate::spec::settings::{Latency, NodeCommand, Settings, node_names};
-use crate::text;
 
 /// Test a node as `maelstrom test` does, and explain what went wrong
 ///
@@ -112,7 +115,7 @@ fn as_maelstroms(arg: Arg) -> Arg {
             arg.help("Workload, such as kafka or echo [needed without --challenge]").long_help(None)
         }
         "node_count" => arg.help("Number of nodes, named n0, n1 and so on").long_help(None),
-        _ => settings::described(arg, setting, &defaults()),
+        _ => settings_args::described(arg, setting, &defaults()),
     }
 }
 

@@ -2,20 +2,19 @@
 
 use std::time::Instant;
 
+use bench_test::{out, outln, errln, page, runner};
 use clap::ValueEnum;
 use serde_json::{Value as Json, json};
+use bench_harness::checker::Validity;
+use bench_harness::checker::counterexample::Moment;
+use bench_harness::history::History;
+use bench_test::output::markup::escape;
+use bench_test::options::engine::ClockKind;
+use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun};
+use bench_test::options::usage::PROGRAM;
+use bench_test::page::FILE;
 
-use super::{
-    CRASHED, PlannedTest, command, explained, interrupted_status, repeat_advice, with_address_notice,
-    write_page,
-};
-use crate::harness::checker::Validity;
-use crate::harness::checker::story::Moment;
-use crate::harness::history::History;
-use crate::markup::escape;
-use crate::report::run_page;
-use crate::runner::{self, ClockKind, ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun};
-use crate::spec::command::PROGRAM;
+use super::{CRASHED, PlannedTest, command, explained, interrupted_status, repeat_advice, with_address_notice, write_page};
 
 /// How a test prints its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -56,7 +55,7 @@ pub(super) fn print(tests: &[PlannedTest]) -> u8 {
         let began = Instant::now();
         let run = runner::execute(&spec, &mut |fallback| {
             if fallback.is_none() {
-                with_address_notice(|notice| eprintln!("warning: {notice}"));
+                with_address_notice(|notice| errln!("warning: {notice}"));
             }
         });
         let mut tested = Tested::new(test, &run);
@@ -84,9 +83,9 @@ pub(super) fn print(tests: &[PlannedTest]) -> u8 {
         }
     }
     if tests.iter().any(|test| test.format == TestFormat::Json) {
-        all.iter().for_each(|tested| println!("{}", tested.json()));
+        all.iter().for_each(|tested| outln!("{}", tested.json()));
     } else {
-        print!("{}", junit(&all));
+        out!("{}", junit(&all));
     }
     all.last().map_or(0, |tested| tested.status)
 }
@@ -107,7 +106,7 @@ impl Tested {
     fn describe(&mut self, test: &PlannedTest, spec: &Spec, finished: &TestedRun) {
         // The results do not depend on the page.
         if let Err(error) = write_page(spec, finished) {
-            log::warn!("{} cannot be written: {error}", run_page::FILE);
+            log::warn!("{} cannot be written: {error}", FILE);
         }
         self.status = finished.validity.exit_status();
         self.explanation = explained(spec, finished);

@@ -5,11 +5,12 @@ use std::fmt;
 use std::path::Path;
 
 use tempfile::TempDir;
+use bench_harness::checker::Validity;
+use bench_test::runner;
+use bench_test::runner::{ExecutedRun, Repetition};
+use bench_test::options::usage::PROGRAM;
 
 use super::{EarlyExit, PlannedTest, command, explained, repeat_advice, write_page};
-use crate::harness::checker::Validity;
-use crate::runner::{self, ExecutedRun, Repetition};
-use crate::spec::command::PROGRAM;
 
 /// Tests a node as `bench-cli test` does with these flags, for use in a Rust project's own tests.
 ///

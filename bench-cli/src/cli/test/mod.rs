@@ -15,30 +15,30 @@ use std::process::ExitCode;
 use std::sync::Once;
 use std::time::Duration;
 
+use bench_test::{out, outln, errln, page, runner};
 use clap::Parser as _;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use bench_harness::checker::{Validity, missing_values};
+use bench_harness::results::Plots;
+use bench_harness::settings::{WorkloadKind, Fault, Settings};
+use bench_harness::nemesis::timeline;
+use bench_harness::network::latency;
+use bench_report::plot;
+use bench_test::page::{Sent, FILE};
+use bench_test::options::engine::ClockKind;
+use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun, probe};
+use bench_test::options::usage::flags_unlike;
+use bench_test::process::orphans;
 
 pub(super) use self::flags::TestArgs;
 use self::formats::TestFormat;
 pub use self::library::{NodeFailure, test_node};
 use self::outcome::repeat_advice;
 pub(super) use self::outcome::{command, explained, write_page};
-use super::check::{self, CheckArgs};
+use super::{check, usage};
+use super::check::CheckArgs;
 use super::flags::challenges;
-use super::output::typed;
-use super::usage;
-use crate::harness::checker::{Validity, missing_values};
-use crate::harness::results::Plots;
-use crate::harness::workload::WorkloadKind;
-use crate::harness::{injected, latency};
-use crate::plot;
-use crate::report::run_page::{self, Sent};
-use crate::runner::{
-    self, ClockKind, ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun, probe,
-};
-use crate::spec::command::flags_unlike;
-use crate::spec::settings::{Fault, Settings};
-use crate::supervise::orphans;
+use super::output::invocation;
 
 /// The exit status for arguments that cannot be used.
 const BAD_ARGUMENTS: u8 = 254;
@@ -53,7 +53,7 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
         Ok(tests) => formats::print(&tests),
         Err(EarlyExit { text, status }) => {
             // Maelstrom prints errors on stdout, too.
-            print!("{text}");
+            out!("{text}");
             status
         }
     })
@@ -158,20 +158,20 @@ fn show(tests: &[PlannedTest]) -> u8 {
     if !orphans::is_marked()
         && let Some(message) = orphans::end(directory)
     {
-        eprintln!("{message}");
+        errln!("{message}");
     }
     let mut verdict = None;
     for (number, test) in (1..).zip(tests) {
         if let Some((_, flags)) = test.challenge.filter(|_| tests.len() > 1) {
-            println!("Run {number} of {}: {flags}", tests.len());
+            outln!("Run {number} of {}: {flags}", tests.len());
         }
         for spec in test.runs() {
             let run = execute(&spec);
             match show_run(&run) {
                 Ok(finished) => match test.verdict(finished) {
                     Some((false, words)) => {
-                        let interrupted = show_repeat(&run, &test.command(&run.spec, &typed::program()));
-                        println!("\n{words}");
+                        let interrupted = show_repeat(&run, &test.command(&run.spec, &invocation::program()));
+                        outln!("\n{words}");
                         return interrupted.unwrap_or(Validity::Invalid.exit_status());
                     }
                     passed => verdict = passed,
@@ -181,7 +181,7 @@ fn show(tests: &[PlannedTest]) -> u8 {
                     let is_nodes =
                         [Validity::Invalid.exit_status(), Validity::Unknown.exit_status(), CRASHED];
                     if let Some((name, _)) = test.challenge.filter(|_| is_nodes.contains(&status)) {
-                        println!("\nChallenge {name} is not passed.");
+                        outln!("\nChallenge {name} is not passed.");
                     }
                     return status;
                 }
@@ -189,7 +189,7 @@ fn show(tests: &[PlannedTest]) -> u8 {
         }
     }
     if let Some((_, words)) = verdict {
-        println!("\n{words}");
+        outln!("\n{words}");
     }
     0
 }
@@ -202,10 +202,10 @@ fn execute(spec: &Spec) -> ExecutedRun {
     runner::execute(spec, &mut |fallback| {
         spinner.finish_and_clear();
         if let Some(reason) = fallback {
-            return println!("Nodes run in real time, since {reason}");
+            return outln!("Nodes run in real time, since {reason}");
         }
-        println!("Nodes run in simulated time, seed {seed}. With --real-time, they run in real time.");
-        with_address_notice(|notice| println!("WARN {notice}"));
+        outln!("Nodes run in simulated time, seed {seed}. With --real-time, they run in real time.");
+        with_address_notice(|notice| outln!("WARN {notice}"));
     })
 }
 
@@ -232,7 +232,7 @@ pub(super) fn show_repeat(run: &ExecutedRun, command: &str) -> Option<u8> {
     let spinner = spinner("Checking that the seed repeats this run");
     let repetition = run.check_repetition();
     spinner.finish_and_clear();
-    println!("\n{}", repeat_advice(repetition, command));
+    outln!("\n{}", repeat_advice(repetition, command));
     interrupted_status(repetition)
 }
 
@@ -249,11 +249,11 @@ fn interrupted_status(repetition: Repetition) -> Option<u8> {
 fn show_run(run: &ExecutedRun) -> Result<&TestedRun, u8> {
     let spec = &run.spec;
     let mut interrupted = None;
-    let mut repeat = || interrupted = show_repeat(run, &command(spec, &typed::program()));
+    let mut repeat = || interrupted = show_repeat(run, &command(spec, &invocation::program()));
     let finished = match &run.result {
         Ok(finished) => finished,
         Err(RunError::Interrupted(signal)) => {
-            println!(
+            outln!(
                 "Interrupted; the nodes were killed. The operations until then are checked without last reads:"
             );
             // A sweep that is stopped does not ask.
@@ -263,9 +263,9 @@ fn show_run(run: &ExecutedRun) -> Result<&TestedRun, u8> {
                     ..CheckArgs::default()
                 })
             {
-                println!("WARN {error:#}");
+                outln!("WARN {error:#}");
             }
-            println!("\nThe run was interrupted, so what seems lost may only have been on its way.");
+            outln!("\nThe run was interrupted, so what seems lost may only have been on its way.");
             // As shells report it.
             return Err(128 + signal.as_raw() as u8);
         }
@@ -278,7 +278,7 @@ fn show_run(run: &ExecutedRun) -> Result<&TestedRun, u8> {
                     None
                 }
             };
-            println!("The run broke: {}", advice.unwrap_or_else(|| error.to_string()));
+            outln!("The run broke: {}", advice.unwrap_or_else(|| error.to_string()));
             return Err(interrupted.unwrap_or(if error.is_runners() { FAILED_STATUS } else { CRASHED }));
         }
     };
@@ -291,7 +291,7 @@ fn show_run(run: &ExecutedRun) -> Result<&TestedRun, u8> {
     if finished.validity != Validity::Valid {
         repeat();
     }
-    println!("\n\n{verdict}");
+    outln!("\n\n{verdict}");
     match finished.validity {
         Validity::Valid => Ok(finished),
         other => Err(interrupted.unwrap_or(other.exit_status())),
@@ -304,45 +304,45 @@ fn show_results(spec: &Spec, finished: &TestedRun) {
         && let Err(error) =
             plot::store::write(&finished.history, spec.settings.workload.name(), &finished.directory)
     {
-        println!("WARN There are no plots of this run: {error:#}");
+        outln!("WARN There are no plots of this run: {error:#}");
     }
-    println!("{}", outcome::on_screen(&finished.results.pretty(), &finished.directory));
+    outln!("{}", outcome::on_screen(&finished.results.pretty(), &finished.directory));
     let chatter = outcome::chatter(spec, finished).unwrap_or_default();
     for paragraph in outcome::problems(finished, &chatter) {
-        println!("\n{paragraph}");
+        outln!("\n{paragraph}");
     }
     match write_page(spec, finished) {
-        Ok(path) => println!("\nMessage by message: {}", path.display()),
-        Err(error) => println!("\nWARN {} cannot be written: {error}", run_page::FILE),
+        Ok(path) => outln!("\nMessage by message: {}", path.display()),
+        Err(error) => outln!("\nWARN {} cannot be written: {error}", FILE),
     }
     let sent = Sent::of(&finished.history, &finished.journal).in_words();
     if spec.settings.workload == WorkloadKind::Broadcast && !sent.is_empty() {
-        println!("\n{}", sent.trim_end());
+        outln!("\n{}", sent.trim_end());
     }
     if finished.validity == Validity::Valid
         && spec.settings.workload == WorkloadKind::Broadcast
         && let Some(missing) =
             missing_values(&finished.history, spec.settings.client_count(), spec.settings.node_count)
     {
-        println!("\nWARN Values were lost, which Maelstrom's checker lets pass: {missing}.");
+        outln!("\nWARN Values were lost, which Maelstrom's checker lets pass: {missing}.");
     } else if finished.validity == Validity::Valid
         && challenges::never_exchanged(spec.settings.workload, spec.names.len(), &finished.results)
     {
-        println!(
+        outln!(
             "\nWARN No node sent a message to another one, so each knows only what its own clients wrote. The checker \
              lets that pass."
         );
     }
     if let Some(kill) = &spec.output_kill
-        && injected::periods(&finished.history).iter().all(|period| period.fault != Fault::Kill)
+        && timeline::periods(&finished.history).iter().all(|period| period.fault != Fault::Kill)
     {
-        println!("\nWARN {} was not killed: it made no more than {} outputs.", kill.node, kill.outputs);
+        outln!("\nWARN {} was not killed: it made no more than {} outputs.", kill.node, kill.outputs);
     }
     // Nodes that send too much make the machine busy.
     if chatter.is_empty()
         && let Some(warning) = finished.lateness.warning(spec.settings.latency.mean)
     {
-        println!("\n{warning}");
+        outln!("\n{warning}");
     }
 }
 

@@ -6,16 +6,17 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use bench_harness::edn::Value;
+use bench_test::{explain, page};
+use bench_test::page::{RunPage, Sent, FILE};
+use bench_test::options::engine::ClockKind;
+use bench_test::runner::{Repetition, Spec, TestedRun, message_storm};
+use bench_test::options::usage::{PROGRAM, flags_unlike, BATCH_TIMEOUT_VARIABLE};
+use bench_harness::settings::{Settings, node_names};
+use bench_test::options::shell;
+use bench_test::output::{terminal, wrap};
+
 use super::settings_of;
-use crate::edn::Value;
-use crate::report::explanation;
-use crate::report::run_page::{self, RunPage, Sent};
-use crate::runner::{ClockKind, Repetition, Spec, TestedRun, endless};
-use crate::spec::command::{PROGRAM, flags_unlike};
-use crate::spec::run::BATCH_TIMEOUT_VARIABLE;
-use crate::spec::settings::{Settings, node_names};
-use crate::spec::shell;
-use crate::{terminal, wrap};
 
 /// All that is wrong with a run, in words; empty if nothing is.
 pub fn explained(spec: &Spec, finished: &TestedRun) -> String {
@@ -24,8 +25,8 @@ pub fn explained(spec: &Spec, finished: &TestedRun) -> String {
 
 /// What went wrong in a run, in words: causes first. `chatter` is the warning about too many messages.
 pub fn problems(finished: &TestedRun, chatter: &str) -> Vec<String> {
-    let explained = explanation::text(&finished.history, &finished.stories, Some(&finished.journal));
-    let causes = [chatter, &finished.cause].map(|text| wrap::message(text, explanation::width()));
+    let explained = explain::text(&finished.history, &finished.stories, Some(&finished.journal));
+    let causes = [chatter, &finished.cause].map(|text| wrap::message(text, explain::width()));
     let all = causes.into_iter().chain([explained, complaints(finished)]);
     let all = all.chain([finished.diagnosis.trim_end().to_owned()]).chain(finished.overlooked.clone());
     all.filter(|paragraph| !paragraph.is_empty()).collect()
@@ -87,7 +88,7 @@ pub fn chatter(spec: &Spec, finished: &TestedRun) -> Option<String> {
 
 /// A warning for nodes that send far more messages than any algorithm needs.
 fn endless_gossip(results: &Value, nodes: usize) -> Option<String> {
-    let (flooding, most) = (endless::flooding(nodes), endless::most_per_operation(nodes));
+    let (flooding, most) = (message_storm::flooding(nodes), message_storm::most_per_operation(nodes));
     let messages = results.at(&[":net", ":servers", ":msgs-per-op"])?.as_float()?;
     (messages > most as f64).then(|| {
         format!(
@@ -114,7 +115,7 @@ pub fn write_page(spec: &Spec, finished: &TestedRun) -> io::Result<PathBuf> {
     for (name, content) in page.files() {
         std::fs::write(finished.directory.join(name), content)?;
     }
-    Ok(finished.directory.join(run_page::FILE))
+    Ok(finished.directory.join(FILE))
 }
 
 /// The results as far as people read them on a terminal. Elsewhere they are whole, as Maelstrom's.
@@ -183,7 +184,7 @@ pub(super) fn command_of(challenge: Option<(&str, &str)>, spec: &Spec, program: 
 
 #[cfg(test)]
 mod tests {
-    use super::super::flags::tests::parsed;
+    use crate::cli::test::flags::tests::parsed;
     use super::*;
 
     #[test]
@@ -202,7 +203,7 @@ mod tests {
     #[test]
     fn messages_without_end_are_warned_of() {
         let results = |messages: u32| {
-            crate::edn::parse(&format!("{{:net {{:servers {{:msgs-per-op {messages}.5}}}}}}"))
+            bench_harness::edn::parse(&format!("{{:net {{:servers {{:msgs-per-op {messages}.5}}}}}}"))
                 .expect("results")
         };
         assert_eq!(endless_gossip(&results(600), 25), None);

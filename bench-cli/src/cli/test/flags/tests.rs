@@ -1,7 +1,6 @@
+use bench_harness::settings::{Availability, Concurrency, Faults, LatencyDistribution, MessageFaults, Nemesis, Topology};
+
 use super::*;
-use crate::spec::settings::{
-    Availability, Concurrency, Faults, LatencyDistribution, MessageFaults, Nemesis, Topology,
-};
 
 pub fn parsed(line: &str) -> Result<Spec, String> {
     let words = std::iter::once("test").chain(line.split_whitespace());

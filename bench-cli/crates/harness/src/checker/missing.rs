@@ -1,0 +1,146 @@
+//! Which node lacks which values at the end of a run, in words for the author of the node.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashSet;
+
+use crate::history::{Element, History, Kind, OpValue, Process};
+use crate::plural::count;
+
+/// How many values, and how many nodes, are named.
+const SHOWN_VALUES: usize = 5;
+const SHOWN_NODES: usize = 2;
+
+/// A sentence on the nodes that lacked values in their final reads: which, how many, and when those were
+/// broadcast. `None` if none lacked any, or there were no final reads.
+///
+/// A value counts if its broadcast was acknowledged or if it is in some final read. `clients` and `nodes` are
+/// the numbers of both: client `c` asks node `c` modulo `nodes`, under process numbers that are `c` modulo
+/// `clients`.
+pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option<String> {
+    let mut seen: BTreeMap<usize, FxHashSet<Element>> = BTreeMap::new();
+    for event in history.events().iter().filter(|event| event.is_final && event.kind == Kind::Ok) {
+        let Process::Client(process) = event.process else { continue };
+        let values = seen.entry(process as usize % clients.max(1) % nodes.max(1)).or_default();
+        if let OpValue::Read(read) = event.value {
+            values.extend(history.values(read));
+        }
+    }
+    let known: FxHashSet<Element> =
+        super::acknowledged(history).chain(seen.values().flatten().copied()).collect();
+    let broadcasts: Vec<(u64, Element)> = history
+        .events()
+        .iter()
+        .filter_map(|event| match event.value {
+            OpValue::Element(value) if event.kind == Kind::Invoke => Some((event.time, value)),
+            _ => None,
+        })
+        .filter(|(_, value)| known.contains(value))
+        .collect();
+    // Each node with the broadcasts whose values it lacks.
+    let lacked = |own: &FxHashSet<Element>| -> Vec<usize> {
+        (0..broadcasts.len()).filter(|&place| !own.contains(&broadcasts[place].1)).collect()
+    };
+    let mut gaps: Vec<(usize, Vec<usize>)> = seen.iter().map(|(node, own)| (*node, lacked(own))).collect();
+    gaps.retain(|(_, lacked)| !lacked.is_empty());
+    gaps.sort_by_key(|(_, lacked)| Reverse(lacked.len()));
+    let shown = gaps.iter().take(SHOWN_NODES).map(|(node, lacked)| {
+        let seconds = |place: usize| format!("{:.1}", broadcasts[place].0 as f64 / 1e9);
+        let (first, last) = (lacked[0], lacked[lacked.len() - 1]);
+        let when = match (seconds(first), seconds(last)) {
+            (first, last) if first == last => format!("at {first} s"),
+            (first, _) if last + 1 == broadcasts.len() => format!("from {first} s on"),
+            (first, last) => format!("from {first} to {last} s"),
+        };
+        let values =
+            lacked.iter().take(SHOWN_VALUES).map(|&place| history.edn(broadcasts[place].1).to_string());
+        let more = (lacked.len() > SHOWN_VALUES).then(|| "…".to_owned());
+        let values = values.chain(more).collect::<Vec<_>>().join(", ");
+        let all = count(broadcasts.len(), "value");
+        format!("n{node} lacks {} of {all}, broadcast {when} ({values})", lacked.len())
+    });
+    let others = match gaps.len().saturating_sub(SHOWN_NODES) {
+        0 => None,
+        1 => Some("1 other node lacks values, too".to_owned()),
+        others => Some(format!("{others} other nodes lack values, too")),
+    };
+    let sentences: Vec<String> = shown.chain(others).collect();
+    (!sentences.is_empty()).then(|| sentences.join("; "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history;
+
+    /// A history in which values 0, 1, … are broadcast a second apart, and each node's final read has some.
+    fn history(values: usize, finals: &[&[usize]]) -> History {
+        let mut text = String::new();
+        let mut index = 0;
+        let mut line = |time: usize, kind: &str, process: usize, function: &str, value: &str, more: &str| {
+            text.push_str(&format!(
+                "{{:index {index}, :time {time}, :type :{kind}, :process {process}, :f :{function}, :value {value}{more}}}\n"
+            ));
+            index += 1;
+        };
+        for value in 0..values {
+            let shown = value.to_string();
+            line(value * 1_000_000_000, "invoke", 0, "broadcast", &shown, "");
+            line(value * 1_000_000_000 + 1, "ok", 0, "broadcast", &shown, "");
+        }
+        for (process, values) in finals.iter().enumerate() {
+            let values: Vec<String> = values.iter().map(usize::to_string).collect();
+            line(100_000_000_000, "invoke", process, "read", "nil", ", :final? true");
+            line(
+                100_000_000_001,
+                "ok",
+                process,
+                "read",
+                &format!("[{}]", values.join(" ")),
+                ", :final? true",
+            );
+        }
+        history::file::read_edn(&text).unwrap()
+    }
+
+    #[test]
+    fn the_nodes_that_lack_values_are_named_with_the_times() {
+        let all: Vec<usize> = (0..10).collect();
+        let said = |finals: &[&[usize]]| missing_values(&history(10, finals), finals.len(), finals.len());
+        assert_eq!(said(&[&all, &all]), None);
+        assert_eq!(said(&[]), None);
+        assert_eq!(
+            said(&[&all, &all[..7]]).unwrap(),
+            "n1 lacks 3 of 10 values, broadcast from 7.0 s on (7, 8, 9)"
+        );
+        assert_eq!(
+            said(&[&all, &[0, 1, 4, 5, 6, 7, 8, 9]]).unwrap(),
+            "n1 lacks 2 of 10 values, broadcast from 2.0 to 3.0 s (2, 3)"
+        );
+        let without =
+            |missing: usize| all.iter().copied().filter(|&value| value != missing).collect::<Vec<_>>();
+        for (missing, when) in [(2, "2.0 s (2)"), (9, "9.0 s (9)")] {
+            assert_eq!(
+                said(&[&all, &without(missing)]).unwrap(),
+                format!("n1 lacks 1 of 10 values, broadcast at {when}")
+            );
+        }
+        assert_eq!(
+            said(&[&all[..9], &[], &all[..1], &all[..9]]).unwrap(),
+            "n1 lacks 10 of 10 values, broadcast from 0.0 s on (0, 1, 2, 3, 4, …); \
+             n2 lacks 9 of 10 values, broadcast from 1.0 s on (1, 2, 3, 4, 5, …); 2 other nodes lack values, too"
+        );
+    }
+
+    #[test]
+    fn a_crashed_client_asks_the_same_node_under_another_number() {
+        let all: Vec<usize> = (0..3).collect();
+        let finals: [&[usize]; 4] = [&all, &all, &all, &all[..2]];
+        // Processes 2 and 3 are the clients 0 and 1 again.
+        let said = missing_values(&history(3, &finals), 2, 2);
+        assert_eq!(said, None, "an earlier read had all");
+        let finals: [&[usize]; 4] = [&all, &all[..2], &all, &all[..2]];
+        assert!(missing_values(&history(3, &finals), 2, 2).unwrap().starts_with("n1 lacks 1 of 3 values"));
+    }
+}

@@ -1,0 +1,107 @@
+//! The story of a value that nodes of a set have lost.
+
+use std::fmt::Display;
+
+use super::set_full::SetFull;
+use super::counterexample::{Diagram, Moment, Story, ValueRow, list};
+use super::validity::Validity;
+use crate::history::{Element, History, Kind, OpValue, Process};
+use crate::function::Function;
+use crate::json;
+use crate::plural::count;
+
+/// The last read of a node.
+struct LastRead {
+    node: String,
+    index: u32,
+    values: Vec<Element>,
+}
+
+/// The story of the first lost value, if there is one.
+pub(super) fn of(history: &History, set: &SetFull) -> Option<Story> {
+    if set.validity == Validity::Valid {
+        return None;
+    }
+    // A node may drop a value that it has neither acknowledged nor shown.
+    let known = super::known_to_clients(history);
+    let missing = set.lost.iter().chain(&set.never_read).copied();
+    let missing: Vec<Element> = missing.filter(|value| known.contains(value)).collect();
+    let &value = missing.first()?;
+    let named = history.edn(value).to_string();
+    let reads = last_reads(history);
+    let (having, lacking): (Vec<&LastRead>, Vec<&LastRead>) =
+        reads.iter().partition(|read| read.values.contains(&value));
+    if lacking.is_empty() {
+        // No read succeeded, which is another story.
+        return None;
+    }
+    let names = |reads: &[&LastRead]| list(reads.iter().map(|read| &read.node));
+    let events = || (0..).zip(history.events());
+    let adds = || events().filter(|(_, event)| event.value == OpValue::Element(value));
+    let (index, added) = adds().max_by_key(|(_, event)| event.kind == Kind::Ok)?;
+    if lacking.iter().all(|read| history.event(read.index).invocation < index) {
+        // Nobody looked for it afterwards.
+        return None;
+    }
+    let origin = history.node_of(added.process);
+    let add = Moment::new(history, index, format!("{} {named}", added.function.name()), "ok");
+    let read = |read: &&LastRead, what: &str| {
+        Moment::new(
+            history,
+            read.index,
+            "read",
+            format!("{}, {what} {named}", count(read.values.len(), "value")),
+        )
+    };
+    let name = match () {
+        () if added.kind != Kind::Ok => "lost-after-a-read",
+        () if having.is_empty() && lacking.iter().any(|read| read.node == origin) => "lost-at-its-origin",
+        () if having.iter().all(|read| read.node == origin) => "lost-elsewhere",
+        () => "lost-by-some",
+    };
+    let details: [(&str, &dyn Display); 4] =
+        [("node", &origin), ("value", &named), ("lacking", &names(&lacking)), ("having", &names(&having))];
+    let lacked = lacking.iter().take(2).map(|lacking| read(lacking, "without"));
+    let had = having.iter().take(1).map(|having| read(having, "with"));
+    let moments = std::iter::once(add).chain(lacked).chain(had).collect();
+    Some(Story {
+        others: missing.len() - 1,
+        picture: picture(history, &missing, &reads),
+        subjects: vec![json::from_edn(&history.edn(value))],
+        lacking: lacking.iter().map(|read| read.index).collect(),
+        ..Story::new(name, &details, moments)
+    })
+}
+
+/// The last read of each node, in the nodes' order.
+fn last_reads(history: &History) -> Vec<LastRead> {
+    let mut reads: Vec<LastRead> = Vec::new();
+    for (index, event) in history.events().iter().enumerate().rev() {
+        if event.kind != Kind::Ok || event.function != Function::Read || event.process == Process::Nemesis {
+            continue;
+        }
+        let node = history.node_of(event.process);
+        if reads.iter().all(|read| read.node != node) {
+            let values = if let OpValue::Read(read) = event.value { history.values(read) } else { &[] };
+            let index = index as u32;
+            reads.push(LastRead { node: node.into_owned(), index, values: values.to_vec() });
+        }
+    }
+    let place = |read: &LastRead| history.node_named(&read.node);
+    reads.sort_by(|one, other| (place(one), &one.node).cmp(&(place(other), &other.node)));
+    reads
+}
+
+/// Which node lacks which of the first missing values.
+fn picture(history: &History, missing: &[Element], reads: &[LastRead]) -> Diagram {
+    const SHOWN: usize = 8;
+    let missing = &missing[..missing.len().min(SHOWN)];
+    let row = |read: &LastRead| {
+        let cell = |value| if read.values.contains(value) { ("✓", false) } else { ("missing", true) };
+        let values = missing.iter().map(cell).map(|(text, is_missing)| (text.to_owned(), is_missing));
+        ValueRow { name: read.node.clone(), values: values.collect() }
+    };
+    let values = missing.iter().map(|&value| (history.edn(value).to_string(), false)).collect();
+    let header = ValueRow { name: "value".to_owned(), values };
+    Diagram::Rows(std::iter::once(header).chain(reads.iter().map(row)).collect())
+}

@@ -1,0 +1,348 @@
+//! The generator of operations and faults: the next one, its time, and the end of the main phase.
+//!
+//! The intervals between clients' operations, and between the nemesis's, are uniform from zero to twice their
+//! mean. Each is counted from the actual dispatch of the previous operation, which is a little late
+//! ([`crate::network::delays::DISPATCH_LATENESS`]). So the real rate is about 3 % below a configured 100
+//! op/s, and 9 % below 1,000 op/s. The first operation or fault starts the time limit. The phase ends when
+//! the next possible one would be at or after the limit.
+
+use std::cmp::Ordering;
+use std::time::Duration;
+
+use node::Time;
+
+use crate::network::delays::{DISPATCH_LATENESS, dispatch_lateness_share};
+use crate::nemesis::partition::PartitionKind;
+use crate::rng_streams::{Purpose, RngStream};
+use crate::nemesis::targets::Targets;
+use crate::settings::{Fault, Settings};
+
+/// The next thing to do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Due {
+    /// A free client performs the workload's next operation.
+    Operate,
+    /// The nemesis cuts links.
+    StartPartition(PartitionKind),
+    /// The nemesis heals the network.
+    StopPartition,
+    /// The nemesis kills nodes.
+    Kill(Targets),
+    /// The nemesis starts all nodes that do not run.
+    Start,
+    /// The nemesis stops nodes.
+    Pause(Targets),
+    /// The nemesis resumes all stopped nodes.
+    Resume,
+    /// Nothing before this time.
+    Wait(Time),
+    /// Nothing before a client or the nemesis is free.
+    Blocked,
+    /// The main phase is over.
+    Exhausted,
+}
+
+/// The generator of a run's main phase.
+#[derive(Debug)]
+pub struct Generator {
+    clients: Stagger,
+    partitions: Stagger,
+    processes: Stagger,
+    time_limit: Duration,
+    cutoff: Option<Time>,
+    /// The random numbers for operations and their times.
+    pub(super) rng: RngStream,
+    /// Those for partitions.
+    pub(super) nemesis_rng: RngStream,
+    /// Those for processes that are killed or stopped.
+    pub(super) process_rng: RngStream,
+    dispatch_rng: RngStream,
+    lateness_share: f64,
+    /// All clients were busy, so that the next operation waits for one of them and not for its time. The
+    /// first operation has no time to wait for.
+    blocked: bool,
+    partitioned: bool,
+    /// How many operations clients may still perform.
+    operations_left: Option<u64>,
+    /// The kinds of fault that processes suffer, each with whether its end comes next.
+    process_faults: Vec<(Fault, bool)>,
+}
+
+/// A sequence of points in time.
+#[derive(Debug)]
+struct Stagger {
+    /// The longest interval, in nanoseconds.
+    widest: u64,
+    /// [`Time::NEVER`] if there is none.
+    next: Time,
+}
+
+impl Stagger {
+    /// No points at all.
+    const NONE: Stagger = Stagger { widest: 0, next: Time::NEVER };
+
+    /// Points that follow each other after `mean_seconds` on average. The first is at once.
+    fn new(mean_seconds: f64) -> Stagger {
+        /// 73 years, so that no interval reaches [`Time::NEVER`].
+        const WIDEST: u64 = u64::MAX / 8;
+        Stagger { widest: ((2.0 * mean_seconds * 1e9) as u64).min(WIDEST), next: Time::ZERO }
+    }
+
+    /// Sets the next point, counted from `from`.
+    fn advance(&mut self, from: Time, rng: &mut RngStream) {
+        self.next = Time::from_nanos(from.as_nanos() + rng.below(self.widest));
+    }
+}
+
+impl Generator {
+    /// The generator for these settings and this seed.
+    pub fn new(settings: &Settings, seed: u64) -> Generator {
+        let interval = settings.nemesis.interval.as_secs_f64();
+        let faults = settings.nemesis.faults;
+        let process_faults: Vec<(Fault, bool)> =
+            faults.without(Fault::Partition).kinds().map(|kind| (kind, false)).collect();
+        let stagger = |exists: bool, mean| if exists { Stagger::new(mean) } else { Stagger::NONE };
+        Generator {
+            clients: stagger(settings.rate > 0.0, 1.0 / settings.rate),
+            partitions: stagger(faults.contains(Fault::Partition), interval),
+            processes: stagger(!process_faults.is_empty(), interval),
+            time_limit: settings.time_limit,
+            cutoff: None,
+            rng: RngStream::new(seed, Purpose::Generator),
+            nemesis_rng: RngStream::new(seed, Purpose::Nemesis),
+            process_rng: RngStream::new(seed, Purpose::ProcessFaults),
+            dispatch_rng: RngStream::new(seed, Purpose::Dispatch),
+            lateness_share: dispatch_lateness_share(settings.rate),
+            blocked: true,
+            partitioned: false,
+            operations_left: None,
+            process_faults,
+        }
+    }
+
+    /// Ends the clients' operations after so many, if the time limit does not.
+    pub fn limit_operations(&mut self, most: u64) {
+        self.operations_left = Some(most);
+        if most == 0 {
+            self.clients = Stagger::NONE;
+        }
+    }
+
+    /// Starts the time limit if nothing has, which is necessary if there are no operations (a rate of zero).
+    /// Returns its end.
+    pub fn start_limit(&mut self, now: Time) -> Time {
+        *self.cutoff.get_or_insert_with(|| now + self.time_limit)
+    }
+
+    /// Whether clients have anything to do before the final reads.
+    pub fn has_operations(&self) -> bool {
+        self.clients.next != Time::NEVER
+    }
+
+    /// The next step. A step that is due now counts as done: the caller must do it.
+    pub fn step(&mut self, now: Time, client_is_free: bool, nemesis_is_free: bool) -> Due {
+        self.blocked |= !client_is_free;
+        let client = if client_is_free { self.clients.next.max(now) } else { Time::NEVER };
+        let fault = self.partitions.next.min(self.processes.next);
+        let nemesis = if nemesis_is_free { fault.max(now) } else { Time::NEVER };
+        let at = client.min(nemesis);
+        if at == Time::NEVER {
+            let is_waiting = self.has_operations() || !nemesis_is_free;
+            return if is_waiting { Due::Blocked } else { Due::Exhausted };
+        }
+        let is_nemesis = match nemesis.cmp(&client) {
+            Ordering::Less => true,
+            // One of the two at random.
+            Ordering::Equal => self.rng.below(2) == 1,
+            Ordering::Greater => false,
+        };
+        if at >= self.start_limit(at) {
+            // Whoever is busy now may have something to do before the limit.
+            return if client_is_free && nemesis_is_free { Due::Exhausted } else { Due::Blocked };
+        }
+        if at > now {
+            return Due::Wait(at);
+        }
+        match is_nemesis {
+            false => self.take_operation(now),
+            true if self.partitions.next <= now => self.take_partition(now),
+            true => self.take_process_fault(now),
+        }
+    }
+
+    fn take_operation(&mut self, now: Time) -> Due {
+        // The driver's own lateness is not part of the model. Unless the operation had to wait for a client,
+        // the next interval is counted from this operation's planned time.
+        let from = if self.blocked { now } else { self.clients.next };
+        let late = DISPATCH_LATENESS.nanos(&mut self.dispatch_rng) as f64 * self.lateness_share;
+        self.clients.advance(Time::from_nanos(from.as_nanos() + late as u64), &mut self.rng);
+        self.blocked = false;
+        if let Some(left) = self.operations_left {
+            self.limit_operations(left - 1);
+        }
+        Due::Operate
+    }
+
+    fn take_partition(&mut self, now: Time) -> Due {
+        self.partitions.advance(now, &mut self.nemesis_rng);
+        self.partitioned = !self.partitioned;
+        if self.partitioned {
+            Due::StartPartition(PartitionKind::ALL[self.nemesis_rng.index(PartitionKind::ALL.len())])
+        } else {
+            Due::StopPartition
+        }
+    }
+
+    /// One of the kinds at random; each begins and ends in turn.
+    fn take_process_fault(&mut self, now: Time) -> Due {
+        self.processes.advance(now, &mut self.process_rng);
+        let kind = self.process_rng.index(self.process_faults.len());
+        let (fault, ends) = &mut self.process_faults[kind];
+        let ends = std::mem::replace(ends, !*ends);
+        let mut targets = || Targets::ALL[self.process_rng.index(Targets::ALL.len())];
+        match (*fault, ends) {
+            (Fault::Pause, false) => Due::Pause(targets()),
+            (Fault::Pause, true) => Due::Resume,
+            (_, false) => Due::Kill(targets()),
+            (_, true) => Due::Start,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::{Faults, Nemesis};
+
+    fn seconds(s: u64) -> Duration {
+        Duration::from_secs(s)
+    }
+
+    /// All steps, each with its time, if a client is always free.
+    fn steps(settings: &Settings, start: Time) -> Vec<(Time, Due)> {
+        let mut generator = Generator::new(settings, 9);
+        let (mut now, mut all) = (start, Vec::new());
+        loop {
+            match generator.step(now, true, true) {
+                Due::Wait(at) => now = at,
+                Due::Exhausted => return all,
+                step => all.push((now, step)),
+            }
+        }
+    }
+
+    #[test]
+    fn operations_come_at_the_rate_until_the_limit() {
+        let start = Time::from_nanos(123);
+        let steps = steps(&Settings::default(), start);
+        assert_eq!(steps[0].0, start, "the first operation does not wait");
+        // 2,000 less what late dispatch costs.
+        assert!((1870..2010).contains(&steps.len()), "{}", steps.len());
+        let last = steps.last().expect("there are steps").0;
+        assert!(last < start + seconds(20) && last > start + seconds(19));
+        let gaps: Vec<Duration> =
+            steps.windows(2).map(|pair| pair[1].0.saturating_since(pair[0].0)).collect();
+        assert!(gaps.iter().all(|&gap| gap < Duration::from_millis(40)));
+        let mean = gaps.iter().sum::<Duration>().as_secs_f64() / gaps.len() as f64;
+        assert!((0.0098..0.0108).contains(&mean), "{mean} s");
+    }
+
+    #[test]
+    fn a_high_rate_issues_as_many_operations_as_in_published_runs() {
+        let settings = Settings { rate: 1_000.0, time_limit: seconds(30), ..Settings::default() };
+        let count = steps(&settings, Time::ZERO).len();
+        assert!((24_838..=28_203).contains(&count), "{count}");
+    }
+
+    #[test]
+    fn partitions_start_and_stop_in_turn_at_their_own_pace() {
+        let nemesis = Nemesis { faults: Faults::partition(), interval: seconds(4) };
+        let settings = Settings { nemesis, time_limit: seconds(4_000), rate: 0.1, ..Settings::default() };
+        let faults: Vec<Due> = steps(&settings, Time::ZERO)
+            .into_iter()
+            .map(|(_, step)| step)
+            .filter(|step| matches!(step, Due::StartPartition(_) | Due::StopPartition))
+            .collect();
+        assert!((930..1070).contains(&faults.len()), "{}", faults.len());
+        for (i, fault) in faults.iter().enumerate() {
+            assert_eq!(*fault == Due::StopPartition, i % 2 == 1);
+        }
+        for &kind in PartitionKind::ALL {
+            let count = faults.iter().filter(|&&fault| fault == Due::StartPartition(kind)).count();
+            assert!((90..160).contains(&count), "{kind:?} was chosen {count} times");
+        }
+    }
+
+    #[test]
+    fn without_a_free_client_operations_wait_and_are_not_lost() {
+        let mut generator = Generator::new(&Settings::default(), 1);
+        assert_eq!(generator.step(Time::ZERO, false, true), Due::Blocked);
+        let later = Time::from_nanos(5_000_000_000);
+        assert_eq!(generator.step(later, true, true), Due::Operate);
+        // The limit runs from the first operation, not from the first question.
+        assert_eq!(generator.start_limit(later), later + seconds(20));
+    }
+
+    #[test]
+    fn busy_clients_do_not_end_the_phase_if_no_more_faults_come() {
+        let nemesis = Nemesis { faults: Faults::partition(), interval: seconds(4_000) };
+        let mut generator = Generator::new(&Settings { nemesis, ..Settings::default() }, 1);
+        while generator.step(Time::ZERO, true, true) != Due::Operate {}
+        while let Due::StartPartition(_) = generator.step(Time::ZERO, false, true) {}
+        assert_eq!(generator.step(Time::ZERO, false, true), Due::Blocked);
+        assert_eq!(generator.step(Time::ZERO + seconds(1), true, true), Due::Operate);
+        assert_eq!(generator.step(Time::ZERO + seconds(20), true, true), Due::Exhausted);
+    }
+
+    #[test]
+    fn operations_end_after_so_many() {
+        let mut generator = Generator::new(&Settings::default(), 1);
+        generator.limit_operations(2);
+        let (mut now, mut operations) = (Time::ZERO, 0);
+        loop {
+            match generator.step(now, true, true) {
+                Due::Wait(at) => now = at,
+                Due::Operate => operations += 1,
+                step => break assert_eq!((step, operations), (Due::Exhausted, 2)),
+            }
+        }
+    }
+
+    #[test]
+    fn a_rate_of_zero_has_no_operations() {
+        let mut generator = Generator::new(&Settings { rate: 0.0, ..Settings::default() }, 1);
+        assert_eq!(generator.step(Time::ZERO, true, true), Due::Exhausted);
+    }
+
+    #[test]
+    fn kills_and_pauses_share_one_pace_and_each_ends_before_it_begins_again() {
+        let faults = Faults::of([Fault::Kill, Fault::Pause]);
+        let nemesis = Nemesis { faults, interval: seconds(4) };
+        let settings = Settings { nemesis, time_limit: seconds(4_000), rate: 0.1, ..Settings::default() };
+        let steps: Vec<Due> = steps(&settings, Time::ZERO).into_iter().map(|(_, step)| step).collect();
+        let mut total = 0;
+        let is_kill: fn(&Due) -> bool = |step| matches!(step, Due::Kill(_));
+        let is_pause: fn(&Due) -> bool = |step| matches!(step, Due::Pause(_));
+        for (begins, ends) in [(is_kill, Due::Start), (is_pause, Due::Resume)] {
+            let of_kind: Vec<&Due> = steps.iter().filter(|step| begins(step) || **step == ends).collect();
+            assert!(of_kind.iter().enumerate().all(|(i, step)| begins(step) == (i % 2 == 0)));
+            assert!((430..570).contains(&of_kind.len()), "{}", of_kind.len());
+            total += of_kind.len();
+        }
+        assert!((930..1070).contains(&total), "{total}");
+        for &targets in Targets::ALL {
+            let count = steps.iter().filter(|&&step| step == Due::Kill(targets)).count();
+            assert!((20..70).contains(&count), "{targets:?} was chosen {count} times");
+        }
+    }
+
+    #[test]
+    fn a_busy_nemesis_delays_faults_and_not_operations() {
+        let nemesis = Nemesis { faults: Faults::of([Fault::Kill]), interval: seconds(1) };
+        let mut generator = Generator::new(&Settings { nemesis, ..Settings::default() }, 1);
+        assert_eq!(generator.step(Time::ZERO, true, false), Due::Operate);
+        assert!(matches!(generator.step(Time::ZERO, true, true), Due::Kill(_)));
+        let mut idle = Generator::new(&Settings { nemesis, rate: 0.0, ..Settings::default() }, 1);
+        assert_eq!(idle.step(Time::ZERO, true, false), Due::Blocked);
+    }
+}

@@ -1,0 +1,100 @@
+//! The nodes' launch times.
+//!
+//! Maelstrom launches all nodes in parallel, each on a thread of its own. The threads compete for the
+//! processors, which decides when each process begins to run. Free-running tickers keep these differences for
+//! the whole run. A batch that arrives just before its receiver's tick in one launch arrives just after it in
+//! another.
+//!
+//! The launch times are not evenly spread. They also depend on the nodes' order, since the threads start in
+//! that order (except for the first node, which has more to set up). So this module replays whole recorded
+//! launches.
+//!
+//! These are the times of native programs. In simulated time, the runner's `startup` module adds the time
+//! that an interpreter or a virtual machine takes to start.
+
+use std::time::Duration;
+
+use crate::address::NodeId;
+use crate::rng_streams::{Purpose, RngStream};
+
+/// A line for each launch: the start of nodes `n0` to `n24` after the earliest of them, in units of 0.1 ms.
+/// Recorded in runs of Maelstrom v0.2.4 on a 2-core machine.
+///
+/// Read from the runs' journals: a ticker's phase, modulo its period of 100 to 800 ms, is its process's
+/// start. In runs on a quieter machine, Maelstrom's log lines about the launches spread over 28, 57 and 75 ms
+/// in a similar order.
+///
+/// The launch matters: simulated runs at 100 ms with the same launch agree in their median latency within 20
+/// ms. With different launches they differ by up to 150 ms, and so do real runs.
+const RECORDED: &str = include_str!("../data/launches.csv");
+
+/// The launch times, earliest first; the first is zero. Node counts other than the recorded one interpolate
+/// between the recorded times and scale them, because each launch costs the same share of the processors.
+pub fn schedule(nodes: usize, seed: u64) -> Vec<(Duration, NodeId)> {
+    let chosen = RngStream::new(seed, Purpose::Launch).index(RECORDED.lines().count());
+    let recorded = RECORDED.lines().nth(chosen).unwrap_or_default().split(',');
+    let recorded: Vec<usize> = recorded.map(|time| time.parse().expect("a whole number")).collect();
+    let mut launches: Vec<(Duration, NodeId)> =
+        (0..nodes).map(|node| (offset(&recorded, node, nodes), NodeId(node as u32))).collect();
+    launches.sort_unstable();
+    let first = launches.first().map_or(Duration::ZERO, |&(at, _)| at);
+    for (at, _) in &mut launches {
+        *at -= first;
+    }
+    launches
+}
+
+/// The recorded offset at the node's relative place, interpolated and scaled by the node count.
+fn offset(recorded: &[usize], node: usize, nodes: usize) -> Duration {
+    let steps = (nodes - 1).max(1);
+    let place = node * (recorded.len() - 1);
+    let (index, rest) = (place / steps, place % steps);
+    let (here, next) = (recorded[index], recorded[(index + 1).min(recorded.len() - 1)]);
+    let tenths = (here * (steps - rest) + next * rest) / steps;
+    Duration::from_micros((tenths * 100 * nodes / recorded.len()) as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_node_is_launched_once_and_the_first_at_once() {
+        for nodes in [0, 1, 2, 24, 25, 26, 100, 1_000] {
+            let launches = schedule(nodes, 3);
+            assert!(launches.first().is_none_or(|&(at, _)| at.is_zero()));
+            assert!(launches.is_sorted_by_key(|&(at, _)| at));
+            let mut launched: Vec<u32> = launches.iter().map(|&(_, node)| node.0).collect();
+            launched.sort_unstable();
+            assert_eq!(launched, (0..nodes as u32).collect::<Vec<_>>());
+        }
+    }
+
+    #[test]
+    fn twenty_five_nodes_are_launched_as_recorded() {
+        let launches =
+            RECORDED.lines().map(|launch| launch.split(',').map(|at| at.parse().unwrap()).collect());
+        let launches: Vec<Vec<u64>> = launches.collect();
+        assert!(launches.iter().all(|launch| launch.len() == 25 && launch.contains(&0)));
+        for seed in 0..50 {
+            let mut own = schedule(25, seed);
+            own.sort_unstable_by_key(|(_, node)| node.index());
+            let own: Vec<u64> = own.iter().map(|(at, _)| at.as_micros() as u64 / 100).collect();
+            assert!(launches.contains(&own), "seed {seed}");
+        }
+    }
+
+    #[test]
+    fn more_nodes_take_longer() {
+        let spread = |nodes| schedule(nodes, 1).last().map_or(0.0, |&(at, _)| at.as_secs_f64());
+        let ratio = spread(100) / spread(25);
+        assert!((3.5..=4.0).contains(&ratio), "{ratio}");
+    }
+
+    #[test]
+    fn a_seed_decides_the_order() {
+        let order = |seed| schedule(25, seed).into_iter().map(|(_, node)| node).collect::<Vec<_>>();
+        assert_eq!(order(1), order(1));
+        assert!((2..20).any(|seed| order(seed) != order(1)));
+    }
+}

@@ -1,0 +1,43 @@
+//! Enums whose variants have names in flags and files.
+
+/// A value that cannot be read as the setting it was given for.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct InvalidSetting(pub String);
+
+/// Implements `FromStr`, `Display` and an `ALL` list for an enum from one table of its names.
+#[macro_export]
+macro_rules! named {
+    ($type:ty, $what:literal, $($variant:ident => $name:literal),+ $(,)?) => {
+        impl $type {
+            /// Every choice, in the order in which help texts list them.
+            pub const ALL: &[$type] = &[$(<$type>::$variant),+];
+
+            /// The name that flags, CSV and Maelstrom use.
+            pub const fn name(self) -> &'static str {
+                match self { $(<$type>::$variant => $name),+ }
+            }
+        }
+
+        impl std::fmt::Display for $type {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.pad(self.name())
+            }
+        }
+
+        impl std::str::FromStr for $type {
+            type Err = $crate::named::InvalidSetting;
+
+            fn from_str(text: &str) -> Result<$type, Self::Err> {
+                let named = |choice: &$type| choice.name().eq_ignore_ascii_case(text);
+                <$type>::ALL.iter().copied().find(named).ok_or_else(|| {
+                    let names: Vec<&str> = <$type>::ALL.iter().map(|choice| choice.name()).collect();
+                    $crate::named::InvalidSetting(format!(
+                        "no {} is called {text:?}; choose one of {}", $what, names.join(", ")
+                    ))
+                })
+            }
+        }
+    };
+}
+

@@ -1,0 +1,6 @@
+//! TODO
+
+pub mod partition;
+pub mod targets;
+pub mod timeline;
+

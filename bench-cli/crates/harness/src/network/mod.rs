@@ -1,0 +1,335 @@
+//! The network: latency, head-of-line blocking, partitions, lost and duplicated messages.
+//!
+//! Each node has one inbound queue, ordered by deadline: the time sent plus the latency. A delivery thread
+//! serves the queue as Maelstrom's does. As soon as it is free, it takes the head of the queue. It drops the
+//! message if a partition cuts the node off from the sender. Otherwise it sleeps until the message is due.
+//! Messages that arrive meanwhile wait, even if they are due earlier. So a client's request, which has no
+//! latency of its own, can wait up to one whole latency behind a message from another node.
+
+pub mod counts;
+pub mod delays;
+pub mod latency;
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::VecDeque;
+
+use node::{Deadline, Time, TimerQueue};
+use rustc_hash::FxHashSet;
+
+use crate::address::{Address, NodeId};
+use self::delays::DeliveryTiming;
+use self::counts::MessageCounts;
+use crate::rng_streams::{Purpose, RngStream};
+use crate::settings::{Latency, MessageFaults};
+
+/// A message that is due at a node.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Delivery<M> {
+    /// The message's number, counted over the whole run.
+    pub id: u64,
+    /// The sender.
+    pub src: Address,
+    /// The receiver.
+    pub dest: NodeId,
+    /// The content.
+    pub payload: M,
+    /// When it was sent.
+    pub sent: Time,
+    /// When it would have been delivered if the driver had never been late. The difference to the present
+    /// time is its lateness.
+    pub due: Time,
+}
+
+/// A message that nobody received.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Lost<M> {
+    /// The sender.
+    pub src: Address,
+    /// The receiver.
+    pub dest: Address,
+    /// The content.
+    pub payload: M,
+    /// When it was sent.
+    pub sent: Time,
+    /// When it got lost.
+    pub at: Time,
+    /// Why.
+    pub why: Loss,
+}
+
+/// Why nobody received a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// The network loses some messages at random.
+    Chance,
+    /// The link was cut.
+    Partition,
+    /// The receiver was killed.
+    Killed,
+    /// The run ended before the message arrived.
+    Ended,
+}
+
+/// The network between nodes, and from clients to nodes.
+#[derive(Debug)]
+pub struct Network<M> {
+    inboxes: Vec<Inbox<M>>,
+    /// When each node's delivery thread wakes, and the number of the message that it delivers then, which
+    /// puts equal times in order.
+    wake_ups: TimerQueue<(Time, u64)>,
+    /// The links that are cut: the receiver (second) drops what the sender (first) sent.
+    pub(super) cut_links: FxHashSet<(NodeId, NodeId)>,
+    latency: Latency,
+    /// What happens to single messages between nodes.
+    pub(super) faults: MessageFaults,
+    timing: DeliveryTiming,
+    rng: RngStream,
+    overshoot_rng: RngStream,
+    next_id: u64,
+    counts: MessageCounts,
+    /// The messages that got lost.
+    lost: Vec<Lost<M>>,
+}
+
+/// A node's inbound queue and its delivery thread.
+#[derive(Debug)]
+struct Inbox<M> {
+    /// The messages that wait, in the order of their deadlines, and of their numbers if these are equal.
+    waiting: VecDeque<InFlight<M>>,
+    /// The message that the delivery thread has taken, and its [`Delivery::due`].
+    taken: Option<(Time, InFlight<M>)>,
+    is_paused: bool,
+}
+
+#[derive(Debug)]
+struct InFlight<M> {
+    deadline: Time,
+    id: u64,
+    src: Address,
+    sent: Time,
+    payload: M,
+}
+
+impl<M: Clone> Network<M> {
+    /// A network of `nodes` nodes without partitions.
+    pub fn new(nodes: usize, latency: Latency, timing: DeliveryTiming, seed: u64) -> Network<M> {
+        let inbox = || Inbox { waiting: VecDeque::new(), taken: None, is_paused: false };
+        Network {
+            inboxes: (0..nodes).map(|_| inbox()).collect(),
+            wake_ups: TimerQueue::new(nodes),
+            cut_links: FxHashSet::default(),
+            latency,
+            faults: MessageFaults::default(),
+            timing,
+            rng: RngStream::new(seed, Purpose::Network),
+            overshoot_rng: RngStream::new(seed, Purpose::Overshoot),
+            next_id: 0,
+            counts: MessageCounts::default(),
+            lost: Vec::new(),
+        }
+    }
+
+    /// The messages that got lost, and those that are on their way at the end of the run. Empties the
+    /// network.
+    pub fn take_lost(&mut self, now: Time) -> Vec<Lost<M>> {
+        for dest in (0..self.inboxes.len() as u32).map(NodeId) {
+            self.empty(now, dest, Loss::Ended);
+        }
+        self.drain_lost()
+    }
+
+    /// Removes and returns the messages that got lost so far.
+    pub(crate) fn drain_lost(&mut self) -> Vec<Lost<M>> {
+        std::mem::take(&mut self.lost)
+    }
+
+    /// The sender, receiver and content of each message that is on its way.
+    pub(crate) fn undelivered(&self) -> impl Iterator<Item = (Address, NodeId, &M)> {
+        (0..).map(NodeId).zip(&self.inboxes).flat_map(|(dest, inbox)| {
+            let messages = inbox.taken.iter().map(|(_, message)| message).chain(&inbox.waiting);
+            messages.map(move |message| (message.src, dest, &message.payload))
+        })
+    }
+
+    /// Loses everything that is on its way to a node.
+    fn empty(&mut self, now: Time, dest: NodeId, why: Loss) {
+        let inbox = &mut self.inboxes[dest.index()];
+        let taken = inbox.taken.take().map(|(_, message)| message);
+        let waiting = std::mem::take(&mut inbox.waiting);
+        self.wake_ups.set(dest.index(), Deadline::NEVER);
+        self.lose(now, dest, taken.into_iter().chain(waiting), why);
+    }
+
+    fn lose(&mut self, at: Time, dest: NodeId, messages: impl IntoIterator<Item = InFlight<M>>, why: Loss) {
+        let dest = Address::Node(dest);
+        let messages = messages.into_iter();
+        self.lost.extend(messages.map(|InFlight { src, sent, payload, .. }| Lost {
+            src,
+            dest,
+            payload,
+            sent,
+            at,
+            why,
+        }));
+    }
+
+    /// The messages counted so far.
+    pub fn counts(&self) -> MessageCounts {
+        self.counts
+    }
+
+    /// Sends a message to a node.
+    pub fn send(&mut self, now: Time, src: Address, dest: NodeId, payload: M) {
+        let id = self.count_sent(src, Address::Node(dest));
+        if matches!(src, Address::Node(_)) && self.faults.any() {
+            if self.rng.chance(self.faults.loss) {
+                let message = InFlight { deadline: now, id, src, sent: now, payload };
+                return self.lose(now, dest, [message], Loss::Chance);
+            }
+            if self.rng.chance(self.faults.duplication) {
+                self.enqueue(now, id, src, dest, payload.clone());
+            }
+        }
+        self.enqueue(now, id, src, dest, payload);
+    }
+
+    fn enqueue(&mut self, now: Time, id: u64, src: Address, dest: NodeId, payload: M) {
+        let deadline = match src {
+            Address::Client(_) => now,
+            Address::Node(_) | Address::Service(_) => self.latency.after(now, &mut self.rng),
+        };
+        let message = InFlight { deadline, id, src, sent: now, payload };
+        let inbox = &mut self.inboxes[dest.index()];
+        if inbox.taken.is_some() || inbox.is_paused {
+            let key = (deadline, id);
+            let place = inbox.waiting.partition_point(|other| (other.deadline, other.id) <= key);
+            inbox.waiting.insert(place, message);
+        } else {
+            // The delivery thread waits for a message, so none is in the queue.
+            if self.is_cut_off(dest, &message) {
+                return self.lose(now, dest, [message], Loss::Partition);
+            }
+            let taken_at = if deadline == now { now } else { now + self.timing.take_delay };
+            self.take(taken_at, taken_at, dest, message);
+        }
+    }
+
+    /// Counts messages that a client has taken from its queue.
+    pub fn count_received_by_client(&mut self, messages: u64) {
+        self.counts.clients.received += messages;
+    }
+
+    /// When the next message is due, or [`Time::NEVER`].
+    pub fn next_deadline(&self) -> Time {
+        self.wake_ups.earliest().0
+    }
+
+    /// The next message that is due by `now`, if there is one.
+    pub fn poll_delivery(&mut self, now: Time) -> Option<Delivery<M>> {
+        let dest = NodeId(self.wake_ups.due((now, u64::MAX))? as u32);
+        let taken = self.inboxes[dest.index()].taken.take();
+        let (due, message) = taken.expect("a delivery thread sleeps only when it has taken a message");
+        let InFlight { id, src, sent, payload, .. } = message;
+        match src {
+            Address::Client(_) => {
+                self.counts.clients.received += 1;
+                self.counts.request_delays.add(sent, due);
+            }
+            Address::Node(_) | Address::Service(_) => self.counts.servers.received += 1,
+        }
+        if self.inboxes[dest.index()].is_paused {
+            self.wake_ups.set(dest.index(), Deadline::NEVER);
+        } else {
+            self.take_next(now, due, dest);
+        }
+        Some(Delivery { id, src, dest, payload, sent, due })
+    }
+
+    /// The message that a node gets next, whatever else is sent to it, if its delivery thread has taken one:
+    /// when, its number, its sender and its content.
+    pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &M)> {
+        let (_, InFlight { id, src, payload, .. }) = self.inboxes[node.index()].taken.as_ref()?;
+        Some((self.wake_ups.get(node.index()).0, *id, *src, payload))
+    }
+
+    /// Delivers nothing more to this node until [`Network::resume`], except for a message that is already
+    /// taken. For nodes that do not read their input.
+    pub fn pause(&mut self, node: NodeId) {
+        self.inboxes[node.index()].is_paused = true;
+    }
+
+    /// A node's process was killed. What was on its way into it is lost. Its queue stays.
+    pub fn kill(&mut self, now: Time, node: NodeId) {
+        let inbox = &mut self.inboxes[node.index()];
+        inbox.is_paused = true;
+        let taken = inbox.taken.take().map(|(_, message)| message);
+        self.wake_ups.set(node.index(), Deadline::NEVER);
+        self.lose(now, node, taken, Loss::Killed);
+    }
+
+    /// A killed node's process was started again, and has a fresh queue. What waited in the old one is lost.
+    pub fn restart(&mut self, now: Time, node: NodeId) {
+        self.empty(now, node, Loss::Killed);
+        self.resume(now, node);
+    }
+
+    /// Ends a pause.
+    pub fn resume(&mut self, now: Time, node: NodeId) {
+        let inbox = &mut self.inboxes[node.index()];
+        inbox.is_paused = false;
+        if inbox.taken.is_none() {
+            self.take_next(now, now, node);
+        }
+    }
+
+    /// Takes the head of the node's queue. Drops messages from nodes that the node is cut off from. `free` is
+    /// when the delivery thread would have been free if the driver had never been late; it is at most `now`.
+    fn take_next(&mut self, now: Time, free: Time, node: NodeId) {
+        while let Some(message) = self.inboxes[node.index()].waiting.pop_front() {
+            if !self.is_cut_off(node, &message) {
+                return self.take(now, free, node, message);
+            }
+            self.lose(now, node, [message], Loss::Partition);
+        }
+        self.wake_ups.set(node.index(), Deadline::NEVER);
+    }
+
+    fn is_cut_off(&self, node: NodeId, message: &InFlight<M>) -> bool {
+        matches!(message.src, Address::Node(src) if self.cut_links.contains(&(src, node)))
+    }
+
+    /// The delivery thread takes this message, and sleeps until it is due.
+    fn take(&mut self, now: Time, free: Time, node: NodeId, message: InFlight<M>) {
+        let wakes_from = after_whole_millis(now, message.deadline);
+        let sleeps = wakes_from > now;
+        let at = match self.timing.overshoot {
+            Some(overshoot) if sleeps => overshoot.after(wakes_from, &mut self.overshoot_rng),
+            _ => wakes_from,
+        };
+        self.wake_ups.set(node.index(), (at, message.id));
+        let due = if sleeps { at } else { now.min(free.max(message.deadline)) };
+        self.inboxes[node.index()].taken = Some((due, message));
+    }
+
+    /// Counts a message, and returns its number. Messages to clients take no time, so this is all that the
+    /// network does with them.
+    pub fn count_sent(&mut self, src: Address, dest: Address) -> u64 {
+        match (src, dest) {
+            (Address::Client(_), _) | (_, Address::Client(_)) => self.counts.clients.sent += 1,
+            _ => self.counts.servers.sent += 1,
+        }
+        let id = self.next_id;
+        self.next_id += 1;
+        id
+    }
+}
+
+/// The end of a sleep from `now` until `deadline`, rounded down to whole milliseconds, which is what Java's
+/// `Thread.sleep` takes.
+fn after_whole_millis(now: Time, deadline: Time) -> Time {
+    const MILLISECOND: u64 = 1_000_000;
+    let sleep = deadline.as_nanos().saturating_sub(now.as_nanos()) / MILLISECOND * MILLISECOND;
+    Time::from_nanos(now.as_nanos() + sleep)
+}

@@ -1,0 +1,296 @@
+//! Operations: their invocation, their completion, and the steps from one phase to the next.
+
+use node::Time;
+
+use super::clients::Owner;
+use super::{Run, RunPhase};
+use crate::edn::Value;
+use crate::address::{ClientId, NodeId};
+use crate::generator::Due;
+use crate::history::{TIMED_OUT, Element, Kind, Op, OpValue, Operation, OperationError, Process};
+use crate::payload::{Payload, Reply, error_meaning, short};
+use crate::workload::{Caller, Errors, FinalTurn, Step, Threads, Turn};
+use crate::json;
+
+/// A thread that performs one operation at a time, on one node.
+#[derive(Debug)]
+pub(super) struct Thread {
+    node: NodeId,
+    process: u32,
+    /// The client, and the process that it was opened for.
+    client: Option<(ClientId, u32)>,
+    /// The invocation that has not completed.
+    pending: Option<u32>,
+    /// How many operations it has begun since the recovery.
+    last_begun: usize,
+    /// Its next operation since the recovery, and when that is due.
+    last_due: Option<(Time, Operation)>,
+}
+
+impl Thread {
+    /// The thread of this number, among `nodes` nodes.
+    pub(super) fn new(number: usize, nodes: usize) -> Thread {
+        Thread {
+            node: NodeId((number % nodes) as u32),
+            process: number as u32,
+            client: None,
+            pending: None,
+            last_begun: 0,
+            last_due: None,
+        }
+    }
+}
+
+impl Threads for Vec<Thread> {
+    fn count(&self) -> usize {
+        self.len()
+    }
+
+    fn process(&self, thread: usize) -> u32 {
+        self[thread].process
+    }
+
+    fn is_free(&self, thread: usize) -> bool {
+        self[thread].pending.is_none()
+    }
+}
+
+impl<P: Payload> Run<P> {
+    /// Does everything that is due now.
+    pub(super) fn advance(&mut self, now: Time) {
+        while let Some(next) = self.work(now) {
+            self.phase = next;
+        }
+    }
+
+    /// Does what is due in this phase. Returns the next phase if this one is over.
+    fn work(&mut self, now: Time) -> Option<RunPhase> {
+        self.wake = Time::NEVER;
+        match self.phase {
+            RunPhase::Init(_) | RunPhase::SetUp(_) | RunPhase::Done | RunPhase::Failed(_) => None,
+            RunPhase::Main => self.operate(now).then_some(RunPhase::Draining),
+            RunPhase::Draining => {
+                let is_busy = self.free_threads < self.threads.len()
+                    || !self.nemesis.is_free()
+                    || self.nemesis.has_restart();
+                if is_busy || self.must_sleep(now) {
+                    return None;
+                }
+                if self.workload.last(FinalTurn::default(), &mut self.generator.rng).is_none() {
+                    return Some(RunPhase::Done);
+                }
+                self.end_faults(now).then(|| RunPhase::Recovery(now + self.settings.recovery))
+            }
+            RunPhase::Recovery(until) if now < until => {
+                self.wake = until;
+                None
+            }
+            RunPhase::Recovery(since) => {
+                let mut order: Vec<usize> = (0..self.threads.len()).collect();
+                self.generator.nemesis_rng.shuffle(&mut order);
+                Some(RunPhase::Final { since, order })
+            }
+            RunPhase::Final { since, ref mut order } => {
+                let order = std::mem::take(order);
+                let is_over = self.operate_last(now, since, &order);
+                self.phase = RunPhase::Final { since, order };
+                is_over.then_some(RunPhase::Done)
+            }
+        }
+    }
+
+    /// Whether the run must still wait for its time limit, which it does if it has no operations.
+    fn must_sleep(&mut self, now: Time) -> bool {
+        if self.generator.has_operations() {
+            return false;
+        }
+        let end = self.generator.start_limit(now);
+        if now < end {
+            self.wake = end;
+        }
+        now < end
+    }
+
+    /// Performs the generator's steps that are due. Returns whether the generator is exhausted.
+    fn operate(&mut self, now: Time) -> bool {
+        if !self.generator.has_operations() {
+            self.generator.start_limit(now);
+        }
+        loop {
+            match self.generator.step(now, self.free_threads > 0, self.nemesis.is_free()) {
+                Due::Operate => {
+                    let turn = Turn { now, threads: &self.threads, next: self.next_thread };
+                    let (thread, operation) = self.workload.next(&turn, &mut self.generator.rng);
+                    self.count_turn();
+                    self.begin(now, thread, operation);
+                }
+                Due::Wait(until) => {
+                    self.wake = until;
+                    return false;
+                }
+                Due::Blocked => return false,
+                Due::Exhausted => return true,
+                fault => self.inject(now, fault),
+            }
+        }
+    }
+
+    /// Performs the operations after the recovery that are due. Returns whether that was all.
+    fn operate_last(&mut self, now: Time, since: Time, order: &[usize]) -> bool {
+        for &thread in order {
+            while self.threads[thread].pending.is_none() {
+                let Thread { last_begun: done, ref mut last_due, .. } = self.threads[thread];
+                let due = last_due.take().or_else(|| {
+                    let turn = FinalTurn { thread, done, elapsed: now.saturating_since(since) };
+                    let (after, operation) = self.workload.last(turn, &mut self.generator.rng)?;
+                    Some((now + after, operation))
+                });
+                match due {
+                    None => break,
+                    Some((at, operation)) if at <= now => {
+                        self.threads[thread].last_begun += 1;
+                        self.begin(now, thread, operation);
+                    }
+                    due @ Some((at, _)) => {
+                        self.wake = self.wake.min(at);
+                        self.threads[thread].last_due = due;
+                        break;
+                    }
+                }
+            }
+        }
+        self.free_threads == self.threads.len() && self.wake == Time::NEVER
+    }
+
+    /// Advances the turn, which goes round over all clients and the nemesis whichever of them performs an
+    /// operation.
+    pub(super) fn count_turn(&mut self) {
+        let is_nemesis = self.next_thread == self.threads.len();
+        self.next_thread = if is_nemesis { 0 } else { self.next_thread + 1 };
+    }
+
+    fn begin(&mut self, now: Time, thread: usize, operation: Operation) {
+        let process = self.threads[thread].process;
+        let step = self.workload.begin(process, &operation);
+        let invocation = self.history.invoke(self.relative(now), Process::Client(process), operation);
+        self.threads[thread].pending = Some(invocation);
+        self.free_threads -= 1;
+        self.take(now, thread, step);
+    }
+
+    /// Does what the workload says about a thread's operation.
+    fn take(&mut self, now: Time, thread: usize, step: Step) {
+        match step {
+            Step::Ask(call) => {
+                let client = self.client_of(thread);
+                let node = self.threads[thread].node;
+                self.call(now, client, node, call.kind, |msg_id| P::request(&call, msg_id));
+            }
+            Step::Done(value) => self.end(now, thread, Kind::Ok, value, None),
+            Step::Crash => self.end(now, thread, Kind::Info, None, None),
+        }
+    }
+
+    /// The thread's client. Opens a new one for a new process, unless clients are kept.
+    fn client_of(&mut self, thread: usize) -> ClientId {
+        let Thread { process, client, .. } = self.threads[thread];
+        match client {
+            Some((client, opened_for)) if opened_for == process || self.workload.keeps_clients() => {
+                return client;
+            }
+            Some((client, _)) => self.close_client(client),
+            None => {}
+        }
+        let client = self.open_client(Owner::Thread(thread));
+        self.threads[thread].client = Some((client, process));
+        client
+    }
+
+    /// Continues or completes an operation with a reply to a request of this type.
+    pub(super) fn answer(&mut self, now: Time, thread: usize, request: &'static str, reply: Reply) {
+        let Some(invocation) = self.threads[thread].pending else { return };
+        match reply {
+            Reply::Done(value) => self.end(now, thread, Kind::Ok, value, None),
+            Reply::Error { code, text } => {
+                let (name, is_definite) = error_meaning(code);
+                let error = Value::Vector(vec![Value::keyword(name), text]);
+                self.fail_operation(now, thread, is_definite, error);
+            }
+            Reply::Body(body) => {
+                let Op { function, ref value, is_final, .. } = *self.history.event(invocation);
+                let operation = Operation { function, value: value.clone(), is_final };
+                let process = self.threads[thread].process;
+                let caller = Caller { process, request, operation: &operation, history: &mut self.history };
+                match self.workload.answered(caller, &body) {
+                    Ok(step) => self.take(now, thread, step),
+                    Err(malformed) => {
+                        let node = &self.names[self.threads[thread].node.index()];
+                        let shown = short(&body);
+                        let message =
+                            format!("{node} answered {request} with a malformed reply: {malformed}\n{shown}");
+                        let data = Value::record([
+                            ("type", Value::keyword("malformed-rpc-response")),
+                            ("body", json::record(&body)),
+                            ("request", Value::Str(request.to_owned())),
+                            ("problems", Value::Str(malformed.0)),
+                        ]);
+                        let failure = OperationError::thrown(&message, data);
+                        self.end(now, thread, Kind::Info, None, Some(failure));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Completes a read of a set that has listed these elements.
+    pub(super) fn complete_read(&mut self, now: Time, thread: usize, elements: &[Element]) {
+        let process = Process::Client(self.threads[thread].process);
+        let read = self.history.add_read(process, elements);
+        self.end(now, thread, Kind::Ok, Some(OpValue::Read(read)), None);
+    }
+
+    /// Completes an operation that has timed out.
+    pub(super) fn complete_timeout(&mut self, now: Time, thread: usize) {
+        self.fail_operation(now, thread, false, Value::keyword(TIMED_OUT));
+    }
+
+    /// Completes an operation that ended with this error.
+    fn fail_operation(&mut self, now: Time, thread: usize, is_definite: bool, error: Value) {
+        let Some(invocation) = self.threads[thread].pending else { return };
+        let function = self.history.event(invocation).function;
+        let (kind, failure) = match self.workload.errors() {
+            Errors::Recorded { idempotent } => {
+                let is_failure = is_definite || idempotent == Some(function);
+                let kind = if is_failure { Kind::Fail } else { Kind::Info };
+                (kind, Box::new(OperationError { exception: None, error }))
+            }
+            Errors::Thrown => {
+                let node = &self.names[self.threads[thread].node.index()];
+                let message = match &error {
+                    Value::Keyword(_) => format!("{node} did not answer {} in time", function.name()),
+                    error => format!("{node} answered {} with {error}", function.name()),
+                };
+                let data = Value::record([("type", Value::keyword("rpc-error")), ("body", error)]);
+                (Kind::Info, OperationError::thrown(&message, data))
+            }
+        };
+        self.end(now, thread, kind, None, Some(failure));
+    }
+
+    /// Completes an operation. Without a `value`, its value stays the one of the invocation.
+    fn end(
+        &mut self,
+        now: Time,
+        thread: usize,
+        kind: Kind,
+        value: Option<OpValue>,
+        failure: Option<Box<OperationError>>,
+    ) {
+        let Some(invocation) = self.threads[thread].pending.take() else { return };
+        self.history.complete(self.relative(now), invocation, kind, value, failure);
+        if kind == Kind::Info {
+            self.threads[thread].process += self.threads.len() as u32;
+        }
+        self.free_threads += 1;
+    }
+}

@@ -1,0 +1,65 @@
+//! `lww-kv`: two replicas that are merged now and then, in which the last write wins.
+//!
+//! Each request first merges one replica, chosen at random, into another. Then a replica chosen at random
+//! answers. Writes carry Lamport timestamps. Two replicas can give different writes the same timestamp, or a
+//! later write an earlier one, so updates can be lost.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::key_value::evaluate;
+use crate::rng_streams::RngStream;
+use crate::json::Object;
+
+/// The store.
+#[derive(Debug, Default)]
+pub(super) struct Eventual {
+    replicas: [Replica; 2],
+}
+
+#[derive(Clone, Debug, Default)]
+struct Replica {
+    /// The Lamport time of the next write.
+    clock: u64,
+    /// Values with the times when they were written.
+    values: BTreeMap<String, (u64, Json)>,
+}
+
+impl Eventual {
+    /// Each value of each replica with its key.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Json)> {
+        self.replicas.iter().flat_map(|replica| &replica.values).map(|(key, (_, value))| (key, value))
+    }
+
+    /// Answers a request for this key.
+    pub(super) fn handle(&mut self, key: String, request: &Object, rng: &mut RngStream) -> Option<Json> {
+        let (source, dest) = (rng.index(self.replicas.len()), rng.index(self.replicas.len()));
+        if source != dest {
+            let source = self.replicas[source].clone();
+            self.replicas[dest].merge(source);
+        }
+        self.replicas[rng.index(self.replicas.len())].handle(key, request)
+    }
+}
+
+impl Replica {
+    fn handle(&mut self, key: String, request: &Object) -> Option<Json> {
+        let (answer, change) = evaluate(request, self.values.get(&key).map(|(_, value)| value))?;
+        if let Some(value) = change {
+            self.values.insert(key, (self.clock, value));
+            self.clock += 1;
+        }
+        Some(answer)
+    }
+
+    /// Takes over what the other replica knows. At equal times the other replica's value wins.
+    fn merge(&mut self, other: Replica) {
+        self.clock = self.clock.max(other.clock);
+        for (key, (time, value)) in other.values {
+            if self.values.get(&key).is_none_or(|(ours, _)| *ours <= time) {
+                self.values.insert(key, (time, value));
+            }
+        }
+    }
+}

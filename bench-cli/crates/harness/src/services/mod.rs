@@ -1,0 +1,171 @@
+//! Maelstrom's services: nodes of its own that answer other nodes, whatever the workload is.
+//!
+//! Their ids do not begin with `c`, so messages to and from them have the network's latency and count as
+//! messages between servers. Each service has an inbound queue as a node has. Partitions separate nodes from
+//! each other and never from a service.
+//!
+//! [`Stores`] holds what the services know, [`Services`] puts them on the network.
+
+mod eventual;
+mod key_value;
+mod sequential;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use node::Time;
+use serde_json::{Value as Json, json};
+
+use self::eventual::Eventual;
+use self::key_value::{evaluate, field};
+use self::sequential::Sequential;
+use crate::address::{Address, NodeId, Service};
+use crate::network::delays::DeliveryTiming;
+use crate::network::counts::MessageCounts;
+use crate::network::{Delivery, Lost, Network};
+use crate::payload::Payload;
+use crate::rng_streams::{Purpose, RngStream};
+use crate::settings::Latency;
+use crate::json::Object;
+
+/// What the services know.
+#[derive(Debug)]
+pub struct Stores {
+    linearizable: BTreeMap<String, Json>,
+    sequential: Sequential,
+    eventual: Eventual,
+    next_timestamp: u64,
+    rng: RngStream,
+}
+
+impl Stores {
+    /// Empty stores whose random choices this stream makes.
+    pub fn new(rng: RngStream) -> Stores {
+        Stores {
+            linearizable: BTreeMap::new(),
+            sequential: Sequential::default(),
+            eventual: Eventual::default(),
+            next_timestamp: 0,
+            rng,
+        }
+    }
+
+    /// The service's answer to a request of `client`; `None` if the service does not know such requests.
+    pub fn handle(&mut self, service: Service, client: Address, mut request: Object) -> Option<Json> {
+        let key = field(&request, "key").to_string();
+        let mut answer = match service {
+            Service::LinKv => {
+                let (answer, change) = evaluate(&request, self.linearizable.get(&key))?;
+                self.linearizable.extend(change.map(|value| (key, value)));
+                answer
+            }
+            Service::SeqKv => self.sequential.handle(client, key, &request, &mut self.rng)?,
+            Service::LwwKv => {
+                // This service does not know it.
+                request.remove("create_if_not_exists");
+                self.eventual.handle(key, &request, &mut self.rng)?
+            }
+            Service::LinTso if request.get("type")? == "ts" => {
+                self.next_timestamp += 1;
+                json!({"type": "ts_ok", "ts": self.next_timestamp - 1})
+            }
+            Service::LinTso => return None,
+        };
+        answer["in_reply_to"] = request.remove("msg_id").unwrap_or_default();
+        Some(answer)
+    }
+}
+
+/// Estimates the memory of an entry of a map, in bytes.
+fn entry_bytes((key, value): (&String, &Json)) -> usize {
+    // Nodes of a B-tree are about half full.
+    2 * size_of::<(String, Json)>() + key.len() + heap_bytes(value)
+}
+
+fn heap_bytes(value: &Json) -> usize {
+    match value {
+        Json::Null | Json::Bool(_) => 0,
+        Json::Number(number) => number.as_str().len().next_multiple_of(16),
+        Json::String(text) => text.len(),
+        Json::Array(items) => items.iter().map(|item| size_of::<Json>() + heap_bytes(item)).sum(),
+        Json::Object(fields) => fields.iter().map(entry_bytes).sum(),
+    }
+}
+
+/// A request that a service has taken from its queue.
+#[derive(Debug)]
+pub struct Served<P> {
+    /// The service.
+    pub service: Service,
+    /// The sender.
+    pub src: Address,
+    /// The request.
+    pub payload: P,
+    /// When it was sent.
+    pub sent: Time,
+    /// The answer; `None` if the service does not know such requests.
+    pub answer: Option<P>,
+}
+
+/// The services on the network.
+#[derive(Debug)]
+pub struct Services<P> {
+    stores: Stores,
+    /// The services' queues, on a network of their own whose "nodes" are the services. No link of it is ever
+    /// cut.
+    network: Network<P>,
+}
+
+impl<P: Payload> Services<P> {
+    /// Services with empty stores.
+    pub fn new(latency: Latency, timing: DeliveryTiming, seed: u64) -> Services<P> {
+        let mut rng = RngStream::new(seed, Purpose::Services);
+        let network = Network::new(Service::ALL.len(), latency, timing, rng.bits());
+        Services { stores: Stores::new(rng), network }
+    }
+
+    /// The messages to services so far. Their answers are on the nodes' network.
+    pub fn counts(&self) -> MessageCounts {
+        self.network.counts()
+    }
+
+    /// The requests that are on their way at the end of the run.
+    pub fn take_lost(&mut self, now: Time) -> impl Iterator<Item = Lost<P>> {
+        self.network.take_lost(now).into_iter().map(|lost| match lost.dest {
+            Address::Node(place) => Lost { dest: Address::Service(Service::ALL[place.index()]), ..lost },
+            _ => lost,
+        })
+    }
+
+    /// The sender, receiver and content of each request that is on its way.
+    pub(super) fn undelivered(&self) -> impl Iterator<Item = (Address, Address, &P)> {
+        let service = |queue: NodeId| Address::Service(Service::ALL[queue.index()]);
+        self.network.undelivered().map(move |(src, queue, payload)| (src, service(queue), payload))
+    }
+
+    /// Estimates the memory of all keys and values, in bytes.
+    pub(super) fn stored_bytes(&self) -> usize {
+        let Stores { linearizable, sequential, eventual, .. } = &self.stores;
+        let entries = linearizable.iter().chain(sequential.entries()).chain(eventual.entries());
+        entries.map(entry_bytes).sum()
+    }
+
+    /// When the next request is due.
+    pub fn next_deadline(&self) -> Time {
+        self.network.next_deadline()
+    }
+
+    /// Sends a request.
+    pub fn send(&mut self, now: Time, src: Address, service: Service, payload: P) {
+        self.network.send(now, src, NodeId(service as u32), payload);
+    }
+
+    /// The next request that is due by `now`, with the service's answer.
+    pub fn poll(&mut self, now: Time) -> Option<Served<P>> {
+        let Delivery { src, dest, payload, sent, .. } = self.network.poll_delivery(now)?;
+        let service = Service::ALL[dest.index()];
+        let answer = self.stores.handle(service, src, payload.body()).map(|answer| P::of_service(&answer));
+        Some(Served { service, src, payload, sent, answer })
+    }
+}

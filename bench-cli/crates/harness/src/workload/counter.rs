@@ -1,0 +1,204 @@
+//! `g-counter` and `pn-counter`: clients add numbers, and reads return the sum.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::time::Duration;
+
+use serde_json::json;
+
+use crate::settings::WorkloadKind;
+use super::prelude::*;
+
+/// The clients: half of the operations add −5 to 4, the others read. If the counter only grows, operations
+/// with negative numbers are left out, so that two thirds read.
+#[derive(Debug)]
+pub(super) struct Counter {
+    pub(super) shrinks: bool,
+}
+
+impl Workload for Counter {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+        loop {
+            if rng.below(2) == 1 {
+                return (turn.first(), Operation::new(Function::Read, OpValue::Nil));
+            }
+            let delta = rng.below(10) as i64 - 5;
+            if self.shrinks || delta >= 0 {
+                return (turn.first(), Operation::new(Function::Add, Value::Int(delta).into()));
+            }
+        }
+    }
+
+    fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Operation)> {
+        let read = Operation { is_final: true, ..Operation::new(Function::Read, OpValue::Nil) };
+        (turn.done == 0).then_some((Duration::ZERO, read))
+    }
+
+    fn begin(&mut self, _process: u32, operation: &Operation) -> Step {
+        Step::Ask(match int(&operation.value) {
+            Some(delta) => Call::new("add", [("delta", json!(delta))]),
+            None => Call::plain("read"),
+        })
+    }
+
+    fn answered(&mut self, caller: Caller<'_>, body: &Object) -> Result<Step, Malformed> {
+        if caller.operation.function == Function::Add {
+            fields(body, caller.request, [])?;
+            return Ok(Step::Done(None));
+        }
+        let [value] = fields(body, caller.request, [("value", Shape::Int)])?;
+        Ok(Step::Done(Some(json::to_edn(value).into())))
+    }
+
+    fn errors(&self) -> Errors {
+        Errors::Thrown
+    }
+}
+
+fn int(value: &OpValue) -> Option<i64> {
+    value.edn().as_int()
+}
+
+/// The last reads that succeeded, each with its index.
+fn last_reads(history: &History) -> impl Iterator<Item = (u32, &Op)> {
+    (0..).zip(history.events()).filter(|(_, event)| event.is_final && event.kind == Kind::Ok)
+}
+
+/// Checks that each final read is the sum of all acknowledged additions and any of those whose outcome is
+/// unknown.
+pub(super) fn check(history: &History) -> WorkloadResult {
+    let additions = |kind| {
+        let events = history.events().iter();
+        let events = events.filter(move |event| event.function == Function::Add && event.kind == kind);
+        events.filter_map(|event| int(&event.value))
+    };
+    let mut possible = BTreeSet::from([additions(Kind::Ok).sum::<i64>()]);
+    for delta in additions(Kind::Info) {
+        possible.extend(possible.iter().map(|sum| sum + delta).collect::<Vec<i64>>());
+    }
+    let reads = || last_reads(history);
+    let is_wrong =
+        |(_, event): &(u32, &Op)| !int(&event.value).is_some_and(|value| possible.contains(&value));
+    let wrong: Vec<u32> = reads().filter(is_wrong).map(|(index, _)| index).collect();
+    let errors: Vec<Value> = wrong.iter().map(|&index| history::file::operation(history, index)).collect();
+    let values = reads().map(|(_, event)| history::file::value(history, &event.value, usize::MAX)).collect();
+    let is_unchecked = reads().next().is_none() && !history.events().is_empty();
+    let unchecked = is_unchecked.then(|| "no last read succeeded, so the sum was not checked".to_owned());
+    let details = [
+        ("errors", if errors.is_empty() { Value::Nil } else { Value::List(errors) }),
+        ("final-reads", Value::List(values)),
+        ("acceptable", Value::List(ranges(&possible))),
+    ];
+    WorkloadResult::new(Validity::of(wrong.is_empty()), details)
+        .with(story(history, &wrong, &possible), unchecked)
+}
+
+/// The story of the first wrong read, with what each node's clients had added.
+fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<Story> {
+    /// More nodes have too many sums by chance.
+    const MOST_NODES: usize = 8;
+    /// How many wrong reads are shown, and how many additions.
+    const SHOWN: usize = 3;
+    /// In nanoseconds.
+    const SECOND: u64 = 1_000_000_000;
+    let &first = wrong.first()?;
+    let read = history.event(first);
+    let (node, value) = (history.node_of(read.process), int(&read.value)?);
+    let mut sums: BTreeMap<Cow<'_, str>, i64> = BTreeMap::new();
+    for event in
+        history.events().iter().filter(|event| event.function == Function::Add && event.kind == Kind::Ok)
+    {
+        *sums.entry(history.node_of(event.process)).or_default() += int(&event.value).unwrap_or_default();
+    }
+    let sums: Vec<(String, i64)> = sums.into_iter().map(|(name, sum)| (name.into_owned(), sum)).collect();
+    let total: i64 = sums.iter().map(|(_, sum)| sum).sum();
+    let without = |chosen: u32| {
+        let sums = sums.iter().enumerate().filter(move |(place, _)| chosen & 1 << place != 0);
+        sums.map(|(_, (name, sum))| (name, *sum))
+    };
+    // The choices of other nodes without whose additions the sum is the one that was read.
+    let fitting = |read: u32| -> Vec<u32> {
+        let read = history.event(read);
+        let (own, value) = (history.node_of(read.process), int(&read.value));
+        let choices = 1..1_u32 << sums.len().min(MOST_NODES);
+        let fits = |chosen: &u32| {
+            without(*chosen).all(|(name, _)| *name != *own)
+                && Some(total - without(*chosen).map(|(_, sum)| sum).sum::<i64>()) == value
+        };
+        choices.filter(fits).collect()
+    };
+    // One read may fit by chance.
+    let all_fit = possible.len() == 1 && wrong.iter().all(|&read| !fitting(read).is_empty());
+    let missing: Vec<&String> = match fitting(first)[..] {
+        [chosen] if all_fit => without(chosen).map(|(name, _)| name).collect(),
+        _ => Vec::new(),
+    };
+    let accepted =
+        if possible.len() == 1 { total.to_string() } else { list(possible.iter()).replace(" and ", " or ") };
+    let name = match () {
+        () if !missing.is_empty() => "sum-without-some",
+        () if history.workload() == WorkloadKind::GCounter && Some(&value) > possible.last() => {
+            "sum-too-large"
+        }
+        () if sums.len() > 1 && last_reads(history).all(|(_, event)| int(&event.value) == Some(value)) => {
+            "sum-of-all"
+        }
+        () if last_reads(history).count() > wrong.len() => "sum-of-others",
+        () => "sum",
+    };
+    let added = |op: &Op| int(&op.value).unwrap_or_default();
+    let is_addition =
+        |(_, op): &(u32, &Op)| op.function == Function::Add && [Kind::Ok, Kind::Info].contains(&op.kind);
+    let all: Vec<(u32, &Op)> = (0..).zip(history.events()).filter(is_addition).collect();
+    let is_missing = |op: &Op| missing.iter().any(|name| **name == *history.node_of(op.process));
+    let is_repeated = |op: &Op| added(op) != 0 && possible.contains(&(value - added(op)));
+    let is_forgotten = |op: &Op| added(op) != 0 && possible.contains(&(value + added(op)));
+    // Of several that explain the sum, one that took seconds did so for a reason.
+    let explaining = all.iter().filter(|(_, op)| is_repeated(op) || is_forgotten(op));
+    let explaining =
+        explaining.max_by_key(|(index, op)| ((op.time - history.event(op.invocation).time) / SECOND, *index));
+    let shown: Vec<&(u32, &Op)> = match explaining {
+        _ if !missing.is_empty() => all.iter().filter(|(_, op)| is_missing(op)).collect(),
+        Some(one) => vec![one],
+        None => all.iter().collect(),
+    };
+    let additions = shown[shown.len().saturating_sub(SHOWN)..].iter().map(|&&(index, op)| {
+        let remark = match () {
+            () if is_missing(op) => "not in the sum".to_owned(),
+            () if is_repeated(op) => format!("counted twice, it makes {value}"),
+            () if is_forgotten(op) => format!("without it, the sum is {value}"),
+            () => String::new(),
+        };
+        Moment::new(history, index, format!("add {}", added(op)), "ok").remark(remark)
+    });
+    let moments = wrong.iter().take(SHOWN).map(|&index| {
+        let value = int(&history.event(index).value).unwrap_or_default();
+        let off = possible.iter().map(|sum| value - sum).min_by_key(|off| off.abs()).unwrap_or_default();
+        let side = if off > 0 { "above" } else { "below" };
+        Moment::new(history, index, "read, at the end", value.to_string())
+            .remark(format!("{} {side} the sum", off.abs()))
+    });
+    let mut values: Vec<(String, bool)> =
+        sums.iter().map(|(name, sum)| (format!("{name}: {sum}"), missing.contains(&name))).collect();
+    values.push((format!("all: {total}"), false));
+    let own = ValueRow { name: format!("{node} read"), values: vec![(value.to_string(), true)] };
+    let picture = Diagram::Rows(vec![ValueRow { name: "added at".to_owned(), values }, own]);
+    let missing = list(missing.iter());
+    let details: [(&str, &dyn Display); 4] =
+        [("node", &node), ("value", &value), ("accepted", &accepted), ("missing", &missing)];
+    let others = wrong.len().saturating_sub(SHOWN);
+    Some(Story { others, picture, ..Story::new(name, &details, additions.chain(moments).collect()) })
+}
+
+/// The sums as inclusive ranges.
+fn ranges(sums: &BTreeSet<i64>) -> Vec<Value> {
+    let mut ranges: Vec<[i64; 2]> = Vec::new();
+    for &sum in sums {
+        match ranges.last_mut() {
+            Some([_, last]) if *last + 1 == sum => *last = sum,
+            _ => ranges.push([sum, sum]),
+        }
+    }
+    ranges.into_iter().map(|range| Value::Vector(range.map(Value::Int).into())).collect()
+}

@@ -1,0 +1,412 @@
+//! `kafka`: logs, to which clients send messages, and which they poll from where they were.
+
+mod explain;
+mod anomalies;
+mod lag;
+mod operations;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use node::Time;
+use serde_json::{Value as Json, json};
+
+use self::anomalies::{Analysis, Anomaly, Invented, LogFault};
+use self::operations::{LogAction, LogOperations};
+use super::prelude::*;
+use super::txn::{MicroOperation, TxnGenerator};
+
+/// The longest time between two crashes, for one client.
+const LONGEST_WITHOUT_CRASH: Duration = Duration::from_secs(60);
+/// How long the last polls may take.
+const LAST_POLLS: Duration = Duration::from_secs(10);
+/// The longest time between two of them.
+const LONGEST_WITHOUT_POLL: Duration = Duration::from_millis(400);
+
+/// An offset of each key.
+type Offsets = BTreeMap<String, i64>;
+
+/// The clients: half of the operations send, the others poll. Sometimes one assigns keys or crashes.
+#[derive(Debug)]
+pub(super) struct Kafka {
+    generator: TxnGenerator,
+    threads: Vec<KafkaClient>,
+    next_crash: Time,
+    /// The highest offset that is known of each key.
+    known: Offsets,
+    /// The highest offsets sent and polled, of keys with messages that nobody has polled.
+    unseen: BTreeMap<String, (i64, i64)>,
+}
+
+#[derive(Debug, Default)]
+struct KafkaClient {
+    process: u32,
+    /// The next offset of each assigned key.
+    positions: Offsets,
+    /// The messages that it has polled and is committing, and the highest offset of each key.
+    polled: Option<(Value, Offsets)>,
+    /// Where it must still poll to before the run ends.
+    behind: Offsets,
+}
+
+impl Kafka {
+    pub(super) fn new(settings: &Settings) -> Kafka {
+        let threads = 0..settings.client_count() as u32;
+        Kafka {
+            generator: TxnGenerator::new(settings),
+            threads: threads.map(|process| KafkaClient { process, ..KafkaClient::default() }).collect(),
+            next_crash: Time::ZERO,
+            known: Offsets::new(),
+            unseen: BTreeMap::new(),
+        }
+    }
+
+    /// The thread of a process. A new process has no assigned keys.
+    fn thread(&mut self, process: u32) -> &mut KafkaClient {
+        let number = process as usize % self.threads.len();
+        let thread = &mut self.threads[number];
+        if thread.process != process {
+            (thread.process, thread.positions, thread.polled) = (process, Offsets::new(), None);
+        }
+        thread
+    }
+
+    /// Remembers the highest offset of a key that was sent or polled.
+    fn note(&mut self, key: &str, sent: i64, polled: i64) {
+        let known = self.known.entry(key.to_owned()).or_insert(-1);
+        *known = sent.max(polled).max(*known);
+        let unseen = self.unseen.entry(key.to_owned()).or_insert((-1, -1));
+        *unseen = (sent.max(unseen.0), polled.max(unseen.1));
+        if unseen.1 >= unseen.0 {
+            self.unseen.remove(key);
+        }
+    }
+
+    /// Completes a poll whose offsets are committed.
+    fn finish_poll(&mut self, process: u32) -> Step {
+        let thread = self.thread(process);
+        let (messages, highest) = thread.polled.take().unwrap_or((Value::Nil, Offsets::new()));
+        for (key, offset) in &highest {
+            if thread.behind.get(key).is_some_and(|target| target <= offset) {
+                thread.behind.remove(key);
+            }
+        }
+        highest.iter().for_each(|(key, offset)| self.note(key, -1, *offset));
+        Step::Done(Some(single([Value::keyword("poll"), messages])))
+    }
+}
+
+fn keys(keys: impl IntoIterator<Item = String>) -> OpValue {
+    Value::Vector(keys.into_iter().map(Value::Str).collect()).into()
+}
+
+/// The value of an operation with one micro-operation, as in transactions.
+fn single<const N: usize>(micro_operation: [Value; N]) -> OpValue {
+    Value::Vector(vec![Value::Vector(micro_operation.into())]).into()
+}
+
+fn poll() -> Operation {
+    Operation::new(Function::Poll, single([Value::keyword("poll")]))
+}
+
+impl Workload for Kafka {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+        if turn.now >= self.next_crash && rng.below(2) == 0 {
+            let longest = LONGEST_WITHOUT_CRASH.as_nanos() as u64 / self.threads.len() as u64;
+            self.next_crash = turn.now + Duration::from_nanos(rng.below(longest));
+            return (turn.first(), Operation::new(Function::Crash, OpValue::Nil));
+        }
+        let MicroOperation { key, written } = self.generator.micro_operation(rng);
+        let key = key.to_string();
+        let operation = if rng.below(64) == 0 {
+            let is_catching_up = rng.below(3) == 0;
+            let unseen = self.unseen.keys().filter(|other| is_catching_up && **other != key).cloned();
+            Operation::new(Function::Assign, keys(unseen.chain([key.clone()])))
+        } else if let Some(value) = written {
+            let send = single([Value::keyword("send"), Value::Str(key), Value::Int(value)]);
+            Operation::new(Function::Send, send)
+        } else {
+            poll()
+        };
+        (turn.first(), operation)
+    }
+
+    /// Each thread crashes, assigns all keys from their beginning, and polls until it has seen everything.
+    fn last(&mut self, turn: FinalTurn, rng: &mut RngStream) -> Option<(Duration, Operation)> {
+        if self.known.is_empty() {
+            return None;
+        }
+        let thread = &mut self.threads[turn.thread];
+        match turn.done {
+            0 => Some((Duration::ZERO, Operation::new(Function::Crash, OpValue::Nil))),
+            1 => {
+                thread.behind = self.known.clone();
+                let assign = Operation::new(Function::Assign, keys(self.known.keys().cloned()));
+                Some((Duration::ZERO, Operation { is_final: true, ..assign }))
+            }
+            done => {
+                let longest = if done == 2 { 0 } else { LONGEST_WITHOUT_POLL.as_nanos() as u64 };
+                let pause = Duration::from_nanos(rng.below(longest));
+                let is_over = thread.behind.is_empty() || turn.elapsed + pause > LAST_POLLS;
+                (!is_over).then(|| (pause, poll()))
+            }
+        }
+    }
+
+    fn begin(&mut self, process: u32, operation: &Operation) -> Step {
+        let thread = self.thread(process);
+        let value = json::from_edn(operation.value.edn());
+        Step::Ask(match operation.function {
+            Function::Crash => return Step::Crash,
+            Function::Send => Call::new("send", [("key", value[0][1].clone()), ("msg", value[0][2].clone())]),
+            Function::Poll => Call::new("poll", [("offsets", json!(thread.positions))]),
+            _ if operation.is_final => {
+                let keys = value.as_array().into_iter().flatten().filter_map(Json::as_str);
+                thread.positions = keys.map(|key| (key.to_owned(), 0)).collect();
+                return Step::Done(None);
+            }
+            _ => Call::new("list_committed_offsets", [("keys", value)]),
+        })
+    }
+
+    fn answered(&mut self, caller: Caller<'_>, body: &Object) -> Result<Step, Malformed> {
+        let (process, value) = (caller.process, caller.operation.value.edn());
+        match caller.request {
+            "send" => {
+                let [offset] = fields(body, caller.request, [("offset", Shape::Int)])?;
+                let offset = int("offset", offset)?;
+                let Some([name, Value::Str(key), message]) = value.items().and_then(|all| all[0].items())
+                else {
+                    return Ok(Step::Crash);
+                };
+                self.note(key, offset, -1);
+                let placed = Value::Vector(vec![Value::Int(offset), message.clone()]);
+                Ok(Step::Done(Some(single([name.clone(), Value::Str(key.clone()), placed]))))
+            }
+            "poll" => {
+                let [messages] = fields(body, caller.request, [("msgs", Shape::Object)])?;
+                let highest = highest_offsets(messages)?;
+                let thread = self.thread(process);
+                for (key, offset) in &highest {
+                    let position = thread.positions.entry(key.clone()).or_default();
+                    *position = (offset + 1).max(*position);
+                }
+                thread.polled = Some((json::to_edn(messages), highest.clone()));
+                if highest.is_empty() {
+                    return Ok(self.finish_poll(process));
+                }
+                Ok(Step::Ask(Call::new("commit_offsets", [("offsets", json!(highest))])))
+            }
+            "commit_offsets" => {
+                fields(body, caller.request, [])?;
+                Ok(self.finish_poll(process))
+            }
+            _ => {
+                let [committed] = fields(body, caller.request, [("offsets", Shape::Object)])?;
+                let positions = std::mem::take(&mut self.thread(process).positions);
+                let mut assigned = Offsets::new();
+                for key in value.items().into_iter().flatten() {
+                    let Value::Str(key) = key else { continue };
+                    let offset = match (positions.get(key), committed.get(key)) {
+                        (Some(own), _) => *own,
+                        (None, Some(committed)) if !committed.is_null() => int(key, committed)?,
+                        _ => 0,
+                    };
+                    assigned.insert(key.clone(), offset);
+                }
+                self.thread(process).positions = assigned;
+                Ok(Step::Done(None))
+            }
+        }
+    }
+
+    fn errors(&self) -> Errors {
+        Errors::Recorded { idempotent: Some(Function::Assign) }
+    }
+}
+
+fn int(name: &str, value: &Json) -> Result<i64, Malformed> {
+    value
+        .as_i64()
+        .ok_or_else(|| Malformed(format!("{name} is {}, which is not a whole number", short(value))))
+}
+
+/// The highest offset of each key with messages.
+fn highest_offsets(messages: &Json) -> Result<Offsets, Malformed> {
+    let mut highest = Offsets::new();
+    for (key, list) in messages.as_object().into_iter().flatten() {
+        let wrong = || Malformed(format!("msgs has {} for {key:?}, not [[offset, message], …]", short(list)));
+        for pair in list.as_array().ok_or_else(wrong)? {
+            let Some([offset, _]) = pair.as_array().map(Vec::as_slice) else { return Err(wrong()) };
+            let offset = int("an offset in msgs", offset)?;
+            highest
+                .entry(key.clone())
+                .and_modify(|highest| *highest = offset.max(*highest))
+                .or_insert(offset);
+        }
+    }
+    Ok(highest)
+}
+
+/// Checks that each log keeps its messages in one order, and that clients see all of them in that order.
+pub(super) fn check(history: &History) -> WorkloadResult {
+    let operations = LogOperations::of(history);
+    let mut analysis = match Analysis::of(&operations, history) {
+        Ok(analysis) => analysis,
+        Err(invented) => {
+            let Invented { reader, value, .. } = invented;
+            let value = operations::written(history.event(reader), value).unwrap_or(&Value::Nil);
+            let reason = format!("the poll at index {reader} saw a message that nobody sent: {value}");
+            let story = explain::of_invented(history, &operations, invented, value);
+            return WorkloadResult::unknown(&reason).with([story], None);
+        }
+    };
+    let is_incomplete = history::file::lacks_messages(history);
+    if is_incomplete {
+        analysis.anomalies.remove("lost-write");
+        analysis.unseen.clear();
+        if analysis.anomalies.is_empty() {
+            return WorkloadResult::unknown(
+                "history.edn lacks what the last polls returned, as in all runs of Maelstrom 0.2.3, so messages may be \
+                 lost or not; put the run's history.txt, which has it, next to history.edn",
+            );
+        }
+    }
+    let stories = explain::of(history, &operations, &analysis);
+    let Analysis { anomalies, unseen } = analysis;
+    let mut types: Vec<&'static str> = anomalies.keys().copied().collect();
+    if !unseen.is_empty() {
+        types.push("unseen");
+    }
+    types.sort_unstable();
+    let names = Value::List(types.iter().copied().map(Value::keyword).collect());
+    let mut causes = Vec::new();
+    for event in history.events().iter().filter(|event| event.kind == Kind::Info) {
+        if let (Function::Send | Function::Poll, Some(failure)) = (event.function, &event.failure)
+            && !causes.contains(&failure.error)
+        {
+            causes.push(failure.error.clone());
+        }
+    }
+    let summary = [
+        ("worst-realtime-lag", lag::worst(&operations, history)),
+        ("bad-error-types", names.clone()),
+        ("error-types", names),
+        ("info-txn-causes", Value::List(causes)),
+    ];
+    let anomalies = anomalies.into_iter().map(|(name, found)| (name, examples(history, &operations, found)));
+    let unseen = (!unseen.is_empty()).then(|| ("unseen", unseen_messages(history, &operations, &unseen)));
+    let details = summary.into_iter().chain(anomalies).chain(unseen);
+    WorkloadResult::new(Validity::of(types.is_empty()), details).with(stories, too_high(&operations))
+}
+
+/// A warning of offsets that real Maelstrom cannot check.
+fn too_high(operations: &LogOperations<'_>) -> Option<String> {
+    /// Its checker has a place for each offset of each key from 0 on. So many need some gigabytes.
+    const MOST: i64 = 500_000_000;
+    let mut highest = vec![0_i64; operations.keys.len()];
+    for operation in &operations.all {
+        if let LogAction::Send { key, offset: Some(offset), .. } = operation.action {
+            highest[key] = highest[key].max(offset);
+        }
+    }
+    let all = highest.iter().fold(0_i64, |all, offset| all.saturating_add(*offset));
+    let highest = highest.into_iter().max().filter(|_| all > MOST)?;
+    Some(format!(
+        "offsets go up to {highest}: real Maelstrom needs memory for each offset from 0 on, and runs out of it. \
+         Count the messages of each log instead"
+    ))
+}
+
+fn ints(values: &[i64]) -> Vec<Value> {
+    values.iter().copied().map(Value::Int).collect()
+}
+
+/// The number of anomalies of one type, and the greatest of them.
+fn examples(
+    history: &History,
+    operations: &LogOperations<'_>,
+    mut anomalies: Vec<(usize, Anomaly)>,
+) -> Value {
+    const SHOWN: usize = 8;
+    let count = Value::Int(anomalies.len() as i64);
+    anomalies.sort_by_key(|(_, anomaly)| std::cmp::Reverse(anomaly.size()));
+    anomalies.truncate(SHOWN);
+    let shown = |(key, anomaly): (usize, Anomaly)| {
+        let mut entries = vec![("key", Value::Str(operations.keys[key].to_owned()))];
+        entries.extend(details(history, anomaly));
+        Value::record(entries)
+    };
+    Value::record([("count", count), ("errs", Value::List(anomalies.into_iter().map(shown).collect()))])
+}
+
+fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
+    let Anomaly { fault, values, operations } = anomaly;
+    let int = |number: usize| Value::Int(number as i64);
+    let value = ("value", Value::Int(values[0]));
+    let mut shown: Vec<Value> =
+        operations.iter().map(|&index| history::file::operation(history, index)).collect();
+    let last = shown.pop().unwrap_or(Value::Nil);
+    let first = shown.first().cloned().unwrap_or(Value::Nil);
+    match fault {
+        LogFault::SharedOffset { offset, index } => {
+            vec![("offset", Value::Int(offset)), ("index", int(index)), ("values", Value::Set(ints(&values)))]
+        }
+        LogFault::Repeated { offsets } => {
+            vec![value, ("count", int(offsets.len())), ("offsets", Value::Vector(ints(&offsets)))]
+        }
+        LogFault::Lost { index, later_index } => {
+            let indices = [("index", int(index)), ("max-read-index", int(later_index))];
+            [&[value], &indices[..], &[("writer", last), ("max-read", first)]].concat()
+        }
+        LogFault::Aborted => vec![value, ("writer", first), ("reader", last)],
+        LogFault::Early => {
+            let step = |kind| ("type", Value::keyword(kind));
+            vec![
+                ("cycle", Value::Vector(vec![last.clone(), first, last])),
+                (
+                    "steps",
+                    Value::Vector(vec![
+                        Value::record([step("realtime")]),
+                        Value::record([step("wr"), value]),
+                    ]),
+                ),
+            ]
+        }
+        LogFault::Jump { delta, skipped } => {
+            let skipped = (delta > 1).then(|| ("skipped", Value::List(ints(&skipped))));
+            let operations = match shown.is_empty() {
+                true => ("op", last),
+                false => ("ops", Value::Vector(vec![first, last])),
+            };
+            let values = [("values", Value::Vector(ints(&values))), ("delta", Value::Int(delta))];
+            values.into_iter().chain(skipped).chain([operations]).collect()
+        }
+    }
+}
+
+/// The acknowledged messages that nobody polled: their number, and some of them.
+fn unseen_messages(
+    history: &History,
+    operations: &LogOperations<'_>,
+    unseen: &BTreeMap<usize, Vec<i64>>,
+) -> Value {
+    const SHOWN: usize = 32;
+    let is_answer = |function| matches!(function, Function::Send | Function::Poll);
+    let last = history.events().iter().rfind(|event| event.kind == Kind::Ok && is_answer(event.function));
+    let by_key = |value: &dyn Fn(&[i64]) -> Value| {
+        let mut named: Vec<(&str, &Vec<i64>)> =
+            unseen.iter().map(|(key, values)| (operations.keys[*key], values)).collect();
+        named.sort_unstable();
+        Value::Map(
+            named.into_iter().map(|(key, values)| (Value::Str(key.to_owned()), value(values))).collect(),
+        )
+    };
+    Value::record([
+        ("time", Value::Int(last.map_or(0, |event| event.time as i64))),
+        ("unseen", by_key(&|values| Value::Int(values.len() as i64))),
+        ("messages", by_key(&|values| Value::List(ints(&values[..values.len().min(SHOWN)])))),
+    ])
+}

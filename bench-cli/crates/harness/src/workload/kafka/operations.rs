@@ -1,0 +1,97 @@
+//! The completed operations of a history in a form that is quick to check.
+
+use rustc_hash::FxHashMap;
+
+use crate::workload::prelude::*;
+
+/// A message at an offset.
+pub(super) type Placed = (i64, i64);
+
+/// All operations, and the names of their keys.
+#[derive(Debug, Default)]
+pub(super) struct LogOperations<'a> {
+    pub(super) keys: Vec<&'a str>,
+    pub(super) all: Vec<LogOperation>,
+}
+
+/// A completed operation.
+#[derive(Debug)]
+pub(super) struct LogOperation {
+    /// The index of its completion.
+    pub(super) index: u32,
+    pub(super) process: u32,
+    pub(super) kind: Kind,
+    pub(super) action: LogAction,
+}
+
+#[derive(Debug)]
+pub(super) enum LogAction {
+    Send {
+        key: usize,
+        value: i64,
+        /// Only known if the operation succeeded.
+        offset: Option<i64>,
+    },
+    /// A poll that succeeded: the messages of each key.
+    Poll(Vec<(usize, Vec<Placed>)>),
+    Assign(Vec<usize>),
+}
+
+impl<'a> LogOperations<'a> {
+    pub(super) fn of(history: &'a History) -> LogOperations<'a> {
+        let mut operations = LogOperations::default();
+        let mut numbers = FxHashMap::default();
+        for (index, event) in (0..).zip(history.events()).filter(|(_, event)| event.kind != Kind::Invoke) {
+            let mut key = |name: &'a Value| {
+                let name = if let Value::Str(name) = name { name } else { "" };
+                *numbers.entry(name).or_insert_with(|| {
+                    operations.keys.push(name);
+                    operations.keys.len() - 1
+                })
+            };
+            if let (Process::Client(process), Some(action)) = (event.process, action(event, &mut key)) {
+                operations.all.push(LogOperation { index, process, kind: event.kind, action });
+            }
+        }
+        operations
+    }
+}
+
+fn action<'a>(event: &'a Op, key: &mut impl FnMut(&'a Value) -> usize) -> Option<LogAction> {
+    let items = event.value.edn().items()?;
+    if event.function == Function::Assign {
+        return Some(LogAction::Assign(items.iter().map(key).collect()));
+    }
+    if event.lacks_messages() {
+        // The process may have moved anywhere.
+        return Some(LogAction::Assign(Vec::new()));
+    }
+    match items.first()?.items()? {
+        [_, name, sent] => {
+            let (offset, value) =
+                placed(sent).map_or((None, int(sent)), |(offset, value)| (Some(offset), value));
+            Some(LogAction::Send { key: key(name), value, offset })
+        }
+        [_, Value::Map(polled)] => {
+            let messages = |list: &Value| list.items().into_iter().flatten().filter_map(placed).collect();
+            Some(LogAction::Poll(polled.iter().map(|(name, list)| (key(name), messages(list))).collect()))
+        }
+        _ => None,
+    }
+}
+
+fn placed(pair: &Value) -> Option<Placed> {
+    if let [offset, value] = pair.items()? { Some((offset.as_int()?, int(value))) } else { None }
+}
+
+/// A message. Clients send whole numbers; anything else becomes one that they never send.
+fn int(value: &Value) -> i64 {
+    value.as_int().unwrap_or(i64::MIN)
+}
+
+/// A message of a poll as the node wrote it.
+pub(super) fn written(poll: &Op, message: i64) -> Option<&Value> {
+    let logs = poll.value.edn().items()?.first()?.items()?.get(1)?.entries()?;
+    let pairs = logs.iter().filter_map(|(_, list)| list.items()).flatten();
+    pairs.filter_map(|pair| pair.items()?.get(1)).find(|value| int(value) == message)
+}

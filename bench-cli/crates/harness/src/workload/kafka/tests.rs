@@ -1,0 +1,151 @@
+use std::fmt::Write as _;
+
+use super::check;
+use crate::edn::Value;
+use crate::checker::{Validity, WorkloadResult};
+use crate::history;
+use crate::rng_streams::{Purpose, RngStream};
+use crate::settings::WorkloadKind;
+
+/// What a model of a server does wrong, each time with a probability of 1 in 10.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Fault {
+    Nothing,
+    /// It forgets a message that it has acknowledged.
+    Loses,
+    /// It stores a message twice.
+    Repeats,
+    /// It gives a message the offset of the one before.
+    Replaces,
+    /// It leaves out the second message of a poll.
+    Skips,
+    /// It begins a poll at the message before.
+    Returns,
+    /// It says that a message failed that it has stored.
+    Denies,
+}
+
+/// The history of four processes and a server with one log for each of three keys. Operations overlap, and
+/// take effect when they end. Offsets have gaps, and are as large as times in nanoseconds.
+fn history(fault: Fault, seed: u64) -> String {
+    const FIRST: i64 = 1_700_000_000_000_000_000;
+    let mut rng = RngStream::new(seed, Purpose::Generator);
+    let (mut text, mut index) = (String::new(), 0);
+    let mut line = |kind: &str, process: usize, operation: &str| {
+        let _ = writeln!(
+            text,
+            "{{:index {index}, :time {index}, :type :{kind}, :process {process}, {operation}}}"
+        );
+        index += 1;
+    };
+    let mut logs: [Vec<(i64, i64)>; 3] = Default::default();
+    let mut positions = [[0_usize; 3]; 4];
+    let mut running: [Option<Option<i64>>; 4] = [None; 4];
+    let mut names = [0, 1, 2, 3];
+    let keys = r#":f :assign, :value ["0" "1" "2"]"#;
+    for step in 0..1_060 {
+        let process = rng.index(4);
+        let key = process % 3;
+        let name = names[process];
+        let goes_wrong = rng.below(10) == 0;
+        let is = |what| goes_wrong && fault == what;
+        match running[process].take() {
+            // At the end, new processes poll everything.
+            None if step >= 1_000 => {
+                names[process] += 4;
+                let name = names[process];
+                line("invoke", name, keys);
+                line("ok", name, keys);
+                positions[process] = [0; 3];
+                line("invoke", name, ":f :poll, :value [[:poll]]");
+                running[process] = Some(None);
+            }
+            None => {
+                let value = (rng.below(2) == 0).then_some(step);
+                line(
+                    "invoke",
+                    name,
+                    &match value {
+                        Some(value) => format!(":f :send, :value [[:send \"{key}\" {value}]]"),
+                        None => ":f :poll, :value [[:poll]]".to_owned(),
+                    },
+                );
+                running[process] = Some(value);
+            }
+            Some(Some(value)) => {
+                let log = &mut logs[key];
+                let last = log.last().map_or(FIRST, |(offset, _)| *offset);
+                let offset = if is(Fault::Replaces) { last } else { last + 1 + rng.below(2) as i64 };
+                log.extend((!is(Fault::Loses)).then_some((offset, value)));
+                log.extend(is(Fault::Repeats).then_some((offset + 1, value)));
+                let (kind, sent) = match is(Fault::Denies) {
+                    true => ("fail", format!("{value}")),
+                    false => ("ok", format!("[{offset} {value}]")),
+                };
+                line(kind, name, &format!(":f :send, :value [[:send \"{key}\" {sent}]]"));
+            }
+            Some(None) => {
+                let mut polled = String::new();
+                for (key, log) in logs.iter().enumerate() {
+                    let position = &mut positions[process][key];
+                    let from = position.saturating_sub(usize::from(is(Fault::Returns)));
+                    let mut messages: Vec<String> =
+                        log[from..].iter().map(|(offset, value)| format!("[{offset} {value}]")).collect();
+                    if is(Fault::Skips) && messages.len() > 2 {
+                        messages.remove(1);
+                    }
+                    *position = log.len();
+                    if !messages.is_empty() {
+                        let _ = write!(polled, "\"{key}\" [{}] ", messages.join(" "));
+                    }
+                }
+                line("ok", name, &format!(":f :poll, :value [[:poll {{{polled}}}]]"));
+            }
+        }
+    }
+    text
+}
+
+fn checked(text: &str) -> WorkloadResult {
+    check(&history::file::read_edn_of(text, WorkloadKind::Kafka).expect("a history"))
+}
+
+fn detail<'a>(verdict: &'a WorkloadResult, name: &str) -> &'a Value {
+    verdict.details.iter().find(|(other, _)| *other == name).map(|(_, value)| value).expect("a detail")
+}
+
+#[test]
+fn each_fault_has_its_anomaly() {
+    for (fault, expected) in [
+        (Fault::Nothing, "()"),
+        (Fault::Loses, ":lost-write"),
+        (Fault::Repeats, ":duplicate"),
+        (Fault::Replaces, ":inconsistent-offsets"),
+        (Fault::Skips, ":int-poll-skip"),
+        (Fault::Returns, ":nonmonotonic-poll"),
+        (Fault::Denies, ":G1a"),
+    ] {
+        for seed in 0..3 {
+            let verdict = checked(&history(fault, seed));
+            let found = detail(&verdict, "error-types").to_string();
+            assert!(found.contains(expected), "{fault:?}, seed {seed}: {found}");
+            assert_eq!(verdict.validity, Validity::of(fault == Fault::Nothing));
+            assert!(verdict.notes[0].contains("real Maelstrom needs memory"), "{:?}", verdict.notes);
+        }
+    }
+}
+
+#[test]
+fn a_message_that_is_no_whole_number_is_shown_as_it_was_written() {
+    for written in ["\"7\"", "7.0", "nil"] {
+        let verdict = checked(&format!(
+            "{{:index 0, :time 0, :type :invoke, :process 0, :f :poll, :value [[:poll]]}}\n\
+             {{:index 1, :time 1, :type :ok, :process 0, :f :poll, :value [[:poll {{\"1\" [[0 {written}]]}}]]}}"
+        ));
+        assert_eq!(verdict.validity, Validity::Unknown);
+        assert!(
+            verdict.stories[0].headline.contains(&format!("returned {written} in a poll")),
+            "{verdict:?}"
+        );
+    }
+}

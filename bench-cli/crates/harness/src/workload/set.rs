@@ -1,0 +1,83 @@
+//! `broadcast` and `g-set`: clients add values at any node, and each node's reads list all values.
+
+use std::time::Duration;
+
+use serde_json::{Value as Json, json};
+
+use super::prelude::*;
+use super::topology::neighbours;
+use crate::history::Element;
+use crate::settings::Topology;
+
+/// The clients: every second operation adds the next number, the others read.
+#[derive(Debug)]
+pub(super) struct Set {
+    /// What nodes are told of their neighbours; nothing in `g-set`.
+    topology: Option<Topology>,
+    next_value: u32,
+    next_is_read: bool,
+}
+
+impl Set {
+    pub(super) fn new(topology: Option<Topology>, rng: &mut RngStream) -> Set {
+        Set { topology, next_value: 0, next_is_read: rng.below(2) == 1 }
+    }
+}
+
+impl Workload for Set {
+    fn set_up(&self, names: &[String]) -> Option<Call> {
+        let neighbours = neighbours(self.topology?, names.len());
+        let of = |(name, others): (&String, &Vec<usize>)| {
+            let others: Vec<&str> = others.iter().map(|&other| names[other].as_str()).collect();
+            (name.clone(), json!(others))
+        };
+        let topology: Object = names.iter().zip(&neighbours).map(of).collect();
+        Some(Call::new("topology", [("topology", Json::Object(topology))]))
+    }
+
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+        let is_read = std::mem::replace(&mut self.next_is_read, rng.below(2) == 1);
+        let operation = if is_read {
+            Operation::new(Function::Read, OpValue::Nil)
+        } else {
+            self.next_value += 1;
+            let function = if self.topology.is_some() { Function::Broadcast } else { Function::Add };
+            Operation::new(function, OpValue::Element(Element::generated(self.next_value - 1)))
+        };
+        (turn.first(), operation)
+    }
+
+    fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Operation)> {
+        // As in Maelstrom, only `broadcast` marks these reads.
+        let is_final = self.topology.is_some();
+        let read = Operation { is_final, ..Operation::new(Function::Read, OpValue::Nil) };
+        (turn.done == 0).then_some((Duration::ZERO, read))
+    }
+
+    fn begin(&mut self, _process: u32, operation: &Operation) -> Step {
+        Step::Ask(match operation.value {
+            OpValue::Element(element) => {
+                let field = if self.topology.is_some() { "message" } else { "element" };
+                Call::new(operation.function.name(), [(field, element.number().into())])
+            }
+            _ => Call::plain("read"),
+        })
+    }
+
+    fn answered(&mut self, caller: Caller<'_>, body: &Object) -> Result<Step, Malformed> {
+        if caller.operation.function != Function::Read {
+            fields(body, caller.request, [])?;
+            return Ok(Step::Done(None));
+        }
+        let list = if self.topology.is_some() { "messages" } else { "value" };
+        let [list] = fields(body, caller.request, [(list, Shape::List)])?;
+        Ok(Step::Done(Some(caller.history.set_read(caller.process, list))))
+    }
+
+    fn errors(&self) -> Errors {
+        match self.topology {
+            Some(_) => Errors::Recorded { idempotent: Some(Function::Read) },
+            None => Errors::Thrown,
+        }
+    }
+}

@@ -1,0 +1,266 @@
+//! The check of transactions.
+//!
+//! The crate `adya` infers which transaction depends on which and looks for the anomalies that Maelstrom's
+//! checker Elle reports. It was taken because it gives Elle's verdicts on recorded runs, and names the
+//! operations that prove them. Its search is thorough where Elle's is a heuristic, so it finds the strongest
+//! type of cycle and leaves out those that this one implies. Two things are added here. A history that Elle
+//! does not check is unknown, not valid ([`refused`]). What `adya` does not know of registers is in
+//! [`registers`].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use adya::history::{Interner, Mop, Op as Transaction, OpType, ReadValue, Scalar};
+use adya::{Opts, Workload, model};
+use serde_json::Value as Json;
+
+use super::{ConsistencyModels, KeyType, refused, registers, explain};
+use crate::workload::prelude::*;
+
+/// Why a history cannot be analysed. `adya` reports these only if it is asked for them.
+const NOT_ANALYSED: [&str; 3] = ["duplicate-appends", "duplicate-writes", "unexpected-txn-micro-op-types"];
+
+/// Checks that transactions are what these models promise.
+pub(in super::super) fn check(
+    store: KeyType,
+    history: &History,
+    models: &ConsistencyModels,
+) -> WorkloadResult {
+    let mut transactions = match transactions(store, history) {
+        Ok(transactions) => transactions,
+        Err(index) => return WorkloadResult::unknown(&format!("operation {index} is not a transaction")),
+    };
+    if let Some(mut verdict) = refused::verdict(store, &transactions, history) {
+        verdict.notes.extend(changed(history));
+        return verdict;
+    }
+    registers::tell_writes_apart(&mut transactions);
+    let options = Opts {
+        models: models.names().iter().map(ToString::to_string).collect(),
+        anomalies: NOT_ANALYSED.map(String::from).into(),
+        wfr_keys: true,
+        ..Opts::default()
+    };
+    let workload = if store == KeyType::Lists { Workload::ListAppend } else { Workload::RwRegister };
+    let report = adya::check(&transactions, workload, &options);
+    if let Some(reasons) = NOT_ANALYSED.iter().find_map(|kind| report.anomalies.get(*kind)) {
+        return WorkloadResult::unknown(&reasons[0].explanation);
+    }
+    let adya::Report { mut anomalies, not, also_not, .. } = report;
+    let mut ruled_out = (BTreeSet::from_iter(not), BTreeSet::from_iter(also_not));
+    let mut is_valid = report.valid != adya::Valid::False;
+    if store == KeyType::Registers {
+        // Maelstrom's checker ignores this one, and takes all others for proof.
+        anomalies.remove("cycle-search-timeout");
+        let own = registers::reads_of_later_writes(&transactions);
+        if !own.is_empty() && model::prohibited_by(models.names()).contains("G1c") {
+            anomalies.entry("G1c".to_owned()).or_default().extend(own);
+            ruled_out = model::boundary(&anomalies.keys().map(String::as_str).collect::<Vec<_>>());
+        }
+        is_valid = anomalies.is_empty();
+    }
+    let validity = match is_valid {
+        false => Validity::Invalid,
+        true if anomalies.is_empty() => Validity::Valid,
+        true => Validity::Unknown,
+    };
+    let is_possible = |model: &&str| !ruled_out.0.contains(*model) && !ruled_out.1.contains(*model);
+    let asked = COMMON_MODELS.iter().rposition(|model| models.names().contains(model));
+    let weaker = COMMON_MODELS.into_iter().skip(asked.map_or(0, |place| place + 1)).find(is_possible);
+    let is_empty = anomalies.contains_key("empty-transaction-graph");
+    let weaker = weaker.filter(|_| !is_valid && !is_empty);
+    let weaker = weaker.map(|weaker| {
+        format!("transactions are not {models}; they would pass with --consistency-models {weaker}")
+    });
+    let count = |kind| transactions.ops.iter().filter(|op| op.kind == kind).count();
+    let is_refused = 2 * count(OpType::Ok) < count(OpType::Invoke);
+    let changed = changed(history);
+    WorkloadResult {
+        overlooked: None,
+        validity,
+        set: None,
+        details: match anomalies.is_empty() {
+            false => details(history, &anomalies, &ruled_out),
+            true if store == KeyType::Lists => Vec::new(),
+            true => vec![("anomaly-types", Value::List(Vec::new())), ("anomalies", Value::Nil)],
+        },
+        // What the nodes did instead says more.
+        stories: if is_empty && (is_refused || changed.is_some()) {
+            Vec::new()
+        } else {
+            explain::of(history, &anomalies)
+        },
+        notes: weaker.into_iter().chain(empty_reads(&transactions)).chain(changed).collect(),
+    }
+}
+
+/// The models that databases name, from strong to weak.
+const COMMON_MODELS: [&str; 5] =
+    ["serializable", "snapshot-isolation", "repeatable-read", "read-committed", "read-uncommitted"];
+
+/// What Maelstrom's results say about anomalies, and about the models that they rule out: the weakest of
+/// these, and all stronger ones.
+fn details(
+    history: &History,
+    anomalies: &BTreeMap<String, Vec<adya::Anomaly>>,
+    (not, also_not): &(BTreeSet<String>, BTreeSet<String>),
+) -> Vec<(&'static str, Value)> {
+    let examples = |found: &[adya::Anomaly]| match found {
+        [adya::Anomaly { detail: Json::Null, .. }] => Value::Bool(true),
+        found => Value::Vector(found.iter().map(|anomaly| example(history, anomaly)).collect()),
+    };
+    let by_type = anomalies.iter().map(|(kind, found)| (keyword(kind), examples(found)));
+    vec![
+        ("anomaly-types", Value::List(anomalies.keys().map(|kind| keyword(kind)).collect())),
+        ("anomalies", Value::Map(by_type.collect())),
+        ("not", Value::Set(not.iter().map(|model| keyword(model)).collect())),
+        ("also-not", Value::Set(also_not.iter().map(|model| keyword(model)).collect())),
+    ]
+}
+
+/// Says so if no read has found anything, which weak models allow.
+fn empty_reads(history: &adya::History) -> Option<String> {
+    /// A run may be too short to read a key that was written.
+    const FEW: usize = 20;
+    let done = history.ops.iter().filter(|op| op.kind == OpType::Ok).flat_map(|op| &op.value);
+    let (reads, writes): (Vec<&Mop>, Vec<&Mop>) = done.partition(|mop| matches!(mop, Mop::Read { .. }));
+    let is_empty = |mop: &&Mop| match mop {
+        Mop::Read { value: ReadValue::List(found), .. } => found.is_empty(),
+        Mop::Read { value, .. } => *value == ReadValue::Nil,
+        _ => true,
+    };
+    let is_strange = reads.len() >= FEW && writes.len() >= FEW && reads.iter().all(is_empty);
+    is_strange.then(|| format!("all {} reads found nothing, although keys had been written", reads.len()))
+}
+
+/// Says so if a reply has other operations than its request, which the checker takes as they are.
+fn changed(history: &History) -> Option<String> {
+    let is_read =
+        |item: &Value| item.items().is_some_and(|parts| parts.first() == Some(&Value::keyword("r")));
+    // A read in a reply has a value.
+    let same = |asked: &Value, answered: &Value| {
+        asked == answered || is_read(asked) && is_read(answered) && key(asked) == key(answered)
+    };
+    let mut answers = history.events().iter().filter(|event| event.kind == Kind::Ok);
+    answers.find_map(|event| {
+        let (asked, answered) = (history.event(event.invocation).value.edn(), event.value.edn());
+        let is_same = asked.items().zip(answered.items()).is_some_and(|(one, other)| {
+            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| same(one, other))
+        });
+        (!is_same).then(|| {
+            format!(
+                "{} was asked for {} and answered {}: txn_ok must have all operations of the request, in its order",
+                history.node_of(event.process),
+                json::from_edn(asked),
+                json::from_edn(answered)
+            )
+        })
+    })
+}
+
+fn key(item: &Value) -> Option<&Value> {
+    item.items()?.get(1)
+}
+
+/// The transactions in the form that `adya` reads, or the index of an event that is not a transaction.
+fn transactions(store: KeyType, history: &History) -> Result<adya::History, usize> {
+    let mut interner = Interner::default();
+    // It gets the number `registers::NIL`.
+    interner.intern(Scalar::Str("nil".to_owned()));
+    let events = history.events().iter().enumerate().filter(|(_, event)| event.function == Function::Txn);
+    let operation = |(index, event): (usize, &Op)| {
+        let items = event.value.edn().items().ok_or(index)?.iter();
+        let Process::Client(process) = event.process else { return Err(index) };
+        Ok(Transaction {
+            index: index as u64,
+            kind: match event.kind {
+                Kind::Invoke => OpType::Invoke,
+                Kind::Ok => OpType::Ok,
+                Kind::Fail => OpType::Fail,
+                Kind::Info => OpType::Info,
+            },
+            process: Some(i64::from(process)),
+            value: items
+                .map(|item| mop(store, item, &mut interner).ok_or(index))
+                .collect::<Result<_, _>>()?,
+            time: Some(event.time as i64),
+        })
+    };
+    let operations = events.map(operation).collect::<Result<_, _>>()?;
+    Ok(adya::History::from_ops(operations, interner))
+}
+
+fn mop(store: KeyType, item: &Value, interner: &mut Interner) -> Option<Mop> {
+    let [Value::Keyword(function), key, value] = item.items()? else { return None };
+    let mut id = |value: &Value| {
+        interner.intern(match value {
+            Value::Int(int) => Scalar::Int(*int),
+            Value::Str(text) => Scalar::Str(text.clone()),
+            other => Scalar::Str(other.to_string()),
+        })
+    };
+    let key = id(key);
+    Some(match &**function {
+        "r" => Mop::Read {
+            key,
+            value: match value {
+                Value::Nil => ReadValue::Nil,
+                Value::Vector(items) | Value::List(items) if store == KeyType::Lists => {
+                    ReadValue::List(items.iter().map(id).collect())
+                }
+                value => ReadValue::Scalar(id(value)),
+            },
+        },
+        "append" => Mop::Append { key, value: id(value) },
+        "w" => Mop::Write { key, value: id(value) },
+        _ => return None,
+    })
+}
+
+/// An anomaly as Maelstrom's results show it.
+fn example(history: &History, anomaly: &adya::Anomaly) -> Value {
+    let Some(steps) = anomaly.detail["steps"].as_array() else { return edn(history, &anomaly.detail) };
+    let cycle = anomaly.ops.iter().chain(anomaly.ops.first());
+    let step = |step: &Json| {
+        let relation = keyword(step["rel"].as_str().unwrap_or_default());
+        Value::record([("type", relation), ("why", json::to_edn(&step["why"]))])
+    };
+    Value::record([
+        (
+            "cycle",
+            Value::Vector(cycle.map(|&index| history::file::operation(history, index as u32)).collect()),
+        ),
+        ("steps", Value::List(steps.iter().map(step).collect())),
+        ("type", keyword(&anomaly.kind)),
+    ])
+}
+
+/// A detail of an anomaly, with operations as the history has them.
+fn edn(history: &History, detail: &Json) -> Value {
+    match detail {
+        Json::Object(fields) => match fields.get("index").and_then(Json::as_u64) {
+            Some(index) => history::file::operation(history, index as u32),
+            None => {
+                let entries = fields.iter();
+                Value::Map(
+                    entries
+                        .map(|(key, value)| (keyword(&key.replace('_', "-")), edn(history, value)))
+                        .collect(),
+                )
+            }
+        },
+        Json::Array(items) => match items.as_slice() {
+            [Json::String(function), key, value] if function == "r" => {
+                Value::Vector(vec![keyword(function), edn(history, key), edn(history, value)])
+            }
+            items => Value::Vector(items.iter().map(|item| edn(history, item)).collect()),
+        },
+        Json::String(dots) if dots == "..." => Value::Symbol(dots.clone()),
+        scalar => json::to_edn(scalar),
+    }
+}
+
+/// A name as a keyword. Elle has another word for strict serializability.
+fn keyword(name: &str) -> Value {
+    let name = if name == "strict-serializable" { "strong-serializable" } else { name };
+    Value::Keyword(name.to_owned().into())
+}

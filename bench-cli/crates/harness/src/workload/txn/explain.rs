@@ -1,0 +1,260 @@
+//! What contradicts the promise of transactions: the story of one anomaly of each type.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use crate::checker::counterexample::CAUSES_FIRST;
+use crate::workload::prelude::*;
+
+/// The stories of a history.
+pub(super) fn of(history: &History, anomalies: &BTreeMap<String, Vec<adya::Anomaly>>) -> Vec<Story> {
+    let size = |anomaly: &&adya::Anomaly| (anomaly.ops.len(), anomaly.ops.iter().max().copied());
+    let mut kinds: Vec<(usize, &Vec<adya::Anomaly>)> = Vec::new();
+    for found in anomalies.values() {
+        let first = found.iter().min_by_key(size).map(base);
+        let place = CAUSES_FIRST.lines().position(|name| Some(name) == first);
+        kinds.extend(place.map(|place| (place, found)));
+    }
+    kinds.sort_by_key(|(place, found)| (*place, found[0].kind.len()));
+    // Another fault of the same transactions is a consequence, and so is a long cycle after other faults.
+    let mut told: BTreeSet<BTreeSet<u64>> = BTreeSet::new();
+    let stories = kinds.into_iter().filter_map(|(_, found)| {
+        let most_steps = if told.is_empty() { usize::MAX } else { 2 };
+        let is_cause = |anomaly: &&adya::Anomaly| {
+            anomaly.detail["steps"].as_array().map_or(0, Vec::len) <= most_steps
+                && (anomaly.ops.is_empty() || told.insert(anomaly.ops.iter().copied().collect()))
+        };
+        let causes: Vec<&adya::Anomaly> = found.iter().filter(is_cause).collect();
+        let first = causes.iter().copied().min_by_key(size)?;
+        Some(Story { others: causes.len() - 1, ..story(history, first, base(first)) })
+    });
+    merged(stories)
+}
+
+/// The type of an anomaly, as in [`CAUSES_FIRST`].
+fn base(anomaly: &adya::Anomaly) -> &str {
+    match anomaly.ops.len() {
+        // A transaction that depends on itself reads what it writes later.
+        1 if anomaly.kind == "G1c" => "future-read",
+        _ => anomaly.kind.trim_end_matches("-process").trim_end_matches("-realtime"),
+    }
+}
+
+/// A step of a cycle: why one transaction came before another.
+#[derive(Debug, Deserialize)]
+struct CycleStep {
+    from: u32,
+    to: u32,
+    rel: String,
+    why: String,
+}
+
+fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Story {
+    let began = |index: u32| history.event(index).invocation;
+    let steps: Vec<CycleStep> = serde_json::from_value(anomaly.detail["steps"].clone()).unwrap_or_default();
+    let mut operations: Vec<u32> = anomaly.ops.iter().map(|&index| index as u32).collect();
+    if operations.is_empty() {
+        operations = readers(history, &anomaly.detail);
+    }
+    if steps.is_empty() {
+        operations.sort_by_key(|&index| began(index));
+        operations.dedup();
+    } else {
+        let first = (0..operations.len()).min_by_key(|&place| began(operations[place]));
+        operations.rotate_left(first.unwrap_or_default());
+    }
+    let renamed = |text: &str| renamed(text, &operations);
+    let reason = |CycleStep { from, to, rel, why }: &CycleStep| match &**rel {
+        "realtime" => renamed(&format!("T{from} ended before T{to} began")),
+        "process" => renamed(&format!("the same client performed T{from} before T{to}")),
+        _ => renamed(why),
+    };
+    let moment = |(number, &index): (usize, &u32)| {
+        let step = steps.iter().find(|step| step.from == index);
+        moment(history, index, number, operations.len()).remark(step.map(reason).unwrap_or_default())
+    };
+    let moments: Vec<Moment> = (1..).zip(&operations).map(moment).collect();
+    let step_of = |relation: &str| steps.iter().find(|step| step.rel == relation);
+    let (in_time, missed) = (step_of("realtime"), step_of("rw"));
+    let missed_key = missed.and_then(key_of);
+    let is_of_time = in_time.is_some() || step_of("process").is_some();
+    let (gone, vanished) = vanished(history, &anomaly.detail, &operations).unzip();
+    let name = match () {
+        () if is_of_time && missed.is_some() => "old-data",
+        () if is_of_time => "late-effect",
+        () if vanished.is_some() => "vanished-append",
+        // It missed a write and then changed the same key.
+        () if steps.len() == 2 && missed_key.is_some() && missed_key == step_of("ww").and_then(key_of) => {
+            "lost-update"
+        }
+        () => name,
+    };
+    let sentence = match (vanished, &steps[..], in_time, missed) {
+        (Some(vanished), ..) => vanished,
+        _ if anomaly.kind == "lost-update" => {
+            let names = list((0..operations.len()).map(|place| format!("T{}", place + 1)));
+            format!("{names} read the same state of key {}, and each then changed it", anomaly.detail["key"])
+        }
+        (_, [], ..) => without_notes(&renamed(&anomaly.explanation)),
+        (_, [_], ..) => moments[0].remark.clone(),
+        (_, [_, _], Some(CycleStep { from, to, .. }), Some(_)) => renamed(&format!(
+            "{} answered T{to} without what T{from} had written, although T{from} had ended before T{to} began",
+            history.node_at(*to)
+        )),
+        (_, [one, other], ..) => {
+            // What a transaction missed comes last.
+            let (one, other) = if one.rel == "rw" { (other, one) } else { (one, other) };
+            let and = if one.rel == other.rel { "and" } else { "but" };
+            format!("{}, {and} {}", reason(one), reason(other))
+        }
+        _ => match steps.iter().find(|step| step.to < began(step.from)) {
+            Some(late) => {
+                let times = format!(", although T{} had ended before T{} began", late.to, late.from);
+                reason(late) + &renamed(&times)
+            }
+            None => {
+                let count = operations.len();
+                format!("no order of these {count} transactions explains what they read and wrote")
+            }
+        },
+    };
+    let detail = |name: &str| anomaly.detail.get(name).filter(|value| !value.is_null()).cloned();
+    let key = detail("key").or_else(|| detail("mop").map(|mop| mop[1].clone()));
+    Story {
+        kind: anomaly.kind.clone(),
+        picture: if steps.is_empty() { Diagram::Timeline } else { Diagram::Cycle },
+        subjects: key.into_iter().chain(detail("element").or(gone)).collect(),
+        ..Story::new(name, &[("what", &sentence)], moments)
+    }
+}
+
+/// The explanation without what `adya` adds in brackets, except for what it expected.
+fn without_notes(text: &str) -> String {
+    match text.strip_suffix(')').and_then(|text| text.rsplit_once(" (")) {
+        Some((start, note)) => match note.strip_prefix("expected ") {
+            Some(expected) => format!("{start} it should be {}", expected.replace("[\"...\",", "[… ")),
+            // The name of the anomaly, which is in ours.
+            None => start.to_owned(),
+        },
+        None => text.to_owned(),
+    }
+}
+
+/// The key that a step is about.
+fn key_of(step: &CycleStep) -> Option<&str> {
+    let before = [" key ", " state of ", " to "];
+    let rest = before.iter().find_map(|before| Some(step.why.split_once(before)?.1))?;
+    rest.split([' ', ',']).next()
+}
+
+/// An element that one read of a list has and a later one lacks, and the sentence about it.
+fn vanished(history: &History, detail: &Json, operations: &[u32]) -> Option<(Json, String)> {
+    let &[first, second] = operations else { return None };
+    let lists: Vec<&Vec<Json>> = detail["values"].as_array()?.iter().filter_map(Json::as_array).collect();
+    let [one, other] = lists[..] else { return None };
+    let key = &detail["key"];
+    // Which of the two lists the earlier transaction read.
+    let is_first = readers(history, detail).first() == Some(&first);
+    let (earlier, later) = if is_first { (one, other) } else { (other, one) };
+    let gone = earlier.iter().find(|element| !later.contains(element))?;
+    let (before, after) = (history.node_at(first), history.node_at(second));
+    let text =
+        format!("{before} had {gone} in key {key} for T1, and later {after} had no {gone} in it for T2");
+    Some((gone.clone(), text))
+}
+
+/// The first transactions that read the values which contradict each other.
+fn readers(history: &History, detail: &Json) -> Vec<u32> {
+    let seen: Vec<Value> = detail["values"].as_array().into_iter().flatten().map(json::to_edn).collect();
+    let versions = detail["scc"].as_array().into_iter().flatten().filter_map(Json::as_str);
+    let seen = seen.into_iter().chain(versions.take(3).filter_map(|text| text.parse().ok()).map(Value::Int));
+    let key = json::to_edn(&detail["key"]);
+    let read = |wanted: Value| {
+        let wanted = Value::Vector(vec![Value::keyword("r"), key.clone(), wanted]);
+        (0..).zip(history.events()).find(|(_, event)| {
+            let mut items = event.value.edn().items().into_iter().flatten();
+            event.kind == Kind::Ok && items.any(|item| *item == wanted)
+        })
+    };
+    seen.filter_map(read).map(|(index, _)| index).collect()
+}
+
+/// The text with `T1`, `T2` … for transactions that are named by their indices.
+fn renamed(text: &str, operations: &[u32]) -> String {
+    let mut parts = text.split('T');
+    let mut named = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let end = part.find(|character: char| !character.is_ascii_digit()).unwrap_or(part.len());
+        let place = part[..end]
+            .parse()
+            .ok()
+            .and_then(|index: u32| operations.iter().position(|&other| other == index));
+        match place {
+            Some(_) if operations.len() == 1 => named.push_str("the transaction"),
+            Some(place) => named.push_str(&format!("T{}", place + 1)),
+            None => named.push_str(&format!("T{}", &part[..end])),
+        }
+        named.push_str(&part[end..]);
+    }
+    let words = [
+        ("did not observe", "did not see"),
+        ("observed", "saw"),
+        ("the initial (empty) state of", "nothing in"),
+        (" = nil, and ", " as empty before "),
+        ("nil", "nothing"),
+        ("null", "nothing"),
+        ("inconsistent with its own earlier reads and appends", "but after its own earlier operations"),
+        ("before committing", "before it ended"),
+        ("; neither is a prefix of the other, so no single order of appends explains them", ""),
+    ];
+    let named = words.iter().fold(named, |named, (theirs, ours)| named.replace(theirs, ours));
+    match named.strip_suffix(", which came later in the version order") {
+        Some(start) => start.replace(", and ", " before "),
+        None => named,
+    }
+}
+
+/// A transaction: what it was to do, and what its reads found.
+pub(super) fn moment(history: &History, index: u32, number: usize, all: usize) -> Moment {
+    let (mut asked, mut found) = (Vec::new(), Vec::new());
+    for item in history.event(index).value.edn().items().into_iter().flatten().filter_map(Value::items) {
+        let [function, key, value] = item else { continue };
+        if *function == Value::keyword("r") {
+            asked.push(format!("read {key}"));
+            found.push(format!("{key}: {}", shortened(value)));
+        } else if *function == Value::keyword("append") {
+            asked.push(format!("append {value} to {key}"));
+        } else {
+            asked.push(format!("write {value} to {key}"));
+        }
+    }
+    let name = if all > 1 { format!("T{number}: ") } else { String::new() };
+    let answer = if found.is_empty() { "ok".to_owned() } else { found.join(", ") };
+    Moment::new(history, index, name + &asked.join(", "), answer)
+}
+
+/// What a read found; of a long list, the end.
+fn shortened(value: &Value) -> String {
+    const SHOWN: usize = 6;
+    match value.items() {
+        Some(items) if items.len() > SHOWN => {
+            let end: Vec<String> = items[items.len() - SHOWN..].iter().map(ToString::to_string).collect();
+            format!("[… {}]", end.join(" "))
+        }
+        _ if *value == Value::Nil => "nothing".to_owned(),
+        _ => value.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn transactions_are_named_in_the_order_of_the_story() {
+        assert_eq!(renamed("T103 did not observe T10's append", &[10, 103]), "T2 did not see T1's append");
+        assert_eq!(renamed("T10 read key 3", &[10]), "the transaction read key 3");
+    }
+}

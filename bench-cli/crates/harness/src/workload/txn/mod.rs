@@ -1,0 +1,102 @@
+//! `txn-list-append` and `txn-rw-register`: transactions on a key-value store.
+
+mod explain;
+mod check;
+mod generator;
+mod refused;
+mod registers;
+#[cfg(test)]
+mod tests;
+
+use serde_json::Value as Json;
+
+use crate::settings::WorkloadKind;
+use super::prelude::*;
+pub(super) use self::check::check;
+pub use self::generator::{MicroOperation, TxnGenerator};
+use crate::settings::consistency_models::ConsistencyModels;
+
+/// What a key holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum KeyType {
+    /// A list, to which transactions append.
+    Lists,
+    /// One value, which transactions replace.
+    Registers,
+}
+
+impl KeyType {
+    /// The name of a write.
+    const fn write(self) -> &'static str {
+        match self {
+            KeyType::Lists => "append",
+            KeyType::Registers => "w",
+        }
+    }
+
+    /// An operation of a transaction as the history has it. A read has this value.
+    fn item(self, operation: &MicroOperation, read: Value) -> Value {
+        let (function, value) = match operation.written {
+            Some(value) => (self.write(), Value::Int(value)),
+            None => ("r", read),
+        };
+        Value::Vector(vec![Value::keyword(function), Value::Int(operation.key), value])
+    }
+
+    /// An operation of a transaction as a node has replied, unless it is malformed.
+    fn completed(self, item: &Json) -> Option<Value> {
+        let [Json::String(function), key, value] = item.as_array()?.as_slice() else { return None };
+        let is_fit = self == KeyType::Registers || value.is_array() || value.is_null();
+        let function = [self.write(), "r"].into_iter().find(|name| name == function)?;
+        (function != "r" || is_fit)
+            .then(|| Value::Vector(vec![Value::keyword(function), json::to_edn(key), json::to_edn(value)]))
+    }
+
+    /// A transaction that has not read yet.
+    fn request(self, transaction: &[MicroOperation]) -> Value {
+        Value::Vector(transaction.iter().map(|operation| self.item(operation, Value::Nil)).collect())
+    }
+}
+
+/// The clients: each operation is a random transaction.
+#[derive(Debug)]
+pub(super) struct Transactions {
+    store: KeyType,
+    generator: TxnGenerator,
+}
+
+impl Transactions {
+    pub(super) fn new(store: KeyType, settings: &Settings) -> Transactions {
+        Transactions { store, generator: TxnGenerator::new(settings) }
+    }
+}
+
+impl Workload for Transactions {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+        let transaction = self.store.request(&self.generator.transaction(rng));
+        (turn.first(), Operation::new(Function::Txn, transaction.into()))
+    }
+
+    fn begin(&mut self, _process: u32, operation: &Operation) -> Step {
+        Step::Ask(Call::new("txn", [("txn", json::from_edn(operation.value.edn()))]))
+    }
+
+    fn answered(&mut self, caller: Caller<'_>, body: &Object) -> Result<Step, Malformed> {
+        let [transaction] = fields(body, caller.request, [("txn", Shape::List)])?;
+        let items = transaction.as_array().into_iter().flatten();
+        let completed = items.map(|item| {
+            let [read, write] = match self.store {
+                KeyType::Lists => ["[\"r\", key, [values]]", "[\"append\", key, value]"],
+                KeyType::Registers => ["[\"r\", key, value]", "[\"w\", key, value]"],
+            };
+            let problem = || format!("txn has {}, which is neither {read} nor {write}", short(item));
+            self.store.completed(item).ok_or_else(|| Malformed(problem()))
+        });
+        Ok(Step::Done(Some(Value::Vector(completed.collect::<Result<_, _>>()?).into())))
+    }
+
+    fn keeps_clients(&self) -> bool {
+        true
+    }
+}
+

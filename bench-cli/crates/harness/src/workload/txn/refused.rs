@@ -1,0 +1,82 @@
+//! Transactions that Maelstrom's checker Elle refuses to check.
+//!
+//! Elle stops with an error at values that make no sense to it, and Maelstrom then has no verdict. `adya`
+//! checks the rest as if nothing were wrong, so that a node that mixes up its keys would pass.
+
+use std::fmt::Display;
+use std::mem::discriminant;
+
+use adya::history::{Id, Mop, OpType, ReadValue};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::{KeyType, registers, explain};
+use crate::workload::prelude::*;
+
+/// The index of a transaction, a key, and what Elle does not accept there.
+type Uncheckable = (u32, Id, Id);
+
+/// The verdict on a history that Elle refuses. `None` if it checks it.
+pub(super) fn verdict(
+    store: KeyType,
+    transactions: &adya::History,
+    history: &History,
+) -> Option<WorkloadResult> {
+    let show = |id| transactions.show(id);
+    let (name, (index, key, found), reason) = match store {
+        KeyType::Lists => {
+            let refused @ (_, key, found) = invented_element(transactions)?;
+            let reason = format!("key {} had {}, which nobody appended", show(key), show(found));
+            ("invented-element", refused, reason)
+        }
+        KeyType::Registers => {
+            if let Some(refused @ (_, key, _)) = odd_key(transactions) {
+                ("odd-key", refused, format!("the key {} has another type than those before", show(key)))
+            } else {
+                let refused @ (_, key, found) = registers::ambiguous_read(transactions)?;
+                let (key, found) = (show(key), show(found));
+                let reason = format!("key {key} had {found}, which several transactions had written");
+                ("repeated-write", refused, reason)
+            }
+        }
+    };
+    let node = history.node_at(index);
+    let details: [(&str, &dyn Display); 3] = [("node", &node), ("key", show(key)), ("found", show(found))];
+    let story = Story::new(name, &details, vec![explain::moment(history, index, 1, 1)]);
+    let reason = reason + "; Maelstrom does not check such transactions";
+    Some(WorkloadResult::unknown(&reason).with([story], [reason]))
+}
+
+/// The first key of another type than those before.
+fn odd_key(history: &adya::History) -> Option<Uncheckable> {
+    let mut keys = history.ops.iter().flat_map(|op| op.value.iter().map(|mop| (op.index as u32, mop.key())));
+    let kind = |key| discriminant(history.show(key));
+    let (_, first) = keys.next()?;
+    keys.find(|(_, key)| kind(*key) != kind(first)).map(|(index, key)| (index, key, key))
+}
+
+/// An element of a key's longest list that no transaction has appended. Elle looks only at the longest list.
+fn invented_element(history: &adya::History) -> Option<Uncheckable> {
+    // The end of a history can have invocations without a completion.
+    let ended = history
+        .ops
+        .iter()
+        .zip(&history.pair)
+        .filter(|(op, pair)| op.kind != OpType::Invoke || pair.is_none());
+    let appended: FxHashSet<(Id, Id)> = ended
+        .flat_map(|(op, _)| &op.value)
+        .filter_map(|mop| if let Mop::Append { key, value } = mop { Some((*key, *value)) } else { None })
+        .collect();
+    let mut longest: FxHashMap<Id, (usize, Option<Uncheckable>)> = FxHashMap::default();
+    for op in history.ops.iter().filter(|op| op.kind == OpType::Ok) {
+        for mop in &op.value {
+            let Mop::Read { key, value: ReadValue::List(list) } = mop else { continue };
+            let known = longest.entry(*key).or_default();
+            let invented = list.iter().find(|element| !appended.contains(&(*key, **element)));
+            // Of several lists that contradict each other, one without invented elements can be checked.
+            if list.len() > known.0 || list.len() == known.0 && invented.is_none() {
+                *known = (list.len(), invented.map(|element| (op.index as u32, *key, *element)));
+            }
+        }
+    }
+    longest.into_values().filter_map(|(_, invented)| invented).min()
+}

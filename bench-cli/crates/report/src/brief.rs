@@ -1,0 +1,206 @@
+//! The results of a sweep on the terminal, as much as fits a screen of 24 lines. The summary has the rest.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::path::Path;
+
+use bench_sweep::analysis::advice::describe::expected;
+use bench_test::output::sheet::Sheet;
+use bench_sweep::analysis::advice::Verdict;
+use bench_sweep::analysis::warning::Subject;
+use bench_sweep::analysis::{Advice, Figure, Fit, Series, Warning};
+use bench_sweep::record::Quantile;
+use bench_sweep::spec::{Limits, Parameter};
+use bench_sweep::stats::median::Spread;
+use bench_test::spacing::evenly_spaced;
+use bench_harness::plural::count;
+use bench_test::output::wrap::wrapped;
+
+use crate::{Sweep, failures, summary};
+
+/// The most rows of the table, lines of fits, and reasons of failures.
+const MOST_ROWS: usize = 10;
+const MOST_FITS: usize = 3;
+const MOST_FAILURES: usize = 2;
+/// The columns of the widest lines, however wide the terminal is.
+pub const WIDEST: usize = 100;
+
+/// The medians of the most important configurations, the fits of the slowest values, one recommendation for
+/// each limit, and the failures. Logs are shown relative to `directory`. Lines of text have up to `width`
+/// columns.
+pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, width: usize) -> String {
+    let series = Series::group_on(axis, records);
+    let (sheet, all) = points(&series, limits);
+    let shown = sheet.rows.len();
+    let mut text = sheet.text(0, width.min(WIDEST)) + "\n";
+    if shown < all {
+        let _ = writeln!(text, "{shown} of {all} configurations; all are in summary.md, or with -v");
+    }
+    let _ = writeln!(text, "medians over ok runs, latencies in ms");
+    fits(&mut text, &series, width);
+    for limits in limits {
+        recommendation(&mut text, &Series::group(records), limits, width);
+    }
+    warnings(&mut text, &series, width);
+    if let Some(rate) = failures::pass_rates(&series).first() {
+        let _ = writeln!(text, "{rate}");
+    }
+    failures::write(&mut text, records, directory, width, MOST_FAILURES);
+    text
+}
+
+/// The medians of as many configurations as fit, and how many there are.
+fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
+    let median = |spread: Option<Spread>, decimals: usize| {
+        spread.map_or_else(|| "–".to_owned(), |spread| format!("{:.decimals$}", spread.median))
+    };
+    let mut sheet = summary::points(series, limits, median);
+    sheet.remove(summary::ABOVE_MODEL);
+    let verdicts = sheet.header.len() - limits.len();
+    // First the rows between which limits begin to be met or missed.
+    let differ =
+        |pair: &[Vec<String>]| pair[0][0] == pair[1][0] && pair[0][verdicts..] != pair[1][verdicts..];
+    let boundaries = (0..).zip(sheet.rows.windows(2)).filter(|(_, pair)| differ(pair));
+    let boundaries: BTreeSet<usize> = boundaries.flat_map(|(place, _)| [place, place + 1]).collect();
+    let boundaries: Vec<usize> = boundaries.into_iter().collect();
+    let chosen = evenly_spaced(boundaries.len(), MOST_ROWS).into_iter().map(|place| boundaries[place]);
+    let mut kept: BTreeSet<usize> = chosen.collect();
+    let all = sheet.rows.len();
+    for place in evenly_spaced(all, MOST_ROWS) {
+        if kept.len() < MOST_ROWS {
+            kept.insert(place);
+        }
+    }
+    sheet.rows = kept.into_iter().map(|place| std::mem::take(&mut sheet.rows[place])).collect();
+    (sheet, all)
+}
+
+/// The lines of the median and of the maximum, the figures that limits name.
+fn fits(text: &mut String, series: &[Series<'_>], width: usize) {
+    let line = |one: &Series<'_>, quantile: Quantile| {
+        // A slope that may be 0 is noise.
+        let line = Fit::of(one, quantile).ok()?.line;
+        let line = Some(line).filter(|line| line.slope.abs() > line.slope_margin())?;
+        let axis = match one.axis {
+            Parameter::BatchTimeout => "timeout".to_owned(),
+            _ => one.axis.words(),
+        };
+        let sign = if line.intercept < 0.0 { '−' } else { '+' };
+        Some(format!(
+            "{} = ({:.3} ± {:.3}) · {axis} {sign} {:.0} ms",
+            quantile.name(),
+            line.slope,
+            line.slope_margin(),
+            line.intercept.abs()
+        ))
+    };
+    let of_series = series.iter().filter_map(|one| {
+        let lines: Vec<String> =
+            [Quantile::P50, Quantile::Max].into_iter().filter_map(|quantile| line(one, quantile)).collect();
+        (!lines.is_empty()).then(|| format!("fit, {}: {}", one.name, lines.join("; ")))
+    });
+    for line in of_series.take(MOST_FITS) {
+        text.push_str(&wrapped(&line, width));
+    }
+}
+
+/// The configuration with the fewest messages that passes.
+fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, width: usize) {
+    let advice = Advice::on(series, *limits);
+    let name = limits.short();
+    match advice.best(Figure::MsgsPerOp) {
+        Some(assessed) => {
+            let _ = writeln!(text, "{name}: {} passes with the fewest messages:", assessed.configuration());
+            text.push_str(&wrapped(&format!("  {}", expected(assessed)), width));
+        }
+        None => {
+            let unclear = advice.assessed.iter().filter(|one| one.verdict == Verdict::Unclear).count();
+            let _ = match unclear {
+                0 => writeln!(text, "{name}: no measured configuration passes"),
+                _ => writeln!(
+                    text,
+                    "{name}: no measured configuration passes for certain; more --repetitions would decide {}",
+                    count(unclear, "unclear one")
+                ),
+            };
+        }
+    }
+}
+
+/// The warnings about wrong measurements, and the number of other warnings.
+fn warnings(text: &mut String, series: &[Series<'_>], width: usize) {
+    let (grave, others): (Vec<Warning>, Vec<Warning>) =
+        Warning::on(series).into_iter().partition(|warning| warning.subject != Subject::Fit);
+    for warning in grave {
+        text.push_str(&wrapped(&format!("warning: {warning}"), width));
+    }
+    match others.as_slice() {
+        [] => {}
+        [only] => text.push_str(&wrapped(&format!("warning: {only}"), width)),
+        several => {
+            let _ = writeln!(text, "{} warnings on the fits are in summary.md, or with -v", several.len());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{failed as failed_run, late, of_strategy, example};
+    use bench_sweep::record::{RunRecord, Status};
+    use node::StrategyKind;
+
+    use super::*;
+
+    fn shown(records: &[RunRecord]) -> String {
+        shown_in(records, WIDEST)
+    }
+
+    fn shown_in(records: &[RunRecord], width: usize) -> String {
+        let limits = Limits::CHALLENGES;
+        let sweep = Sweep { records, spec: None, axis: None, limits: &limits };
+        let text = text(sweep, Path::new("results/x"), width);
+        for line in text.lines() {
+            assert!(line.chars().count() <= width, "{line}");
+        }
+        text
+    }
+
+    fn fits_a_screen(text: &str) {
+        // Two lines are for the files and the prompt.
+        assert!(text.lines().count() <= 22, "{} lines:\n{text}", text.lines().count());
+    }
+
+    #[test]
+    fn the_default_sweep_fits_a_screen() {
+        let timeouts = [50, 100, 200, 400, 600, 800];
+        let mut records: Vec<RunRecord> =
+            timeouts.iter().flat_map(|&timeout| [1, 2, 3].map(|run| example(timeout, run))).collect();
+        records[0] = late(50, 1);
+        let text = shown(&records);
+        fits_a_screen(&text);
+        insta::assert_snapshot!(text);
+        fits_a_screen(&shown_in(&records, 80));
+    }
+
+    #[test]
+    fn a_large_sweep_shows_where_limits_begin_to_be_missed() {
+        let mut records: Vec<RunRecord> = Vec::new();
+        for strategy in StrategyKind::ALL {
+            for timeout in (0..40).map(|step| 25 * step) {
+                let run = |run| of_strategy(strategy, timeout).with(|record| record.run.repetition = run);
+                records.extend([run(1), run(2), run(3)]);
+            }
+        }
+        records.extend([1, 2, 3].map(|run| {
+            failed_run(5000, run, Status::Crashed).with(|record| {
+                record.measured.reason =
+                    format!("Node n{run} crashed with exit status 3. {}", "It said so. ".repeat(9));
+            })
+        }));
+        let text = shown(&records);
+        assert!(text.contains("10 of 121 configurations; all are in summary.md, or with -v"), "{text}");
+        // 3d is met below 400 ms.
+        assert!(text.contains(" 375 ") && text.contains(" 400 "), "{text}");
+        assert!(text.contains("  and 1 other reason, with -v"), "{text}");
+    }
+}

@@ -1,0 +1,131 @@
+//! Recommended configurations and further runs of them, as a table.
+
+use std::fmt::Write as _;
+
+use bench_test::output::sheet::Sheet;
+use bench_sweep::analysis::advice::{BestConfiguration, Predicted};
+use bench_sweep::analysis::{Figure, Series, Warning};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::names::distinct;
+use bench_sweep::stats::median::Spread;
+use bench_harness::plural::count;
+
+use crate::{markdown, summary};
+
+/// A recommended configuration, and the runs that were made to confirm it.
+#[derive(Clone, Debug)]
+pub struct Confirmation<'a> {
+    recommended: &'a BestConfiguration,
+    runs: Vec<&'a RunRecord>,
+}
+
+impl<'a> Confirmation<'a> {
+    /// The recommendation with the runs of its configuration among `series`.
+    pub fn new(recommended: &'a BestConfiguration, series: &[Series<'a>]) -> Confirmation<'a> {
+        Confirmation { recommended, runs: recommended.assessed.runs(series) }
+    }
+
+    /// How many runs are ok and below every limit.
+    fn below(&self) -> usize {
+        self.runs.iter().filter(|record| self.recommended.limits.are_met_by(record)).count()
+    }
+
+    /// Whether every run stayed below every limit.
+    pub fn is_confirmed(&self) -> bool {
+        !self.runs.is_empty() && self.below() == self.runs.len()
+    }
+}
+
+/// Three rows for each recommendation, which fit a narrow terminal: one for each figure that can be limited,
+/// with what is recommended next to them.
+pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
+    let mut sheet = Sheet::new(&["recommended", "figure", "predicted", "measured"]);
+    for confirmation in confirmations {
+        let BestConfiguration { limits, aim, assessed } = confirmation.recommended;
+        let runs = count(confirmation.runs.len(), "run");
+        let below = format!("{} of {runs} below limits", confirmation.below());
+        let titles = [format!("{}, {}:", limits.short(), aim), assessed.configuration(), below];
+        sheet.rows.extend(titles.into_iter().zip(Figure::LIMITED).map(|(title, figure)| {
+            let decimals = figure.decimals();
+            let predicted = assessed.figure(figure).map(|Predicted { mean, margin }| {
+                let margin = margin.map(|margin| format!(" ± {margin:.decimals$}")).unwrap_or_default();
+                format!("{mean:.decimals$}{margin}")
+            });
+            let measured = Spread::of(confirmation.runs.iter().filter_map(|record| figure.of(record)));
+            vec![
+                title,
+                figure.label().to_owned(),
+                predicted.unwrap_or_else(|| "–".to_owned()),
+                summary::spread(measured, decimals),
+            ]
+        }));
+    }
+    sheet
+}
+
+/// How to read [`sheet`].
+pub const LEGEND: &str = "Latencies in ms. Predicted: means of the sweep that was asked, ± for one more run, with \
+    95 % confidence for all limits together. Measured: medians and ranges of runs made afterwards.";
+
+/// The table as Markdown, with the limits in words, warnings, and the commands that made it.
+pub fn markdown(confirmations: &[Confirmation<'_>], warnings: &[Warning], command: &str) -> String {
+    let mut text = markdown::table(&sheet(confirmations));
+    let _ = writeln!(text, "\n{LEGEND}\n");
+    // Several configurations may be recommended for the same limits.
+    let limits = distinct(confirmations.iter().map(|one| one.recommended.limits.to_string()));
+    let remarks: Vec<String> = limits.into_iter().chain(warnings.iter().map(summary::sentence)).collect();
+    text.push_str(&markdown::list(&remarks));
+    let _ = writeln!(text, "```sh\n{command}\n```");
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::analysis::Advice;
+    use bench_sweep::examples::{failed, with_max, example};
+    use bench_sweep::record::Status;
+    use bench_sweep::spec::Limits;
+
+    use super::*;
+
+    fn recommended() -> Vec<BestConfiguration> {
+        let records = [(100, 1), (100, 2), (200, 1), (200, 2)].map(|(timeout, run)| example(timeout, run));
+        Advice::on(&Series::group(&records), Limits::CHALLENGES[0]).recommended()
+    }
+
+    #[test]
+    fn every_run_of_the_setting_has_to_stay_below_every_limit() {
+        let fastest = &recommended()[1];
+        assert_eq!((fastest.aim, fastest.assessed.timeout_ms()), ("lowest latency", 100));
+        let confirmed = |records: &[RunRecord]| {
+            let one = Confirmation::new(fastest, &Series::group(records));
+            (one.below(), one.runs.len(), one.is_confirmed())
+        };
+        assert_eq!(confirmed(&[example(100, 1), example(100, 2), example(800, 1)]), (2, 2, true));
+        let bad = [example(100, 1), with_max(100, 2, 600), failed(100, 3, Status::Crashed)];
+        assert_eq!(confirmed(&bad), (1, 3, false));
+        assert_eq!(confirmed(&[example(200, 1)]), (0, 0, false));
+    }
+
+    #[test]
+    fn the_table_is_narrow_and_names_each_limit_and_warning_once() {
+        let (recommended, further) = (recommended(), [example(100, 1), example(100, 2)]);
+        let series = Series::group(&further);
+        let confirmations: Vec<Confirmation<'_>> =
+            recommended.iter().map(|one| Confirmation::new(one, &series)).collect();
+        assert_eq!(confirmations.len(), 2);
+        let narrow = sheet(&confirmations).text(0, 80);
+        assert!(
+            narrow.contains(" 3d, fewest messages:") && narrow.contains(" of 2 runs below limits "),
+            "{narrow}"
+        );
+        // Equal figures are shown once, not as a range.
+        assert!(!narrow.contains('–'), "{narrow}");
+        assert!(narrow.lines().all(|line| line.chars().count() <= 80), "{narrow}");
+        let warnings = Warning::lateness(&Series::group(&[bench_sweep::examples::late(100, 1)]));
+        let said = markdown(&confirmations, &warnings, "bench-cli confirm x");
+        for line in ["- 3d (", "- Warning: hub: in 1 of 1 run this machine was too busy"] {
+            assert_eq!(said.matches(line).count(), 1, "{said}");
+        }
+    }
+}

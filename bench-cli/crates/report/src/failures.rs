@@ -1,0 +1,161 @@
+//! The runs that are not ok, each reason once, and how many passed.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use bench_sweep::analysis::Series;
+use bench_sweep::analysis::series::Point;
+use bench_sweep::record::{RunRecord, Status};
+use bench_sweep::spec::Names;
+use bench_sweep::spec::names::first_names;
+use bench_harness::plural::{are, count};
+use bench_test::output::wrap::wrapped;
+
+/// The runs that failed for one reason.
+#[derive(Clone, Debug, PartialEq)]
+pub struct FailureGroup<'a> {
+    /// Their common status.
+    pub status: Status,
+    /// Their common reason.
+    pub reason: &'a str,
+    /// Each with its name, in the order in which they ended.
+    pub runs: Vec<(String, &'a RunRecord)>,
+}
+
+/// The runs of a sweep that failed, by reason, in the order in which the reasons first appear.
+pub fn by_reason(records: &[RunRecord]) -> Vec<FailureGroup<'_>> {
+    let names = Names::among(records.iter().map(|record| &record.run));
+    let mut failures: Vec<FailureGroup<'_>> = Vec::new();
+    for record in records.iter().filter(|record| !record.is_ok()) {
+        let (status, reason) = (record.measured.status, record.measured.reason.as_str());
+        let run = (names.run(&record.run), record);
+        match failures.iter_mut().find(|one| (one.status, one.reason) == (status, reason)) {
+            Some(known) => known.runs.push(run),
+            None => failures.push(FailureGroup { status, reason, runs: vec![run] }),
+        }
+    }
+    failures
+}
+
+/// The first `most` reasons in lines of up to `width` columns, each with a log, whose path is relative to
+/// `directory`.
+pub fn write(text: &mut String, records: &[RunRecord], directory: &Path, width: usize, most: usize) {
+    let failures = by_reason(records);
+    if failures.is_empty() {
+        return;
+    }
+    let _ = writeln!(text, "{}:", headline(records));
+    for failure in failures.iter().take(most) {
+        text.push_str(&wrapped(&format!("  {}", failure.text()), width));
+        let mut logs = failure.runs.iter().map(|(_, record)| &record.measured.log);
+        if let Some(log) = logs.find(|log| !log.is_empty()) {
+            let _ = writeln!(text, "    log: {}", directory.join(log).display());
+        }
+    }
+    if failures.len() > most {
+        let _ = writeln!(text, "  and {}, with -v", count(failures.len() - most, "other reason"));
+    }
+}
+
+/// How many runs failed, in a sentence without its end; empty if none did.
+pub fn headline(records: &[RunRecord]) -> String {
+    match records.iter().filter(|record| !record.is_ok()).count() {
+        0 => String::new(),
+        failed => {
+            let (runs, are) = (count(records.len(), "run"), are(failed));
+            format!("{failed} of {runs} {are} not ok and left out of medians and fits")
+        }
+    }
+}
+
+impl FailureGroup<'_> {
+    /// The runs, their status and the reason.
+    pub fn text(&self) -> String {
+        format!("{}: {}: {}", self.names(|name, _| name.to_owned()), self.status, self.reason)
+    }
+
+    /// The first runs, each as `shown` has its name, and how many others there are.
+    pub fn names(&self, shown: impl Fn(&str, &RunRecord) -> String) -> String {
+        let names: Vec<String> = self.runs.iter().map(|(name, record)| shown(name, record)).collect();
+        first_names(&names, 3)
+    }
+}
+
+/// The pass rate over all runs, and that of each point of which not every run passed at the first attempt.
+pub fn pass_rates(series: &[Series<'_>]) -> Vec<String> {
+    let all: Vec<&RunRecord> = series.iter().flat_map(|series| series.records.iter().copied()).collect();
+    let mut sentences = vec![format!("pass rate: {}", rate(&all))];
+    for series in series {
+        for Point { x, label, .. } in series.by_x() {
+            let records: Vec<&RunRecord> = series.at(x).collect();
+            if !records.iter().all(|record| record.is_ok() && record.measured.attempts <= 1) {
+                sentences.push(format!("{} {label}: {}", series.name, rate(&records)));
+            }
+        }
+    }
+    sentences
+}
+
+/// `4 of 5 runs ok, 1 of them repeated through no fault of the node`.
+fn rate(records: &[&RunRecord]) -> String {
+    let ok: Vec<&&RunRecord> = records.iter().filter(|record| record.is_ok()).collect();
+    let mut text = format!("{} of {} ok", ok.len(), count(records.len(), "run"));
+    let again = ok.iter().filter(|record| record.measured.attempts > 1).count();
+    if again > 0 {
+        text.push_str(&format!(", {again} of them repeated through no fault of the node"));
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{failed, example};
+    use bench_sweep::record::Status;
+
+    use super::*;
+
+    #[test]
+    fn each_reason_is_shown_once_with_its_runs() {
+        let crashed = |timeout, repetition| {
+            failed(timeout, repetition, Status::Crashed)
+                .with(|record| record.measured.reason = "Node n1 crashed.".to_owned())
+        };
+        let records = [
+            crashed(50, 1),
+            example(100, 1),
+            failed(100, 2, Status::TimedOut),
+            crashed(50, 2),
+            crashed(50, 3),
+            crashed(50, 4),
+        ];
+        let found = by_reason(&records);
+        let shown: Vec<(Status, String)> =
+            found.iter().map(|one| (one.status, one.names(|name, _| name.to_owned()))).collect();
+        assert_eq!(
+            shown,
+            [
+                (Status::Crashed, "hub 50 ms #1, hub 50 ms #2, hub 50 ms #3 and 1 more".to_owned()),
+                (Status::TimedOut, "hub 100 ms #2".to_owned())
+            ]
+        );
+        assert_eq!(headline(&records), "5 of 6 runs are not ok and left out of medians and fits");
+        assert_eq!(headline(&records[..2]), "1 of 2 runs is not ok and left out of medians and fits");
+        assert_eq!(headline(&records[1..2]), "");
+    }
+
+    #[test]
+    fn every_point_with_a_failure_or_a_further_attempt_is_shown() {
+        let lost = failed(200, 2, Status::LostValues);
+        let again = example(300, 1).with(|record| record.measured.attempts = 2);
+        let records = [example(100, 1), example(200, 1), lost, again];
+        assert_eq!(
+            pass_rates(&Series::group(&records)),
+            [
+                "pass rate: 3 of 4 runs ok, 1 of them repeated through no fault of the node",
+                "hub 200 ms: 1 of 2 runs ok",
+                "hub 300 ms: 1 of 1 run ok, 1 of them repeated through no fault of the node",
+            ]
+        );
+        assert_eq!(pass_rates(&Series::group(&records[..2])), ["pass rate: 2 of 2 runs ok"]);
+    }
+}

@@ -1,0 +1,128 @@
+//! `summary.md`: a sweep's tables as Markdown.
+
+use std::fmt::Write as _;
+
+use bench_test::output::sheet::Sheet;
+use bench_test::output::html;
+use bench_sweep::analysis::{Series, names};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::names::distinct;
+
+use crate::{advice, failures, summary, Sweep, runs};
+use crate::advice::Answer;
+use crate::failures::FailureGroup;
+use crate::summary::Part;
+
+/// The tables of medians and fits, the recommendations, and the settings of the runs.
+pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
+    let mut text = String::new();
+    for Part { sheet, legend, remarks, .. } in summary::parts(&Series::group_on(axis, records), limits) {
+        if !sheet.rows.is_empty() {
+            let _ = writeln!(text, "{}\n{}\n", table(&sheet), escape(&legend));
+        }
+        text.push_str(&list(&remarks));
+    }
+    for Answer { question, findings, .. } in advice::answers(&Series::group(records), limits, None) {
+        let _ = write!(text, "{}:\n\n{}", escape(&question), list(&findings));
+    }
+    let failures = failures::by_reason(records);
+    if !failures.is_empty() {
+        let _ = writeln!(text, "{}:\n", failures::headline(records));
+        for failure in &failures {
+            let FailureGroup { status, reason, .. } = failure;
+            let runs = failure.names(|name, record| match runs::explanation(record) {
+                Some(path) => format!("[{}]({})", escape(name), html::address(&path)),
+                None => escape(name),
+            });
+            let _ = writeln!(text, "- {runs}: {status}: {}", escape(reason));
+        }
+        text.push('\n');
+    }
+    let engines = distinct(records.iter().map(RunRecord::engine)).join(", ");
+    let _ = writeln!(text, "Engine: {}; {}.", escape(&engines), escape(&names::settings(records).join(", ")));
+    text
+}
+
+/// A table as Markdown.
+pub fn table(sheet: &Sheet) -> String {
+    let line = |cells: &[String]| {
+        let cells: Vec<String> = cells.iter().map(|cell| escape(cell)).collect();
+        format!("| {} |\n", cells.join(" | "))
+    };
+    let rule = |column| if sheet.numbers.contains(&column) { "---:|" } else { "---|" };
+    let rule = (0..sheet.header.len()).map(rule);
+    let mut text = line(&sheet.header) + "|" + &rule.collect::<String>() + "\n";
+    text.extend(sheet.rows.iter().map(|cells| line(cells)));
+    text
+}
+
+/// Lines as a list, and an empty line after it.
+pub(super) fn list(lines: &[String]) -> String {
+    let lines: String = lines.iter().map(|line| format!("- {}\n", escape(line))).collect();
+    if lines.is_empty() { lines } else { lines + "\n" }
+}
+
+/// Text in which markup is escaped.
+pub(super) fn escape(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character {
+            '\\' | '`' | '*' | '_' | '[' | ']' | '|' | '<' | '#' => escaped.extend(['\\', character]),
+            '&' => escaped.push_str("&amp;"),
+            control if control.is_control() => escaped.push(' '),
+            plain => escaped.push(plain),
+        }
+    }
+    escaped
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{failed, of_program, with_max, with_nodes, example};
+    use bench_sweep::record::{RunRecord, Status};
+    use bench_sweep::spec::Limits;
+
+    use super::*;
+
+    #[test]
+    fn a_summary_is_tables_that_a_readme_can_show() {
+        let records = [example(100, 1), failed(100, 2, Status::Crashed), example(200, 1), example(400, 1)];
+        insta::assert_snapshot!(summary(Sweep {
+            records: &records,
+            spec: None,
+            axis: None,
+            limits: &[Limits::CHALLENGES[1]]
+        }));
+    }
+
+    #[test]
+    fn a_bend_and_a_busy_machine_are_no_secret() {
+        let bend = |(timeout, repetition): (u64, u32)| {
+            with_max(timeout, repetition, timeout.pow(2) / 100 + u64::from(repetition))
+        };
+        let mut records: Vec<RunRecord> = [200, 400, 600, 800]
+            .into_iter()
+            .flat_map(|timeout| [(timeout, 1), (timeout, 2)])
+            .map(bend)
+            .collect();
+        records[0].measured.timer_p99 = Some(std::time::Duration::from_millis(5));
+        records[0].measured.late = Some(true);
+        let said = summary(Sweep { records: &records, spec: None, axis: None, limits: &[] });
+        for words in ["- Warning: hub: in 1 of 8 runs", "- Warning: hub, max: not linear over all timeouts"] {
+            assert!(said.contains(words), "{words}\n{said}");
+        }
+    }
+
+    #[test]
+    fn challenges_are_shown_of_their_own_settings_alone() {
+        let small = summary(Sweep { records: &[with_nodes(5, 100, 1)], spec: None, axis: None, limits: &[] });
+        assert!(small.contains("| max | ok |\n") && !small.contains("3d"), "{small}");
+    }
+
+    #[test]
+    fn a_node_cannot_break_the_table_with_its_name() {
+        let said =
+            summary(Sweep { records: &[of_program("a|b<i>*c", 100)], spec: None, axis: None, limits: &[] });
+        assert!(said.contains("| a\\|b\\<i>\\*c |"), "{said}");
+    }
+}

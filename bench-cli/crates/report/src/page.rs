@@ -1,0 +1,411 @@
+//! `report.html`: a whole sweep in one file, which fetches nothing and can be mailed, kept and printed.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use bench_test::output::html;
+use bench_test::output::markup::escape;
+use bench_test::output::html::prose;
+use bench_sweep::analysis::warning::Subject;
+use bench_sweep::analysis::{Series, Warning, names};
+use bench_sweep::record::{RunRecord, columns};
+use bench_sweep::spec::{command, Parameter, SweepSpec};
+use bench_test::options::usage::PROGRAM;
+use bench_sweep::spec::names::{distinct, first_names};
+use bench_test::options::shell;
+use bench_harness::plural::count;
+
+use crate::{advice, failures, summary, Picture, RunsDone, Sweep, SweepReport, runs, figure};
+use crate::advice::{Answer, Described};
+use crate::failures::FailureGroup;
+use crate::summary::Part;
+
+const SCRIPT: &str = include_str!("script.js");
+/// The first plot of the page.
+const FIRST_PICTURE: &str = "frontier";
+/// The size of all plots of a section. The others are links to their files.
+const MOST_BYTES: usize = 2_000_000;
+/// After so many seconds the page of a sweep that is running is loaded again.
+const REFRESH: u32 = 3;
+
+/// The page.
+pub fn page(report: &SweepReport<'_>) -> String {
+    let heading = heading(report.sweep.records);
+    let (first, others): (Vec<&Picture>, Vec<&Picture>) =
+        report.pictures.iter().partition(|picture| picture.name.ends_with(FIRST_PICTURE));
+    let sections = [
+        ("failed", "Failed runs", failed(report.sweep.records)),
+        ("advice", "Recommendation", advice(report)),
+        ("frontier", "Messages against latency", pictures(&first)),
+        ("figures", "Measurements", Some(figures(report))),
+        ("pictures", "Plots", pictures(&others)),
+        ("runs", "All runs", Some(runs::table(report.sweep.records, report.csv))),
+        ("run", "What was run", Some(run(report))),
+    ];
+    let present = || sections.iter().filter_map(|(id, name, body)| Some((id, name, body.as_ref()?)));
+    let links: String = present().map(|(id, name, _)| format!("<a href=\"#{id}\">{name}</a>\n")).collect();
+    let body: String = present()
+        .map(|(id, name, body)| {
+            format!("<section aria-labelledby=\"{id}\">\n<h2 id=\"{id}\">{name}</h2>\n{body}</section>\n")
+        })
+        .collect();
+    let title = format!("{heading} – {}", report.title).replace('\u{a0}', " ");
+    let body = format!(
+        "<header>\n<h1>{}</h1>\n<p class=\"lead\">{}</p>\n{}<nav aria-label=\"Sections\">\n{links}</nav>\n</header>\n\
+         <main>\n{body}</main>\n<div id=\"hover\" role=\"status\" hidden></div>\n\
+         <footer class=\"note\">Written by bench-cli {}. The runs are in {}.</footer>\n\
+         <script>\n{SCRIPT}</script>\n",
+        escape(&heading),
+        escape(&lead(report.sweep)),
+        report.progress.map(progress).unwrap_or_default(),
+        env!("CARGO_PKG_VERSION"),
+        html::file_link(report.csv, report.csv),
+    );
+    html::document(&title, report.progress.map(|_| REFRESH), &body)
+}
+
+/// The series, engine and time of a sweep: a name that tells sweeps apart whatever their folders' names.
+pub(super) fn heading(records: &[RunRecord]) -> String {
+    let subjects = first_names(&distinct(records.iter().map(RunRecord::series)), 4);
+    let engine = |record: &RunRecord| format!("{}{}", record.run.engine, record.fallback_suffix());
+    let engines = distinct(records.iter().map(engine)).join(", ");
+    let began = records.iter().filter_map(|record| record.measured.started_at).min();
+    // No line breaks within the time.
+    let began = began.map(|at| at.strftime("%Y-%m-%d\u{a0}%H:%M\u{a0}UTC").to_string());
+    [subjects, engines].into_iter().chain(began).collect::<Vec<_>>().join(" · ")
+}
+
+/// How far a sweep has come, as a bar.
+pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> String {
+    format!(
+        "<p class=\"progress\"><progress value=\"{done}\" max=\"{}\"></progress> running: {done} of {}</p>\n",
+        planned.max(1),
+        count(planned, "run")
+    )
+}
+
+/// The sweep in one sentence.
+fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
+    let ok = records.iter().filter(|record| record.is_ok()).count();
+    let runs = count(records.len(), "run");
+    let outcome = if ok == records.len() { "all ok".to_owned() } else { format!("{ok} ok") };
+    let default = || Parameter::default_axis(records.iter().map(|record| &record.run));
+    let axis = axis.cloned().unwrap_or_else(default).words();
+    let workload = records.first().map_or_else(Default::default, |record| record.settings().workload);
+    format!("{workload}: {} and messages against {axis}. {runs}, {outcome}.", workload.latency_name())
+}
+
+/// The node's parameters and their values.
+fn parameters(records: &[RunRecord]) -> String {
+    let all = Parameter::all(records.iter().map(|record| &record.run));
+    let own =
+        all.iter().filter(|parameter| matches!(parameter, Parameter::User(_) | Parameter::BatchTimeout));
+    let shown = own.map(|parameter| {
+        let shown = distinct(records.iter().map(|record| parameter.shown(&record.run))).join(", ");
+        format!("{}: {shown}", parameter.words())
+    });
+    shown.collect::<Vec<_>>().join("; ")
+}
+
+/// A command of the page, which works wherever it is pasted.
+fn pasted(report: &SweepReport<'_>, command: &str) -> String {
+    let start = report.sweep.spec.and_then(|spec| spec.start(Path::new(report.folder)));
+    escape(&start.map_or_else(|| command.to_owned(), |start| command::from(&start, command)))
+}
+
+fn run(report: &SweepReport<'_>) -> String {
+    let Sweep { records, spec, .. } = report.sweep;
+    let of = |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
+    let began = || records.iter().filter_map(|record| record.measured.started_at);
+    let time = |at: Option<_>| at.map(columns::to_the_second).unwrap_or_default();
+    let took: f64 = records.iter().map(|record| columns::seconds(record.measured.duration)).sum();
+    let mut pairs = vec![
+        ("Node", of(&|record| record.run.node.shown())),
+        ("Series", of(&RunRecord::series)),
+        ("Parameters", parameters(records)),
+        ("Engine", of(&RunRecord::engine)),
+        ("bench-cli", of(&|record| record.measured.bench_version.clone())),
+        ("First run began", time(began().min())),
+        ("Last run began", time(began().max())),
+        ("Runs took together", format!("{took:.0} s")),
+    ];
+    if let Some(sampled) = spec.and_then(SweepSpec::sampled) {
+        pairs.push(("Sample of the grid", sampled));
+    }
+    pairs.push(("Settings", names::settings(records).join(", ")));
+    html::definitions(&pairs) + &repeat(report)
+}
+
+/// How to run the sweep again.
+fn repeat(report: &SweepReport<'_>) -> String {
+    let heading = "<h3>To repeat it</h3>\n";
+    if report.sweep.spec.is_none() {
+        return format!(
+            "{heading}<p class=\"note\">There is no sweep.toml next to the runs, so the command that made them is not \
+             known. The CSV has the settings of each run.</p>\n"
+        );
+    }
+    let command = format!("{PROGRAM} sweep --spec {}", shell::quote(report.folder));
+    format!("{heading}<pre><code>{}</code></pre>\n", pasted(report, &command))
+}
+
+fn figures(report: &SweepReport<'_>) -> String {
+    let mut html = String::new();
+    let series = Series::group_on(report.sweep.axis, report.sweep.records);
+    for Part { title, sheet, legend, remarks } in summary::parts(&series, report.sweep.limits) {
+        if !sheet.rows.is_empty() {
+            html += &html::table(title, &sheet);
+            let _ = writeln!(html, "<p class=\"note\">{}</p>", prose(&legend));
+        }
+        if !remarks.is_empty() {
+            html += &html::list(&remarks);
+        }
+    }
+    html
+}
+
+fn advice(report: &SweepReport<'_>) -> Option<String> {
+    let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(report.folder) });
+    let answers = advice::answers(&Series::group(report.sweep.records), report.sweep.limits, sweep);
+    let mut html = String::new();
+    for Answer { question, findings, next, .. } in &answers {
+        let _ = write!(html, "<h3>{}</h3>\n{}", prose(question), html::list(findings));
+        for (aim, command) in next {
+            let (aim, command) = (escape(aim), pasted(report, command));
+            let _ = writeln!(html, "<p>{aim}:</p>\n<pre><code>{command}</code></pre>");
+        }
+    }
+    (!answers.is_empty()).then_some(html)
+}
+
+fn pictures(pictures: &[&Picture]) -> Option<String> {
+    if pictures.is_empty() {
+        return None;
+    }
+    let hint =
+        "<p class=\"note screen\">Point at a run to see its values; click it to find it in the table.</p>\n";
+    let mut room = MOST_BYTES;
+    let show = |picture: &&Picture| {
+        room = room.saturating_sub(picture.svg.len());
+        figure::picture(picture, room > 0)
+    };
+    let pictures: String = pictures.iter().map(show).collect();
+    Some(format!("{hint}<div class=\"pictures\">\n{pictures}</div>\n"))
+}
+
+fn failed(records: &[RunRecord]) -> Option<String> {
+    let failures = failures::by_reason(records);
+    if failures.is_empty() {
+        return None;
+    }
+    let header = ["status", "reason", "runs"].map(|name| (name, true));
+    let mut html = html::open(&failures::headline(records), "", &header);
+    for FailureGroup { status, reason, runs } in failures {
+        let link = |(name, record): &(String, &RunRecord)| match runs::explanation(record) {
+            Some(path) => html::file_link(&path, name),
+            None => format!("<span>{}</span>", escape(name)),
+        };
+        let runs: Vec<String> = runs.iter().map(link).collect();
+        let _ = writeln!(
+            html,
+            "<tr><th scope=\"row\" class=\"bad\">{status}</th><td class=\"text prose\">{}</td>\
+             <td class=\"text prose\">{}</td></tr>",
+            prose(reason),
+            runs.join(", ")
+        );
+    }
+    html.push_str(html::CLOSE);
+    // The likely reason of all of them.
+    for warning in Warning::on(&Series::group(records)) {
+        if warning.subject == Subject::Loss {
+            let _ = writeln!(html, "<p class=\"bad\">{}</p>", prose(&summary::sentence(&warning)));
+        }
+    }
+    Some(html)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use node::StrategyKind;
+    use bench_sweep::examples::{failed, of_program, with_nodes, example};
+    use bench_sweep::record::Status;
+    use bench_test::options::engine::EngineKind;
+    use bench_sweep::spec::Limits;
+
+    use super::*;
+
+    fn report<'a>(records: &'a [RunRecord]) -> SweepReport<'a> {
+        limited(records, &[])
+    }
+
+    fn limited<'a>(records: &'a [RunRecord], limits: &'a [Limits]) -> SweepReport<'a> {
+        SweepReport {
+            title: "a <sweep>",
+            folder: "/sweeps/a",
+            csv: "half.csv",
+            sweep: Sweep { records, spec: None, axis: None, limits },
+            pictures: &[],
+            progress: None,
+        }
+    }
+
+    #[test]
+    fn a_page_has_every_figure_picture_and_run() {
+        let records = [example(100, 1), example(200, 1), example(400, 1)];
+        let svg = "<svg width=\"1\"></svg>".to_owned();
+        let picture = Picture { name: "fit-a b".to_owned(), caption: "One & all".to_owned(), svg };
+        let timeouts = [100, 200, 400].map(Duration::from_millis);
+        let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
+        spec.grid.repetitions = 1;
+        let limits = [Limits::CHALLENGES[1]];
+        let mut report = SweepReport { pictures: &[picture], ..limited(&records, &limits) };
+        report.sweep.spec = Some(&spec);
+        let page = page(&report);
+        for part in [
+            "<h1>hub · embedded · 2026-01-01\u{a0}00:00\u{a0}UTC</h1>",
+            "<title>hub · embedded · 2026-01-01 00:00 UTC – a &lt;sweep&gt;</title>",
+            "<code>bench-cli sweep --spec ",
+            "<svg role=\"img\" aria-label=\"One &amp; all\" width=\"1\">",
+            "<a href=\"./fit-a%20b.svg\">",
+            "<tr data-run=\"hub 200 ms #1\">",
+            "<li>3e (msgs/op &lt; 20.00, ",
+            "0.500 ± 0.000",
+        ] {
+            assert!(page.contains(part), "{part}\n{page}");
+        }
+        assert!(!page.contains("Failed runs") && !page.contains("http-equiv=\"refresh\""));
+    }
+
+    #[test]
+    fn a_page_of_many_runs_has_some_of_them_and_says_so() {
+        let timeout = |place: u64| example(place, 1);
+        let records: Vec<RunRecord> = (1..=3000).map(timeout).collect();
+        let svg = format!("<svg width=\"1\">{}</svg>", "x".repeat(MOST_BYTES));
+        let picture = Picture { name: "large".to_owned(), caption: "Large".to_owned(), svg };
+        let page = page(&SweepReport { pictures: &[picture], ..report(&records) });
+        assert!(page.len() < 1_000_000, "{}", page.len());
+        for part in
+            ["1000 of 3000, evenly spaced; half.csv has all", "hub 1 ms #1", "hub 3000 ms #1", "./large.svg"]
+        {
+            assert!(page.contains(part), "{part}");
+        }
+    }
+
+    #[test]
+    fn without_a_description_the_page_says_that_the_command_is_unknown() {
+        let page = page(&report(&[example(100, 1)]));
+        assert!(page.contains("There is no sweep.toml") && !page.contains("<code>bench-cli sweep"), "{page}");
+    }
+
+    #[test]
+    fn the_advice_is_that_of_the_terminal() {
+        let records = [(100, 1), (100, 2), (200, 1), (200, 2)].map(|(timeout, run)| {
+            example(timeout, run).with(|record| {
+                record.run.args = ["--batch-timeout", &format!("{timeout}ms"), "--strategy", "hub"]
+                    .map(String::from)
+                    .into();
+            })
+        });
+        let limits = [Limits::CHALLENGES[0]];
+        let page = page(&limited(&records, &limits));
+        let said = advice::answers(&Series::group(&records), &limits, None).remove(0);
+        assert!(!said.findings.is_empty() && !said.next.is_empty());
+        let commands = said.next.iter().map(|(_, command)| command);
+        let findings = said.findings.iter().map(|words| prose(words));
+        for words in findings.chain(commands.map(|words| escape(words))) {
+            assert!(page.contains(&words), "{words}\n{page}");
+        }
+        assert!(page.contains("<h3>What meets 3d"), "{page}");
+        assert!(!super::page(&report(&records)).contains("Recommendation"));
+    }
+
+    #[test]
+    fn runs_of_a_grid_have_names_of_their_own() {
+        let with = |node_count, loss| {
+            with_nodes(node_count, 100, 1).with(|record| record.run.settings.message_faults.loss = loss)
+        };
+        let page = page(&report(&[with(5, 0.1), with(25, 0.1), with(5, 0.0)]));
+        for part in ["hub 100 ms #1 (5 nodes, loss 0.1)", ">loss</th>", ">node count</th>"] {
+            assert!(page.contains(part), "{part}\n{page}");
+        }
+        assert!(!page.contains(">topology</th>"), "{page}");
+    }
+
+    #[test]
+    fn nothing_that_a_node_says_becomes_markup() {
+        let attack = "<script>alert('x')</script>\"><img src=x onerror=alert(1)>";
+        let record = of_program(attack, 100).with(|record| {
+            record.run.args = vec![attack.to_owned()];
+            let measured = &mut record.measured;
+            measured.status = Status::Crashed;
+            for text in [
+                &mut measured.reason,
+                &mut measured.log,
+                &mut measured.engine_version,
+                &mut measured.bench_version,
+            ] {
+                attack.clone_into(text);
+            }
+        });
+        let records = [record, example(200, 1)];
+        let limits = [Limits { name: attack, msgs_per_op: Some(1.0), median: None, max: None }];
+        let page = page(&SweepReport { title: attack, csv: attack, ..limited(&records, &limits) });
+        assert!(page.contains("&lt;script&gt;alert"));
+        assert!(!page.contains("<script>alert") && !page.contains("<img"), "{page}");
+        assert_eq!(page.matches("<script>").count(), 1);
+    }
+
+    #[test]
+    fn a_failed_run_shows_its_reason_and_log() {
+        let failed =
+            failed(100, 2, Status::TimedOut).with(|record| record.measured.reason = "killed".to_owned());
+        let page = page(&report(&[example(100, 1), failed]));
+        assert!(
+            page.contains("1 of 2 runs is not ok") && page.contains("<td class=\"text prose\">killed</td>")
+        );
+        assert!(page.contains("href=\"./runs/hub-50ms-r1/log.txt\""));
+        assert!(page.contains("<li>Warning: no line for hub: a fit needs at least 3 usable runs"), "{page}");
+    }
+
+    #[test]
+    fn the_page_opens_with_failures_the_recommendation_and_the_frontier() {
+        let failed = failed(100, 2, Status::TimedOut);
+        let records = [example(100, 1), failed, example(200, 1)];
+        let picture = |name: &str| Picture {
+            name: name.to_owned(),
+            caption: name.to_owned(),
+            svg: "<svg width=\"1\"></svg>".to_owned(),
+        };
+        let pictures = ["latency-fit", "frontier"].map(picture);
+        let limits = [Limits::CHALLENGES[0]];
+        let page = page(&SweepReport { pictures: &pictures, ..limited(&records, &limits) });
+        let places: Vec<usize> = ["failed", "advice", "frontier", "figures", "pictures", "runs", "run"]
+            .iter()
+            .map(|id| page.find(&format!("<h2 id=\"{id}\">")).unwrap())
+            .collect();
+        assert!(places.is_sorted(), "{places:?}");
+        for link in [
+            "<a href=\"./runs/hub-50ms-r1/log.txt\">log</a>",
+            "<a href=\"./runs/hub-50ms-r1/store/latest/run.html\">messages</a>",
+            "<a href=\"./runs/hub-50ms-r1/store/latest/history.edn\">history</a>",
+        ] {
+            assert!(page.contains(link), "{link}\n{page}");
+        }
+    }
+
+    #[test]
+    fn the_page_of_a_running_sweep_loads_itself_again() {
+        let progress = Some(RunsDone { done: 1, planned: 18 });
+        let page = page(&SweepReport { progress, ..report(&[example(100, 1)]) });
+        assert!(page.contains("<meta http-equiv=\"refresh\" content=\"3\">"), "{page}");
+        assert!(page.contains("running: 1 of 18 runs"), "{page}");
+    }
+
+    #[test]
+    fn the_page_names_no_other_host() {
+        let page = page(&report(&[example(100, 1)]));
+        assert!(!page.contains("http:") && !page.contains("https:") && !page.contains("@import"), "{page}");
+    }
+}

@@ -1,0 +1,157 @@
+//! An engine's figures next to recorded ones, as a table for people and as CSV for programs.
+
+use std::fmt::Write as _;
+
+use node::StrategyKind;
+use bench_test::output::sheet::Sheet;
+use bench_sweep::analysis::parity::{MedianRatio, Parity};
+use bench_sweep::analysis::{Figure, Series, Warning};
+use bench_sweep::record::RunRecord;
+use bench_sweep::record::columns::Cell;
+use bench_test::output::wrap::wrapped;
+
+use crate::{data, summary};
+
+/// The comparisons with the recorded runs of `recorded_name` as text in lines of up to `width` columns, and
+/// how late the engine's timers fired.
+pub fn text<'a>(
+    Parity { ratios, tolerance }: &Parity<'a>,
+    recorded_name: &str,
+    engine: &str,
+    records: &[RunRecord],
+    width: usize,
+) -> String {
+    let mut sheet = Sheet::new(&[
+        "strategy", "timeout", "figure", "recorded", "runs", engine, "runs", "ratio", "95 %", "",
+    ]);
+    sheet.numbers = 3..8;
+    sheet.rows.extend(ratios.iter().map(|one| {
+        let decimals = one.figure.decimals();
+        let interval = one.interval.map(|(low, high)| summary::range(&(low..=high), 3));
+        vec![
+            one.configuration.strategy().map_or("", StrategyKind::name).to_owned(),
+            format!("{} ms", one.configuration.batch_timeout_ms().unwrap_or_default()),
+            one.figure.label().to_owned(),
+            summary::spread(Some(one.recorded), decimals),
+            one.runs.0.to_string(),
+            summary::spread(Some(one.measured), decimals),
+            one.runs.1.to_string(),
+            format!("{:.3}", one.ratio()),
+            interval.unwrap_or_else(|| "too few runs".to_owned()),
+            if one.is_within() { "" } else { "OUTSIDE" }.to_owned(),
+        ]
+    }));
+    let mut text = format!("recorded: {recorded_name}\n{}\n", sheet.text(0, width));
+    let count = |wanted: fn(&MedianRatio<'a>) -> bool| ratios.iter().filter(|&one| wanted(one)).count();
+    let within = format!(
+        "{} of {} medians within the limits (latencies {:.0} %, msgs/op {:.0} %); the whole interval is within them for {}, \
+         outside for {}",
+        count(MedianRatio::is_within),
+        ratios.len(),
+        100.0 * tolerance.latency,
+        100.0 * tolerance.messages,
+        count(MedianRatio::is_reliably_within),
+        count(MedianRatio::is_reliably_outside),
+    );
+    text.push_str(&wrapped(&within, width));
+    if let Some(worst) = records.iter().filter_map(|record| record.measured.timer_p99).max() {
+        let worst = worst.as_micros();
+        let _ = writeln!(text, "the engine's timers were at most {worst} µs late (p99 of the worst run)");
+    }
+    for warning in Warning::timing(&Series::group(records)) {
+        text.push_str(&wrapped(&format!("warning: {warning}"), width));
+    }
+    text
+}
+
+/// The comparisons as CSV, a line each.
+///
+/// # Errors
+/// If a line cannot be written, which no comparison gives a reason for.
+pub fn csv(Parity { ratios, .. }: &Parity<'_>) -> anyhow::Result<String> {
+    data::csv(ratios.iter().map(line))
+}
+
+/// A line of `parity.csv`: the columns' names and the fields.
+fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
+    let MedianRatio { configuration, recorded, measured, runs, interval, .. } = one;
+    let quantity = match one.figure {
+        Figure::MsgsPerOp => "msgs_op",
+        Figure::P50 => "p50_ms",
+        Figure::P95 => "p95_ms",
+        Figure::Max => "max_ms",
+    };
+    vec![
+        ("batch_timeout_ms", Cell::Count(configuration.batch_timeout_ms().unwrap_or_default())),
+        ("quantity", quantity.into()),
+        ("recorded", Cell::Number(recorded.median)),
+        ("recorded_min", Cell::Number(recorded.min)),
+        ("recorded_max", Cell::Number(recorded.max)),
+        ("recorded_runs", Cell::Count(runs.0 as u64)),
+        ("measured", Cell::Number(measured.median)),
+        ("measured_min", Cell::Number(measured.min)),
+        ("measured_max", Cell::Number(measured.max)),
+        ("measured_runs", Cell::Count(runs.1 as u64)),
+        ("ratio", Cell::Number(one.ratio())),
+        ("tolerance", Cell::Number(one.limit)),
+        ("within", Cell::Flag(one.is_within())),
+        ("strategy", configuration.strategy().map_or("", StrategyKind::name).into()),
+        ("ratio_low", interval.map_or(Cell::Empty, |(low, _)| Cell::Number(low))),
+        ("ratio_high", interval.map_or(Cell::Empty, |(_, high)| Cell::Number(high))),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{late, of_strategy};
+    use bench_sweep::analysis::parity::Tolerance;
+    use bench_sweep::stats::median::Spread;
+
+    use super::*;
+
+    fn ratio(configuration: &RunRecord, measured: f64) -> MedianRatio<'_> {
+        let spread = |median| Spread { median, min: median - 10.0, max: median + 10.0 };
+        let (recorded, measured) = (spread(400.0), spread(measured));
+        let (figure, runs, interval, limit) = (Figure::Max, (3, 7), None, 0.1);
+        MedianRatio { configuration, figure, recorded, measured, runs, interval, limit }
+    }
+
+    fn parity<'a>(ratios: impl Into<Vec<MedianRatio<'a>>>) -> Parity<'a> {
+        Parity { ratios: ratios.into(), tolerance: Tolerance::REAL_TIME }
+    }
+
+    #[test]
+    fn medians_outside_the_limits_are_marked() {
+        let tree = of_strategy(StrategyKind::Tree, 50);
+        let ratios = [ratio(&tree, 404.0), ratio(&tree, 500.0)];
+        let text = text(&parity(ratios), "real Maelstrom", "embedded", &[], usize::MAX);
+        let rows: Vec<&str> = text.lines().filter(|line| line.starts_with(" tree")).collect();
+        let words: Vec<&str> = rows[0].split_whitespace().collect();
+        let expected = "tree 50 ms max 400 (390–410) 3 404 (394–414) 7 1.010 too few runs";
+        assert_eq!(words.join(" "), expected);
+        let equal = Spread { median: 400.0, min: 400.0, max: 400.2 };
+        let equal = MedianRatio { recorded: equal, interval: Some((1.0, 1.0)), ..ratio(&tree, 404.0) };
+        let shown = super::text(&parity([equal]), "real Maelstrom", "embedded", &[], usize::MAX);
+        let row = shown.lines().find(|line| line.starts_with(" tree")).unwrap();
+        assert!(row.contains(" 400 ") && row.trim_end().ends_with(" 1.010   1.000"), "{row}");
+        assert!(rows[1].ends_with("OUTSIDE") && text.contains("1 of 2 medians within the limits"), "{text}");
+    }
+
+    #[test]
+    fn a_busy_machine_is_reported() {
+        let late = late(50, 1);
+        let text =
+            text(&parity([ratio(&late, 404.0)]), "x", "embedded", std::slice::from_ref(&late), usize::MAX);
+        assert!(text.contains("\nwarning: hub: in 1 of 1 run this machine was too busy"), "{text}");
+    }
+
+    #[test]
+    fn the_csv_has_a_line_for_each_comparison() {
+        assert_eq!(
+            csv(&parity([ratio(&of_strategy(StrategyKind::Tree, 50), 404.0)])).unwrap(),
+            "batch_timeout_ms,quantity,recorded,recorded_min,recorded_max,recorded_runs,measured,measured_min,\
+             measured_max,measured_runs,ratio,tolerance,within,strategy,ratio_low,ratio_high\n\
+             50,max_ms,400.0,390.0,410.0,3,404.0,394.0,414.0,7,1.01,0.1,true,tree,,\n"
+        );
+    }
+}

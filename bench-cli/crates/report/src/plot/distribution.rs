@@ -1,0 +1,193 @@
+//! The whole distribution of stable latencies: a curve for each batch timeout, a panel for each series. Five
+//! quantiles cannot show two humps; here they are two steep pieces with a flat one between.
+
+use std::collections::BTreeSet;
+
+use anyhow::ensure;
+use bench_sweep::analysis::Series;
+use bench_sweep::record::Distribution;
+use bench_sweep::stats::median::Spread;
+use bench_test::spacing::evenly_spaced;
+
+use super::{Content, axes, layout, style};
+use super::axes::{Axes, Axis};
+use super::canvas::Canvas;
+use super::labels::Labels;
+use super::layout::{CHART_TITLE, Layout, MARGIN};
+use super::legend::{Entry, Legend, Symbol};
+use super::recommended::Recommended;
+use super::style::{Look, Marker};
+
+/// Panels in one row of the plot.
+const COLUMNS: usize = 3;
+/// The size of a chart in pixels.
+const CHART: (i32, i32) = (400, 360);
+/// More curves than these hide each other.
+const MOST_CURVES: usize = 7;
+
+/// Draws the plot.
+///
+/// # Errors
+/// If the latencies of no run are known.
+pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
+    let panel = |series| DistributionPanel::of(series, recommended);
+    let panels: Vec<DistributionPanel<'_>> =
+        series.iter().map(panel).filter(|panel| !panel.curves.is_empty()).collect();
+    ensure!(!panels.is_empty(), "latencies.csv is missing, or lacks the latencies of these runs");
+    let layout = Layout {
+        page,
+        title: "Distribution of stable latencies",
+        subtitle: &[
+            "How many of the values every node shows after this time, as medians over the runs.",
+            "A flat piece between two steep ones means that there are two groups of values.",
+            if panels.len() > 1 { "Each panel has its own scale." } else { "" },
+        ],
+        footer: layout::settings(series),
+    };
+    let in_row = if page.width().is_some() { 1 } else { panels.len().min(COLUMNS) };
+    let columns = in_row as i32;
+    let screen = columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN;
+    let width = layout::width(page, screen.max(layout::FOOTER_WIDTH));
+    let chart = (width + MARGIN) / columns - MARGIN - axes::LEFT;
+    let chart = (chart, layout::height(page, chart, CHART.1));
+    let entry = |curve: &CumulativeCurve<'_>| Entry::new(Symbol::Line(curve.look), &curve.label);
+    let entries = |panel: &DistributionPanel<'_>| {
+        let curves = panel.curves.iter().map(entry);
+        let own = series.iter().filter(|series| series.name == panel.name);
+        Legend::row(curves.chain(Recommended::entry(recommended, own)), axes::LEFT + chart.0)
+    };
+    let legends: Vec<Legend> = panels.iter().map(entries).collect();
+    let legend = legends.iter().map(Legend::height).max().unwrap_or_default();
+    let rows = panels.len().div_ceil(in_row) as i32;
+    let panel_height = CHART_TITLE + legend + chart.1 + axes::BELOW;
+    ensure!(rows * panel_height < 20_000, "{} series are too many for one plot", panels.len());
+    Ok(layout.draw((width, rows * panel_height), |canvas, top| {
+        for (place, (panel, legend_of)) in panels.iter().zip(&legends).enumerate() {
+            let (column, row) = ((place % in_row) as i32, (place / in_row) as i32);
+            let left = MARGIN + column * (axes::LEFT + chart.0 + MARGIN);
+            let top = top + row * panel_height + CHART_TITLE;
+            layout::chart_title(canvas, (left, top), &panel.name);
+            legend_of.draw(canvas, (left, top));
+            let axes = Axes {
+                left: left + axes::LEFT,
+                top: top + legend,
+                width: chart.0,
+                height: chart.1,
+                x: Axis::linear(panel.longest()).titled(axes::STABLE_LATENCY),
+                y: Axis::linear(100.0).titled("values (%)"),
+            };
+            panel.draw(canvas, &axes);
+        }
+    }))
+}
+
+/// One series.
+struct DistributionPanel<'a> {
+    name: String,
+    curves: Vec<CumulativeCurve<'a>>,
+}
+
+/// One value on the series' axis.
+#[derive(Clone)]
+struct CumulativeCurve<'a> {
+    label: String,
+    look: Look,
+    /// The median over runs of each percentile, in milliseconds.
+    percentiles: Vec<f64>,
+    recommended: Option<&'a Recommended>,
+}
+
+impl<'a> DistributionPanel<'a> {
+    fn of(series: &Series<'_>, recommended: &'a [Recommended]) -> DistributionPanel<'a> {
+        let points = series.by_x();
+        let known: Vec<CumulativeCurve<'a>> = points
+            .iter()
+            .filter_map(|point| {
+                let runs: Vec<&Distribution> =
+                    series.at(point.x).filter_map(|record| record.measured.distribution.as_ref()).collect();
+                Some(CumulativeCurve {
+                    label: point.label.clone(),
+                    look: look(0, 1),
+                    percentiles: medians(&runs)?,
+                    recommended: Recommended::at(recommended, series, Some(point.x)),
+                })
+            })
+            .collect();
+        let mut shown: BTreeSet<usize> = evenly_spaced(known.len(), MOST_CURVES).into_iter().collect();
+        shown.extend((0..known.len()).filter(|&place| known[place].recommended.is_some()));
+        let curves = shown.iter().enumerate();
+        let curves =
+            curves.map(|(n, &place)| CumulativeCurve { look: look(n, shown.len()), ..known[place].clone() });
+        DistributionPanel { name: series.name.clone(), curves: curves.collect() }
+    }
+
+    /// The longest latency in milliseconds.
+    fn longest(&self) -> f64 {
+        self.curves.iter().filter_map(|curve| curve.percentiles.last().copied()).fold(0.0, f64::max)
+    }
+
+    fn draw(&self, canvas: &mut Canvas, axes: &Axes) {
+        axes.draw(canvas);
+        let mut labels = Labels::within(axes);
+        for curve in &self.curves {
+            let points = curve.percentiles.iter().enumerate();
+            let line: Vec<_> = points.map(|(percent, &ms)| axes.at(ms, percent as f64)).collect();
+            canvas.path(&line, curve.look, 1.8);
+            labels.avoid_line(&line);
+        }
+        for curve in &self.curves {
+            if let Some(one) = curve.recommended {
+                one.draw(canvas, &mut labels, axes.at(curve.percentiles[50], 50.0));
+            }
+        }
+    }
+}
+
+/// The median over runs of each percentile; `None` without runs.
+fn medians(runs: &[&Distribution]) -> Option<Vec<f64>> {
+    let percentiles = runs.first()?.percentiles().len();
+    let median = |percent: usize| {
+        Spread::of(runs.iter().map(|run| run.percentiles()[percent] as f64)).map(|spread| spread.median)
+    };
+    (0..percentiles).map(median).collect()
+}
+
+/// From light to dark with the timeout: the order of curves can be read without the legend.
+fn look(place: usize, count: usize) -> Look {
+    let share = if count > 1 { place as f64 / (count - 1) as f64 } else { 1.0 };
+    Look { colour: style::between(style::LIGHT, style::DARK, share), marker: Marker::Circle, dash: None }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::record::RunRecord;
+    use bench_sweep::examples::example;
+
+    use super::*;
+
+    fn with_latencies(timeout: u64, repetition: u32, latencies: &[u64]) -> RunRecord {
+        let distribution = Distribution::of(latencies);
+        example(timeout, repetition).with(|record| record.measured.distribution = distribution)
+    }
+
+    #[test]
+    fn each_timeout_is_a_curve() {
+        let records: Vec<RunRecord> = [50, 100, 200]
+            .iter()
+            .flat_map(|&timeout| [1, 2].map(|run| with_latencies(timeout, run, &[timeout, 2 * timeout])))
+            .collect();
+        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        for word in [">50 ms</text>", ">200 ms</text>", "values (%)", "stable latency (ms)"] {
+            assert!(svg.replace('\n', "").contains(word), "{word}");
+        }
+        let none = draw(Content::of(&Series::group(&[example(50, 1)]))).unwrap_err().to_string();
+        assert!(none.contains("latencies.csv"), "{none}");
+    }
+
+    #[test]
+    fn percentiles_are_medians_over_runs_and_curves_are_few() {
+        let [low, middle, high] = [1, 5, 9].map(|latency| Distribution::of(&[latency]).unwrap());
+        assert_eq!(medians(&[&low, &high, &middle]).unwrap()[50], 5.0);
+        assert_eq!(medians(&[]), None);
+    }
+}

@@ -1,0 +1,197 @@
+//! Which parameters matter: for each of them a panel with the medians at its values, a row for each figure.
+
+use anyhow::{bail, ensure};
+use bench_sweep::analysis::Figure;
+use bench_sweep::analysis::effects::{Effects, Level, Main, Term};
+
+use super::{Content, axes, layout};
+use super::axes::{Axes, Axis};
+use super::canvas::{Canvas, Position, RADIUS, bold, regular, text_width};
+use super::layout::{Layout, MARGIN};
+use super::runs::{apart, nothing_to_draw, room};
+use super::style::{INK, Look, MUTED, Marker, PALE};
+
+/// The most parameters that have a panel; the tables have all.
+const MOST: usize = 5;
+/// Sizes in pixels.
+const CHART: (i32, i32) = (250, 190);
+const ABOVE: i32 = 46;
+/// The narrowest chart that is legible.
+const NARROWEST: i32 = 90;
+/// The radius of a configuration's median.
+const MEDIAN_RADIUS: f64 = 2.0;
+
+/// Draws the plot.
+///
+/// # Errors
+/// If no run is ok, or fewer than two parameters vary.
+pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
+    let rows = Effects::all(series);
+    let Some(first) = rows.first() else {
+        if series.iter().all(|series| series.figures(Figure::P50).is_empty()) {
+            bail!(nothing_to_draw(series));
+        }
+        bail!("fewer than two parameters vary");
+    };
+    let shown = strongest(&rows, first.parameters.len());
+    let left_out = match first.parameters.len() - shown.len() {
+        0 => String::new(),
+        more => format!(" The {more} parameters that explain least are in the tables only."),
+    };
+    let first_line = format!(
+        "Down is better. Large points: the average over all values of the other parameters.{left_out}"
+    );
+    let layout = Layout {
+        page,
+        title: "Effects of the parameters",
+        subtitle: &[
+            &first_line,
+            "Small points: the median of each configuration. Per cent: how much of the variance the parameter explains by itself; \
+             noise: no more than chance does.",
+        ],
+        footer: layout::settings(series),
+    };
+    let columns = shown.len() as i32;
+    let screen = columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN;
+    let all = layout::width(page, screen.max(layout::FOOTER_WIDTH));
+    let width = (all + MARGIN) / columns - MARGIN;
+    let chart = (width - axes::LEFT, CHART.1);
+    ensure!(chart.0 >= NARROWEST, "a panel for each of {columns} parameters needs a larger --width");
+    let height = ABOVE + chart.1 + axes::BELOW;
+    let size = (all, rows.len() as i32 * height);
+    Ok(layout.draw(size, |canvas, top| {
+        for (row, effects) in (0..).zip(&rows) {
+            let y = vertical(effects);
+            for (column, &place) in (0..).zip(&shown) {
+                let corner = (MARGIN + column * (width + MARGIN), top + row * height);
+                let y = if column == 0 { y.clone().titled(title(effects.figure)) } else { y.clone() };
+                let panel =
+                    EffectPanel { main: &effects.parameters[place], term: &effects.terms[place], chart };
+                panel.draw(canvas, corner, y);
+            }
+        }
+    }))
+}
+
+/// The parameters that explain most of some figure, in their order.
+fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
+    let strength = |place: &usize| rows.iter().map(|effects| effects.terms[*place].share).fold(0.0, f64::max);
+    let mut places: Vec<usize> = (0..count).collect();
+    places.sort_by(|a, b| strength(b).total_cmp(&strength(a)));
+    places.truncate(MOST);
+    places.sort_unstable();
+    places
+}
+
+const fn title(figure: Figure) -> &'static str {
+    match figure {
+        Figure::MsgsPerOp => "messages per operation",
+        Figure::P50 => "median latency (ms)",
+        Figure::P95 => "95th percentile (ms)",
+        Figure::Max => "maximum latency (ms)",
+    }
+}
+
+/// The axis that all panels of a row share, from 0.
+fn vertical(effects: &Effects) -> Axis {
+    let levels = effects.parameters.iter().flat_map(|main| &main.levels);
+    let values = levels.flat_map(|level| level.medians.iter().copied().chain([level.mean]));
+    Axis::linear(values.fold(0.0, f64::max))
+}
+
+/// One parameter's effect on one figure.
+struct EffectPanel<'a> {
+    main: &'a Main,
+    term: &'a Term,
+    /// The chart's width and height.
+    chart: (i32, i32),
+}
+
+impl EffectPanel<'_> {
+    fn draw(&self, canvas: &mut Canvas, (left, top): (i32, i32), y: Axis) {
+        let chart = left + axes::LEFT;
+        canvas.write((chart, top + 14), &self.main.parameter.words(), bold(15), INK);
+        let (width, height) = self.chart;
+        let mut share = explained(self.term);
+        if text_width(&share, regular(13)) > f64::from(width) {
+            // The subtitle says of what.
+            share = share.replace(OF_THE_VARIANCE, "");
+        }
+        canvas.write((chart, top + 32), &share, regular(13), MUTED);
+        let x = self.horizontal().titled(self.main.title.clone());
+        let axes = Axes { left: chart, top: top + ABOVE, width, height, x, y };
+        axes.draw(canvas);
+        let look = Look { colour: INK, marker: Marker::Circle, dash: None };
+        let levels = self.main.levels.iter().enumerate();
+        let medians = levels.flat_map(|(place, level)| {
+            let x = self.x(place, level);
+            level.medians.iter().map(move |median| (x, *median))
+        });
+        let points: Vec<Position> = medians.map(|(x, median)| axes.at(x, median)).collect();
+        for place in apart(&points, room(Figure::LIMITED.len() * MOST)) {
+            canvas.marker(points[place], Look { colour: PALE, ..look }, MEDIAN_RADIUS);
+        }
+        let average = |(place, level)| axes.at(self.x(place, level), level.mean);
+        let averages: Vec<Position> = self.main.levels.iter().enumerate().map(average).collect();
+        // Words have no order that a line could follow.
+        if self.is_numeric() {
+            canvas.path(&averages, look, 1.6);
+        }
+        averages.into_iter().for_each(|at| canvas.marker(at, look, RADIUS));
+    }
+
+    fn is_numeric(&self) -> bool {
+        self.main.levels.iter().all(|level| level.x.is_some())
+    }
+
+    fn x(&self, place: usize, level: &Level) -> f64 {
+        level.x.filter(|_| self.is_numeric()).unwrap_or(place as f64)
+    }
+
+    fn horizontal(&self) -> Axis {
+        let levels = &self.main.levels;
+        if self.is_numeric() {
+            Axis::linear(levels.iter().filter_map(|level| level.x).fold(0.0, f64::max))
+        } else {
+            Axis::words(levels.iter().map(|level| level.label.clone()))
+        }
+    }
+}
+
+/// What a share is of, where there is room to say it.
+const OF_THE_VARIANCE: &str = " of the variance";
+
+/// What a parameter explains, in words.
+fn explained(term: &Term) -> String {
+    let percent =
+        if term.share < 0.01 { "less than 1".to_owned() } else { format!("{:.0}", 100.0 * term.share) };
+    term.explained(&format!("{percent} %{OF_THE_VARIANCE}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::analysis::Series;
+    use bench_sweep::examples::{with_nodes, example};
+    use bench_sweep::record::RunRecord;
+    use bench_test::options::value::Value;
+
+    use super::*;
+
+    #[test]
+    fn each_parameter_has_a_panel_for_each_figure() {
+        let run = |nodes: usize, topology: &str| {
+            with_nodes(nodes, 100, 1).with(|record| {
+                record.run.parameters = vec![("mode".to_owned(), Value::word(topology))];
+                record.figures_mut().msgs_per_op = Some(nodes as f64);
+            })
+        };
+        let records: Vec<RunRecord> =
+            [5, 10, 25].into_iter().flat_map(|nodes| ["push", "pull"].map(|mode| run(nodes, mode))).collect();
+        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        for word in ["mode", "push", "pull", "node count", "messages per operation", "maximum latency (ms)"] {
+            assert!(svg.contains(word), "{word}\n{svg}");
+        }
+        let alone = draw(Content::of(&Series::group(&[example(50, 1), example(100, 1)]))).unwrap_err();
+        assert_eq!(alone.to_string(), "fewer than two parameters vary");
+    }
+}

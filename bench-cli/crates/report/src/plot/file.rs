@@ -1,0 +1,155 @@
+//! Plots as files: SVG, PNG and PDF, with the bundled font and no other.
+
+use std::fs::File;
+use std::io;
+use std::io::Read as _;
+use std::path::Path;
+use std::sync::{Arc, LazyLock};
+
+use anyhow::{Context as _, anyhow, ensure};
+use krilla::Document;
+use krilla::geom::Size;
+use krilla::page::PageSettings;
+use krilla_svg::{SurfaceExt as _, SvgSettings};
+use resvg::tiny_skia::{Color, Pixmap, Transform};
+use resvg::usvg::fontdb::{Database, Source};
+use resvg::usvg::{Options, Tree};
+use bench_test::options::usage::UsageError;
+
+use super::canvas::without_notes;
+use super::style::{BOLD, FAMILY, REGULAR};
+
+/// Writes the plot in the format of the file's extension: `.svg`, `.png` or `.pdf`.
+///
+/// # Errors
+/// If the extension is none of these, or the file cannot be written.
+pub fn write(svg: &str, path: &Path) -> anyhow::Result<()> {
+    let bytes = match Format::of(path)? {
+        Format::Svg => svg.as_bytes().to_vec(),
+        Format::Png => png(svg)?,
+        Format::Pdf => pdf(svg)?,
+    };
+    std::fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Checks that a plot may be written to `path`, which a user gave. A plot there is replaced, anything else is
+/// not.
+///
+/// # Errors
+/// [`UsageError`] for another extension; or if the file there is neither a plot nor empty.
+pub fn check_output(path: &Path) -> anyhow::Result<()> {
+    Format::of(path)?;
+    ensure!(!path.is_dir(), "{} is a folder; give the name of a file in it", path.display());
+    let mut start = Vec::new();
+    match File::open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        file => file.and_then(|file| file.take(START).read_to_end(&mut start)),
+    }
+    .with_context(|| format!("cannot read {}, which would be replaced", path.display()))?;
+    let is_svg = || String::from_utf8_lossy(&start).contains("<svg");
+    ensure!(
+        start.is_empty() || start.starts_with(PNG_SIGNATURE) || start.starts_with(PDF_SIGNATURE) || is_svg(),
+        "{} is not a plot, and a plot does not replace it; give another name, or remove it",
+        path.display()
+    );
+    Ok(())
+}
+
+/// The first bytes of every PNG.
+const PNG_SIGNATURE: &[u8] = b"\x89PNG\r\n\x1a\n";
+/// The first bytes of every PDF.
+const PDF_SIGNATURE: &[u8] = b"%PDF-";
+/// The root element of an SVG begins within this many bytes, after declarations and comments.
+const START: u64 = 4096;
+
+/// The format of a plot's file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Format {
+    Svg,
+    Png,
+    Pdf,
+}
+
+impl Format {
+    /// The format of the file's extension.
+    fn of(path: &Path) -> Result<Format, UsageError> {
+        let extension = path.extension().map(|extension| extension.to_ascii_lowercase());
+        match extension.as_ref().and_then(|extension| extension.to_str()) {
+            Some("svg") => Ok(Format::Svg),
+            Some("png") => Ok(Format::Png),
+            Some("pdf") => Ok(Format::Pdf),
+            _ => Err(UsageError::new(format!("{} should end in .svg, .png or .pdf", path.display()))),
+        }
+    }
+}
+
+/// Pixels of the PNG for each of the SVG's, of which there are 96 in an inch.
+const PIXELS: f32 = 2.0;
+/// The same for a drawing whose size is one on paper: 600 in an inch.
+const PIXELS_IN_PRINT: f32 = 600.0 / 96.0;
+
+/// The plot as PNG.
+fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
+    let tree = tree(svg)?;
+    let scale = if svg.split('>').next().is_some_and(|root| root.contains("mm\"")) {
+        PIXELS_IN_PRINT
+    } else {
+        PIXELS
+    };
+    let scaled = |length: f32| (length * scale).ceil() as u32;
+    let mut pixels = Pixmap::new(scaled(tree.size().width()), scaled(tree.size().height()))
+        .context("the plot is too large")?;
+    pixels.fill(Color::WHITE);
+    resvg::render(&tree, Transform::from_scale(scale, scale), &mut pixels.as_mut());
+    pixels.encode_png().context("the plot cannot be written as PNG")
+}
+
+/// Reads an SVG without its notes, with the bundled font and no other.
+fn tree(svg: &str) -> anyhow::Result<Tree> {
+    let fontdb = Arc::clone(&FONTS);
+    let options = Options { font_family: FAMILY.to_owned(), fontdb, ..Options::default() };
+    Tree::from_str(&without_notes(svg), &options).context("the plot cannot be rendered")
+}
+
+/// The bundled font.
+static FONTS: LazyLock<Arc<Database>> = LazyLock::new(|| {
+    let mut fonts = Database::new();
+    for font in [REGULAR, BOLD] {
+        fonts.load_font_source(Source::Binary(Arc::new(font)));
+    }
+    fonts.set_sans_serif_family(FAMILY);
+    Arc::new(fonts)
+});
+
+/// Points for each of the SVG's pixels, of which there are 96 in an inch.
+const POINTS: f32 = 72.0 / 96.0;
+
+/// The plot as a document of one page of the same size. Text stays text, which can be searched and scaled.
+fn pdf(svg: &str) -> anyhow::Result<Vec<u8>> {
+    let tree = tree(svg)?;
+    let size = Size::from_wh(tree.size().width() * POINTS, tree.size().height() * POINTS);
+    let size = size.context("the plot has no size")?;
+    let mut document = Document::new();
+    let mut page = document.start_page_with(PageSettings::new(size));
+    let mut surface = page.surface();
+    surface.draw_svg(&tree, size, SvgSettings::default()).context("the plot cannot be drawn as PDF")?;
+    surface.finish();
+    page.finish();
+    document.finish().map_err(|error| anyhow!("the plot cannot be written as PDF: {error:?}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pdf_has_the_size_of_its_drawing() {
+        let svg = "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"84mm\" height=\"10mm\" viewBox=\"0 0 84 10\">\
+                   <text x=\"1\" y=\"8\">hub</text></svg>";
+        let document = pdf(svg).unwrap();
+        let text = String::from_utf8_lossy(&document);
+        let size = text.split("/MediaBox").nth(1).and_then(|rest| rest.split(']').next());
+        assert!(text.starts_with("%PDF-") && size.is_some_and(|size| size.contains(" 238.")), "{size:?}");
+        assert!(pdf("no svg").is_err());
+    }
+}

@@ -1,0 +1,170 @@
+//! The measured runs: every run a small point, the median of each configuration a large one. Lines join the
+//! medians in the order of the horizontal axis's parameter, and a few of them are labelled.
+
+use bench_sweep::analysis::pareto::{FrontLatency, Fronts, Standing};
+use bench_sweep::analysis::{Figure, Series};
+use bench_sweep::record::RunRecord;
+use bench_sweep::stats::median::Spread;
+use bench_test::spacing::evenly_spaced;
+
+use super::PanelLatency as _;
+use super::FrontierPanel;
+use crate::plot::canvas::{Position, RADIUS};
+use crate::plot::recommended::Recommended;
+use crate::plot::runs::{apart, note};
+use crate::plot::style;
+use crate::plot::style::{Look, Marker};
+
+/// The radius of single runs, which are drawn below their timeout's median.
+const RUN_RADIUS: f64 = 1.8;
+/// How many points of a curve are labelled: more would hide the curve.
+const MOST_LABELS: usize = 5;
+
+/// A series to draw.
+pub(super) struct FrontierCurve<'a> {
+    pub(super) series: &'a Series<'a>,
+    pub(super) look: Look,
+    /// The ok runs with messages, by their place on the horizontal axis.
+    pub(super) runs: Vec<&'a RunRecord>,
+    /// The fronts that each configuration is on, by its place on the horizontal axis; empty if they are not
+    /// drawn.
+    pub(super) fronts: Vec<(f64, Fronts)>,
+}
+
+impl<'a> FrontierCurve<'a> {
+    pub(super) fn of(series: &'a Series<'_>, look: Look, standings: &[Standing<'_>]) -> FrontierCurve<'a> {
+        let is_drawn = |record: &&RunRecord| {
+            let has_latencies = FrontLatency::ALL.iter().all(|latency| latency.figure().of(record).is_some());
+            // No messages have no place on a logarithmic axis.
+            let has_messages = Figure::MsgsPerOp.of(record).is_some_and(|messages| messages > 0.0);
+            has_latencies && has_messages && series.x(record).is_some()
+        };
+        let runs = series.records.iter().copied().filter(is_drawn).collect();
+        let own = standings.iter().filter(|standing| standing.series == series.name);
+        let fronts = own.filter_map(|standing| Some((standing.point.x, standing.fronts?))).collect();
+        FrontierCurve { series, look, runs, fronts }
+    }
+
+    /// Whether a run has a latency of 0.
+    pub(super) fn has_zero(&self) -> bool {
+        let is_zero =
+            |latency: FrontLatency| self.runs.iter().any(|run| latency.figure().of(run) < Some(1.0));
+        FrontLatency::ALL.into_iter().any(is_zero)
+    }
+
+    /// The medians of the configurations on the front of messages and this latency.
+    fn front(&self, which: FrontLatency) -> impl Iterator<Item = (f64, f64)> {
+        let is_on = move |run: &RunRecord| {
+            let x = self.series.x(run);
+            self.fronts.iter().any(|(at, fronts)| Some(*at) == x && fronts.of(which))
+        };
+        self.medians(which).into_iter().filter(move |(run, _)| is_on(run)).map(|(_, at)| at)
+    }
+
+    /// The median latency and messages of each configuration, in the order of the horizontal axis, each with
+    /// its first run.
+    fn medians(&self, which: FrontLatency) -> Vec<(&'a RunRecord, (f64, f64))> {
+        let median = |values: Vec<f64>| Spread::of(values).map(|one| one.median);
+        let configuration = |runs: &[&'a RunRecord]| {
+            let (latencies, messages) = runs.iter().map(|run| which.at(run)).unzip();
+            Some((runs[0], (median(latencies)?, median(messages)?)))
+        };
+        self.runs.chunk_by(|a, b| self.series.x(a) == self.series.x(b)).filter_map(configuration).collect()
+    }
+}
+
+/// Draws the configurations of other panels in the background.
+pub(super) fn draw_pale(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
+    let pale = Look { colour: style::PALE, marker: Marker::Circle, dash: None };
+    let medians = curves.iter().flat_map(|curve| curve.medians(panel.which));
+    let points: Vec<Position> = medians.map(|(_, (x, y))| panel.axes.at(x, y)).collect();
+    for place in apart(&points, panel.room) {
+        panel.canvas.marker(points[place], pale, RUN_RADIUS);
+    }
+}
+
+/// Marks the recommended configurations.
+pub(super) fn recommend(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], all: &[Recommended]) {
+    for curve in curves {
+        for (record, (x, y)) in curve.medians(panel.which) {
+            if let Some(one) = Recommended::at(all, curve.series, curve.series.x(record)) {
+                one.draw(panel.canvas, &mut panel.labels, panel.axes.at(x, y));
+            }
+        }
+    }
+}
+
+/// Writes a few timeouts next to each curve, where there is room. Recommended ones have a label already.
+pub(super) fn label(
+    panel: &mut FrontierPanel<'_>,
+    curves: &[FrontierCurve<'_>],
+    recommended: &[Recommended],
+) {
+    /// So far (pixels) from their points: the ends need a label most.
+    const REACH: [f64; 2] = [48.0, 26.0];
+    for curve in curves {
+        let medians = curve.medians(panel.which);
+        let colour = style::darker(curve.look.colour);
+        for place in evenly_spaced(medians.len(), MOST_LABELS) {
+            let (record, (x, y)) = medians[place];
+            if Recommended::at(recommended, curve.series, curve.series.x(record)).is_some() {
+                continue;
+            }
+            let label = &curve.series.axis.label(&record.run);
+            let at = panel.axes.at(x, y);
+            let reach = REACH[usize::from(place > 0 && place + 1 < medians.len())];
+            panel.labels.write(panel.canvas, (at, reach), label, 11, colour);
+        }
+    }
+}
+
+/// Draws every curve, and keeps labels off them.
+pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
+    for curve in curves {
+        let line: Vec<Position> =
+            curve.medians(panel.which).iter().map(|&(_, (x, y))| panel.axes.at(x, y)).collect();
+        panel.canvas.path(&line, curve.look, 1.4);
+        panel.labels.avoid_line(&line);
+    }
+    for curve in curves {
+        let places = curve.runs.iter().map(|run| panel.which.at(run));
+        let points: Vec<Position> = places.map(|(x, y)| panel.axes.at(x, y)).collect();
+        for place in apart(&points, panel.room) {
+            panel.canvas.marker(points[place], curve.look, RUN_RADIUS);
+            panel.canvas.note(points[place], &note(curve.series, curve.runs[place]));
+            panel.labels.avoid(points[place], 3.0);
+        }
+    }
+    for curve in curves {
+        let at = |(x, y)| panel.axes.at(x, y);
+        let medians: Vec<Position> =
+            curve.medians(panel.which).into_iter().map(|(_, median)| at(median)).collect();
+        let front: Vec<Position> = curve.front(panel.which).map(at).collect();
+        for place in apart(&medians, panel.room) {
+            panel.canvas.marker(medians[place], curve.look, RADIUS);
+            panel.labels.avoid(medians[place], 6.0);
+        }
+        for place in apart(&front, panel.room) {
+            panel.canvas.ring(front[place]);
+            panel.labels.avoid(front[place], 8.0);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::with_max;
+
+    use super::*;
+
+    #[test]
+    fn large_points_are_the_medians_of_the_tables() {
+        let run =
+            |msgs, max| with_max(100, 1, max).with(|record| record.figures_mut().msgs_per_op = Some(msgs));
+        let records = [run(1.0, 300), run(2.0, 310), run(9.0, 900)];
+        let series = Series::group(&records);
+        let look = style::of_series(&series)[0];
+        let medians = FrontierCurve::of(&series[0], look, &[]).medians(FrontLatency::Max);
+        assert_eq!(medians.into_iter().map(|(_, at)| at).collect::<Vec<_>>(), [(310.0, 2.0)]);
+    }
+}

@@ -1,0 +1,373 @@
+//! Messages against latency: the runs of each strategy, the models, the limits and published results.
+//!
+//! [`curves`] draws the measured runs, and [`models`] the models of one hop and of two hops.
+
+mod curves;
+mod models;
+
+use std::ops::Range;
+
+use anyhow::ensure;
+use bench_sweep::analysis::{pareto, Figure, Series};
+use bench_sweep::analysis::pareto::{FrontLatency, Fronts};
+use bench_sweep::analysis::published::{Published, best_known};
+use bench_sweep::model::Cluster;
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::limits::Limits;
+
+use self::curves::FrontierCurve;
+use super::{Content, axes, layout, runs, style};
+use super::axes::{Axes, Axis};
+use super::canvas::{Canvas, Note, Position};
+use super::labels::Labels;
+use super::layout::{CHART_TITLE, Layout, MARGIN};
+use super::legend::{Entry, Legend, Symbol};
+use super::multiples::multiples;
+use super::recommended::Recommended;
+use super::runs::nothing_to_draw;
+use super::style::{INK, MUTED};
+
+/// The size of each chart in pixels.
+const CHART: (i32, i32) = (540, 520);
+/// From this width on, in pixels, a chart has room for the names of others' results.
+const ROOM_FOR_NAMES: i32 = 400;
+
+/// Draws the plot, with an area for each of the limits in which configurations meet them.
+///
+/// # Errors
+/// If no run is ok.
+pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
+    let Content { series, page, .. } = content;
+    let scene = Scene::of(content)?;
+    let latency = Series::latency_name(series);
+    // Each curve has runs and medians in two charts, and others' medians behind them.
+    let room = runs::room(4 * scene.curves.len() + 2 * scene.rows.len());
+    let subtitle = scene.subtitle(series);
+    let mut subtitle: Vec<&str> = subtitle.iter().map(String::as_str).collect();
+    subtitle.push(runs::summarised(scene.curves.iter().map(|curve| curve.runs.len()), room));
+    let layout = Layout {
+        page,
+        title: "Messages against latency",
+        subtitle: &subtitle,
+        footer: layout::settings(series),
+    };
+    let width = layout::width(page, 2 * (axes::LEFT + CHART.0) + MARGIN);
+    // Two charts side by side on a screen, one below the other in a column.
+    let (columns, rows) = if page.width().is_some() { (1, 2) } else { (2, 1) };
+    let chart = (width + MARGIN) / columns - MARGIN - axes::LEFT;
+    let chart = (chart, layout::height(page, chart, CHART.1));
+    let legends: Vec<Legend> =
+        scene.rows.iter().map(|row| Legend::row(scene.legend(row.clone()), width)).collect();
+    let panel_height = CHART_TITLE + chart.1 + axes::BELOW;
+    let height = legends.iter().map(|legend| legend.height() + rows * panel_height).sum();
+    ensure!(height < 20_000, "{} series are too many for one plot", series.len());
+    Ok(layout.draw((width, height), |canvas, mut top| {
+        for (series, legend) in scene.rows.iter().zip(&legends) {
+            legend.draw(canvas, (MARGIN, top));
+            top += legend.height();
+            for (place, which) in (0..).zip(FrontLatency::ALL) {
+                let (column, row) = (place % columns, place / columns);
+                let left = MARGIN + axes::LEFT + column * (axes::LEFT + chart.0 + MARGIN);
+                let top = top + CHART_TITLE + row * panel_height;
+                layout::chart_title(canvas, (left, top), &format!("{} {latency}", which.title()));
+                let axes = scene.axes(which, (left, top), chart);
+                let labels = Labels::within(&axes);
+                scene.draw_panel(&mut FrontierPanel { canvas, labels, axes, which, room }, series.clone());
+            }
+            top += rows * panel_height;
+        }
+    }))
+}
+
+/// What a panel shows of each latency.
+trait PanelLatency {
+    fn at(self, run: &RunRecord) -> (f64, f64);
+    fn published(self, one: &Published) -> f64;
+    fn limit(self, limits: &Limits) -> Option<f64>;
+    fn title(self) -> &'static str;
+}
+
+impl PanelLatency for FrontLatency {
+    /// The latency and the messages of a run on logarithmic axes: a latency of 0, which is less than half a
+    /// millisecond, is at 1 ms.
+    fn at(self, run: &RunRecord) -> (f64, f64) {
+        let value = |figure: Figure| figure.of(run).unwrap_or_default();
+        (value(self.figure()).max(1.0), value(Figure::MsgsPerOp))
+    }
+
+    fn published(self, one: &Published) -> f64 {
+        match self {
+            FrontLatency::Median => one.median_ms,
+            FrontLatency::Max => one.max_ms,
+        }
+    }
+
+    fn limit(self, limits: &Limits) -> Option<f64> {
+        limits.figures().into_iter().find(|(figure, _)| *figure == self.figure()).map(|(_, limit)| limit)
+    }
+
+    fn title(self) -> &'static str {
+        match self {
+            FrontLatency::Median => "Median",
+            FrontLatency::Max => "Maximum",
+        }
+    }
+}
+
+/// One of the two charts while it is drawn.
+struct FrontierPanel<'a> {
+    canvas: &'a mut Canvas,
+    labels: Labels,
+    axes: Axes,
+    which: FrontLatency,
+    /// How many points each group of them may have.
+    room: usize,
+}
+
+/// The contents of the plot.
+struct Scene<'a> {
+    curves: Vec<FrontierCurve<'a>>,
+    /// The curves of each row of panels.
+    rows: Vec<Range<usize>>,
+    /// The cluster whose models are drawn, if they apply and all runs had the same cluster.
+    cluster: Option<Cluster>,
+    /// What runs should stay below.
+    limits: &'a [Limits],
+    recommended: &'a [Recommended],
+    /// Others' results in the challenges, one of each node.
+    published: Vec<Published>,
+    /// What the rings around points mean.
+    front: &'static str,
+}
+
+impl<'a> Scene<'a> {
+    fn of(Content { series, limits, recommended, .. }: Content<'a>) -> anyhow::Result<Scene<'a>> {
+        let mut standings = pareto::standings(series);
+        let is_beaten = |fronts: Fronts| !fronts.median || !fronts.max;
+        // Rings around every point would tell nothing apart.
+        let tells = standings.iter().filter_map(|standing| standing.fronts).any(is_beaten);
+        standings.retain(|_| tells);
+        let mut curves: Vec<FrontierCurve<'a>> = Vec::new();
+        let mut rows = Vec::new();
+        for row in multiples(series) {
+            let looks = row.iter().zip(style::of_series(row));
+            let start = curves.len();
+            curves.extend(looks.map(|(series, look)| FrontierCurve::of(series, look, &standings)));
+            rows.push(start..curves.len());
+        }
+        ensure!(curves.iter().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
+        let first = series.first().and_then(Series::cluster);
+        let same = |series: &Series<'_>| series.cluster() == first;
+        // They are those of the bundled node's strategies, and say little about others.
+        let has_models = series.iter().any(|series| series.strategy().is_some()) && series.iter().all(same);
+        let cluster = first.filter(|_| has_models);
+        let published = if Series::challenges(series).is_empty() { Vec::new() } else { best_known() };
+        let front = match pareto::fronts(series) {
+            0 | 1 => "Pareto front: no other configuration is better beyond noise",
+            _ => {
+                "Pareto front of each network, workload and set of faults: no other configuration is better beyond noise"
+            }
+        };
+        Ok(Scene { curves, rows, cluster, limits, recommended, published, front })
+    }
+
+    /// How to read it, a line each.
+    fn subtitle(&self, series: &[Series<'_>]) -> Vec<String> {
+        let words = series.first().map_or_else(String::new, |series| series.axis.words());
+        let mut lines = vec![format!(
+            "Down and left is better. Small points are runs, large ones the medians of each {words}, joined in its order."
+        )];
+        if self.rows.len() > 1 {
+            lines.push("Grey points are the medians of the series in other rows.".to_owned());
+        }
+        if self.curves.iter().any(FrontierCurve::has_zero) {
+            lines.push("Latencies of 0 are at 1 ms, since a logarithmic axis has no 0.".to_owned());
+        }
+        if self.cluster.is_some() {
+            lines.push(
+                "Requests that wait behind a message in flight hide up to one hop (the grey bands) and are batched at no \
+                 extra cost, so short timeouts fall below the models."
+                    .to_owned(),
+            );
+        }
+        lines
+    }
+
+    /// The entries of the legend of a row of panels.
+    fn legend(&self, row: Range<usize>) -> Vec<Entry> {
+        let curves =
+            self.curves[row].iter().map(|curve| Entry::new(Symbol::Series(curve.look), &curve.series.name));
+        let front = self.curves.iter().any(|curve| !curve.fronts.is_empty());
+        let front = front.then(|| Entry::new(Symbol::Front, self.front));
+        let models = self.cluster.map(|_| Entry::new(models::SYMBOL, "model, and up to one hop less"));
+        let others = (!self.published.is_empty()).then(|| Entry::new(Symbol::Others, "others' nodes"));
+        let recommended = Recommended::entry(self.recommended, self.curves.iter().map(|curve| curve.series));
+        curves.chain(recommended).chain(front).chain(models).chain(others).collect()
+    }
+
+    /// The axes that hold every point.
+    fn axes(&self, which: FrontLatency, (left, top): (i32, i32), (width, height): (i32, i32)) -> Axes {
+        let runs = || self.curves.iter().flat_map(|curve| &curve.runs);
+        let latencies = runs()
+            .map(|run| which.at(run).0)
+            .chain(self.published.iter().map(|one| which.published(one)))
+            .chain(self.limits.iter().filter_map(|limits| which.limit(limits)));
+        // Both panels have the same vertical axis, so it must not depend on which.
+        let messages = runs().map(|run| which.at(run).1);
+        let messages = messages.chain(self.published.iter().map(|one| one.msgs_per_op));
+        Axes {
+            left,
+            top,
+            width,
+            height,
+            x: Axis::logarithmic(latencies).titled(format!("{} latency (ms)", which.title().to_lowercase())),
+            y: Axis::logarithmic(messages).titled(axes::MESSAGES),
+        }
+    }
+
+    fn draw_panel(&self, panel: &mut FrontierPanel<'_>, row: Range<usize>) {
+        let own = &self.curves[row.clone()];
+        panel.axes.draw(panel.canvas);
+        // All that labels have to avoid comes before any label.
+        let models = self.cluster.map(|cluster| models::of(&cluster, panel)).unwrap_or_default();
+        for model in &models {
+            model.draw(panel);
+        }
+        self.limits.iter().for_each(|limits| draw_limits(panel, limits));
+        curves::draw_pale(panel, &self.curves[..row.start]);
+        curves::draw_pale(panel, &self.curves[row.end..]);
+        curves::draw(panel, own);
+        draw_published(panel, &self.published);
+        curves::recommend(panel, own, self.recommended);
+        if panel.axes.width >= ROOM_FOR_NAMES {
+            label_published(panel, &self.published);
+        }
+        curves::label(panel, own, self.recommended);
+        for model in &models {
+            model.label(panel);
+        }
+    }
+}
+
+/// Outlines and fills the area in which configurations meet the limits, and names it at its upper right
+/// corner.
+fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
+    let axes = &panel.axes;
+    let latency = panel.which.limit(limits);
+    if latency.is_none() && limits.msgs_per_op.is_none() {
+        return;
+    }
+    let latency = latency.unwrap_or(f64::INFINITY).min(axes.x.end);
+    let msgs_per_op = limits.msgs_per_op.unwrap_or(f64::INFINITY).min(axes.y.end);
+    let corner: Position = axes.at(latency, msgs_per_op.max(axes.y.start));
+    let base = axes.at(axes.x.start, axes.y.start);
+    panel.canvas.shade([(base.0, corner.1), (corner.0, base.1)], MUTED, 0.05);
+    let edge = [(base.0, corner.1), corner, (corner.0, base.1)];
+    panel.canvas.line(&edge, MUTED, 1.0);
+    panel.labels.avoid_line(&edge);
+    panel.labels.write_in_corner(panel.canvas, corner, &format!("{} passes", limits.short()));
+}
+
+/// Draws a cross for each result, and keeps labels off them.
+fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
+    for one in published {
+        let at = panel.axes.at(panel.which.published(one), one.msgs_per_op);
+        panel.canvas.cross(at);
+        panel.labels.avoid(at, 6.0);
+        let Published {
+            name, language, by, engine, msgs_per_op, median_ms, max_ms, protocol, source, ..
+        } = one;
+        let by = if by == "us" { "measured side by side" } else { "published by its author" };
+        let text = format!(
+            "{name} ({language}): {protocol}\nmedian {median_ms}, max {max_ms} ms\n{msgs_per_op} msgs/op, {by}, {engine}\n{source}"
+        );
+        panel.canvas.note(at, &Note { run: None, text });
+    }
+}
+
+/// Writes the name of every result where there is room.
+fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
+    for one in published {
+        let at = panel.axes.at(panel.which.published(one), one.msgs_per_op);
+        panel.labels.write(panel.canvas, (at, f64::INFINITY), &one.name, 11, INK);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{failed, with_loss, with_nodes, with_partitions, example};
+    use bench_sweep::record::{RunRecord, Status};
+    use bench_harness::settings::LatencyDistribution;
+
+    use super::*;
+    use crate::plot::page::Page;
+
+    /// The plot as it is drawn without limits of the user's own.
+    fn draw(series: &[Series<'_>], page: Page) -> anyhow::Result<String> {
+        let limits: Vec<Limits> = Series::challenges(series).to_vec();
+        super::draw(Content { limits: &limits, page, ..Content::of(series) })
+    }
+
+    #[test]
+    fn limits_of_ones_own_have_their_area() {
+        let records: Vec<RunRecord> = (1..8).map(|step| with_nodes(5, step * 50, 1)).collect();
+        let limits = Limits { max: Some(std::time::Duration::from_millis(150)), ..Limits::default() };
+        let svg =
+            super::draw(Content { limits: &[limits], ..Content::of(&Series::group(&records)) }).unwrap();
+        // In the chart of the maximum alone.
+        assert_eq!(svg.matches("max &lt; 150 ms passes").count(), 1, "{svg}");
+    }
+
+    #[test]
+    fn the_challenge_has_models_boxes_and_others_results() {
+        let records: Vec<RunRecord> = (1..8).map(|step| example(step * 50, 1)).collect();
+        let series = Series::group(&records);
+        let svg = draw(&series, Page::SCREEN).unwrap();
+        assert_eq!(svg, draw(&series, Page::SCREEN).unwrap());
+        for word in [
+            "model, one hop",
+            "model, two hops",
+            "3d passes",
+            "3e passes",
+            "DnMllr",
+            "hub, 50 ms, repetition 1",
+            ">350 ms</text>",
+        ] {
+            assert!(svg.contains(word), "{word}");
+        }
+    }
+
+    #[test]
+    fn another_cluster_is_not_compared_with_the_challenge() {
+        let records: Vec<RunRecord> = (1..8).map(|step| with_nodes(5, step * 50, 1)).collect();
+        let svg = draw(&Series::group(&records), Page::SCREEN).unwrap();
+        assert!(svg.contains("model, two hops") && !svg.contains("3d passes") && !svg.contains("DnMllr"));
+    }
+
+    #[test]
+    fn runs_with_faults_are_compared_with_no_model_and_no_challenge() {
+        let uniform = |timeout| {
+            example(timeout, 1)
+                .with(|record| record.run.settings.latency.distribution = LatencyDistribution::Uniform)
+        };
+        for faulty in [with_partitions, with_loss, uniform] {
+            let slower =
+                faulty(400).with(|record| record.stable_mut().max = std::time::Duration::from_millis(600));
+            let svg = draw(&Series::group(&[faulty(50), slower]), Page::SCREEN).unwrap();
+            for word in ["two hops", "3d passes", "DnMllr", "grey bands"] {
+                assert!(!svg.contains(word), "{word}");
+            }
+        }
+    }
+
+    #[test]
+    fn runs_that_failed_are_nothing_to_draw() {
+        let failed = failed(50, 1, Status::Crashed);
+        assert!(
+            draw(&Series::group(&[failed]), Page::SCREEN)
+                .unwrap_err()
+                .to_string()
+                .contains("nothing to draw")
+        );
+    }
+}

@@ -1,0 +1,348 @@
+//! Latency against the batch timeout: every run a point, and for each quantile a line and its band.
+
+use std::ops::Range;
+
+use anyhow::{bail, ensure};
+use bench_sweep::analysis::{Fit, FitError, Series};
+use bench_sweep::record::{Quantile, RunRecord};
+use bench_test::options::durations::milliseconds;
+use bench_sweep::stats::least_squares::Line;
+use bench_harness::plural::count;
+
+use super::{Content, axes, layout, recommended, runs, style};
+use super::axes::{Axes, Axis};
+use super::canvas::{Canvas, Position, RADIUS, bold, regular};
+use super::labels::Labels;
+use super::layout::{Layout, MARGIN};
+use super::legend::{Legend, sample};
+use super::recommended::Recommended;
+use super::runs::{RunPoint, note, nothing_to_draw};
+use super::style::{INK, Look, MUTED};
+
+/// The quantiles drawn, highest first, as the curves are ordered in the plot. The 99th percentile is in the
+/// tables only: it is so close to the maximum that the two would hide each other.
+const DRAWN: [Quantile; 3] = [Quantile::Max, Quantile::P95, Quantile::P50];
+/// Panels in one row of the plot.
+const COLUMNS: usize = 3;
+/// Sizes in pixels.
+const LEGEND_ROW: i32 = 22;
+const LEGEND: i32 = 40 + (DRAWN.len() as i32 + 1) * LEGEND_ROW;
+const SHORT_LEGEND: i32 = 56;
+const CHART_HEIGHT: i32 = 382;
+/// A single panel is wider than each of several.
+const WIDE_PANEL: i32 = 800;
+const NARROW_PANEL: i32 = 470;
+/// Pixels to the right of a chart, for the end of its last label.
+const CHART_RIGHT: i32 = 10;
+/// Pixels between two rows of panels.
+const ROW_GAP: i32 = 18;
+
+/// Draws the plot, one panel for each series, all on the same axes.
+///
+/// # Errors
+/// If no run is ok.
+pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
+    let panels: Vec<LatencyPanel<'_>> = series.iter().map(LatencyPanel::of).collect();
+    if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
+        bail!(nothing_to_draw(series));
+    }
+    // There is a run, so there is a series.
+    let (words, x_title) = (series[0].axis.words(), series[0].axis_title());
+    let latency = Series::latency_name(series);
+    let title = format!("Latency against {words}");
+    let line = format!(
+        "Points are runs. Lines are least squares: latency = k · {words} + b; bands and ± are 95 % confidence."
+    );
+    let linear = match series[0].axis_unit() {
+        "" => "linear".to_owned(),
+        unit => format!("linear ({unit})"),
+    };
+    let room = runs::room(panels.len() * DRAWN.len());
+    let layout = Layout {
+        page,
+        title: &title,
+        subtitle: &[
+            &line,
+            "Dashed: where the linear fit does not hold (lack-of-fit test on repetitions).",
+            runs::summarised(
+                panels.iter().flat_map(|panel| &panel.curves).map(|curve| curve.runs.len()),
+                room,
+            ),
+        ],
+        footer: layout::settings(series),
+    };
+    let in_row = if page.width().is_some() { 1 } else { COLUMNS };
+    let columns = panels.len().min(in_row) as i32;
+    let rows = panels.len().div_ceil(in_row) as i32;
+    let width = layout::width(page, if columns == 1 { WIDE_PANEL } else { NARROW_PANEL });
+    let chart = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
+    // A column has no room for a table of fits; its caption has them.
+    let fits = if page.width().is_some() { SHORT_LEGEND } else { LEGEND };
+    let legend = fits + Recommended::entry(recommended, series).map_or(0, |_| LEGEND_ROW);
+    let height = legend + chart + axes::BELOW;
+    let size = (columns * (width + MARGIN) - MARGIN, rows * (height + ROW_GAP) - ROW_GAP);
+    ensure!(size.1 < 20_000, "{} series are too many for one plot", panels.len());
+    let (x, y) = axes_around(&panels);
+    Ok(layout.draw(size, |canvas, top| {
+        for (place, panel) in panels.iter().enumerate() {
+            let (column, row) = ((place % in_row) as i32, (place / in_row) as i32);
+            let (left, top) = (MARGIN + column * (width + MARGIN), top + row * (height + ROW_GAP));
+            // The panels of a row share a vertical axis, so one title is enough.
+            let y = if column == 0 { y.clone().titled(format!("{latency} (ms)")) } else { y.clone() };
+            match page.width() {
+                Some(_) => panel.draw_short_legend(canvas, (left, top)),
+                None => panel.draw_legend(canvas, (left, top), &linear),
+            }
+            let star = Recommended::entry(recommended, [panel.series]);
+            Legend::column(star).draw(canvas, (left, top + fits - LEGEND_ROW / 2));
+            let axes = Axes {
+                left: left + axes::LEFT,
+                top: top + legend,
+                width: width - axes::LEFT - CHART_RIGHT,
+                height: chart,
+                x: x.clone().titled(x_title.as_str()),
+                y,
+            };
+            panel.draw_chart(canvas, &axes, room);
+            let mut labels = Labels::within(&axes);
+            let curves = || panel.curves.iter().map(|curve| &*curve.runs);
+            curves().for_each(|runs| labels.avoid_line(&runs::medians(&axes, runs)));
+            // The first curve is the maximum, which limits are about.
+            let runs: Vec<_> = curves().map(|runs| (panel.series, runs)).collect();
+            recommended::mark(canvas, &axes, labels, recommended, &runs);
+        }
+    }))
+}
+
+/// The two axes that hold every run, both from 0, in milliseconds.
+fn axes_around(panels: &[LatencyPanel<'_>]) -> (Axis, Axis) {
+    let runs = || panels.iter().flat_map(|panel| &panel.curves).flat_map(|curve| &curve.runs);
+    let x = runs().map(|run| run.at.0).fold(0.0, f64::max);
+    let y = runs().map(|run| run.at.1).fold(0.0, f64::max);
+    (Axis::linear(x), Axis::linear(y))
+}
+
+/// One series.
+struct LatencyPanel<'a> {
+    title: String,
+    series: &'a Series<'a>,
+    curves: Vec<FittedCurve<'a>>,
+}
+
+/// One quantile of one series.
+struct FittedCurve<'a> {
+    quantile: Quantile,
+    runs: Vec<RunPoint<'a>>,
+    fit: Result<Fit, FitError>,
+}
+
+impl<'a> LatencyPanel<'a> {
+    fn of(series: &'a Series<'_>) -> LatencyPanel<'a> {
+        let ok = series.records.iter().filter(|record| record.is_ok()).count();
+        let runs = match series.records.len() {
+            all if all == ok => count(all, "run"),
+            all => format!("{ok} of {} ok", count(all, "run")),
+        };
+        let curves = DRAWN.into_iter().map(|quantile| FittedCurve::of(series, quantile)).collect();
+        LatencyPanel { title: format!("{} ({runs})", series.name), series, curves }
+    }
+
+    fn draw_chart(&self, canvas: &mut Canvas, axes: &Axes, room: usize) {
+        axes.draw(canvas);
+        for curve in &self.curves {
+            curve.draw_band(canvas, axes);
+        }
+        for curve in &self.curves {
+            curve.draw_line(canvas, axes);
+        }
+        // The maximum last: limits are about it, and the 95th percentile is close below it.
+        for curve in self.curves.iter().rev() {
+            let note = |record: &RunRecord| note(self.series, record);
+            runs::draw(canvas, axes, (curve.look(), RADIUS, room), &curve.runs, note);
+        }
+    }
+
+    /// The series and the quantiles' names above the chart.
+    fn draw_short_legend(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
+        canvas.write((x, y + 10), &self.title, bold(14), INK);
+        let mut at = x;
+        for curve in &self.curves {
+            sample(canvas, (at, y + 34), curve.look());
+            canvas.write((at + 52, y + 34), curve.quantile.name(), regular(14), INK);
+            at += 100;
+        }
+    }
+
+    /// A small table above the chart, where it cannot cover a point.
+    fn draw_legend(&self, canvas: &mut Canvas, (x, y): (i32, i32), range: &str) {
+        let [sample_x, name, k, b, r, linear] = [0, 54, 104, 214, 332, 396].map(|offset| x + offset);
+        canvas.write((x, y + 14), &self.title, bold(17), INK);
+        let header = y + 40;
+        for (at, label) in [(k, "slope k"), (b, "intercept b (ms)"), (r, "R²"), (linear, range)] {
+            canvas.write((at, header), label, regular(13), MUTED);
+        }
+        for (line, curve) in (1..).zip(&self.curves) {
+            let middle = header + line * LEGEND_ROW;
+            sample(canvas, (sample_x, middle), curve.look());
+            canvas.write((name, middle), curve.quantile.name(), bold(14), INK);
+            match &curve.fit {
+                Ok(Fit { line: fit, .. }) => {
+                    let slope = format!("{:.2} ± {:.2}", fit.slope, fit.slope_margin());
+                    let intercept = format!("{:.0} ± {:.0}", fit.intercept, fit.intercept_margin());
+                    canvas.write((k, middle), &slope, regular(14), INK);
+                    canvas.write((b, middle), &intercept, regular(14), INK);
+                    canvas.write((r, middle), &format!("{:.4}", fit.r_squared), regular(14), INK);
+                    canvas.write((linear, middle), &curve.linear(), regular(14), INK);
+                }
+                Err(error) => canvas.write((k, middle), &error.to_string(), regular(13), MUTED),
+            }
+        }
+    }
+}
+
+impl<'a> FittedCurve<'a> {
+    fn of(series: &'a Series<'_>, quantile: Quantile) -> FittedCurve<'a> {
+        let runs = series.runs(|record| record.latency(quantile).map(milliseconds));
+        let runs = runs.map(|(at, record)| RunPoint { at, record }).collect();
+        FittedCurve { quantile, runs, fit: Fit::of(series, quantile) }
+    }
+
+    fn look(&self) -> Look {
+        style::of(self.quantile)
+    }
+
+    /// The timeouts between which there are runs; the line is not drawn beyond them.
+    fn range(&self) -> Range<f64> {
+        let xs = || self.runs.iter().map(|run| run.at.0);
+        xs().fold(f64::INFINITY, f64::min)..xs().fold(0.0, f64::max)
+    }
+
+    /// The timeouts between which the latency is linear: all of them if the repetitions cannot tell.
+    fn straight(&self) -> Range<f64> {
+        let Ok(fit) = &self.fit else { return self.range() };
+        match &fit.linear {
+            _ if fit.lack_of_fit.is_none_or(|test| test.accepts()) => self.range(),
+            Some((range, _)) => *range.start()..*range.end(),
+            None => 0.0..0.0,
+        }
+    }
+
+    /// The same in words.
+    fn linear(&self) -> String {
+        let tested = self.fit.as_ref().is_ok_and(|fit| fit.lack_of_fit.is_some());
+        match self.straight() {
+            _ if !tested => "–".to_owned(),
+            Range { start, end } if start < end => format!("{start:.0}–{end:.0}"),
+            _ => "nowhere".to_owned(),
+        }
+    }
+
+    fn draw_band(&self, canvas: &mut Canvas, axes: &Axes) {
+        const STEPS: i32 = 60;
+        let Ok(Fit { line: fit, .. }) = &self.fit else { return };
+        let Range { start, end } = self.range();
+        let xs = || (0..=STEPS).map(|step| start + (end - start) * f64::from(step) / f64::from(STEPS));
+        let edge = |x: f64, sign: f64| axes.at(x, fit.at(x) + sign * fit.band_margin(x));
+        let outline: Vec<Position> =
+            xs().map(|x| edge(x, 1.0)).chain(xs().rev().map(|x| edge(x, -1.0))).collect();
+        canvas.fill(&outline, self.look().colour, 0.16);
+    }
+
+    fn draw_line(&self, canvas: &mut Canvas, axes: &Axes) {
+        const DASHED: Option<(i32, i32)> = Some((5, 4));
+        let Ok(Fit { line: fit, .. }) = &self.fit else { return };
+        let (all, straight) = (visible(self.range(), fit, axes), self.straight());
+        let look = self.look();
+        let dashed = Look { dash: DASHED, ..look };
+        let pieces = if straight.start < straight.end {
+            vec![
+                (all.start..straight.start.min(all.end), dashed),
+                (straight.start.max(all.start)..straight.end.min(all.end), look),
+                (straight.end.max(all.start)..all.end, dashed),
+            ]
+        } else {
+            vec![(all, dashed)]
+        };
+        for (Range { start, end }, look) in pieces.into_iter().filter(|(piece, _)| piece.start < piece.end) {
+            canvas.path(&[start, end].map(|x| axes.at(x, fit.at(x))), look, 2.0);
+        }
+    }
+}
+
+/// The part of `range` in which a line is on the chart.
+fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
+    if line.slope == 0.0 {
+        return range;
+    }
+    let crossings = [axes.y.start, axes.y.end].map(|y| (y - line.intercept) / line.slope);
+    let [low, high] = if line.slope > 0.0 { crossings } else { [crossings[1], crossings[0]] };
+    range.start.max(low)..range.end.min(high)
+}
+
+#[cfg(test)]
+mod tests {
+    use node::StrategyKind;
+    use bench_sweep::examples::{failed, of_strategy, with_max, example};
+    use bench_sweep::record::Status;
+
+    use super::*;
+
+    #[test]
+    fn the_same_rows_give_the_same_picture() {
+        let records: Vec<RunRecord> = (1..8).map(|step| example(step * 50, 1)).collect();
+        let series = Series::group(&records);
+        let svg = draw(Content::of(&series)).unwrap();
+        assert_eq!(svg, draw(Content::of(&series)).unwrap());
+        assert!(svg.starts_with("<svg width=\"856\""), "{}", &svg[..80]);
+        for word in ["slope k", "batch timeout (ms)", "stable latency (ms)", "hub (7 runs)", "25 nodes"] {
+            assert!(svg.contains(word), "{word}");
+        }
+    }
+
+    /// Two runs at each timeout whose maximum grows as `latency` says.
+    fn swept(latency: impl Fn(u64) -> u64) -> Vec<RunRecord> {
+        let run =
+            |timeout, repetition| with_max(timeout, repetition, latency(timeout) + u64::from(repetition));
+        [200, 400, 600, 800, 1000].into_iter().flat_map(|timeout| [1, 2].map(|n| run(timeout, n))).collect()
+    }
+
+    #[test]
+    fn a_line_is_solid_where_it_fits_alone() {
+        let max = |records: &[RunRecord]| {
+            let series = Series::group(records);
+            let panel = LatencyPanel::of(&series[0]);
+            (panel.curves[0].straight(), panel.curves[0].linear())
+        };
+        assert_eq!(max(&swept(|timeout| timeout + 100)), (200.0..1000.0, "200–1000".to_owned()));
+        let bent = swept(|timeout| if timeout < 800 { timeout + 100 } else { 3 * timeout });
+        assert_eq!(max(&bent), (200.0..600.0, "200–600".to_owned()));
+        let nowhere = swept(|timeout| 500 + timeout / 200 % 2 * 1000);
+        assert_eq!(max(&nowhere).1, "nowhere");
+        let single: Vec<RunRecord> = bent.iter().step_by(2).cloned().collect();
+        assert_eq!(max(&single), (200.0..1000.0, "–".to_owned()));
+    }
+
+    #[test]
+    fn the_maximum_is_drawn_over_all_else() {
+        let svg = draw(Content::of(&Series::group(&swept(|timeout| timeout + 200)))).unwrap();
+        let colour = |quantile| style::of(quantile).colour.to_string();
+        let last = |quantile| svg.rfind(&colour(quantile)).unwrap();
+        assert!(last(Quantile::P50) < last(Quantile::P95) && last(Quantile::P95) < last(Quantile::Max));
+    }
+
+    #[test]
+    fn each_series_has_its_panel() {
+        let failed = failed(400, 1, Status::TimedOut);
+        let records = [example(50, 1), example(100, 1), failed, of_strategy(StrategyKind::Tree, 50)];
+        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        assert!(svg.contains("hub (2 of 3 runs ok)") && svg.contains("tree (1 run)"));
+        assert!(svg.contains("a fit needs at least 3 usable runs; there are 2"));
+    }
+
+    #[test]
+    fn runs_that_failed_are_nothing_to_draw() {
+        let error =
+            draw(Content::of(&Series::group(&[failed(50, 1, Status::Crashed)]))).unwrap_err().to_string();
+        assert_eq!(error, "there is nothing to draw: none of the 1 runs is ok");
+    }
+}

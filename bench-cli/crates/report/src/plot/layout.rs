@@ -1,0 +1,114 @@
+//! What every plot has around its charts: a title, a few lines on how to read it, and a footer.
+
+use std::collections::BTreeSet;
+
+use bench_sweep::analysis::{Series, names};
+use bench_sweep::record::RunRecord;
+use bench_test::output::wrap;
+
+use super::canvas::{Canvas, Font, bold, regular, text_width};
+use super::page::Page;
+use super::style::{INK, MUTED};
+
+/// Pixels between the plot's edges and its contents, and between charts side by side.
+pub const MARGIN: i32 = 28;
+/// On a screen, a usual footer fits into a line of so many pixels.
+pub const FOOTER_WIDTH: i32 = 800;
+/// Pixels for the title of one of several charts.
+pub const CHART_TITLE: i32 = 30;
+/// Pixels between the contents and the middle of the footer's first line.
+const FOOTER_GAP: i32 = 24;
+/// Pixels for each line of the footer.
+const FOOTER_LINE: i32 = 20;
+/// Pixels for the title.
+const TITLE: i32 = 56;
+/// Pixels for each line of the subtitle.
+const SUBTITLE: i32 = 20;
+
+/// The text around a plot's charts.
+#[derive(Clone, Debug)]
+pub struct Layout<'a> {
+    /// What the plot is drawn for.
+    pub page: Page,
+    /// The title.
+    pub title: &'a str,
+    /// How to read the plot, line by line. A line that is too long is broken, and an empty one left out.
+    pub subtitle: &'a [&'a str],
+    /// What holds for everything in the plot.
+    pub footer: String,
+}
+
+impl Layout<'_> {
+    /// Draws contents of this width and height (pixels), the text around them, and returns the SVG. The
+    /// contents begin at [`MARGIN`] from the left edge. They are told where they begin from the upper one,
+    /// since texts that are wider than the contents take further lines.
+    pub fn draw(&self, (width, height): (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
+        let all_width = width + 2 * MARGIN;
+        if !self.page.is_titled {
+            let top = MARGIN / 4;
+            return Canvas::draw(self.page, (all_width, top + height), |canvas| contents(canvas, top));
+        }
+        let subtitle = broken(self.subtitle, regular(15), width);
+        let footer = broken(&[&self.footer], regular(12), width);
+        let top = TITLE + SUBTITLE * subtitle.len() as i32;
+        let below = top + height + FOOTER_GAP;
+        Canvas::draw(self.page, (all_width, below + FOOTER_LINE * footer.len() as i32), |canvas| {
+            canvas.write((MARGIN, 34), self.title, bold(24), INK);
+            for (line, words) in (0..).zip(&subtitle) {
+                canvas.write((MARGIN, TITLE + 4 + line * SUBTITLE), words, regular(15), MUTED);
+            }
+            contents(canvas, top);
+            for (line, words) in (0..).zip(&footer) {
+                canvas.write((MARGIN, below + line * FOOTER_LINE), words, regular(12), MUTED);
+            }
+        })
+    }
+}
+
+/// Breaks lines at spaces so that none is wider than this, in pixels. A single word may be.
+fn broken(texts: &[&str], font: Font, width: i32) -> Vec<String> {
+    let fits = |_, line: &str| text_width(line, font) <= f64::from(width);
+    texts.iter().filter(|text| !text.is_empty()).flat_map(|text| wrap::lines(text, fits)).collect()
+}
+
+/// The pixels for contents between the margins of a page, or `screen` of them.
+pub fn width(page: Page, screen: i32) -> i32 {
+    page.width().map_or(screen, |width| width - 2 * MARGIN)
+}
+
+/// The height of a chart of this width: as on the screen, or of a page's proportions.
+pub fn height(page: Page, width: i32, screen: i32) -> i32 {
+    if page.width().is_none() { screen } else { width * 3 / 4 }
+}
+
+/// Writes the title of one of several charts, whose upper left corner is at these pixels.
+pub fn chart_title(canvas: &mut Canvas, (left, top): (i32, i32), title: &str) {
+    canvas.write((left, top - 14), title, bold(16), INK);
+}
+
+/// The settings and engines of all runs, as a footer.
+pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
+    let records: Vec<&RunRecord> =
+        series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
+    let engines: BTreeSet<String> = records.iter().map(|record| record.engine()).collect();
+    let engines = engines.into_iter().collect::<Vec<_>>().join(" / ");
+    let mut all = names::settings(records);
+    all.push(format!("engine {engines}"));
+    all.join("  ·  ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_lines_break_at_spaces() {
+        let texts = ["one two three four five six seven", "short", "much-too-long-to-be-broken"];
+        let lines = broken(&texts, regular(15), 120);
+        assert!(lines.len() > texts.len());
+        assert_eq!(lines.join(" "), texts.join(" "));
+        for line in lines.iter().filter(|line| line.contains(' ')) {
+            assert!(text_width(line, regular(15)) <= 120.0, "{line}");
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Messages per operation against the batch timeout, with the prediction of each strategy's model.
+
+use std::time::Duration;
+
+use anyhow::ensure;
+use bench_sweep::analysis::{Figure, Series};
+use bench_sweep::model::MessageModel;
+use bench_sweep::record::RunRecord;
+
+use super::{Content, axes, layout, recommended, runs, style};
+use super::axes::{Axes, Axis};
+use super::canvas::{Canvas, Position, RADIUS};
+use super::labels::Labels;
+use super::layout::{Layout, MARGIN};
+use super::legend::{Entry, Legend, Symbol};
+use super::multiples::multiples;
+use super::recommended::Recommended;
+use super::runs::{RunPoint, note, nothing_to_draw};
+use super::style::Look;
+
+/// The size of the chart in pixels.
+const CHART: (i32, i32) = (760, 440);
+/// Into how many pieces a model's curve is cut.
+const STEPS: u32 = 200;
+
+/// Draws the plot.
+///
+/// # Errors
+/// If no run is ok.
+pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
+    let panels: Vec<Vec<MessageCurve<'_>>> = multiples(series).into_iter().map(curves).collect();
+    let all = || panels.iter().flatten();
+    ensure!(all().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
+    let has_models = all().any(|curve| curve.model.is_some());
+    let room = runs::room(all().count());
+    let summarised = runs::summarised(all().map(|curve| curve.runs.len()), room);
+    let subtitle: &[&str] = if has_models {
+        &[
+            "Points are runs. Curves are models for clients that take turns, not fits.",
+            "Requests that wait behind a message in flight are batched at no extra cost, so short timeouts fall below.",
+            summarised,
+        ]
+    } else {
+        &["Down is better. Points are runs; lines join the medians.", summarised]
+    };
+    let title = format!("Messages against {}", series[0].axis.words());
+    let layout = Layout { page, title: &title, subtitle, footer: layout::settings(series) };
+    let (x, y) = axes_around(&all().collect::<Vec<_>>(), series[0].axis_title());
+    let entries = |panel: &Vec<MessageCurve<'_>>| {
+        let curves = panel.iter().map(|curve| curve.entry(has_models));
+        Legend::column(curves.chain(Recommended::entry(recommended, panel.iter().map(|curve| curve.series))))
+    };
+    let legends: Vec<Legend> = panels.iter().map(entries).collect();
+    let all_width = layout::width(page, axes::LEFT + CHART.0);
+    let (left, width) = (MARGIN + axes::LEFT, all_width - axes::LEFT);
+    let height = layout::height(page, width, CHART.1);
+    let all_height = legends.iter().map(|legend| legend.height() + height + axes::BELOW).sum();
+    ensure!(all_height < 20_000, "{} series are too many for one plot", series.len());
+    Ok(layout.draw((all_width, all_height), |canvas, mut top| {
+        for (panel, legend) in panels.iter().zip(&legends) {
+            legend.draw(canvas, (MARGIN, top));
+            top += legend.height();
+            let axes = Axes { left, top, width, height, x: x.clone(), y: y.clone() };
+            axes.draw(canvas);
+            let mut labels = Labels::within(&axes);
+            panel.iter().for_each(|curve| labels.avoid_line(&curve.draw(canvas, &axes, room)));
+            let runs: Vec<_> = panel.iter().map(|curve| (curve.series, &*curve.runs)).collect();
+            recommended::mark(canvas, &axes, labels, recommended, &runs);
+            top += height + axes::BELOW;
+        }
+    }))
+}
+
+/// The curves of one panel.
+fn curves<'a>(series: &'a [Series<'_>]) -> Vec<MessageCurve<'a>> {
+    series.iter().zip(style::of_series(series)).map(|(series, look)| MessageCurve::of(series, look)).collect()
+}
+
+/// The axes that hold every run, and the models at the longest timeout.
+fn axes_around(curves: &[&MessageCurve<'_>], title: String) -> (Axis, Axis) {
+    let runs = || curves.iter().flat_map(|curve| &curve.runs).map(|run| run.at);
+    let longest = runs().map(|at| at.0).fold(0.0, f64::max);
+    let models = curves.iter().filter_map(|curve| Some(at_ms(curve.model.as_ref()?, longest)));
+    let messages = Axis::logarithmic(runs().map(|at| at.1).chain(models));
+    (Axis::linear(longest).titled(title), messages.titled(axes::MESSAGES))
+}
+
+/// Messages per operation that a model predicts for this batch timeout in milliseconds.
+fn at_ms(model: &MessageModel, timeout: f64) -> f64 {
+    model.msgs_per_op(Duration::from_secs_f64(timeout / 1e3))
+}
+
+/// A series and its model.
+struct MessageCurve<'a> {
+    series: &'a Series<'a>,
+    look: Look,
+    runs: Vec<RunPoint<'a>>,
+    model: Option<MessageModel>,
+}
+
+impl<'a> MessageCurve<'a> {
+    fn of(series: &'a Series<'_>, look: Look) -> MessageCurve<'a> {
+        let runs = RunPoint::all(series, Figure::MsgsPerOp);
+        MessageCurve { series, look, runs, model: series.message_model() }
+    }
+
+    /// Its entry in the legend, which says so if it has no model but others have.
+    fn entry(&self, has_models: bool) -> Entry {
+        let none = if has_models { "no model" } else { "" };
+        let model = self.model.as_ref().map_or(none, |model| model.name);
+        Entry { symbol: Symbol::Series(self.look), name: self.series.name.clone(), remark: model.to_owned() }
+    }
+
+    /// Draws the runs, and the line of the model or else of medians, which is returned.
+    fn draw(&self, canvas: &mut Canvas, axes: &Axes, room: usize) -> Vec<Position> {
+        let (line, width) = match &self.model {
+            Some(model) => {
+                let points = axes.x.steps(STEPS).map(|x| (x, at_ms(model, x)));
+                let shown = points.filter(|&(x, y)| axes.contains(x, y));
+                (shown.map(|(x, y)| axes.at(x, y)).collect(), 1.6)
+            }
+            None => (runs::medians(axes, &self.runs), 1.2),
+        };
+        canvas.path(&line, self.look, width);
+        let note = |record: &RunRecord| note(self.series, record);
+        runs::draw(canvas, axes, (self.look, RADIUS - 0.7, room), &self.runs, note);
+        line
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use node::StrategyKind;
+    use bench_sweep::examples::{of_strategy, example};
+
+    use super::*;
+
+    #[test]
+    fn only_strategies_with_a_model_have_a_curve() {
+        let tree = |timeout| of_strategy(StrategyKind::Tree, timeout);
+        let records = [example(50, 1), example(400, 1), tree(50), tree(400)];
+        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        for word in
+            ["two hops, one period for all", "no model", "batch timeout (ms)", "tree, 400 ms, repetition 1"]
+        {
+            assert!(svg.contains(word), "{word}");
+        }
+        let without = draw(Content::of(&Series::group(&records[2..]))).unwrap();
+        assert!(!without.contains("models for clients"));
+    }
+}

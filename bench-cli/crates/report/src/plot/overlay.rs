@@ -1,0 +1,162 @@
+//! Two or more sweeps on the same axes: median and maximum stable latency, and messages, against the batch
+//! timeout.
+
+use anyhow::bail;
+use bench_sweep::analysis::{Figure, Series};
+use bench_sweep::record::RunRecord;
+use bench_harness::plural::count;
+
+use super::{axes, layout, runs, style};
+use super::axes::{Axes, Axis};
+use super::canvas::{Canvas, Note, RADIUS};
+use super::layout::{CHART_TITLE, Layout, MARGIN};
+use super::legend::{Entry, Legend, Symbol};
+use super::page::Page;
+use super::runs::{RunPoint, note};
+use super::style::Look;
+
+/// The size of each chart in pixels.
+const CHART: (i32, i32) = (420, 420);
+/// The figures, a chart each.
+const FIGURES: [Figure; 3] = [Figure::P50, Figure::Max, Figure::MsgsPerOp];
+
+/// Draws sweeps, each with its name.
+///
+/// # Errors
+/// If no run is ok.
+pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
+    let all = || sweeps.iter().flat_map(|(_, series)| series);
+    let series = sweeps.iter().flat_map(|(sweep, series)| {
+        series.iter().map(move |series| (format!("{} ({sweep})", series.name), series))
+    });
+    let curves: Vec<SweepCurve<'_>> = series
+        .zip(style::of_series(all()))
+        .map(|((name, series), look)| SweepCurve::of(name, series, look))
+        .collect();
+    if curves.iter().all(|curve| curve.charts.iter().all(Vec::is_empty)) {
+        bail!("there is nothing to draw: no run of these sweeps is ok");
+    }
+    let room = runs::room(curves.len() * FIGURES.len());
+    let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
+    let layout = Layout {
+        page: Page::SCREEN,
+        title: "Sweeps compared",
+        subtitle: &["Points are runs; lines join the medians.", runs::summarised(sizes, room)],
+        footer: layout::settings(all()),
+    };
+    let legend = Legend::column(curves.iter().map(SweepCurve::entry));
+    let x_title = all().next().map_or_else(String::new, Series::axis_title);
+    let size = (
+        FIGURES.len() as i32 * (axes::LEFT + CHART.0 + MARGIN) - MARGIN,
+        legend.height() + CHART_TITLE + CHART.1 + axes::BELOW,
+    );
+    Ok(layout.draw(size, |canvas, top| {
+        legend.draw(canvas, (MARGIN, top));
+        let top = top + legend.height() + CHART_TITLE;
+        let charts = charts(&curves, top, &x_title);
+        for (place, (title, axes)) in charts.iter().enumerate() {
+            layout::chart_title(canvas, (axes.left, top), title);
+            axes.draw(canvas);
+            for curve in &curves {
+                curve.draw(canvas, axes, (place, room));
+            }
+        }
+    }))
+}
+
+/// The title and the axes of each chart. Both latencies share an axis, so that they can be compared. The
+/// vertical axes are logarithmic: equal distances are equal ratios, and a slow series leaves room for the
+/// others.
+fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes); FIGURES.len()] {
+    let values = |figures: &[Figure]| -> Vec<(f64, f64)> {
+        let places = (0..FIGURES.len()).filter(|&place| figures.contains(&FIGURES[place]));
+        places
+            .flat_map(|place| curves.iter().flat_map(move |curve| &curve.charts[place]))
+            .map(|run| run.at)
+            .collect()
+    };
+    let longest = values(&FIGURES).iter().map(|at| at.0).fold(0.0, f64::max);
+    let y = |figures: &[Figure]| Axis::logarithmic(values(figures).into_iter().map(|at| at.1));
+    let name = Series::latency_name(std::slice::from_ref(curves[0].series));
+    std::array::from_fn(|place| {
+        let (title, y) = match FIGURES[place] {
+            figure @ Figure::MsgsPerOp => {
+                ("messages per operation".to_owned(), y(&[figure]).titled(axes::MESSAGES))
+            }
+            latency @ (Figure::P50 | Figure::P95 | Figure::Max) => (
+                format!("{} {name}", latency.label()),
+                y(&[Figure::P50, Figure::Max]).titled(format!("{name} (ms)")),
+            ),
+        };
+        let left = MARGIN + axes::LEFT + place as i32 * (MARGIN + axes::LEFT + CHART.0);
+        let x = Axis::linear(longest).titled(x_title);
+        (title, Axes { left, top, width: CHART.0, height: CHART.1, x, y })
+    })
+}
+
+/// A series of one of the sweeps.
+struct SweepCurve<'a> {
+    name: String,
+    series: &'a Series<'a>,
+    look: Look,
+    /// The runs as each chart shows them.
+    charts: [Vec<RunPoint<'a>>; FIGURES.len()],
+}
+
+impl<'a> SweepCurve<'a> {
+    fn of(name: String, series: &'a Series<'_>, look: Look) -> SweepCurve<'a> {
+        let charts = FIGURES.map(|figure| RunPoint::all(series, figure));
+        SweepCurve { name, series, look, charts }
+    }
+
+    fn entry(&self) -> Entry {
+        let remark = count(self.charts[0].len(), "run");
+        Entry { symbol: Symbol::Series(self.look), name: self.name.clone(), remark }
+    }
+
+    fn draw(&self, canvas: &mut Canvas, axes: &Axes, (chart, room): (usize, usize)) {
+        let runs = &self.charts[chart];
+        canvas.path(&runs::medians(axes, runs), self.look, 1.6);
+        // Runs of several sweeps have the same settings, so the note says which sweep it is.
+        let text = |record: &RunRecord| format!("{}\n{}", self.name, note(self.series, record).text);
+        let note = |record: &RunRecord| Note { run: None, text: text(record) };
+        runs::draw(canvas, axes, (self.look, RADIUS - 1.0, room), runs, note);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{failed, with_max, example};
+    use bench_sweep::record::Status;
+
+    use super::*;
+
+    #[test]
+    fn every_sweep_is_a_curve_in_both_panels() {
+        let slower = |timeout| with_max(timeout, 1, 900);
+        let [before, after] = [[example(50, 1), example(400, 1)], [slower(50), slower(400)]];
+        let sweeps =
+            [("before".to_owned(), Series::group(&before)), ("after".to_owned(), Series::group(&after))];
+        let svg = draw(&sweeps).unwrap();
+        for word in [
+            "hub (before)",
+            "hub (after)",
+            "median stable latency",
+            "max stable latency",
+            "max 900 ms",
+            "messages per operation",
+        ] {
+            assert!(svg.contains(word), "{word}");
+        }
+        let failed = [failed(50, 1, Status::Crashed)];
+        assert!(draw(&[("x".to_owned(), Series::group(&failed))]).is_err());
+    }
+
+    #[test]
+    fn other_workloads_have_the_latencies_of_operations() {
+        let mut records = [example(50, 1)];
+        records[0].run.settings.workload = "kafka".parse().unwrap();
+        let svg = draw(&[("log".to_owned(), Series::group(&records))]).unwrap();
+        assert!(svg.contains("median operation latency") && !svg.contains("stable latency"));
+    }
+}

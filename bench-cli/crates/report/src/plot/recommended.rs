@@ -1,0 +1,144 @@
+//! The configurations that a sweep recommends, each marked by a star.
+
+use bench_sweep::analysis::{Advice, Figure, Series};
+use bench_sweep::spec::Limits;
+
+use super::axes::Axes;
+use super::canvas::{Canvas, Position};
+use super::labels::Labels;
+use super::legend::{Entry, Symbol};
+use super::runs;
+use super::runs::RunPoint;
+use super::style::INK;
+
+/// The configuration with the fewest messages of those that pass.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Recommended {
+    /// The name of its series.
+    series: String,
+    /// Its place on the horizontal axis.
+    x: f64,
+    /// The value there, and the challenges for which it is recommended, such as `300 ms for 3d`.
+    label: String,
+}
+
+impl Recommended {
+    /// The recommendations for each of some limits, as the report has them. Of each combination of settings
+    /// there is one.
+    pub fn all(series: &[Series<'_>], limits: &[Limits]) -> Vec<Recommended> {
+        let mut all: Vec<Recommended> = Vec::new();
+        for series in Series::by_settings(series) {
+            for limits in limits {
+                let advice = Advice::on(&series, *limits);
+                let Some(best) = advice.best(Figure::MsgsPerOp) else { continue };
+                let same = all.iter_mut().find(|one| one.series == best.series && one.x == best.x);
+                match (same, limits.name) {
+                    (Some(_), "") => {}
+                    (Some(same), name) => same.label += &format!(", {name}"),
+                    (None, name) => {
+                        // Limits of the user's own have no short name.
+                        let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
+                        let label = format!("{}{name}", best.label);
+                        all.push(Recommended { series: best.series.clone(), x: best.x, label });
+                    }
+                }
+            }
+        }
+        all
+    }
+
+    /// The entry of the legend, if any of these series has a recommended configuration.
+    pub fn entry<'a>(all: &[Recommended], series: impl IntoIterator<Item = &'a Series<'a>>) -> Option<Entry> {
+        let has_any = series.into_iter().any(|series| all.iter().any(|one| one.series == series.name));
+        has_any.then(|| Entry::new(Symbol::Recommended, "recommended: passes with fewest messages"))
+    }
+
+    /// The recommendation for this place on the series' horizontal axis, if there is one.
+    pub fn at<'a>(all: &'a [Recommended], series: &Series<'_>, x: Option<f64>) -> Option<&'a Recommended> {
+        all.iter().find(|one| one.series == series.name && Some(one.x) == x)
+    }
+
+    /// Marks the configuration at a point, and names it where there is room.
+    pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Position) {
+        labels.avoid(at, 9.0);
+        labels.write(canvas, (at, f64::INFINITY), &self.label, 13, INK);
+        canvas.star(at);
+    }
+}
+
+/// Marks the recommended configurations in a chart, each at the median of its series' first group of runs.
+/// Their labels avoid all runs, and what `labels` avoids.
+pub fn mark(
+    canvas: &mut Canvas,
+    axes: &Axes,
+    mut labels: Labels,
+    all: &[Recommended],
+    groups: &[(&Series<'_>, &[RunPoint<'_>])],
+) {
+    /// Of so many points, some are enough to keep labels off all of them.
+    const MANY: usize = 500;
+    let points = groups.iter().flat_map(|(_, runs)| *runs).map(|run| axes.at(run.at.0, run.at.1));
+    let points: Vec<Position> = points.collect();
+    runs::apart(&points, MANY).into_iter().for_each(|place| labels.avoid(points[place], 4.0));
+    for one in all {
+        let Some((_, runs)) = groups.iter().find(|(series, _)| series.name == one.series) else { continue };
+        let own: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == one.x).copied().collect();
+        if let Some(&at) = runs::medians(axes, &own).first() {
+            one.draw(canvas, &mut labels, at);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{with_max, with_nodes};
+    use bench_sweep::record::{Distribution, RunRecord};
+
+    use super::*;
+    use crate::plot::{Content, EFFECTS, PICTURES};
+
+    /// Two runs at each timeout, of which a longer one costs fewer messages.
+    fn swept(timeouts: &[u64]) -> Vec<RunRecord> {
+        let run = |timeout, repetition| {
+            with_max(timeout, repetition, timeout + 100).with(|record| {
+                record.figures_mut().msgs_per_op = Some(600.0 / timeout as f64);
+                record.measured.distribution = Distribution::of(&[timeout]);
+            })
+        };
+        timeouts.iter().flat_map(|&timeout| [1, 2].map(|repetition| run(timeout, repetition))).collect()
+    }
+
+    #[test]
+    fn every_plot_of_settings_marks_the_recommended_ones() {
+        let records = swept(&[100, 200, 300, 1000]);
+        let series = Series::group(&records);
+        let draw = |limits: &[Limits]| {
+            let pictures = PICTURES.into_iter().filter(|(name, ..)| *name != EFFECTS);
+            let recommended = Recommended::all(&series, limits);
+            let content = Content { limits, recommended: &recommended, ..Content::of(&series) };
+            pictures.map(|(name, _, draw)| (name, draw(content).unwrap())).collect::<Vec<_>>()
+        };
+        for (name, svg) in draw(&Limits::CHALLENGES) {
+            for text in [">300 ms for 3d</text>", ">1000 ms for 3e</text>", ">recommended: "] {
+                assert!(svg.contains(text), "{name}: {text}");
+            }
+        }
+        assert!(draw(&[]).iter().all(|(_, svg)| !svg.contains("recommended")));
+    }
+
+    #[test]
+    fn a_setting_is_marked_once_and_each_combination_has_its_own() {
+        let labels = |records: &[RunRecord], limits: &[Limits]| {
+            let all = Recommended::all(&Series::group(records), limits);
+            all.into_iter().map(|one| (one.series, one.label)).collect::<Vec<_>>()
+        };
+        let of = |series: &str, label: &str| (series.to_owned(), label.to_owned());
+        let own = Limits { max: Some(std::time::Duration::from_millis(250)), ..Limits::default() };
+        let records = swept(&[100, 200]);
+        assert_eq!(labels(&records, &Limits::CHALLENGES), [of("hub", "200 ms for 3d, 3e")]);
+        assert_eq!(labels(&records, &[own]), [of("hub", "100 ms")]);
+        let grid = [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
+        let expected = ["hub, 5 nodes", "hub, 25 nodes"].map(|series| of(series, "100 ms for 3e"));
+        assert_eq!(labels(&grid, &Limits::CHALLENGES[1..]), expected);
+    }
+}

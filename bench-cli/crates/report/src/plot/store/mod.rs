@@ -1,0 +1,132 @@
+//! The plots of one run, as jepsen leaves them in its store: `latency-raw.png`, `latency-quantiles.png` and
+//! `rate.png`.
+//!
+//! [`operations`] pairs the events of a history, [`chart`] draws axes, faults and a legend.
+
+mod chart;
+mod operations;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::thread;
+
+use bench_harness::checker::set_full::quantile;
+use bench_harness::history::{Function, History, Kind};
+use bench_sweep::record::Quantile;
+
+use self::chart::TimeCurve;
+use self::operations::{TimedOperation, Timeline};
+use super::axes::Axis;
+use super::style;
+use super::style::{Colour, Look, Marker};
+
+/// The least latency that a logarithmic axis can show, in ms.
+const LEAST_LATENCY: f64 = 0.001;
+
+/// Times in seconds with a value each.
+type Points = Vec<(f64, f64)>;
+
+/// Draws all plots of a run into its store.
+///
+/// # Errors
+/// If a plot cannot be rendered or written.
+pub fn write(history: &History, title: &str, store: &Path) -> anyhow::Result<()> {
+    let operations = Timeline::of(history);
+    let draw = |name: &str, svg: String| super::write(&svg, &store.join(name));
+    // In simulated time, drawing one after the other would take as long as the run.
+    thread::scope(|scope| {
+        let plots = [
+            scope.spawn(|| draw("latency-raw.png", latency_raw(&operations, title))),
+            scope.spawn(|| draw("latency-quantiles.png", latency_quantiles(&operations, title))),
+            scope.spawn(|| draw("rate.png", rate(&operations, title))),
+        ];
+        plots.into_iter().try_for_each(|plot| plot.join().expect("drawing does not panic"))
+    })
+}
+
+/// The axis for the latencies of these operations.
+fn latency_axis(operations: &Timeline) -> Axis {
+    let latencies = operations.completed().map(|(_, latency)| latency.max(LEAST_LATENCY));
+    Axis::logarithmic(latencies).titled("latency (ms)")
+}
+
+/// Each operation's latency over the time of its invocation.
+fn latency_raw(operations: &Timeline, title: &str) -> String {
+    let point = |operation: &&TimedOperation| Some((operation.invoked, operation.latency()?));
+    let curves = by_outcome(operations, false, |group| group.iter().filter_map(point).collect());
+    chart::draw(&format!("{title} latency (raw)"), latency_axis(operations), &curves, operations)
+}
+
+/// Quantiles of latency in successive windows.
+fn latency_quantiles(operations: &Timeline, title: &str) -> String {
+    let mut by_function: BTreeMap<Function, Points> = BTreeMap::new();
+    for (operation, latency) in operations.completed() {
+        by_function.entry(operation.function).or_default().push((operation.invoked, latency));
+    }
+    let mut curves = Vec::new();
+    for (function, points) in by_function {
+        let windows = windows(&points, operations.window());
+        curves.extend([0.5, 0.95, 0.99, 1.0].into_iter().zip(Quantile::ALL).map(|(share, name)| TimeCurve {
+            name: format!("{} {share}", function.name()),
+            look: Look { marker: marker(function), ..style::of(name) },
+            points: windows.iter().filter_map(|(at, values)| Some((*at, quantile(values, share)?))).collect(),
+            is_joined: true,
+        }));
+    }
+    chart::draw(&format!("{title} latency (quantiles)"), latency_axis(operations), &curves, operations)
+}
+
+/// Completed operations per second in successive windows.
+fn rate(operations: &Timeline, title: &str) -> String {
+    let window = operations.window();
+    let curves = by_outcome(operations, true, |group| {
+        let completions = group.iter().filter_map(|operation| Some((operation.completed?, 0.0)));
+        let windows = windows(&completions.collect::<Points>(), window);
+        windows.into_iter().map(|(at, values)| (at, values.len() as f64 / window)).collect()
+    });
+    let highest = curves.iter().flat_map(|curve| &curve.points).map(|&(_, rate)| rate).fold(1.0, f64::max);
+    let y = Axis::linear(highest).titled("operations per second");
+    chart::draw(&format!("{title} rate"), y, &curves, operations)
+}
+
+/// A curve for each function and outcome of the clients' operations, in jepsen's colours.
+fn by_outcome(
+    operations: &Timeline,
+    is_joined: bool,
+    points: impl Fn(&[&TimedOperation]) -> Points,
+) -> Vec<TimeCurve> {
+    let mut groups: BTreeMap<(Function, Kind), Vec<&TimedOperation>> = BTreeMap::new();
+    for operation in &operations.clients {
+        groups.entry((operation.function, operation.outcome)).or_default().push(operation);
+    }
+    let curve = |((function, outcome), group): ((Function, Kind), Vec<&TimedOperation>)| {
+        let colour = match outcome {
+            Kind::Ok => Colour(0x81, 0xbf, 0xfc),
+            Kind::Fail => Colour(0xff, 0x1e, 0x90),
+            Kind::Info | Kind::Invoke => Colour(0xff, 0xa4, 0x00),
+        };
+        let look = Look { colour, marker: marker(function), dash: None };
+        let name = format!("{} {}", function.name(), outcome.name());
+        TimeCurve { name, look, points: points(&group), is_joined }
+    };
+    groups.into_iter().map(curve).collect()
+}
+
+/// The values of points in windows of this length, sorted, with the middle of each window that has any.
+fn windows(points: &[(f64, f64)], length: f64) -> Vec<(f64, Vec<f64>)> {
+    let mut windows: BTreeMap<u64, Vec<f64>> = BTreeMap::new();
+    for &(at, value) in points {
+        windows.entry((at / length) as u64).or_default().push(value);
+    }
+    windows.values_mut().for_each(|values| values.sort_unstable_by(f64::total_cmp));
+    windows.into_iter().map(|(number, values)| ((number as f64 + 0.5) * length, values)).collect()
+}
+
+const fn marker(function: Function) -> Marker {
+    match function {
+        Function::Read => Marker::Circle,
+        _ => Marker::Square,
+    }
+}

@@ -1,0 +1,316 @@
+//! The tables of a sweep, and its summary as text for the terminal.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::time::Duration;
+
+use bench_test::output::sheet::Sheet;
+use bench_sweep::analysis::advice::{Assessed, assess};
+use bench_sweep::analysis::effects::Effects;
+use bench_sweep::analysis::{pareto, Fit, Series, Warning};
+use bench_sweep::analysis::pareto::Standing;
+use bench_sweep::record::Quantile;
+use bench_sweep::spec::{Limits, Parameter};
+use bench_sweep::stats::median::Spread;
+use bench_harness::plural::are;
+use bench_test::output::wrap::wrapped;
+
+use crate::{Sweep, failures};
+
+/// A table of a sweep with how to read it. The terminal, the page and Markdown show the same ones.
+#[derive(Clone, Debug)]
+pub struct Part {
+    /// What the table is about.
+    pub title: &'static str,
+    /// The table; it may have no rows.
+    pub sheet: Sheet,
+    /// How to read it.
+    pub legend: String,
+    /// What else to know, a line each.
+    pub remarks: Vec<String>,
+}
+
+/// The tables of a sweep, with its warnings and pass rates.
+pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
+    let part = |title, sheet, legend| Part { title, sheet, legend, remarks: Vec::new() };
+    let mut parts =
+        vec![part("Medians over repetitions", points(series, limits, spread), points_legend(series, limits))];
+    parts[0].remarks = limits.iter().map(Limits::to_string).collect();
+    parts.extend(front(series).map(|(sheet, legend)| part("Pareto front", sheet, legend)));
+    parts.extend(effects(series).map(|sheet| part("Effects", sheet, EFFECTS_LEGEND.to_owned())));
+    let remarks = Warning::on(series).iter().map(sentence).chain(failures::pass_rates(series)).collect();
+    parts.push(Part { remarks, ..part("Fits", fits(series), fits_legend(series)) });
+    parts
+}
+
+/// The tables, the warnings and the failed runs of a sweep, as text in lines of up to `width` columns. Logs
+/// are shown relative to `directory`.
+pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, width: usize) -> String {
+    let mut text = String::new();
+    for Part { sheet, legend, remarks, .. } in parts(&Series::group_on(axis, records), limits) {
+        if !sheet.rows.is_empty() {
+            text.extend([&sheet.text(0, width), "\n", &wrapped(&legend, width)]);
+        }
+        text.extend(remarks.iter().map(|remark| wrapped(&format!("- {remark}"), width)));
+        text.push('\n');
+    }
+    failures::write(&mut text, records, directory, width, usize::MAX);
+    text
+}
+
+/// How to read [`points`]; the limits follow.
+fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
+    let mut legend = "Latencies in ms; medians over ok runs, and their range".to_owned();
+    if series.iter().any(|series| series.message_model().is_some()) {
+        legend.push_str(
+            "; above model: messages above those of a model for as many hops and this timeout. Requests that wait behind a \
+             message in flight are batched at no extra cost, which the model leaves out, so short timeouts fall below it",
+        );
+    }
+    legend.push('.');
+    if !limits.is_empty() {
+        legend.push_str(
+            " pass: one more run would stay below these limits, with 95 % confidence; fail: it would not, every run \
+             reached a limit, or a run failed:",
+        );
+    }
+    legend
+}
+
+/// How to read [`fits`].
+pub fn fits_legend(series: &[Series<'_>]) -> String {
+    let axis = series.first().map_or_else(String::new, |series| series.axis.words());
+    let latency = Series::latency_name(series);
+    format!("{latency} = k · {axis} + b (least squares, 95 % intervals; robust: Theil–Sen)")
+}
+
+/// The column that compares messages with a model.
+pub const ABOVE_MODEL: &str = "above model";
+
+/// The figures of each series at each timeout, and the verdict on each of some limits. `shown` writes a
+/// figure with so many decimals.
+pub fn points(series: &[Series<'_>], limits: &[Limits], shown: fn(Option<Spread>, usize) -> String) -> Sheet {
+    let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", ABOVE_MODEL]);
+    sheet.header.extend(Quantile::ALL.map(|quantile| quantile.name().to_owned()));
+    sheet.header.push("ok".to_owned());
+    sheet.header.extend(limits.iter().map(Limits::short));
+    for series in series {
+        let model = series.message_model();
+        let verdicts: Vec<Vec<Assessed>> = limits.iter().map(|limits| assess(series, limits)).collect();
+        for (place, point) in series.by_x().iter().enumerate() {
+            let above = model.zip(point.msgs_per_op).and_then(|(model, msgs_per_op)| {
+                let modelled = model.msgs_per_op(Duration::from_secs_f64(point.x / 1e3));
+                (modelled > 0.0).then(|| format!("{:+.0} %", 100.0 * (msgs_per_op.median / modelled - 1.0)))
+            });
+            let mut cells = vec![series.name.clone(), point.x.to_string(), shown(point.msgs_per_op, 2)];
+            cells.push(above.unwrap_or_else(|| "–".to_owned()));
+            cells.extend(point.latencies.map(|latency| shown(latency, 0)));
+            cells.push(format!("{}/{}", point.ok, point.runs));
+            cells.extend(verdicts.iter().map(|assessed| assessed[place].verdict.to_string()));
+            sheet.rows.push(cells);
+        }
+    }
+    if series.iter().all(|series| series.message_model().is_none()) {
+        sheet.remove(ABOVE_MODEL);
+    }
+    sheet
+}
+
+/// The configurations on a Pareto front, fewest messages first, and how to read that; `None` if there is
+/// nothing to choose from.
+fn front(series: &[Series<'_>]) -> Option<(Sheet, String)> {
+    let standings = pareto::standings(series);
+    if standings.iter().filter(|one| one.fronts.is_some()).count() < 2 {
+        return None;
+    }
+    let legend = front_legend(&standings);
+    let on_one = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
+    let mut front: Vec<Standing<'_>> = standings.into_iter().filter(on_one).collect();
+    let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
+    front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
+    let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", "p50", "max", "front of"]);
+    sheet.rows.extend(front.iter().map(|Standing { series, point, fronts, .. }| {
+        let latency = |quantile: Quantile| spread(point.latency(quantile), 0);
+        vec![
+            series.clone(),
+            point.x.to_string(),
+            spread(point.msgs_per_op, 2),
+            latency(Quantile::P50),
+            latency(Quantile::Max),
+            fronts.map_or("", pareto::Fronts::name).to_owned(),
+        ]
+    }));
+    Some((sheet, legend))
+}
+
+fn front_legend(standings: &[Standing<'_>]) -> String {
+    let noise = if standings.iter().any(|one| one.point.runs > 1) {
+        "beyond noise (t tests, 95 % confidence)"
+    } else {
+        "as measured; without repetitions noise is unknown"
+    };
+    let repetitions = standings.iter().map(|one| one.point.runs).min().unwrap_or_default();
+    let kept = match standings.iter().filter(|one| one.is_kept_by_noise).count() {
+        0 => String::new(),
+        kept => format!(
+            " {kept} of these configurations {} behind another by less than noise: {repetitions} repetitions cannot tell them \
+             apart, and more would narrow the front.",
+            are(kept)
+        ),
+    };
+    format!(
+        "Pareto front of messages and median latency, of messages and maximum latency, or both: no other configuration has \
+         less of one and no more of the other, {noise}.{kept}"
+    )
+}
+
+/// How to read [`effects`].
+pub const EFFECTS_LEGEND: &str = "How much of the variance each parameter explains, and each pair beyond its two \
+    parameters (analysis of variance of logarithms, sums of squares of type II); noise: not significant (F test, 5 % \
+    after Bonferroni's correction). Of a parameter with very many values, neighbours count as one.";
+
+/// What each parameter and each pair explains of the figures; `None` if fewer than two parameters vary.
+pub fn effects(series: &[Series<'_>]) -> Option<Sheet> {
+    let effects = Effects::all(series);
+    let first = effects.first()?;
+    let mut sheet = Sheet::new(&["parameter"]);
+    sheet.header.extend(effects.iter().map(|effects| effects.figure.label().to_owned()));
+    // All figures are of the same runs, so that their terms are the same.
+    sheet.rows = first.terms.iter().map(|term| vec![first.name(term)]).collect();
+    for effects in &effects {
+        let cells = effects.terms.iter().map(|term| term.explained(&percent(term.share)));
+        sheet.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
+    }
+    let percent = |share: Option<f64>| share.map_or_else(|| "–".to_owned(), percent);
+    let mut rest = |name: &str, share: fn(&Effects) -> Option<f64>| {
+        if effects.iter().any(|effects| share(effects).is_some()) {
+            let cells = effects.iter().map(|effects| percent(share(effects)));
+            sheet.rows.push([name.to_owned()].into_iter().chain(cells).collect());
+        }
+    };
+    rest("three or more together", |effects| effects.others);
+    rest("repetitions", |effects| effects.noise);
+    Some(sheet)
+}
+
+/// Nothing explains exactly 0.
+fn percent(share: f64) -> String {
+    if share < 0.0005 { "less than 0.1 %".to_owned() } else { format!("{:.1} %", 100.0 * share) }
+}
+
+/// The title of the column of the horizontal axis.
+pub fn axis_title(series: &[Series<'_>]) -> String {
+    match series.first() {
+        Some(series) if series.axis != Parameter::BatchTimeout => series.axis_title(),
+        _ => "timeout".to_owned(),
+    }
+}
+
+/// A median, with its range where there is one.
+pub fn spread(spread: Option<Spread>, decimals: usize) -> String {
+    match spread {
+        None => "–".to_owned(),
+        Some(Spread { median, min, max }) => {
+            let median = format!("{median:.decimals$}");
+            let range = range(&(min..=max), decimals);
+            if range == median { median } else { format!("{median} ({range})") }
+        }
+    }
+}
+
+/// The line of each series and quantile that has one; a [`Warning`] says why others have none.
+pub fn fits(series: &[Series<'_>]) -> Sheet {
+    let header =
+        ["series", "", "k", "theory", "b (ms)", "theory", "R²", "robust k", "robust b", "linear", "runs"];
+    let mut sheet = Sheet::new(&header);
+    if let Some(series) = series.first().filter(|series| !series.axis_unit().is_empty()) {
+        sheet.header[9] = format!("linear ({})", series.axis_unit());
+    }
+    for series in series {
+        for quantile in Quantile::ALL {
+            if let Ok(fit) = Fit::of(series, quantile) {
+                let mut cells = vec![series.name.clone(), quantile.name().to_owned()];
+                cells.extend(fit_cells(&fit));
+                sheet.rows.push(cells);
+            }
+        }
+    }
+    sheet
+}
+
+fn fit_cells(fit: &Fit) -> [String; 9] {
+    let Fit { line, robust, model, linear, .. } = fit;
+    let model = model.as_ref();
+    [
+        format!("{:.3} ± {:.3}", line.slope, line.slope_margin()),
+        model.map_or_else(String::new, |model| range(&model.slope, 2)),
+        format!("{:.0} ± {:.0}", line.intercept, line.intercept_margin()),
+        model.map_or_else(String::new, |model| range(&model.intercept_ms, 0)),
+        format!("{:.4}", line.r_squared),
+        format!("{:.3}", robust.slope),
+        format!("{:.0}", robust.intercept),
+        linear.as_ref().map_or_else(|| "–".to_owned(), |(linear, _)| range(linear, 0)),
+        line.count.to_string(),
+    ]
+}
+
+/// A range, or its one value if both ends read the same.
+pub fn range(range: &RangeInclusive<f64>, decimals: usize) -> String {
+    let (start, end) = (format!("{:.decimals$}", range.start()), format!("{:.decimals$}", range.end()));
+    if start == end { start } else { format!("{start}–{end}") }
+}
+
+/// A warning as a sentence of a document.
+pub fn sentence(warning: &Warning) -> String {
+    format!("Warning: {warning}.")
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::{failed, with_max, with_nodes, example};
+    use bench_sweep::record::Status;
+
+    use super::*;
+
+    #[test]
+    fn a_summary_shows_points_fits_and_failures() {
+        let slow = with_max(400, 2, 700).with(|record| record.stable_mut().p99 = Duration::from_millis(650));
+        let crashed = failed(100, 2, Status::Crashed)
+            .with(|record| record.measured.reason = "Node n1 crashed with exit status 3.".to_owned());
+        let records = [example(100, 1), crashed, example(200, 1), example(200, 2), example(400, 1), slow];
+        let limits = Limits::CHALLENGES;
+        insta::assert_snapshot!(text(
+            Sweep { records: &records, spec: None, axis: None, limits: &limits },
+            Path::new("results/x"),
+            usize::MAX
+        ));
+    }
+
+    #[test]
+    fn challenges_are_no_matter_of_other_settings() {
+        let records =
+            [with_nodes(5, 100, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(1))];
+        let sheet = points(&Series::group(&records), &[], spread);
+        assert_eq!(sheet.header.last().map(String::as_str), Some("ok"));
+        assert_eq!(sheet.rows[0].len(), sheet.header.len());
+        let text = text(
+            Sweep { records: &records, spec: None, axis: None, limits: &[] },
+            Path::new("x"),
+            usize::MAX,
+        );
+        assert!(!text.contains("3d") && !text.contains("challenge"), "{text}");
+    }
+
+    #[test]
+    fn a_sweep_too_small_for_a_fit_says_so() {
+        let text = text(
+            Sweep { records: &[example(100, 1)], spec: None, axis: None, limits: &[] },
+            Path::new("x"),
+            usize::MAX,
+        );
+        assert!(
+            text.contains("- Warning: no line for hub: a fit needs at least 3 usable runs; there are 1.\n"),
+            "{text}"
+        );
+    }
+}

@@ -1,0 +1,280 @@
+//! Which batch timeouts meet limits, which are best, and what to measure next.
+
+pub mod describe;
+mod next_sweep;
+mod verdict;
+
+pub use next_sweep::NextSweep;
+pub use verdict::{Assessed, PROOF, Predicted, Verdict, assess, is_evidence};
+
+use super::figure::Figure;
+use super::series::Series;
+use crate::spec::{Limits, Parameter};
+use next_sweep::next_sweep;
+
+/// The figures of which a recommended configuration has the least, and what it is best for in words.
+const AIMS: [(Figure, &str); 2] = [(Figure::MsgsPerOp, "fewest messages"), (Figure::Max, "lowest latency")];
+
+/// A configuration that a sweep recommends.
+#[derive(Clone, Debug, PartialEq)]
+pub struct BestConfiguration {
+    /// The limits that it meets.
+    pub limits: Limits,
+    /// What it is best for.
+    pub aim: &'static str,
+    /// The configuration, and what a further run should measure.
+    pub assessed: Assessed,
+}
+
+/// Which configurations of a sweep meet limits.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Advice {
+    /// The limits.
+    pub limits: Limits,
+    /// Every timeout (or value on another horizontal axis) of every series, with its verdict.
+    pub assessed: Vec<Assessed>,
+    /// What to measure next: of the series with the fewest messages, since the lowest latency is at the
+    /// shortest timeouts anyway; of all series while nothing reliably meets the limits. Empty if no further
+    /// run would help.
+    pub next: Vec<NextSweep>,
+}
+
+impl Advice {
+    /// Finds the verdict on every timeout of every series, and what to measure next.
+    pub fn on(series: &[Series<'_>], limits: Limits) -> Advice {
+        let assessed: Vec<Assessed> = series.iter().flat_map(|series| assess(series, &limits)).collect();
+        let mut advice = Advice { limits, assessed, next: Vec::new() };
+        // For other parameters it is not known in which direction figures grow.
+        if series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
+            return advice;
+        }
+        let best = advice.best(Figure::MsgsPerOp).map(|best| best.series.clone());
+        let of_series = advice.assessed.chunk_by(|a, b| a.series == b.series);
+        let worth_it =
+            of_series.filter(|assessed| best.as_ref().is_none_or(|best| *best == assessed[0].series));
+        advice.next = worth_it.filter_map(|own| next_sweep(own, &limits)).collect();
+        advice
+    }
+
+    /// The timeouts that reliably meet the limits.
+    pub fn meeting(&self) -> impl Iterator<Item = &Assessed> {
+        self.assessed.iter().filter(|assessed| assessed.verdict == Verdict::Pass)
+    }
+
+    /// The recommendations: the configurations that reliably meet the limits with the fewest messages, and
+    /// with the lowest latency. Empty if none reliably meets them.
+    pub fn recommended(&self) -> Vec<BestConfiguration> {
+        let best = |(figure, aim)| {
+            Some(BestConfiguration { limits: self.limits, aim, assessed: self.best(figure)?.clone() })
+        };
+        AIMS.into_iter().filter_map(best).collect()
+    }
+
+    /// Of the timeouts that reliably meet the limits, the one with the least `figure`.
+    pub fn best(&self, figure: Figure) -> Option<&Assessed> {
+        let value =
+            |assessed: &&Assessed| assessed.figure(figure).map_or(f64::INFINITY, |predicted| predicted.mean);
+        self.meeting().min_by(|a, b| value(a).total_cmp(&value(b)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::next_sweep::between;
+    use super::*;
+    use crate::examples::{late, with_max, example};
+    use crate::record::{RunRecord, Status};
+
+    /// Repetitions that scatter by about 2 %.
+    fn records(timeouts: &[u64]) -> Vec<RunRecord> {
+        let run = |timeout: u64, (repetition, percent): (u32, u64)| {
+            with_max(timeout, repetition, (200 + timeout) * percent / 100)
+        };
+        let scatter = [(1, 98), (2, 100), (3, 102)];
+        timeouts.iter().flat_map(|&timeout| scatter.map(|sample| run(timeout, sample))).collect()
+    }
+
+    fn advice(records: &[RunRecord]) -> Advice {
+        Advice::on(&Series::group(records), Limits::CHALLENGES[0])
+    }
+
+    fn verdicts(advice: &Advice) -> Vec<(u64, Verdict)> {
+        advice.assessed.iter().map(|assessed| (assessed.timeout_ms(), assessed.verdict)).collect()
+    }
+
+    #[test]
+    fn the_bound_of_a_further_run_decides() {
+        let advice = advice(&records(&[100, 300, 380, 800]));
+        // 3d: max < 600 ms. At 380 the mean is 580 and each run is below 600, but a further one need not be.
+        assert_eq!(
+            verdicts(&advice),
+            [(100, Verdict::Pass), (300, Verdict::Pass), (380, Verdict::Unclear), (800, Verdict::Fail)]
+        );
+        let max = advice.assessed[1].figure(Figure::Max).unwrap();
+        // R: 500 * qt(1 - 0.05/3, 6) * 0.02 * sqrt(1 + 1/3), less the rounding to whole milliseconds
+        assert!((max.margin.unwrap() - 31.72).abs() < 0.15, "{max:?}");
+        assert_eq!(advice.best(Figure::Max).unwrap().timeout_ms(), 100);
+    }
+
+    #[test]
+    fn the_next_timeouts_are_unclear_or_next_to_an_end() {
+        let next = advice(&records(&[100, 300, 380, 800])).next;
+        assert_eq!(next[0].timeouts_ms, [320, 340, 360, 380]);
+        assert!(advice(&records(&[100, 110, 800])).next[0].timeouts_ms.iter().all(|timeout| *timeout > 110));
+        assert_eq!(between(100, 104), [101, 102, 103]);
+        assert_eq!(between(0, 1), Vec::<u64>::new());
+        assert_eq!(between(400, 800), [500, 600, 700]);
+    }
+
+    #[test]
+    fn better_timeouts_may_be_beyond_the_measured_ones() {
+        let own = |timeouts: &[u64], limit: Limits| Advice::on(&Series::group(&records(timeouts)), limit);
+        let next = |advice: &Advice| {
+            advice.next.iter().flat_map(|next| next.timeouts_ms.clone()).collect::<Vec<_>>()
+        };
+        let of_3e = || Limits::CHALLENGES[1];
+        assert_eq!(next(&own(&[200, 400, 600], of_3e())), [750, 900, 1200]);
+        let below = |ms: u64| Limits { max: Some(Duration::from_millis(ms)), ..Limits::default() };
+        assert_eq!(next(&own(&[700, 800], below(300))), [50, 100, 150, 200, 250]);
+        // No timeout of 2 s keeps the latency below 2 s.
+        assert_eq!(next(&own(&[400, 1600], below(2000))), [1700, 1800, 1900]);
+        // Without a limit on latency longer is better without end.
+        let messages = Limits { msgs_per_op: Some(9.0), ..Limits::default() };
+        assert!(next(&own(&[200, 400], messages)).is_empty());
+    }
+
+    #[test]
+    fn a_failed_run_is_a_miss_and_a_single_run_no_proof() {
+        let mut records = records(&[100, 200]);
+        records[5].measured.status = Status::LostValues;
+        assert_eq!(verdicts(&advice(&records)), [(100, Verdict::Pass), (200, Verdict::Fail)]);
+        let single: Vec<RunRecord> = records.iter().step_by(3).cloned().collect();
+        assert!(verdicts(&advice(&single)).iter().all(|(_, verdict)| *verdict == Verdict::Unclear));
+    }
+
+    #[test]
+    fn runs_that_a_busy_machine_disturbed_prove_nothing() {
+        let mut records = records(&[100, 200]);
+        let disturb = |record: &mut RunRecord| record.measured.late = Some(true);
+        records[0].stable_mut().max = Duration::from_secs(5);
+        records[3].measured.status = Status::Crashed;
+        disturb(&mut records[0]);
+        disturb(&mut records[3]);
+        assert_eq!(verdicts(&advice(&records)), [(100, Verdict::Pass), (200, Verdict::Pass)]);
+        disturb(&mut records[4]);
+        assert_eq!(verdicts(&advice(&records))[1], (200, Verdict::Unclear), "one run is left");
+        let slow = |max| {
+            [1, 2, 3].map(|repetition| {
+                late(700, repetition).with(|one| {
+                    one.stable_mut().p50 = Duration::from_millis(200);
+                    one.stable_mut().max = max;
+                })
+            })
+        };
+        let of_all = |ms| verdicts(&advice(&slow(Duration::from_millis(ms))))[0].1;
+        assert_eq!([650, 800].map(of_all), [Verdict::Unclear, Verdict::Fail], "3d: 600 ms; 5 ms late");
+    }
+
+    #[test]
+    fn a_timeout_with_a_run_over_a_limit_never_reliably_meets_it() {
+        // 23 of 25 runs are far below the limit of 600 ms and two are over it, between neighbours without
+        // outliers.
+        let mut records: Vec<RunRecord> = [300, 350, 400]
+            .into_iter()
+            .flat_map(|timeout| (1..=25).map(move |repetition| (timeout, repetition)))
+            .map(|(timeout, repetition)| {
+                with_max(timeout, repetition, 100 + timeout + u64::from(repetition % 3))
+                    .with(|record| record.stable_mut().p50 = Duration::from_millis(200))
+            })
+            .collect();
+        records[30].stable_mut().max = Duration::from_millis(601);
+        records[40].stable_mut().max = Duration::from_millis(603);
+        let all = verdicts(&advice(&records));
+        assert_eq!(all, [(300, Verdict::Pass), (350, Verdict::Unclear), (400, Verdict::Pass)]);
+    }
+
+    #[test]
+    fn ten_runs_have_a_verdict_of_their_own() {
+        // At 400 ms the maximum scatters from 200 to 1000 ms.
+        let max =
+            |timeout, run| if timeout == 400 { 200 + 100 * u64::from(run) } else { 500 + u64::from(run % 3) };
+        let advice = |runs: u32| {
+            let runs = [200, 400].into_iter().flat_map(|timeout| (1..=runs).map(move |run| (timeout, run)));
+            let records: Vec<RunRecord> =
+                runs.map(|(timeout, run)| with_max(timeout, run, max(timeout, run))).collect();
+            verdicts(&self::advice(&records))[0].1
+        };
+        assert_eq!((advice(8), advice(10)), (Verdict::Unclear, Verdict::Pass));
+    }
+
+    #[test]
+    fn nineteen_runs_below_the_limits_are_a_proof() {
+        // All are close below the limit of 600 ms.
+        let max = |run: u32| 540 + 50 * u64::from(run % 2);
+        let verdict = |runs: u32| {
+            let runs: Vec<RunRecord> = (1..=runs).map(|run| with_max(200, run, max(run))).collect();
+            verdicts(&advice(&runs))[0].1
+        };
+        assert_eq!((verdict(18), verdict(19)), (Verdict::Unclear, Verdict::Pass));
+    }
+
+    #[test]
+    fn a_timeout_fails_if_every_run_reached_a_limit() {
+        // The lower bound of a further run is below 600 ms, so the bounds alone say nothing.
+        let restless = |lowest: u64| {
+            let runs = [(1, lowest), (2, 700), (3, 900)].map(|(run, max)| with_max(350, run, max));
+            verdicts(&advice(&runs))[0].1
+        };
+        assert_eq!(restless(600), Verdict::Fail);
+        assert_eq!(restless(599), Verdict::Unclear);
+    }
+
+    #[test]
+    fn a_restless_timeout_is_not_calmed_by_its_neighbours() {
+        let max = |timeout, repetition| match (timeout, repetition) {
+            (200, 1) => 380,
+            (200, _) => 420,
+            _ => 400,
+        };
+        let records: Vec<RunRecord> = [100, 200, 300]
+            .into_iter()
+            .flat_map(|timeout| [1, 2, 3].map(|repetition| (timeout, repetition)))
+            .map(|(timeout, repetition)| with_max(timeout, repetition, max(timeout, repetition)))
+            .collect();
+        let margin =
+            |place: usize| advice(&records).assessed[place].figure(Figure::Max).unwrap().margin.unwrap();
+        // R: sd(c(380, 420, 420)) * qt(1 - 0.05/3, 6) * sqrt(1 + 1/3)
+        assert!((margin(1) - 73.26).abs() < 0.05, "{}", margin(1));
+        assert!(margin(0) < margin(1));
+    }
+
+    #[test]
+    fn equal_repetitions_still_scatter_by_their_rounding() {
+        let records: Vec<RunRecord> = (1..=4).map(|repetition| example(100, repetition)).collect();
+        let advice = advice(&records);
+        let max = advice.assessed[0].figure(Figure::Max).unwrap();
+        // R: sqrt(1/12) * qt(1 - 0.05/3, 3) * sqrt(1 + 1/4)
+        assert!((max.margin.unwrap() - 1.199).abs() < 0.01, "{max:?}");
+    }
+
+    #[test]
+    fn fewest_messages_and_lowest_latency_differ() {
+        let mut records = records(&[100, 200, 300]);
+        for record in &mut records {
+            record.figures_mut().msgs_per_op = Some(300.0 / record.batch_timeout_ms().unwrap() as f64);
+        }
+        let advice = advice(&records);
+        assert_eq!(advice.best(Figure::MsgsPerOp).unwrap().timeout_ms(), 300);
+        assert_eq!(advice.best(Figure::P50).unwrap().timeout_ms(), 100);
+    }
+
+    #[test]
+    fn a_latency_of_zero_passes_and_so_does_its_neighbour() {
+        let zeros = [1, 2, 3].map(|repetition| with_max(0, repetition, 0));
+        assert_eq!(verdicts(&advice(&zeros)), [(0, Verdict::Pass)]);
+        let both = [zeros.to_vec(), records(&[100])].concat();
+        assert_eq!(verdicts(&advice(&both)), [(0, Verdict::Pass), (100, Verdict::Pass)]);
+    }
+}

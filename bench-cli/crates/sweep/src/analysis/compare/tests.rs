@@ -1,0 +1,212 @@
+use std::time::Duration;
+
+use bench_test::options::engine::EngineKind;
+use node::StrategyKind;
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+
+use super::*;
+use crate::examples::{with_max, example};
+use crate::record::RunRecord;
+use crate::spec::Names;
+
+fn difference(p: f64) -> Difference {
+    Difference {
+        series: String::new(),
+        x: None,
+        figure: Figure::Max,
+        role: Role::Primary,
+        runs: (3, 3),
+        means: None,
+        relative: 0.1,
+        margin: None,
+        p: Some(p),
+        conclusion: Conclusion::SingleRuns,
+    }
+}
+
+/// R: `t.test(after, before)`
+#[test]
+fn welch_is_r_s() {
+    let before = Group { x: 1.0, ys: vec![812.0, 830.0, 799.0, 805.0, 820.0] };
+    let after = Group { x: 1.0, ys: vec![893.0, 911.0, 902.0, 880.0, 915.0] };
+    let (relative, margin, p) = welch(&Pair { before, after }, Figure::Max);
+    assert!((relative * 813.2 - 87.0).abs() < 1e-9);
+    assert!((margin.unwrap() * 813.2 - (106.34580006071322 - 67.65419993928677) / 2.0).abs() < 1e-6);
+    assert!((p.unwrap() / 7.311335806979552e-06 - 1.0).abs() < 1e-6, "{p:?}");
+}
+
+/// R: `p.adjust(c(0.01, 0.02, 0.03, 0.04, 0.005), "holm")`
+#[test]
+fn the_correction_is_r_s() {
+    let mut differences = [0.01, 0.02, 0.03, 0.04, 0.005].map(difference);
+    correct(differences.iter_mut());
+    let expected = [0.04, 0.06, 0.06, 0.06, 0.025];
+    for (difference, expected) in differences.iter().zip(expected) {
+        assert!((difference.p.unwrap() - expected).abs() < 1e-12, "{difference:?}");
+    }
+}
+
+/// Three runs at six timeouts; `scale` slows them down, `seed` draws their noise of about 2 %.
+fn sweep(scale: f64, seed: u64) -> Vec<RunRecord> {
+    let mut draws = ChaCha8Rng::seed_from_u64(seed);
+    // The sum of three uniform draws is near enough to normal.
+    let mut noise = || 1.0 + 0.02 * 2.0 * ((0..3).map(|_| draws.random::<f64>()).sum::<f64>() - 1.5);
+    let mut records = Vec::new();
+    for timeout in [50, 100, 200, 400, 600, 800] {
+        for repetition in 1..=3 {
+            let mut record = example(timeout, repetition);
+            let stable = record.stable_mut();
+            for latency in [&mut stable.p50, &mut stable.p95, &mut stable.max] {
+                let ms = latency.as_millis() as f64 * scale * noise();
+                *latency = Duration::from_millis(ms.round() as u64);
+            }
+            let figures = record.figures_mut();
+            figures.msgs_per_op = figures.msgs_per_op.map(|msgs| msgs * noise());
+            records.push(record);
+        }
+    }
+    records
+}
+
+fn differences(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
+    compare(&Question::default(), &Series::group(before), &[Series::group(after)]).remove(0)
+}
+
+fn regressions(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
+    differences(before, after).into_iter().filter(Difference::is_regression).collect()
+}
+
+#[test]
+fn two_sweeps_of_the_same_are_silent() {
+    let alarmed = |seed: &u64| !regressions(&sweep(1.0, 2 * seed), &sweep(1.0, 2 * seed + 1)).is_empty();
+    let alarms = (0..300).filter(alarmed).count();
+    assert!(alarms <= 6, "{alarms} of 300");
+}
+
+#[test]
+fn a_slowdown_of_a_tenth_is_found_in_every_latency() {
+    for seed in 0..200 {
+        let found = regressions(&sweep(1.0, 2 * seed), &sweep(1.1, 2 * seed + 1));
+        for figure in [Figure::P50, Figure::P95, Figure::Max] {
+            let overall = |one: &&Difference| (one.x, one.figure) == (None, figure);
+            let change = found.iter().find(overall).map(|one| (one.relative, one.margin));
+            let Some((relative, Some(margin))) = change else { panic!("seed {seed}: {found:?}") };
+            // The interval of 95 % misses now and then, but not by much.
+            assert!((relative - 0.1).abs() < 2.0 * margin, "seed {seed}: {relative} ± {margin}");
+        }
+    }
+}
+
+/// The first hour's example: nobody should be told that 42 % more is noise, because 24 other tests were
+/// made.
+#[test]
+fn looking_around_does_not_weaken_the_answer() {
+    let (before, after) = (sweep(1.0, 1), sweep(1.42, 2));
+    let found = differences(&before, &after);
+    let primary: Vec<&Difference> = found.iter().filter(|one| one.is_primary()).collect();
+    let asked: Vec<(Option<f64>, Figure)> = primary.iter().map(|one| (one.x, one.figure)).collect();
+    let all = [Figure::MsgsPerOp, Figure::P50, Figure::Max].map(|figure| (None, figure));
+    assert_eq!((asked, found.len()), (all.to_vec(), 4 * 7));
+    let latency = &primary[1];
+    assert_eq!((latency.conclusion, latency.runs), (Conclusion::Worse, (18, 18)));
+    // Corrected for three tests, not for 28.
+    let median = Question { figures: vec![Figure::P50], ..Question::default() };
+    let alone = compare(&median, &Series::group(&before), &[Series::group(&after)]).remove(0);
+    let alone = alone.iter().find(|one| one.is_primary()).unwrap();
+    assert!(latency.p.unwrap() <= 3.0 * alone.p.unwrap());
+}
+
+#[test]
+fn limits_and_the_threshold_are_the_question() {
+    let limits = [Limits { max: Some(Duration::from_secs(1)), ..Limits::default() }];
+    assert_eq!(Question::of_limits(&limits, 0.05).figures, [Figure::Max]);
+    assert_eq!(Question::of_limits(&[], NEGLIGIBLE), Question::default());
+    let (before, after) = (sweep(1.0, 1), sweep(1.1, 2));
+    let with = |threshold| {
+        let question = Question { threshold, ..Question::default() };
+        let found = compare(&question, &Series::group(&before), &[Series::group(&after)]).remove(0);
+        found.iter().filter(|one| one.is_regression()).count()
+    };
+    assert!(with(NEGLIGIBLE) > 0);
+    assert_eq!(with(0.25), 0);
+}
+
+#[test]
+fn one_timeout_answers_by_itself() {
+    let found = differences(&[example(50, 1), example(50, 2)], &[example(50, 1), example(50, 2)]);
+    assert_eq!(found.iter().filter(|one| one.is_primary()).count(), 3);
+}
+
+#[test]
+fn an_improvement_is_no_regression() {
+    assert!(regressions(&sweep(1.0, 1), &sweep(0.8, 2)).is_empty());
+}
+
+#[test]
+fn single_runs_are_compared_without_a_verdict() {
+    let (before, after) =
+        ([example(100, 1)], [example(100, 1).with(|record| record.figures_mut().msgs_per_op = Some(3.0))]);
+    let differences = differences(&before, &after);
+    assert_eq!((differences[0].relative, differences[0].p), (1.0, None));
+    assert!(!differences[0].is_significant());
+}
+
+#[test]
+fn every_sweep_is_compared_with_the_first_and_all_count_for_the_correction() {
+    let [first, same, slow] = [sweep(1.0, 1), sweep(1.0, 2), sweep(1.2, 3)];
+    let groups = |records| Series::group(records);
+    let both = compare(&Question::default(), &groups(&first), &[groups(&same), groups(&slow)]);
+    assert!(!both[0].iter().any(Difference::is_significant));
+    assert!(both[1].iter().any(Difference::is_regression));
+    let alone = differences(&first, &slow);
+    let least = |all: &[Difference]| all.iter().filter_map(|one| one.p).fold(1.0, f64::min);
+    assert!(least(&both[1]) > 1.9 * least(&alone), "{} {}", least(&both[1]), least(&alone));
+}
+
+fn paired(before: &[RunRecord], after: &[RunRecord]) -> Vec<String> {
+    let names = Names::among_sweeps(before.iter().chain(after).map(|record| &record.run));
+    let [before, after] = [before, after].map(|records| Series::group_named(&names, records));
+    pairs(&before, &after).iter().map(|(one, other)| name(one, other)).collect()
+}
+
+#[test]
+fn a_series_is_compared_with_its_like() {
+    let with = |strategy, node_count| {
+        example(50, 1).with(|record| {
+            record.run.strategy = Some(strategy);
+            record.run.settings.node_count = node_count;
+        })
+    };
+    let [hub, tree, direct] = [StrategyKind::Hub, StrategyKind::Tree, StrategyKind::Direct];
+    let grid = [with(hub, 5), with(tree, 5), with(hub, 25), with(tree, 25)];
+    assert_eq!(paired(&grid, &[with(tree, 25), with(hub, 25)]), ["tree, 25 nodes", "hub, 25 nodes"]);
+    assert_eq!(paired(&[with(hub, 5)], &[with(direct, 5)]), ["hub → direct"]);
+    assert_eq!(paired(&[with(hub, 5)], &[with(hub, 25)]), ["hub, 5 nodes → 25 nodes"]);
+    assert!(paired(&[with(hub, 5)], &[with(direct, 25)]).is_empty());
+    assert!(paired(&[with(hub, 5)], &[with(direct, 5), with(tree, 5)]).is_empty());
+    let simulated = with(hub, 5).with(|record| record.run.engine = EngineKind::Simulated);
+    assert_eq!(paired(&[with(hub, 5)], &[simulated]), ["hub"]);
+}
+
+#[test]
+fn equal_repetitions_still_scatter_by_their_rounding() {
+    let records = |max| [1, 2].map(|repetition| with_max(100, repetition, max));
+    let (before, after) = (records(40), records(41));
+    let found = differences(&before, &after);
+    let max = found.iter().find(|one| one.figure == Figure::Max).unwrap();
+    assert!(max.p.unwrap() > 0.05, "{max:?}");
+}
+
+#[test]
+fn a_rise_from_zero_is_a_regression() {
+    let runs = |timeout, max| [1, 2, 3].map(|repetition| with_max(timeout, repetition, max));
+    let is_worse = |before: &[RunRecord], after: &[RunRecord]| {
+        differences(before, after).iter().any(|one| one.is_primary() && one.is_regression())
+    };
+    assert!(is_worse(&runs(0, 0), &runs(0, 400)));
+    assert!(!is_worse(&runs(0, 0), &runs(0, 0)));
+    let sweep = |max| [runs(0, max), runs(100, 100)].concat();
+    assert!(is_worse(&sweep(0), &sweep(400)));
+    assert!(!is_worse(&sweep(0), &sweep(0)) && !is_worse(&sweep(400), &sweep(0)));
+}

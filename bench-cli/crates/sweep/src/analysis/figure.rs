@@ -1,0 +1,143 @@
+//! The figures of a run that are limited and compared. Less is better for each of them.
+
+use std::time::Duration;
+
+use bench_test::options::durations::milliseconds;
+
+use crate::record::{Quantile, RunRecord};
+use crate::spec::Limits;
+
+/// One of a run's figures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Figure {
+    /// Messages between nodes per operation.
+    MsgsPerOp,
+    /// The median stable latency, in milliseconds.
+    P50,
+    /// Its 95th percentile, in milliseconds.
+    P95,
+    /// Its maximum, in milliseconds.
+    Max,
+}
+
+impl Figure {
+    /// Every figure, in the order of tables.
+    pub const ALL: [Figure; 4] = [Figure::MsgsPerOp, Figure::P50, Figure::P95, Figure::Max];
+
+    /// Those that can be limited.
+    pub const LIMITED: [Figure; 3] = [Figure::MsgsPerOp, Figure::P50, Figure::Max];
+
+    /// Its short name.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Figure::MsgsPerOp => "msgs/op",
+            Figure::P50 => "median",
+            Figure::P95 => "p95",
+            Figure::Max => "max",
+        }
+    }
+
+    /// Its value, if the run is ok and has one.
+    pub fn of(self, record: &RunRecord) -> Option<f64> {
+        let latency = |quantile| record.latency(quantile).map(milliseconds);
+        match self {
+            Figure::MsgsPerOp => record.msgs_per_op().filter(|_| record.is_ok()),
+            Figure::P50 => latency(Quantile::P50),
+            Figure::P95 => latency(Quantile::P95),
+            Figure::Max => latency(Quantile::Max),
+        }
+    }
+
+    /// The smallest difference that it can show: Maelstrom writes latencies in whole milliseconds.
+    pub const fn resolution(self) -> f64 {
+        match self {
+            Figure::MsgsPerOp => 0.0,
+            Figure::P50 | Figure::P95 | Figure::Max => 1.0,
+        }
+    }
+
+    /// The logarithm of a value, for tests of figures that scatter in proportion to their size. One step is
+    /// added to figures that are written in steps, so that a latency of 0 has one, too. `None` without
+    /// messages.
+    pub fn logarithm(self, value: f64) -> Option<f64> {
+        Some((value + self.resolution()).ln()).filter(|logarithm| logarithm.is_finite())
+    }
+
+    /// A value as a part of a ratio. 0 counts as half of the last digit that tables show, so that a rise from
+    /// 0 has a size, and two values of 0 are equal.
+    pub fn above_zero(self, value: f64) -> f64 {
+        if value > 0.0 { value } else { 0.5 / 10_f64.powi(self.decimals() as i32) }
+    }
+
+    /// How many decimals of its values are worth showing.
+    pub const fn decimals(self) -> usize {
+        match self {
+            Figure::MsgsPerOp => 2,
+            Figure::P50 | Figure::P95 | Figure::Max => 0,
+        }
+    }
+
+    /// A value with its unit.
+    pub fn show(self, value: f64) -> String {
+        match self {
+            Figure::MsgsPerOp => format!("{value:.2}"),
+            Figure::P50 | Figure::P95 | Figure::Max => format!("{value:.0} ms"),
+        }
+    }
+}
+
+impl Limits {
+    /// The limited figures, each with its limit in the figure's unit.
+    pub fn figures(&self) -> Vec<(Figure, f64)> {
+        let ms = |limit: Option<Duration>| limit.map(milliseconds);
+        [(Figure::MsgsPerOp, self.msgs_per_op), (Figure::P50, ms(self.median)), (Figure::Max, ms(self.max))]
+            .into_iter()
+            .filter_map(|(figure, limit)| Some((figure, limit?)))
+            .collect()
+    }
+
+    /// Whether `record` is an ok run below every limit. A run that failed, or lacks a limited figure, is not.
+    pub fn are_met_by(&self, record: &RunRecord) -> bool {
+        let below = |(figure, limit): (Figure, f64)| figure.of(record).is_some_and(|value| value < limit);
+        record.is_ok() && self.figures().into_iter().all(below)
+    }
+
+    /// Whether some figure of `record` is at or above its limit. A run without figures exceeds nothing.
+    pub fn are_exceeded_by(&self, record: &RunRecord) -> bool {
+        let reached = |(figure, limit): (Figure, f64)| figure.of(record).is_some_and(|value| value >= limit);
+        self.figures().into_iter().any(reached)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::record::Status;
+    use crate::examples::example;
+
+    #[test]
+    fn every_limit_counts_and_is_exclusive() {
+        let ms = Duration::from_millis;
+        let [latency, efficiency] = Limits::CHALLENGES;
+        let record = example(100, 1).with(|record| {
+            record.figures_mut().msgs_per_op = Some(19.9);
+            (record.stable_mut().p50, record.stable_mut().max) = (ms(399), ms(599));
+        });
+        assert!(latency.are_met_by(&record) && efficiency.are_met_by(&record));
+        let with = |change: fn(&mut RunRecord)| record.clone().with(change);
+        let at_3d = [
+            with(|record| record.figures_mut().msgs_per_op = Some(30.0)),
+            with(|record| record.stable_mut().p50 = Duration::from_millis(400)),
+            with(|record| record.stable_mut().max = Duration::from_millis(600)),
+            with(|record| record.measured.status = Status::Unknown),
+            with(|record| record.figures_mut().msgs_per_op = None),
+        ];
+        assert!(at_3d.iter().all(|record| !latency.are_met_by(record)));
+        let slower = record.with(|record| {
+            (record.stable_mut().p50, record.stable_mut().max) = (ms(999), ms(1999));
+        });
+        assert!(efficiency.are_met_by(&slower) && !latency.are_met_by(&slower));
+    }
+}

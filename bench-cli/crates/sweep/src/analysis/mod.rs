@@ -1,0 +1,42 @@
+//! What the figures of a sweep mean.
+//!
+//! Nothing here does I/O: records go in, numbers and verdicts come out.
+//!
+//! | module | what it answers |
+//! |---|---|
+//! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
+//! | [`figure`] | which figures of a run are limited and compared, and whether it stays below limits |
+//! | [`names`] | how a run is described, and how sweeps differ |
+//! | [`conditions`] | which models, limits and published results apply to runs |
+//! | [`fit`] | how a series' latency grows with the batch timeout |
+//! | [`advice`] | which timeouts reliably meet limits, and what to measure next |
+//! | [`compare`] | which differences between sweeps are significant |
+//! | [`threshold`] | whether a sweep crosses a threshold that fails it |
+//! | [`effects`] | which parameters matter, alone and in pairs |
+//! | [`pareto`] | which configurations no other beats in messages and latency |
+//! | [`parity`] | whether an engine measures what another one measures |
+//! | [`published`] | what others have reached |
+//! | [`warning`] | what to know before using any of this |
+
+pub mod advice;
+pub mod compare;
+pub mod conditions;
+pub mod effects;
+pub mod figure;
+pub mod fit;
+pub mod names;
+pub mod pareto;
+pub mod parity;
+pub mod published;
+pub mod series;
+pub mod threshold;
+pub mod warning;
+
+pub use crate::stats::least_squares::{FitError, Line};
+pub use advice::Advice;
+pub use conditions::Conditions;
+pub use figure::Figure;
+pub use fit::Fit;
+pub use series::Series;
+pub use threshold::Threshold;
+pub use warning::Warning;

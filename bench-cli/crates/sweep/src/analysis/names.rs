@@ -1,0 +1,111 @@
+//! How a run is described, and how sweeps differ.
+
+use bench_test::options::setting_table::{Setting, ValueKind};
+use bench_harness::settings::Settings;
+use bench_test::options::value::Value;
+
+use crate::record::{Quantile, RunRecord};
+use crate::spec::Parameter;
+use crate::spec::names::distinct;
+
+/// How two sweeps differ in series, settings and batch timeouts: for each of those that differs, the values
+/// of both sweeps. Empty if nothing differs.
+pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, String)> {
+    let differing = |name: &dyn Fn(&RunRecord) -> String, order: &dyn Fn(&RunRecord) -> Option<Value>| {
+        let names = |records: &[RunRecord]| {
+            // Records are in the order in which runs ended.
+            let mut records: Vec<&RunRecord> = records.iter().collect();
+            records.sort_by_cached_key(|record| order(record));
+            distinct(records.into_iter().map(name))
+        };
+        let (one, other) = (names(one), names(other));
+        let is_same = one.len() == other.len() && one.iter().all(|name| other.contains(name));
+        (!is_same).then(|| (one.join(", "), other.join(", ")))
+    };
+    let mut all = Parameter::all(one.iter().chain(other).map(|record| &record.run));
+    // The name of the series says it.
+    all.retain(|parameter| *parameter != Parameter::Strategy);
+    all.sort_by_key(|parameter| !matches!(parameter, Parameter::Setting(_)));
+    let parameters = all.iter().map(|parameter| {
+        differing(&|record| parameter.label(&record.run), &|record| parameter.of(&record.run))
+    });
+    [differing(&RunRecord::series, &|_| None)].into_iter().chain(parameters).flatten().collect()
+}
+
+/// The settings of runs in words, several values where they differ. Rare ones that no run has are left out.
+pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
+    const ALWAYS: [&str; 7] =
+        ["node_count", "rate", "time_limit", "latency", "latency_dist", "topology", "nemesis"];
+    let records: Vec<&RunRecord> = records.into_iter().collect();
+    let default = Settings::default();
+    let is_shown = |setting: &&Setting| {
+        let differs = |record: &&RunRecord| (setting.get)(record.settings()) != (setting.get)(&default);
+        ALWAYS.contains(&setting.name) || records.iter().any(differs)
+    };
+    let values = |setting: &Setting| {
+        let label = |record: &&RunRecord| match setting.kind {
+            // A word alone does not say what it is of.
+            ValueKind::Word => {
+                format!("{} {}", setting.name.replace('_', " "), setting.text_of(record.settings()))
+            }
+            _ => setting.label_of(record.settings()),
+        };
+        distinct(records.iter().map(label)).join(" / ")
+    };
+    Setting::ALL.iter().filter(is_shown).map(values).collect()
+}
+
+/// A run and its figures, in a few short lines. `settings` are those that other runs do not share, in words.
+pub fn describe(settings: &str, record: &RunRecord) -> String {
+    let repetition = record.run.repetition;
+    let timeout = record.batch_timeout_ms().map(|ms| format!("{ms} ms"));
+    let users =
+        record.run.parameters.iter().map(|(name, _)| Parameter::User(name.clone()).label(&record.run));
+    let of_run = [record.series()].into_iter().chain(timeout).chain(users).collect::<Vec<_>>().join(", ");
+    let latencies = Quantile::ALL.into_iter().filter_map(|quantile| {
+        let latency = record.latency(quantile)?;
+        Some(format!("{} {}", quantile.name(), latency.as_millis()))
+    });
+    let latencies = latencies.collect::<Vec<_>>().join(", ");
+    let lines = [
+        Some(format!("{of_run}, repetition {repetition}")),
+        (!settings.is_empty()).then(|| settings.to_owned()),
+        record.msgs_per_op().map(|msgs| format!("{msgs:.2} msgs/op")),
+        (!latencies.is_empty()).then(|| format!("{latencies} ms")),
+        record.run.seed.map(|seed| format!("seed {seed}")),
+    ];
+    lines.into_iter().flatten().collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::{with_nodes, example};
+
+    #[test]
+    fn a_description_names_the_run_and_its_measurements() {
+        let said = describe("5 nodes, latency 50 ms", &with_nodes(5, 50, 1));
+        assert!(
+            said.starts_with("hub, 50 ms, repetition 1\n5 nodes, latency 50 ms\n1.50 msgs/op\n"),
+            "{said}"
+        );
+    }
+
+    #[test]
+    fn rare_settings_are_named_where_a_run_has_them() {
+        let usual =
+            "25 nodes, 100 op/s, 20 s, latency 100 ms, latency dist constant, topology grid, no faults";
+        assert_eq!(settings(&[example(50, 1)]).join(", "), usual);
+        let busy = example(50, 1).with(|record| record.run.settings.noise = "busy".parse().unwrap());
+        assert_eq!(settings(&[busy, example(50, 2)]).last().unwrap(), "noise busy / noise idle");
+    }
+
+    #[test]
+    fn sweeps_differ_in_settings_that_only_one_has() {
+        let one = [example(100, 1), example(50, 1)];
+        let other = [with_nodes(5, 50, 1), with_nodes(9, 100, 1)];
+        assert_eq!(differences(&one, &other), [("25 nodes".to_owned(), "5 nodes, 9 nodes".to_owned())]);
+        assert_eq!(differences(&one, &one[1..]), [("50 ms, 100 ms".to_owned(), "50 ms".to_owned())]);
+        assert!(differences(&one, &one).is_empty());
+    }
+}

@@ -1,0 +1,355 @@
+//! The Pareto front: the configurations that no other configuration beats in messages and in latency.
+//!
+//! One configuration beats another if its medians are no higher, neither of messages nor of latency, and one
+//! of the two figures is lower beyond noise. So every configuration on the front of the plain medians stays,
+//! and so does each one that noise may have pushed behind it.
+//!
+//! "Beyond noise" is a one-sided t test on the logarithms of the runs, since both figures scatter in
+//! proportion to their size. The scatter is pooled over all configurations: D. C. Montgomery, *Design and
+//! Analysis of Experiments*, 8th edition, section 3.5.7 (least significant difference). Each configuration is
+//! tested against each other one in two figures, so the error of a test is the allowed one divided by their
+//! number (Bonferroni, *ibid.*): if no other configuration is better than this one, it is left out with a
+//! probability of at most 1 − [`CONFIDENCE`]. Without repetitions noise is unknown, and the values are
+//! compared as measured.
+
+use std::collections::{HashMap, HashSet};
+
+use bench_harness::settings::Settings;
+use bench_test::options::engine::EngineKind;
+
+use super::figure::Figure;
+use super::series::{Point, Series};
+use crate::record::RunRecord;
+use crate::spec::RunSpec;
+use crate::stats::distribution::t_quantile;
+use crate::stats::groups::Groups;
+use crate::stats::median::Spread;
+
+/// The probability that a configuration is on the front that no other configuration is better than.
+pub const CONFIDENCE: f64 = 0.95;
+
+/// The latency that is weighed against messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FrontLatency {
+    /// The median stable latency.
+    Median,
+    /// The maximum stable latency.
+    Max,
+}
+
+impl FrontLatency {
+    /// Both latencies.
+    pub const ALL: [FrontLatency; 2] = [FrontLatency::Median, FrontLatency::Max];
+
+    /// Its figure.
+    pub const fn figure(self) -> Figure {
+        match self {
+            FrontLatency::Median => Figure::P50,
+            FrontLatency::Max => Figure::Max,
+        }
+    }
+}
+
+/// On which fronts a configuration is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fronts {
+    /// That of messages and median latency.
+    pub median: bool,
+    /// That of messages and maximum latency.
+    pub max: bool,
+}
+
+impl Fronts {
+    /// Whether it is on the front of messages and this latency.
+    pub const fn of(self, latency: FrontLatency) -> bool {
+        match latency {
+            FrontLatency::Median => self.median,
+            FrontLatency::Max => self.max,
+        }
+    }
+
+    /// The name for tables.
+    pub const fn name(self) -> &'static str {
+        match (self.median, self.max) {
+            (true, true) => "both",
+            (true, false) => "median",
+            (false, true) => "max",
+            (false, false) => "neither",
+        }
+    }
+}
+
+/// One configuration: a value on the horizontal axis of a series.
+#[derive(Clone, Debug)]
+pub struct Standing<'a> {
+    /// The name of its series.
+    pub series: String,
+    /// Its figures.
+    pub point: Point,
+    /// Its first run.
+    pub run: &'a RunRecord,
+    /// The fronts that it is on. `None` if it is not compared: a run of it failed, or lacks a figure.
+    pub fronts: Option<Fronts>,
+    /// Whether it is on a front only because it is behind another one by less than noise: further
+    /// repetitions may take it off.
+    pub is_kept_by_noise: bool,
+}
+
+/// Every configuration of some series, in their order. Configurations are compared if they have the same
+/// engine, network, workload and faults: what a node's user can choose differs, and nothing else.
+pub fn standings<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
+    let mut all = Vec::new();
+    // The configurations that are compared with each other, by their places.
+    let mut comparable: HashMap<_, Vec<(usize, Sample)>> = HashMap::new();
+    for one in series {
+        for point in one.by_x() {
+            let runs: Vec<&'a RunRecord> = one.at(point.x).collect();
+            if let Some(sample) = sample(&runs) {
+                comparable.entry(conditions(&runs[0].run)).or_default().push((all.len(), sample));
+            }
+            let series = one.name.clone();
+            all.push(Standing { series, point, run: runs[0], fronts: None, is_kept_by_noise: false });
+        }
+    }
+    for samples in comparable.into_values() {
+        let (places, samples): (Vec<usize>, Vec<Sample>) = samples.into_iter().unzip();
+        let [messages, median, max] = [0, 1, 2].map(|figure| Measure::of(figure, &samples));
+        let [median, max] = [median, max].map(|latency| {
+            let behind = behind(&messages, &latency);
+            (front([&messages, &latency], &behind), behind)
+        });
+        for (one, place) in places.into_iter().enumerate() {
+            let mut own = [&median, &max].into_iter().filter(|(front, _)| front[one]).peekable();
+            all[place].is_kept_by_noise = own.peek().is_some() && own.all(|(_, behind)| behind[one]);
+            all[place].fronts = Some(Fronts { median: median.0[one], max: max.0[one] });
+        }
+    }
+    all
+}
+
+/// What configurations have in common that are compared: engine, network, workload and faults.
+fn conditions(run: &RunSpec) -> (EngineKind, &Settings) {
+    (run.engine, &run.settings)
+}
+
+/// How many sets of conditions the runs have: each has fronts of its own.
+pub fn fronts(series: &[Series<'_>]) -> usize {
+    let runs = series.iter().flat_map(|one| &one.records).map(|record| conditions(&record.run));
+    runs.collect::<HashSet<_>>().len()
+}
+
+/// The values of each of [`Figure::LIMITED`] in the runs of one configuration: messages and both latencies.
+type Sample = [Vec<f64>; 3];
+
+/// The sample of these runs; `None` if one is not ok, or a figure has no logarithm.
+fn sample(runs: &[&RunRecord]) -> Option<Sample> {
+    let values = |figure: Figure| -> Option<Vec<f64>> {
+        runs.iter().map(|run| figure.of(run).filter(|value| figure.logarithm(*value).is_some())).collect()
+    };
+    let [messages, median, max] = Figure::LIMITED.map(values);
+    Some([messages?, median?, max?])
+}
+
+/// Which samples have another one whose medians are no higher, and one of them lower.
+fn behind(messages: &Measure, latency: &Measure) -> Vec<bool> {
+    let medians = messages.medians.iter().zip(&latency.medians).zip(0..);
+    let mut medians: Vec<(f64, f64, usize)> = medians.map(|((a, b), place)| (*a, *b, place)).collect();
+    medians.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1)));
+    let (mut behind, mut least) = (vec![false; medians.len()], f64::INFINITY);
+    for equal in medians.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
+        equal.iter().for_each(|&(_, latency, place)| behind[place] = least <= latency);
+        least = least.min(equal[0].1);
+    }
+    behind
+}
+
+/// Which samples are on the front of two figures. Only those `behind` another one can be off it.
+fn front(measures: [&Measure; 2], behind: &[bool]) -> Vec<bool> {
+    let beats = |a: usize, b: usize| {
+        measures.iter().all(|measure| measure.medians[a] <= measure.medians[b])
+            && measures.iter().any(|measure| measure.is_lower(a, b))
+    };
+    let count = behind.len();
+    (0..count).map(|one| !behind[one] || !(0..count).any(|other| beats(other, one))).collect()
+}
+
+/// One figure of every sample.
+struct Measure {
+    medians: Vec<f64>,
+    /// The mean of each sample's logarithms, and how many there are.
+    logs: Vec<(f64, f64)>,
+    /// The least significant difference of two logarithms; `None` without repetitions.
+    least: Option<f64>,
+}
+
+impl Measure {
+    /// That of the figure at this place of [`Figure::LIMITED`].
+    fn of(figure: usize, samples: &[Sample]) -> Measure {
+        // Each configuration is tested against each other one in two figures.
+        let tests = 2 * samples.len().saturating_sub(1).max(1);
+        let error = (1.0 - CONFIDENCE) / tests as f64;
+        let points = samples.iter().enumerate();
+        let points = points.flat_map(|(place, of)| of[figure].iter().map(move |y| (place as f64, *y)));
+        let points = points.filter_map(|(place, y)| Some((place, Figure::LIMITED[figure].logarithm(y)?)));
+        let groups = Groups::of(&points.collect::<Vec<_>>());
+        let degrees_of_freedom = groups.degrees_of_freedom() as f64;
+        let least = || {
+            (groups.pure_error() / degrees_of_freedom).sqrt() * t_quantile(1.0 - error, degrees_of_freedom)
+        };
+        Measure {
+            medians: samples.iter().filter_map(|of| Some(Spread::of(of[figure].clone())?.median)).collect(),
+            logs: groups.as_slice().iter().map(|group| (group.mean(), group.ys.len() as f64)).collect(),
+            least: (degrees_of_freedom > 0.0).then(least),
+        }
+    }
+
+    /// Whether sample `a` is lower than `b` beyond noise.
+    fn is_lower(&self, a: usize, b: usize) -> bool {
+        let Some(least) = self.least else { return self.medians[a] < self.medians[b] };
+        let ((mean_a, count_a), (mean_b, count_b)) = (self.logs[a], self.logs[b]);
+        // Means alone would let two configurations with the same medians beat each other.
+        self.medians[a] < self.medians[b] && mean_b - mean_a > least * (1.0 / count_a + 1.0 / count_b).sqrt()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use node::StrategyKind;
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::examples::{failed, of_strategy, with_nodes, example};
+    use crate::record::Status;
+    use crate::stats::distribution::t_two_sided;
+
+    /// A run of the configuration at `timeout` with these figures.
+    fn run(timeout: u64, repetition: u32, msgs: f64, median: u64) -> RunRecord {
+        example(timeout, repetition).with(|record| {
+            record.figures_mut().msgs_per_op = Some(msgs);
+            record.stable_mut().p50 = Duration::from_millis(median);
+            record.stable_mut().max = Duration::from_millis(2 * median);
+        })
+    }
+
+    fn on_front(records: &[RunRecord]) -> Vec<Option<&'static str>> {
+        let standings = standings(&Series::group(records));
+        standings.into_iter().map(|standing| standing.fronts.map(Fronts::name)).collect()
+    }
+
+    #[test]
+    fn single_runs_are_compared_as_measured() {
+        let records =
+            [run(50, 1, 8.0, 100), run(100, 1, 4.0, 200), run(200, 1, 5.0, 250), run(300, 1, 4.0, 200)];
+        assert_eq!(on_front(&records), [Some("both"), Some("both"), Some("neither"), Some("both")]);
+    }
+
+    #[test]
+    fn a_setting_is_left_out_only_beyond_noise() {
+        let scattered = |second: u64| {
+            let mut records = Vec::new();
+            for (timeout, median) in [(50, 200), (100, second)] {
+                for (repetition, noise) in [(1, 0), (2, 10), (3, 20)] {
+                    records.push(run(timeout, repetition, 3.0, median + noise));
+                }
+            }
+            on_front(&records)
+        };
+        assert_eq!(scattered(205), [Some("both"), Some("both")]);
+        assert_eq!(scattered(300), [Some("both"), Some("neither")]);
+    }
+
+    #[test]
+    fn other_conditions_and_failed_runs_are_not_compared() {
+        let better = with_nodes(5, 50, 1).with(|record| record.figures_mut().msgs_per_op = Some(0.1));
+        assert_eq!(on_front(&[example(50, 1), better]), [Some("both"), Some("both")]);
+        let broken = failed(100, 1, Status::LostValues);
+        let worse = of_strategy(StrategyKind::Tree, 900);
+        assert_eq!(on_front(&[worse, example(50, 1), broken]), [Some("neither"), Some("both"), None]);
+        // A failed configuration between two others does not part them.
+        let between = [run(50, 1, 1.0, 100), failed(100, 1, Status::LostValues), run(200, 1, 9.0, 900)];
+        assert_eq!(on_front(&between), [Some("both"), None, Some("neither")]);
+    }
+
+    /// The definition, word for word: every pair, with the t statistic of two samples written out.
+    fn brute_force(settings: &[Vec<(f64, u64)>]) -> Vec<bool> {
+        let mean = |values: &[f64]| values.iter().sum::<f64>() / values.len() as f64;
+        let figure = |which: usize| -> Vec<Vec<f64>> {
+            let pick = |&(msgs, ms): &(f64, u64)| [msgs, ms as f64][which];
+            settings.iter().map(|runs| runs.iter().map(pick).collect()).collect()
+        };
+        let median = |values: &[f64]| Spread::of(values.iter().copied()).unwrap().median;
+        let lower = |step: f64, all: &[Vec<f64>], a: usize, b: usize| {
+            let logs: Vec<Vec<f64>> =
+                all.iter().map(|values| values.iter().map(|value| (value + step).ln()).collect()).collect();
+            let freedom: usize = logs.iter().map(|values| values.len() - 1).sum();
+            if freedom == 0 || median(&all[a]) >= median(&all[b]) {
+                return median(&all[a]) < median(&all[b]);
+            }
+            let squares = |values: &Vec<f64>| {
+                let mean = mean(values);
+                values.iter().map(|value| (value - mean).powi(2)).sum::<f64>()
+            };
+            let variance = logs.iter().map(squares).sum::<f64>() / freedom as f64;
+            let (n, m) = (logs[a].len() as f64, logs[b].len() as f64);
+            let difference = mean(&logs[b]) - mean(&logs[a]);
+            if variance == 0.0 {
+                return difference > 0.0;
+            }
+            let t = difference / (variance * (1.0 / n + 1.0 / m)).sqrt();
+            let p = t_two_sided(t, freedom as f64) / 2.0;
+            difference > 0.0 && p * 2.0 * (all.len() as f64 - 1.0) < 0.05
+        };
+        let figures = [figure(0), figure(1)];
+        let beats = |a: usize, b: usize| {
+            figures.iter().all(|all| median(&all[a]) <= median(&all[b]))
+                && (lower(0.0, &figures[0], a, b) || lower(1.0, &figures[1], a, b))
+        };
+        (0..settings.len())
+            .map(|one| !(0..settings.len()).any(|other| other != one && beats(other, one)))
+            .collect()
+    }
+
+    fn medians(runs: &[(f64, u64)]) -> (f64, u64) {
+        let median = |values: Vec<f64>| Spread::of(values).unwrap().median;
+        let ms = runs.iter().map(|run| run.1 as f64).collect();
+        (median(runs.iter().map(|run| run.0).collect()), median(ms) as u64)
+    }
+
+    #[test]
+    fn each_cluster_has_a_front_of_its_own() {
+        let records = [with_nodes(5, 50, 1), with_nodes(25, 50, 1)];
+        assert_eq!(fronts(&Series::group(&records)), 2);
+        assert_eq!(fronts(&Series::group(&records[..1])), 1);
+    }
+
+    proptest! {
+        #[test]
+        fn the_front_is_that_of_comparing_every_pair(
+            settings in (1_usize..4).prop_flat_map(|repetitions| {
+                let run = (1_u32..9, 1_u64..9).prop_map(|(msgs, ms)| (f64::from(msgs) + 0.37, 40 * ms + 3));
+                prop::collection::vec(prop::collection::vec(run, repetitions), 1..12)
+            }),
+        ) {
+            let mut records = Vec::new();
+            for (setting, runs) in (1..).zip(&settings) {
+                for (repetition, &(msgs, ms)) in (1..).zip(runs) {
+                    records.push(run(setting, repetition, msgs, ms));
+                }
+            }
+            let expected = brute_force(&settings);
+            let found = standings(&Series::group(&records));
+            // Noise may keep a configuration on the front of the maximum alone.
+            let is_on_front = |one: &&Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median);
+            let kept = found.iter().filter(is_on_front).filter(|one| one.is_kept_by_noise).count();
+            let found = found.iter().map(|one| one.fronts.unwrap().median).collect::<Vec<_>>();
+            prop_assert_eq!(&found, &expected);
+            prop_assert!(found.contains(&true));
+            let plain: Vec<Vec<(f64, u64)>> = settings.iter().map(|runs| vec![medians(runs)]).collect();
+            let plain = brute_force(&plain);
+            let noisy = found.iter().zip(&plain).filter(|(found, plain)| **found && !**plain).count();
+            prop_assert_eq!(kept, noisy);
+        }
+    }
+}

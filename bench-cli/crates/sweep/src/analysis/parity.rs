@@ -1,0 +1,185 @@
+//! Whether an engine measures what another one measures, such as real Maelstrom: a comparison as in
+//! [`compare`](super::compare), whose medians may differ by a tolerance.
+
+use node::StrategyKind;
+use bench_test::options::engine::EngineKind;
+
+use super::compare::{Pair, pairs};
+use super::figure::Figure;
+use super::series::Series;
+use crate::record::RunRecord;
+use crate::spec::Names;
+use crate::stats::median::Spread;
+use crate::stats::rank_interval::ratio_interval;
+
+/// How far medians may differ, as fractions of the recorded one.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Tolerance {
+    /// The largest relative difference of latencies.
+    pub latency: f64,
+    /// For messages per operation.
+    pub messages: f64,
+}
+
+impl Tolerance {
+    /// For runs in real time. Repeated runs of real Maelstrom differ by as much from one to the next.
+    pub const REAL_TIME: Tolerance = Tolerance { latency: 0.10, messages: 0.03 };
+    /// For runs in simulated time, which nothing disturbs.
+    pub const SIMULATED_TIME: Tolerance = Tolerance { latency: 0.05, messages: 0.02 };
+}
+
+/// The medians of one figure in one configuration.
+#[derive(Clone, Debug, PartialEq)]
+pub struct MedianRatio<'a> {
+    /// The first recorded run of the configuration.
+    pub configuration: &'a RunRecord,
+    /// The figure that is compared.
+    pub figure: Figure,
+    /// Over the recorded runs.
+    pub recorded: Spread,
+    /// Over the engine's runs.
+    pub measured: Spread,
+    /// How many recorded runs there are, and how many of the engine.
+    pub runs: (usize, usize),
+    /// The 95 % interval of the factor between the two, if there are enough runs for one.
+    pub interval: Option<(f64, f64)>,
+    /// How far the medians may differ.
+    pub limit: f64,
+}
+
+impl MedianRatio<'_> {
+    /// The engine's median over the recorded one.
+    pub fn ratio(&self) -> f64 {
+        self.figure.above_zero(self.measured.median) / self.figure.above_zero(self.recorded.median)
+    }
+
+    /// Whether the medians differ by no more than the limit.
+    pub fn is_within(&self) -> bool {
+        (self.ratio() - 1.0).abs() <= self.limit
+    }
+
+    /// Whether the whole interval is within the limit: more runs would hardly change the verdict.
+    pub fn is_reliably_within(&self) -> bool {
+        self.interval.is_some_and(|(low, high)| 1.0 - low <= self.limit && high - 1.0 <= self.limit)
+    }
+
+    /// Whether the whole interval is beyond the limit: more runs would hardly change the verdict.
+    pub fn is_reliably_outside(&self) -> bool {
+        self.interval.is_some_and(|(low, high)| 1.0 - high > self.limit || low - 1.0 > self.limit)
+    }
+}
+
+/// How an engine's runs compare with recorded ones.
+#[derive(Clone, Debug)]
+pub struct Parity<'a> {
+    /// Each figure in each configuration that has runs on both sides.
+    pub ratios: Vec<MedianRatio<'a>>,
+    /// How far medians may differ.
+    pub tolerance: Tolerance,
+}
+
+impl<'a> Parity<'a> {
+    /// Compares an engine's runs with recorded ones.
+    pub fn of(recorded: &'a [RunRecord], measured: &'a [RunRecord]) -> Parity<'a> {
+        let is_simulated = measured.first().is_some_and(|record| record.run.engine == EngineKind::Simulated);
+        let tolerance = if is_simulated { Tolerance::SIMULATED_TIME } else { Tolerance::REAL_TIME };
+        let names = Names::among_sweeps(recorded.iter().chain(measured).map(|record| &record.run));
+        let [recorded, measured] = [recorded, measured].map(|records| Series::group_named(&names, records));
+        let mut ratios = Vec::new();
+        for (recorded, measured) in pairs(&recorded, &measured) {
+            for figure in Figure::ALL {
+                let limit = if figure == Figure::MsgsPerOp { tolerance.messages } else { tolerance.latency };
+                let positive = |ys: &[f64]| ys.iter().map(|y| figure.above_zero(*y)).collect::<Vec<f64>>();
+                let ratio = |Pair { before, after }: Pair| {
+                    Some(MedianRatio {
+                        configuration: recorded.at(before.x).next()?,
+                        figure,
+                        recorded: Spread::of(before.ys.iter().copied())?,
+                        measured: Spread::of(after.ys.iter().copied())?,
+                        runs: (before.ys.len(), after.ys.len()),
+                        interval: ratio_interval(&positive(&after.ys), &positive(&before.ys)),
+                        limit,
+                    })
+                };
+                ratios.extend(Pair::all(recorded, measured, figure).into_iter().filter_map(ratio));
+            }
+        }
+        // The figures of a configuration are next to each other.
+        let name = |record: &RunRecord| record.strategy().map_or("", StrategyKind::name);
+        ratios.sort_by_key(|one| (name(one.configuration), one.configuration.run.batch_timeout));
+        Parity { ratios, tolerance }
+    }
+
+    /// Whether all medians are within the limits.
+    pub fn is_within(&self) -> bool {
+        self.ratios.iter().all(MedianRatio::is_within)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::examples::{failed, example};
+    use crate::record::{StableLatencies, Status};
+
+    fn sample(timeout_ms: u64, msgs_per_op: f64, ms: f64) -> RunRecord {
+        example(timeout_ms, 1).with(|record| {
+            record.run.strategy = Some(StrategyKind::Tree);
+            record.figures_mut().msgs_per_op = Some(msgs_per_op);
+            let [p50, p95, max] = [0.0, 100.0, 200.0].map(|more| Duration::from_secs_f64((ms + more) / 1e3));
+            *record.stable_mut() = StableLatencies { p50, p95, max, ..*record.stable_mut() };
+        })
+    }
+
+    #[test]
+    fn medians_are_compared_where_both_sides_have_runs() {
+        let recorded = [sample(200, 3.4, 700.0), sample(200, 3.5, 800.0), sample(200, 3.3, 710.0)];
+        let hub = sample(200, 1.0, 1.0).with(|record| record.run.strategy = Some(StrategyKind::Hub));
+        let measured =
+            [sample(200, 3.4, 600.0), sample(400, 2.0, 1_500.0), hub, failed(200, 1, Status::LostValues)];
+        let all = Parity::of(&recorded, &measured).ratios;
+        assert_eq!(all.iter().map(|c| c.figure).collect::<Vec<_>>(), Figure::ALL);
+        let p50 = &all[1];
+        assert_eq!((p50.recorded.median, p50.runs), (710.0, (3, 1)));
+        assert!((p50.ratio() - 600.0 / 710.0).abs() < 1e-12);
+        assert_eq!(p50.interval, None);
+    }
+
+    #[test]
+    fn each_figure_and_each_kind_of_engine_has_its_own_limit() {
+        let within = |measured: RunRecord, engine| {
+            let (recorded, measured) =
+                ([sample(200, 100.0, 1_000.0)], [measured.with(|record| record.run.engine = engine)]);
+            let parity = Parity::of(&recorded, &measured);
+            parity.ratios.iter().map(MedianRatio::is_within).collect::<Vec<_>>()
+        };
+        assert_eq!(within(sample(200, 104.0, 1_040.0), EngineKind::Embedded), [false, true, true, true]);
+        assert_eq!(within(sample(200, 97.5, 880.0), EngineKind::Embedded), [true, false, false, true]);
+        assert_eq!(within(sample(200, 97.5, 943.0), EngineKind::Simulated), [false, false, false, true]);
+    }
+
+    #[test]
+    fn an_interval_tells_a_bias_from_noise() {
+        let runs = |centre: f64, width: f64| {
+            (0..9).map(|i| sample(200, centre + width * f64::from(i - 4), 500.0)).collect::<Vec<_>>()
+        };
+        let pairs = [(0.1, 1.0), (0.1, 1.05), (4.0, 1.05)]
+            .map(|(width, factor)| (runs(100.0, width), runs(100.0 * factor, width)));
+        let [equal, biased, unsure] =
+            pairs.each_ref().map(|(recorded, measured)| Parity::of(recorded, measured).ratios.swap_remove(0));
+        assert!(equal.is_reliably_within() && !equal.is_reliably_outside());
+        assert!(biased.is_reliably_outside() && !biased.is_within());
+        assert!(!unsure.is_within() && !unsure.is_reliably_within() && !unsure.is_reliably_outside());
+    }
+
+    #[test]
+    fn medians_of_zero_are_equal() {
+        let runs = vec![sample(0, 0.0, 0.0); 5];
+        assert!(
+            Parity::of(&runs, &runs).ratios.iter().all(|one| one.is_within() && one.is_reliably_within())
+        );
+        assert!(!Parity::of(&runs, &[sample(0, 0.0, 3.0)]).is_within());
+    }
+}

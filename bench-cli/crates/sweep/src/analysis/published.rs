@@ -1,0 +1,118 @@
+//! Others' results in challenges 3d and 3e, with a source for each: what their authors published, and what
+//! the same nodes reached when they were measured side by side on one machine.
+
+use serde::Deserialize;
+use bench_test::options::durations::milliseconds;
+use bench_test::options::engine::EngineKind;
+
+use crate::spec::Limits;
+
+const CSV: &str = include_str!("../../data/peers.csv");
+
+/// One result.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+pub struct Published {
+    /// The author.
+    pub name: String,
+    /// The language of the node.
+    pub language: String,
+    /// `author`, or `us` if this project measured it.
+    pub by: String,
+    /// Which messages count: `servers` are those between nodes, `all` have those from and to clients, too.
+    pub scope: String,
+    /// What ran the node.
+    pub engine: String,
+    /// Messages for each operation.
+    pub msgs_per_op: f64,
+    /// The median stable latency.
+    pub median_ms: f64,
+    /// The maximum stable latency.
+    pub max_ms: f64,
+    /// How the nodes deliver values, in a few words.
+    pub protocol: String,
+    /// Where the result or the node is published.
+    pub source: String,
+}
+
+/// Every result.
+fn all() -> Vec<Published> {
+    let records = csv::Reader::from_reader(CSV.as_bytes()).into_deserialize();
+    records.collect::<Result<_, _>>().expect("a test reads the file")
+}
+
+/// One result of each node whose messages between nodes are known: measured with real Maelstrom if it was,
+/// else measured on the embedded runner, else as its author published it.
+pub fn best_known() -> Vec<Published> {
+    let mut all = all();
+    all.retain(|one| one.scope == "servers");
+    all.sort_by_key(|one| (one.name.clone(), one.by != "us", one.engine != EngineKind::Maelstrom.name()));
+    all.dedup_by(|later, earlier| later.name == earlier.name);
+    all
+}
+
+/// How many messages others need within the limits of a challenge, in words.
+pub fn compared(limits: &Limits, msgs_per_op: f64) -> String {
+    let [median, max] = [limits.median, limits.max].map(|limit| limit.map_or(f64::INFINITY, milliseconds));
+    let mut others = best_known();
+    others.retain(|one| one.median_ms < median && one.max_ms < max);
+    others.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
+    let fewer = others.iter().filter(|one| one.msgs_per_op < msgs_per_op).count();
+    let best = others.first().map(|one| {
+        format!("; {} ({}) has the fewest, {:.2} msgs/op", one.name, one.language, one.msgs_per_op)
+    });
+    format!(
+        "{fewer} of {} published solutions within these limits need fewer messages{}",
+        others.len(),
+        best.unwrap_or_default()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_result_is_plausible_and_has_a_source() {
+        let all = all();
+        assert!(all.len() > 20);
+        for one in all {
+            assert!(one.source.starts_with("https://"), "{one:?}");
+            assert!(one.msgs_per_op > 0.0 && one.median_ms <= one.max_ms, "{one:?}");
+            assert!(["us", "author"].contains(&one.by.as_str()), "{one:?}");
+            assert!(["servers", "all"].contains(&one.scope.as_str()), "{one:?}");
+            assert!(one.by != "us" || one.scope == "servers", "{one:?}");
+        }
+    }
+
+    #[test]
+    fn the_best_known_result_of_a_node_is_the_measured_one() {
+        let best = best_known();
+        let of = |name: &str| {
+            best.iter().find(|one| one.name == name).map(|one| (one.by.as_str(), one.engine.as_str()))
+        };
+        assert_eq!(of("teivah (3e)"), Some(("us", "maelstrom")));
+        assert_eq!(of("teivah (3d)"), Some(("us", "embedded")));
+        assert_eq!(of("tirasundaraa"), Some(("author", "maelstrom")));
+        let mut names: Vec<&str> = best.iter().map(|one| one.name.as_str()).collect();
+        names.dedup();
+        assert_eq!(names.len(), best.len());
+    }
+
+    /// The README compares the bundled node with the others that need the fewest messages within some limits.
+    #[test]
+    fn the_readme_names_the_lowest_results() {
+        let readme = include_str!("../../../../../README.md");
+        for (limits, median, max) in [
+            ("| median < 400 ms, max < 600 ms (3d) |", 400.0, 600.0),
+            ("| median < 1 s, max < 2 s (3e) |", 1_000.0, 2_000.0),
+            ("| median ≤ 100 ms, max ≤ 110 ms |", 100.5, 110.5),
+        ] {
+            let mut others = best_known();
+            others.retain(|one| one.median_ms < median && one.max_ms < max);
+            let lowest = others.iter().map(|one| one.msgs_per_op).fold(f64::INFINITY, f64::min);
+            let row = readme.lines().find(|line| line.starts_with(limits)).expect(limits);
+            let shown = row.split('|').nth(2).map(str::trim);
+            assert_eq!(shown, Some(&*format!("{lowest:.2} msgs/op")), "{limits}");
+        }
+    }
+}

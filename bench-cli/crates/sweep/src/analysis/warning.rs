@@ -1,0 +1,433 @@
+//! What a reader should know before using a sweep's figures. Every output prints the same warnings: the
+//! terminal, `summary.md`, `report.html`, `confirm.md` and `parity.txt`.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use bench_test::options::durations::milliseconds;
+use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_harness::plural::{count, were};
+
+use super::fit::Fit;
+use super::series::Series;
+use crate::record::{Quantile, RunRecord};
+use crate::spec::{Node, Parameter};
+use crate::stats::least_squares::FitError;
+use crate::stats::median::Spread;
+
+/// One warning, in words.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Warning {
+    /// What it is about.
+    pub subject: Subject,
+    text: String,
+}
+
+/// What a warning is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// Runs lost nearly all values, most likely because of their batch timeouts.
+    Loss,
+    /// Latencies are wrong, or do not depend on the batch timeout.
+    Latency,
+    /// A series has no line, or one that does not fit.
+    Fit,
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl Warning {
+    /// Every warning about some series: wrong units, clocks and late runs first, then the fits of each
+    /// series, then missing fits.
+    pub fn on(series: &[Series<'_>]) -> Vec<Warning> {
+        let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
+        warnings.extend(series.iter().filter_map(Warning::unit));
+        warnings.extend(Warning::timing(series));
+        let mut missing = Vec::new();
+        for series in series {
+            let name = &series.name;
+            if let Some(flat) = Warning::flat(series) {
+                warnings.push(flat);
+                continue;
+            }
+            for quantile in Quantile::ALL {
+                let (fits, text) = match Fit::of(series, quantile) {
+                    Ok(fit) => (
+                        &mut warnings,
+                        misfit(&fit).map(|text| format!("{name}, {}: {text}", quantile.name())),
+                    ),
+                    Err(reason) => (&mut missing, Some(format!("no line for {name}: {reason}"))),
+                };
+                fits.extend(text.map(|text| Warning { subject: Subject::Fit, text }));
+            }
+        }
+        // Quantiles mostly lack a line for the same reason.
+        missing.dedup();
+        warnings.extend(missing);
+        warnings
+    }
+
+    /// The warning that runs which should confirm a sweep are of another build of its node.
+    pub fn another_build() -> Warning {
+        let text =
+            "the node has changed since the sweep, so the predictions are for another build".to_owned();
+        Warning { subject: Subject::Latency, text }
+    }
+
+    /// The warning that a node does not seem to know its batch timeout.
+    pub fn flat(series: &Series<'_>) -> Option<Warning> {
+        is_flat(series).then(|| {
+            let text = format!(
+                "{}: latency does not depend on the batch timeout: does the node read {BATCH_TIMEOUT_VARIABLE}? This \
+                 environment variable has it in milliseconds; in Python: timeout = \
+                 int(os.environ[\"{BATCH_TIMEOUT_VARIABLE}\"]) / 1000",
+                series.name
+            );
+            Warning { subject: Subject::Latency, text }
+        })
+    }
+
+    /// The warning that these runs of a series lost nearly all values, if there are so many.
+    fn loss(series: &Series<'_>, is_such: fn(&RunRecord) -> bool, share: f64, why: &str) -> Option<Warning> {
+        let lost = series.records.iter().filter(|record| lost_nearly_all(record) && is_such(record)).count();
+        let runs = series.records.len();
+        (lost as f64 > share * runs as f64).then(|| {
+            let runs = count(runs, "run");
+            let text = format!("{}: nearly all values were lost in {lost} of {runs}{why}", series.name);
+            Warning { subject: Subject::Loss, text }
+        })
+    }
+
+    /// Whether runs lost nearly all values because their batch timeouts are longer than they are.
+    fn long_timeout(series: &Series<'_>) -> Option<Warning> {
+        let why = " because the batch timeout is not shorter than the run. Use shorter timeouts (a number without \
+                   a unit is milliseconds) or a longer --time-limit";
+        Warning::loss(series, waits_for_ever, 0.0, why)
+    }
+
+    /// Whether the node of a series seems to take milliseconds for seconds: then it sends no batch before the
+    /// run has ended, and nearly all values stay where they are.
+    fn unit(series: &Series<'_>) -> Option<Warning> {
+        let why = ". Does the node take its batch timeout in seconds? It was given milliseconds; \
+                   {batch_timeout_s} in --node-args or --node-env gives it seconds";
+        Warning::loss(series, may_take_seconds, 0.5, why)
+    }
+
+    /// The warnings of [`Warning::fallbacks`] and [`Warning::lateness`].
+    pub fn timing(series: &[Series<'_>]) -> Vec<Warning> {
+        [Warning::fallbacks(series), Warning::lateness(series)].concat()
+    }
+
+    /// The series with runs that were to be simulated, and ran in real time.
+    pub fn fallbacks(series: &[Series<'_>]) -> Vec<Warning> {
+        series.iter().filter_map(Warning::fallback).collect()
+    }
+
+    fn fallback(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
+        let real = records.iter().filter(|record| record.fell_back()).count();
+        (real > 0).then(|| {
+            let mixed = if real < records.len() { ", so the series mixes two clocks" } else { "" };
+            let text = format!(
+                "{name}: {real} of {} fell back to real time{mixed}. No seed repeats such a run; the column clock marks \
+                 it. With --engine embedded, all runs are in real time",
+                count(records.len(), "run")
+            );
+            Warning { subject: Subject::Latency, text }
+        })
+    }
+
+    /// The series in which machines delivered messages too late, so that latencies read too high.
+    pub fn lateness(series: &[Series<'_>]) -> Vec<Warning> {
+        series.iter().filter_map(Warning::late).collect()
+    }
+
+    fn late(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
+        let late: Vec<_> = records.iter().filter(|record| record.measured.late == Some(true)).collect();
+        if late.is_empty() {
+            return None;
+        }
+        let hosts = late_hosts(records);
+        let (late_runs, runs) = (late.len(), count(records.len(), "run"));
+        let (busy, were) = (named(&hosts), were(hosts.len().max(1)));
+        let worst = late.iter().filter_map(|record| record.measured.timer_p99).max();
+        let worst = worst.map(|worst| format!(" (p99 up to {:.1} ms late)", milliseconds(worst)));
+        let text = format!(
+            "{name}: in {late_runs} of {runs} {busy} {were} too busy to deliver messages in time{}, so latencies \
+             read too high; end other programs, or lower --jobs",
+            worst.unwrap_or_default()
+        );
+        Some(Warning { subject: Subject::Latency, text })
+    }
+}
+
+/// How measured latencies contradict their line, if they do.
+fn misfit(fit: &Fit) -> Option<String> {
+    let Some(test) = fit.lack_of_fit.filter(|test| !test.accepts()) else {
+        return fit.robust_disagrees().then(|| {
+            format!(
+                "the robust line (Theil–Sen: k = {:.3}, b = {:.0} ms) is outside the intervals of least squares; look \
+                 for outliers or a bend",
+                fit.robust.slope, fit.robust.intercept
+            )
+        });
+    };
+    let linear = fit.linear.as_ref().map(|(range, line)| {
+        let (start, end, k, b) = (range.start(), range.end(), line.slope, line.intercept);
+        format!("linear from {start} to {end} ms, with k = {k:.3} and b = {b:.0} ms")
+    });
+    let linear = linear.unwrap_or_else(|| "no three neighbouring timeouts are on a line either".to_owned());
+    let p = if test.p < 0.001 { "p < 0.001".to_owned() } else { format!("p = {:.3}", test.p) };
+    Some(format!("not linear over all timeouts (lack of fit: F = {:.1}, {p}); {linear}", test.f))
+}
+
+/// The machines with late runs and how many, most first. Empty if one machine made all runs.
+fn late_hosts(records: &[&RunRecord]) -> Vec<(String, usize)> {
+    let mut late: BTreeMap<&str, usize> = BTreeMap::new();
+    for record in records {
+        *late.entry(&record.measured.host).or_default() += usize::from(record.measured.late == Some(true));
+    }
+    if late.len() == 1 {
+        return Vec::new();
+    }
+    let mut hosts: Vec<(String, usize)> =
+        late.into_iter().filter(|(_, late)| *late > 0).map(|(host, late)| (host.to_owned(), late)).collect();
+    hosts.sort_by_key(|(_, late)| Reverse(*late));
+    hosts
+}
+
+/// Machines in words, at most three by name: `sim2 (6 runs) and sim1 (1 run)`.
+fn named(hosts: &[(String, usize)]) -> String {
+    const SHOWN: usize = 3;
+    let mut names: Vec<String> =
+        hosts.iter().take(SHOWN).map(|(host, late)| format!("{host} ({})", count(*late, "run"))).collect();
+    if hosts.len() > SHOWN {
+        names.push(count(hosts.len() - SHOWN, "other host"));
+    }
+    match names.split_last() {
+        Some((last, [])) => last.clone(),
+        Some((last, first)) => format!("{} and {last}", first.join(", ")),
+        None => "this machine".to_owned(),
+    }
+}
+
+/// Whether no latency of a program depends on its batch timeout. The median shows it; the slowest values
+/// scatter too much in a few runs, but must not say otherwise.
+fn is_flat(series: &Series<'_>) -> bool {
+    let is_program = |record: &&RunRecord| matches!(record.run.node, Node::Program(_));
+    series.axis == Parameter::BatchTimeout
+        && series.records.iter().all(is_program)
+        && !batches_behind_its_replies(series)
+        && Quantile::ALL.into_iter().all(|quantile| match Fit::of(series, quantile) {
+            Ok(fit) if quantile == Quantile::P50 => fit.is_flat(),
+            Ok(fit) => fit.may_be_flat(),
+            Err(reason) => reason == FitError::OneY,
+        })
+}
+
+/// Whether the batch timeout shows in messages, and need not in latencies: a counter, say, answers at once
+/// and tells other nodes later.
+fn batches_behind_its_replies(series: &Series<'_>) -> bool {
+    /// The messages of repetitions differ by less than this factor.
+    const SCATTER: f64 = 1.2;
+    let messages = Spread::of(series.by_x().iter().filter_map(|point| Some(point.msgs_per_op?.median)));
+    !series.records.iter().any(|record| record.settings().workload.has_stable_latencies())
+        && messages.is_some_and(|messages| messages.max > SCATTER * messages.min)
+}
+
+/// Whether so few values reached all nodes that single late ones are not the reason, and nodes sent each
+/// other next to nothing.
+fn lost_nearly_all(record: &RunRecord) -> bool {
+    const NEARLY_ALL: f64 = 0.9;
+    const NEXT_TO_NOTHING: f64 = 0.5;
+    if record.is_ok() || record.msgs_per_op().is_some_and(|messages| messages > NEXT_TO_NOTHING) {
+        return false;
+    }
+    record.figures().is_some_and(|figures| {
+        let lost = figures.lost_count + figures.never_read_count;
+        let slow = figures.stable.is_some_and(|stable| stable.p50 >= record.settings().recovery);
+        slow || lost as f64 >= NEARLY_ALL * figures.attempt_count as f64
+    })
+}
+
+/// Whether the node batches for longer than the run.
+fn waits_for_ever(record: &RunRecord) -> bool {
+    record.run.batch_timeout.is_some_and(|timeout| timeout >= record.settings().time_limit)
+}
+
+/// Whether a program that takes the number of milliseconds for seconds would batch for longer than the run.
+/// One that is given seconds does not.
+fn may_take_seconds(record: &RunRecord) -> bool {
+    let Some(timeout) = record.run.batch_timeout else { return false };
+    let seconds = timeout.as_secs_f64().to_string();
+    let given = record.run.args.iter().chain(record.run.env.iter().map(|(_, value)| value));
+    let is_number = |c: char| c.is_ascii_digit() || c == '.';
+    let is_given_seconds =
+        given.into_iter().any(|word| word.split(|c| !is_number(c)).any(|number| number == seconds));
+    matches!(record.run.node, Node::Program(_))
+        && !is_given_seconds
+        && timeout < record.settings().time_limit
+        && timeout * 1000 >= record.settings().time_limit
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::examples::{late, of_program, with_max, example};
+    use crate::record::Status;
+
+    fn said(records: &[RunRecord]) -> Vec<String> {
+        Warning::on(&Series::group(records)).iter().map(Warning::to_string).collect()
+    }
+
+    /// Three runs at each timeout whose maxima scatter about `latency`.
+    fn swept(latency: impl Fn(u64) -> u64) -> Vec<RunRecord> {
+        [50, 100, 200, 400, 600, 800]
+            .into_iter()
+            .flat_map(|timeout| [0, 5, 11].map(|noise| with_max(timeout, 1, latency(timeout) + noise)))
+            .collect()
+    }
+
+    #[test]
+    fn a_straight_line_needs_no_warning() {
+        assert_eq!(said(&swept(|timeout| timeout + 200)), Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_bend_is_reported_with_the_straight_range() {
+        let warnings = said(&swept(|timeout| if timeout < 600 { timeout + 200 } else { 3 * timeout }));
+        assert!(warnings[0].contains("linear from 50 to 400 ms, with k = 1.0"), "{warnings:?}");
+        assert!(warnings[0].starts_with("hub, max: ") && warnings[0].contains("p < 0.001"), "{warnings:?}");
+    }
+
+    #[test]
+    fn a_program_that_ignores_its_timeout_is_told_once_how_to_read_it() {
+        let of_program = |record: RunRecord| {
+            record.with(|record| {
+                record.run.strategy = None;
+                record.run.node = Node::Program("node.py".into());
+            })
+        };
+        // Every quantile scatters alike.
+        let shifted = |slope: f64| -> Vec<RunRecord> {
+            let base = swept(|_| 0);
+            let shift = |record: RunRecord| {
+                let noise = record.latency(Quantile::Max).unwrap();
+                let timeout = record.run.batch_timeout.unwrap();
+                of_program(record).with(|record| {
+                    let stable = record.stable_mut();
+                    let latency = Duration::from_millis(300) + noise + timeout.mul_f64(slope);
+                    (stable.p50, stable.p95, stable.p99, stable.max) = (latency, latency, latency, latency);
+                })
+            };
+            base.into_iter().map(shift).collect()
+        };
+        let warnings = said(&shifted(0.0));
+        assert_eq!(warnings.len(), 1, "{warnings:?}");
+        assert!(warnings[0].contains("int(os.environ[\"BATCH_TIMEOUT_MS\"]) / 1000"), "{warnings:?}");
+        assert!(!said(&shifted(0.5)).iter().any(|warning| warning.contains("does not depend")));
+        // In three runs the slowest value proves nothing, as a first sweep has it.
+        let measured = [(50, 190, 404), (200, 188, 448), (400, 186, 423)].map(|(timeout, median, max)| {
+            of_program(example(timeout, 1)).with(|record| {
+                let stable = record.stable_mut();
+                let [median, max] = [median, max].map(Duration::from_millis);
+                (stable.p50, stable.p95, stable.p99, stable.max) = (median, max, max, max);
+            })
+        });
+        assert!(said(&measured)[0].contains("does not depend"), "{:?}", said(&measured));
+        let mut disturbed = shifted(0.0);
+        disturbed[17].stable_mut().p50 *= 3;
+        assert!(said(&disturbed)[0].contains("does not depend"), "{:?}", said(&disturbed));
+        // Noise that hides a slope proves nothing.
+        let few: Vec<RunRecord> =
+            shifted(0.0).into_iter().filter(|record| record.batch_timeout_ms() < Some(101)).collect();
+        assert!(!said(&few[..4]).iter().any(|warning| warning.contains("does not depend")));
+    }
+
+    #[test]
+    fn a_timeout_in_another_unit_is_suspected_where_nearly_all_is_lost() {
+        let lost = |timeout, count| {
+            of_program("node.py", timeout).with(|record| {
+                record.measured.status = Status::Invalid;
+                record.figures_mut().lost_count = count;
+                record.figures_mut().msgs_per_op = Some(0.1);
+            })
+        };
+        let warning = "node: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
+        let warnings = said(&[lost(50, 990), lost(100, 1000)]);
+        assert!(
+            warnings[0].starts_with(warning) && warnings[0].contains("{batch_timeout_s}"),
+            "{warnings:?}"
+        );
+        // Whatever the node is, it sends nothing in time.
+        let long = lost(20_000, 1000);
+        let bundled = long.clone().with(|record| record.run.node = Node::Bundled);
+        for record in [long, bundled] {
+            let warnings = said(&[record]);
+            assert!(warnings[0].contains("lost in 1 of 1 run because the batch timeout"), "{warnings:?}");
+        }
+        // Other losses, a node that sends values to a part of the others, a timeout that would be short in
+        // seconds, and this repository's node.
+        let to_some = lost(50, 1000).with(|record| record.figures_mut().msgs_per_op = Some(2.0));
+        let none = [lost(50, 500), lost(10, 1000)];
+        let own = lost(50, 1000).with(|record| record.run.node = Node::Bundled);
+        let seconds = lost(50, 1000).with(|record| record.run.args = vec!["--flush=0.05".to_owned()]);
+        for records in [&none[..1], &none[1..], &[to_some], &[own], &[seconds]] {
+            assert!(!said(records).iter().any(|one| one.contains("unit") || one.contains("seconds?")));
+        }
+    }
+
+    #[test]
+    fn of_several_hosts_the_late_ones_are_named() {
+        let on = |host: &str, record: RunRecord| record.with(|record| record.measured.host = host.to_owned());
+        let of = |records: &[RunRecord]| said(records).swap_remove(0);
+        let mut records =
+            vec![on("fast", example(100, 1)), on("slow", late(100, 2)), on("slow", late(100, 3))];
+        assert!(
+            of(&records).starts_with("hub: in 2 of 3 runs slow (2 runs) was too busy"),
+            "{}",
+            of(&records)
+        );
+        for (repetition, host) in (4..).zip(["a", "b", "c"]) {
+            records.push(on(host, late(100, repetition)));
+        }
+        let all = "hub: in 5 of 6 runs slow (2 runs), a (1 run), b (1 run) and 1 other host were too busy";
+        assert!(of(&records).starts_with(all), "{}", of(&records));
+    }
+
+    #[test]
+    fn late_runs_come_first_and_each_reason_for_no_line_once() {
+        let warnings = said(&[example(100, 1), late(100, 2)]);
+        assert_eq!(
+            warnings,
+            [
+                "hub: in 1 of 2 runs this machine was too busy to deliver messages in time (p99 up to 5.0 ms late), so \
+                 latencies read too high; end other programs, or lower --jobs",
+                "no line for hub: a fit needs at least 3 usable runs; there are 2",
+            ]
+        );
+    }
+
+    #[test]
+    fn a_counter_shows_its_batch_timeout_in_messages_alone() {
+        let is_warned = |messages: [f64; 3]| {
+            let run = |(timeout, messages): (u64, f64)| {
+                of_program("counter.py", timeout).with(|record| {
+                    record.run.settings.workload = "pn-counter".parse().unwrap();
+                    record.figures_mut().msgs_per_op = Some(messages);
+                    record.figures_mut().operation_latencies = example(100, 1).figures().unwrap().stable;
+                })
+            };
+            let records: Vec<RunRecord> = [100, 200, 400].into_iter().zip(messages).map(run).collect();
+            Warning::flat(&Series::group(&records)[0]).is_some()
+        };
+        assert!(is_warned([8.0, 8.1, 7.9]));
+        assert!(!is_warned([8.0, 4.0, 2.0]));
+    }
+}

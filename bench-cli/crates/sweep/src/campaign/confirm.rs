@@ -1,0 +1,81 @@
+//! The configurations that a sweep recommends, and the sweep that runs them again.
+
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use bench_test::options::usage::UsageError;
+use bench_harness::plural::{are, count};
+
+use super::sweep::Recorded;
+use super::sweep::origin::Origin;
+use crate::analysis::advice::BestConfiguration;
+use crate::analysis::{Advice, Series};
+use crate::spec::{Limits, RunSpec, SweepSpec};
+
+/// What a sweep recommends for each of some limits: the configurations with the fewest messages and with the
+/// lowest latency.
+///
+/// # Errors
+/// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
+pub fn recommended(sweep: &Recorded, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
+    let (series, csv) = (Series::group(&sweep.records), sweep.csv.display());
+    ensure!(
+        series.iter().all(|one| one.settings == series[0].settings),
+        "{csv} has several combinations of settings, each with its own recommendation; confirm a sweep of one combination"
+    );
+    ensure!(
+        !limits.is_empty(),
+        UsageError::new("set limits: --limit 3d, or your own, such as --max-latency 500ms")
+    );
+    let of_limits = limits.iter().flat_map(|limits| Advice::on(&series, *limits).recommended());
+    let recommended: Vec<BestConfiguration> = of_limits.collect();
+    ensure!(
+        !recommended.is_empty(),
+        "nothing in {csv} reliably meets the limits; bench-cli plot {csv} says what to measure next"
+    );
+    Ok(recommended)
+}
+
+/// The sweep over the recommended values: every strategy at every timeout.
+///
+/// # Errors
+/// If the sweep has no description, and its records do not say what arguments the node has at other timeouts.
+pub fn sweep_of(sweep: &Recorded, recommended: &[BestConfiguration]) -> anyhow::Result<SweepSpec> {
+    let series = Series::group(&sweep.records);
+    let records = recommended.iter().flat_map(|best| best.assessed.runs(&series));
+    let runs: Vec<&RunSpec> = records.map(|record| &record.run).collect();
+    SweepSpec::like(sweep.spec.as_ref(), &runs).with_context(|| {
+        format!(
+            "{} has no sweep.toml next to it, and its records do not say what arguments the node has at other batch timeouts",
+            sweep.csv.display()
+        )
+    })
+}
+
+/// Whether the runs in `directory` are known to be of another build of the user's node than the sweep's.
+///
+/// # Errors
+/// If the files that say so cannot be read.
+pub fn is_another_build(sweep: &Recorded, directory: &Path) -> anyhow::Result<bool> {
+    let origins = Origin::read(&sweep.csv.with_file_name(""))?.zip(Origin::read(directory)?);
+    Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(false)))
+}
+
+/// Refuses to count runs that are older than the sweep: they confirmed an earlier one.
+///
+/// # Errors
+/// If there are such runs.
+pub fn refuse_older_runs(sweep: &Recorded, confirming: &Recorded) -> anyhow::Result<()> {
+    let newest = sweep.records.iter().filter_map(|record| record.measured.started_at).max();
+    let older = confirming.records.iter().filter(|record| record.measured.started_at < newest).count();
+    ensure!(
+        older == 0,
+        "{} in {} {} older than the newest of {}, so the sweep there confirms an earlier one; --force replaces it, \
+         --out takes another folder",
+        count(older, "run"),
+        confirming.csv.display(),
+        are(older),
+        sweep.csv.display()
+    );
+    Ok(())
+}

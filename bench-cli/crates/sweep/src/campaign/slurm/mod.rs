@@ -1,0 +1,233 @@
+//! A sweep on a Slurm cluster: an array of jobs executes its shards, another job merges them.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | [`client`] | calls `sbatch`, `squeue` and `scancel` |
+//! | [`script`] | the batch scripts |
+//! | [`job`] | which jobs execute a sweep, and where its files are |
+//! | `rows` | the rows of all shards, as they come |
+//!
+//! The jobs need nothing of the process that submitted them: it may detach, and attach again.
+
+pub mod client;
+pub mod job;
+mod rows;
+pub mod script;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, bail, ensure};
+use bench_harness::plural::count;
+
+use self::client::{SlurmError, Task};
+pub use self::job::{SlurmJobs, SlurmPaths};
+use self::rows::ShardRows;
+use self::script::Scripts;
+use super::sweep::folder::replace_file;
+use super::sweep::origin::Origin;
+use super::sweep;
+use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs, folder};
+use crate::engine::Engine;
+use crate::spec::shard::Shard;
+use crate::spec::{Names, SweepSpec};
+use crate::supervise::stop::Stop;
+
+/// How long rows are not looked for after the last look, and how much longer for each shard.
+const ROWS_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_millis(20));
+/// The same for the queue, whose controller serves all users of the cluster.
+const QUEUE_PAUSE: (Duration, Duration) = (Duration::from_secs(4), Duration::from_millis(20));
+
+/// The jobs that are executing the sweep in `folder` now.
+///
+/// # Errors
+/// If Slurm does not say.
+pub fn active_jobs(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
+    let Some(jobs) = SlurmJobs::read(folder)? else { return Ok(None) };
+    let tasks = jobs.tasks()?;
+    Ok(tasks.iter().any(|task| !task.is_over()).then_some(jobs))
+}
+
+/// A sweep on a cluster, of which rows may be there.
+#[derive(Debug)]
+pub struct ClusterSweep<'a> {
+    folder: &'a Path,
+    spec: &'a SweepSpec,
+    /// How many shards it has.
+    pub shards: u32,
+    rows: ShardRows,
+    /// How many rows the shards have.
+    pub known: usize,
+    /// The shards with runs that are still to be executed, and how many those are.
+    pub remaining: Vec<(Shard, usize)>,
+}
+
+impl<'a> ClusterSweep<'a> {
+    /// Looks at what is in `folder`, which is absolute. Of a sweep that is to be replaced, no row counts.
+    ///
+    /// # Errors
+    /// If the sweep there is kept, and was made otherwise or has another number of shards; or there are more
+    /// shards than runs.
+    pub fn open(
+        folder: &'a Path,
+        spec: &'a SweepSpec,
+        shards: u32,
+        existing: Existing,
+    ) -> anyhow::Result<ClusterSweep<'a>> {
+        let runs = spec.run_count();
+        let has = count(runs, "run");
+        ensure!(
+            shards as usize <= runs,
+            "the sweep has {has}, too few for {shards} shards; give --shards {runs} or fewer"
+        );
+        let mut rows = ShardRows::new(folder, shards);
+        let records = match existing {
+            Existing::Replace => Vec::new(),
+            Existing::Resume | Existing::RetryFailed => {
+                refuse_others(folder, shards)?;
+                rows.new_rows()
+            }
+        };
+        let mut remaining = Vec::new();
+        let done = ended_runs(&records, existing == Existing::RetryFailed);
+        for (shard, runs) in spec.shards(shards)? {
+            let left = runs.iter().filter(|run| !done.contains_key(&run.identity())).count();
+            if left > 0 {
+                remaining.push((shard, left));
+            }
+        }
+        Ok(ClusterSweep { folder, spec, shards, rows, known: records.len(), remaining })
+    }
+
+    /// Submits what remains: an array, and a job that merges after it.
+    ///
+    /// # Errors
+    /// If Slurm refuses, or a file cannot be written. No job is left then.
+    pub fn submit(&self, scripts: &Scripts) -> anyhow::Result<SlurmJobs> {
+        let layout = SlurmPaths(self.folder);
+        fs::create_dir_all(layout.slurm())
+            .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
+        folder::write_spec(self.folder, self.spec, true)?;
+        replace_file(&layout.array_script(), &scripts.array(&self.numbers()))?;
+        replace_file(&layout.merge_script(), &scripts.merge())?;
+        let array = client::submit(&layout.array_script(), None).map_err(|error| explain(error, &layout))?;
+        let merge = client::submit(&layout.merge_script(), Some(&array))
+            .map_err(|error| explain(error, &layout))
+            .inspect_err(|_| client::cancel(&array))?;
+        let cluster = array.cluster.clone();
+        let jobs = SlurmJobs { shards: self.shards, array: array.job, merge: merge.job, cluster };
+        jobs.write(self.folder).inspect_err(|_| [&merge, &array].into_iter().for_each(client::cancel))?;
+        Ok(jobs)
+    }
+
+    /// The numbers of the shards that are to be executed.
+    pub fn numbers(&self) -> Vec<u32> {
+        self.remaining.iter().map(|(shard, _)| shard.index()).collect()
+    }
+
+    /// Follows the jobs until they are over or the user has seen enough. Returns whether they are over.
+    ///
+    /// # Errors
+    /// If the observer fails.
+    pub fn follow(
+        &mut self,
+        jobs: &SlurmJobs,
+        options: &Options,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<bool> {
+        let engine = Engine::new(self.spec.engine, &options.programs)?;
+        let each = options.jobs_of(&engine, &self.spec.node).most;
+        let tasks = NonZeroUsize::new(self.remaining.len()).unwrap_or(NonZeroUsize::MIN);
+        let runs = self.remaining.iter().map(|(_, left)| left).sum();
+        observer.on(Event::Planned(&Plan {
+            directory: self.folder,
+            runs,
+            done: self.spec.run_count() - runs,
+            jobs: sweep::Jobs::fixed(each.saturating_mul(tasks)),
+            expected: sweep::expected_duration(&engine, &self.spec.runs()?),
+            replaced: false,
+        }))?;
+        let names = Names::among(&self.spec.outline()?);
+        let mut states = String::new();
+        let (mut rows_at, mut queue_at) = (Instant::now(), Instant::now());
+        let mut answered = true;
+        let mut is_over = false;
+        while !is_over && options.stop.current() == Stop::No {
+            let now = Instant::now();
+            if now >= queue_at {
+                match jobs.tasks() {
+                    Ok(tasks) => {
+                        answered = true;
+                        is_over = tasks.iter().all(Task::is_over);
+                        let now = count_states(tasks.iter().filter(|task| task.job == jobs.array));
+                        if now != states && !now.is_empty() {
+                            let logs = SlurmPaths(self.folder).slurm();
+                            observer
+                                .on(Event::Noted(&format!("tasks: {now}; their logs: {}", logs.display())))?;
+                        }
+                        states = now;
+                    }
+                    Err(error) => {
+                        if answered {
+                            let text = format!("Slurm does not answer ({error:#}); its jobs keep running");
+                            observer.on(Event::Warned(&text))?;
+                        }
+                        answered = false;
+                    }
+                }
+                queue_at = Instant::now() + QUEUE_PAUSE.0 + QUEUE_PAUSE.1 * self.shards;
+            }
+            // A task has written its rows before it ends.
+            if now >= rows_at || is_over {
+                for record in self.rows.new_rows() {
+                    observer.on(Event::Started(self.known, &names.run(&record.run)))?;
+                    observer.on(Event::Completed(self.known, &record))?;
+                    self.known += 1;
+                }
+                rows_at = now + ROWS_PAUSE.0 + ROWS_PAUSE.1 * self.shards;
+            }
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        observer.on(Event::Ended)?;
+        Ok(is_over)
+    }
+}
+
+/// How many tasks are in each state.
+fn count_states<'a>(tasks: impl Iterator<Item = &'a Task>) -> String {
+    let mut counts = BTreeMap::new();
+    tasks.for_each(|task| *counts.entry(task.state.to_lowercase()).or_insert(0) += 1);
+    counts.iter().map(|(state, count)| format!("{count} {state}")).collect::<Vec<_>>().join(", ")
+}
+
+/// Refuses a folder with a sweep that was not divided into so many shards.
+fn refuse_others(folder: &Path, shards: u32) -> anyhow::Result<()> {
+    if folder.join(CSV_FILE).exists() && Origin::read(folder)?.is_none_or(|there| there.is_whole) {
+        bail!("{} has a sweep that was not made in shards; give another --out or --name", folder.display());
+    }
+    if let Some(jobs) = SlurmJobs::read(folder)?.filter(|jobs| jobs.shards != shards) {
+        bail!(
+            "{} is divided into {}; give --shards {}, another --out or --name, or --force to replace it",
+            folder.display(),
+            count(jobs.shards as usize, "shard"),
+            jobs.shards
+        );
+    }
+    Ok(())
+}
+
+/// Slurm's refusal of a script, with what helps.
+fn explain(error: anyhow::Error, layout: &SlurmPaths<'_>) -> anyhow::Error {
+    let remedy = match error.downcast_ref::<SlurmError>() {
+        None => return error,
+        Some(SlurmError { words, .. }) if words.contains("array") => {
+            "give fewer --shards; scontrol show config says how many an array may have (MaxArraySize - 1)"
+                .to_owned()
+        }
+        Some(_) => format!("the script is {}; --sbatch sets its options", layout.array_script().display()),
+    };
+    anyhow::anyhow!("{error}\n{remedy}")
+}

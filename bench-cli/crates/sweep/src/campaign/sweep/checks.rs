@@ -1,0 +1,103 @@
+//! What is looked at before the first run: a fault that would make every run fail.
+
+use anyhow::ensure;
+use bench_test::options::usage::UsageError;
+use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_test::options::list::Choice;
+use bench_harness::settings::Faults;
+use bench_test::options::engine::EngineKind;
+
+use super::{Keep, Options};
+use crate::engine::Engine;
+use crate::preflight;
+use crate::preflight::{Finding, Severity, machine, maelstrom, tools};
+use crate::spec::{Parameter, Node, RunSpec, SweepSpec};
+
+/// Faults that would make every run fail.
+#[derive(Debug, thiserror::Error)]
+#[error("every run would fail:\n{}\n{others}--skip-preflight starts the runs anyway", shown(.faults))]
+pub struct WouldFail {
+    faults: Vec<Finding>,
+    /// What works without them.
+    others: &'static str,
+}
+
+fn shown(findings: &[Finding]) -> String {
+    findings.iter().map(Finding::to_string).collect::<Vec<_>>().join("\n")
+}
+
+/// Refuses what an engine cannot do.
+///
+/// # Errors
+/// If the sweep needs it.
+pub fn refuse_impossible(spec: &SweepSpec) -> anyhow::Result<()> {
+    spec.refuse_idle_settings().map_err(|error| UsageError::caused_by(&error))?;
+    if spec.engine != EngineKind::Simulated || spec.node != Node::Bundled {
+        return Ok(());
+    }
+    ensure!(
+        spec.args.is_empty() && spec.env.is_empty(),
+        UsageError::new(
+            "--engine simulated runs this repository's node in this process, which cannot be given --node-args or \
+             --node-env; use --engine embedded"
+        )
+    );
+    Ok(())
+}
+
+/// A note on a parameter whose list has durations next to words.
+fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
+    let duration = values.iter().find(|choice| {
+        let is_duration = parse_duration(&choice.text, DefaultUnit::Milliseconds).is_ok();
+        choice.value.as_word().is_some() && is_duration
+    })?;
+    let (name, text) = (parameter.name(), &duration.text);
+    Some(Finding {
+        subject: format!("--param {name}"),
+        severity: Severity::Note,
+        text: format!("its list has words, so {text} is a word, too, and {name} cannot be an axis"),
+        remedy: Some(format!("give only durations, if {{{name}_ms}} or an axis is needed")),
+    })
+}
+
+/// Looks at what would make every run fail, before the first one starts. Returns what is only good to know.
+///
+/// # Errors
+/// If something would make every run fail.
+pub(super) async fn check(
+    spec: &SweepSpec,
+    runs: &[RunSpec],
+    engine: &Engine,
+    options: &Options,
+) -> anyhow::Result<Vec<Finding>> {
+    let refused = runs.iter().find_map(|run| run.settings.workload.validate(&run.settings).err());
+    let refused = refused.map(|error| Finding::fault("--concurrency", error.to_string(), "--concurrency 2n"));
+    let mut others = "";
+    let mut findings: Vec<Finding> = refused.into_iter().chain(spec.grid.users().filter_map(mixed)).collect();
+    if spec.engine == EngineKind::Maelstrom {
+        let launcher = options.programs.maelstrom()?;
+        let own = findings.len();
+        findings.extend(tools::check(Some(&launcher)));
+        let kept = if options.keep == Keep::All {
+            runs.len()
+        } else {
+            options.jobs_of(engine, &spec.node).most.get()
+        };
+        let faults = Faults::of(runs.iter().flat_map(|run| run.settings.nemesis.faults.kinds()));
+        findings.extend(maelstrom::lacks(&launcher, faults));
+        if findings[own..].iter().any(Finding::is_fault) {
+            others = "--engine embedded needs neither Maelstrom nor what it calls; ";
+        }
+        findings.push(machine::disk(&options.directory, kept));
+    }
+    if spec.engine.leaves_files(&spec.node)
+        && let Some(run) = runs.first()
+    {
+        let node = options.programs.node_command(run)?;
+        findings.push(preflight::node::check(&node, run.settings.node_count).await);
+    }
+    let (faults, mut notes): (Vec<Finding>, Vec<Finding>) = findings.into_iter().partition(Finding::is_fault);
+    ensure!(faults.is_empty(), WouldFail { faults, others });
+    notes.retain(|finding| finding.severity == Severity::Note);
+    Ok(notes)
+}

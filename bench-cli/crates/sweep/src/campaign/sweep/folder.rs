@@ -1,0 +1,274 @@
+//! A sweep's folder: its description, its records, and a directory for each run.
+
+use std::collections::HashSet;
+use std::{fs, io};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context as _, ensure};
+use serde::de::DeserializeOwned;
+use bench_test::options::engine::EngineKind;
+use bench_harness::plural::count;
+use bench_test::text;
+
+use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
+use crate::record::{RunRecord, csv_file, distribution};
+use crate::record::csv_file::Rows;
+use crate::spec::file::{SPEC_FILE, SpecFile};
+use crate::spec::shard::Shard;
+use crate::spec::SweepSpec;
+
+/// The file of a shard's folder that says which shard it is.
+pub const ORIGIN_FILE: &str = "origin.toml";
+/// The file of a sweep's folder that holds its records.
+pub const CSV_FILE: &str = "sweep.csv";
+/// The folder of a sweep's folder in which each run has its own.
+pub const RUNS_FOLDER: &str = "runs";
+
+/// The folder of a sweep's folder in which each shard has its own.
+pub const SHARDS_FOLDER: &str = "shards";
+
+/// The folder in a sweep's folder that has the copy of the user's node while the sweep is running.
+pub const COPY_FOLDER: &str = "node-copy";
+
+/// The CSV of a sweep that is given by its folder, or by the CSV itself.
+pub fn csv_of(path: &Path) -> PathBuf {
+    if path.is_dir() { path.join(CSV_FILE) } else { path.to_owned() }
+}
+
+/// The folder of a shard of the sweep in `folder`.
+pub fn shard_folder(folder: &Path, shard: Shard) -> PathBuf {
+    folder.join(SHARDS_FOLDER).join(shard.folder_name())
+}
+
+/// A sweep that was made before.
+#[derive(Clone, Debug)]
+pub struct Recorded {
+    /// Its records' file.
+    pub csv: PathBuf,
+    /// Its records, in the order in which the runs ended.
+    pub records: Vec<RunRecord>,
+    /// Its description. A folder of an earlier version has none, and neither has a CSV by itself.
+    pub spec: Option<SweepSpec>,
+    /// The number of a last line that was cut off in the writing; it is not among the records.
+    pub torn_line: Option<usize>,
+    /// How many lines of `latencies.csv` cannot be read.
+    pub unread_latencies: usize,
+}
+
+impl Recorded {
+    /// Reads a sweep, given by its folder or by its CSV.
+    ///
+    /// # Errors
+    /// If the CSV or the description cannot be read.
+    pub fn read(path: &Path) -> anyhow::Result<Recorded> {
+        let mut recorded = Recorded::rows(path)?;
+        let folder = recorded.csv.parent().unwrap_or(Path::new("."));
+        recorded.unread_latencies = add_distributions(&mut recorded.records, folder);
+        Ok(recorded)
+    }
+
+    /// The same without the distributions of latencies, which are twice as long as the CSV.
+    ///
+    /// # Errors
+    /// As [`Recorded::read`].
+    pub fn rows(path: &Path) -> anyhow::Result<Recorded> {
+        let csv = csv_of(path);
+        ensure!(
+            path.exists(),
+            "{} does not exist; name the folder of a sweep or its {CSV_FILE}",
+            path.display()
+        );
+        ensure!(csv.exists(), "{} has no {CSV_FILE}; name the folder of a sweep", path.display());
+        let Rows { mut records, torn_line, .. } = csv_file::read(&csv)?;
+        // A folder has one sweep.csv, but may hold other CSVs, of which sweep.toml says nothing.
+        let spec = match csv.file_name() {
+            Some(name) if name == CSV_FILE => spec_in(csv.parent().unwrap_or(Path::new(".")))?,
+            _ => None,
+        };
+        if let Some(spec) = &spec {
+            label(&mut records, spec);
+        }
+        Ok(Recorded { csv, records, spec, torn_line, unread_latencies: 0 })
+    }
+
+    /// What is odd about its file, in sentences.
+    pub fn warnings(&self) -> Vec<String> {
+        let csv = self.csv.display();
+        let torn = self.torn_line.map(|line| {
+            format!(
+                "line {line} of {csv} is cut off and left out; if it is complete, end it with a line break"
+            )
+        });
+        let mut seen = HashSet::new();
+        // Real Maelstrom takes no seed, so equal settings may have been measured twice.
+        let key = |record: &'_ RunRecord| {
+            (record.run.clone(), record.measured.started_at.filter(|_| record.run.seed.is_none()))
+        };
+        let repeated = self.records.iter().filter(|record| !seen.insert(key(record))).count();
+        let repeated = (repeated > 0).then(|| {
+            format!(
+                "{} of {csv} {} the settings and the seed of an earlier one, and count twice; remove them",
+                count(repeated, "row"),
+                if repeated == 1 { "has" } else { "have" }
+            )
+        });
+        let unread = (self.unread_latencies > 0).then(|| {
+            let file = self.csv.with_file_name(distribution::LATENCIES_FILE);
+            let lines = count(self.unread_latencies, "line");
+            format!("{lines} of {} cannot be read; plots leave their runs out", file.display())
+        });
+        torn.into_iter().chain(repeated).chain(unread).collect()
+    }
+}
+
+/// Refuses to replace a sweep in `folder` if files are in the way that no sweep wrote. `parts` are what will
+/// be removed whole: folders with sweeps of their own, such as shards.
+///
+/// # Errors
+/// If there are some; the message names them.
+pub fn refuse_others_files(folder: &Path, parts: &[PathBuf]) -> anyhow::Result<()> {
+    let mut others = others_files(folder);
+    for part in parts {
+        if ![CSV_FILE, SPEC_FILE, ORIGIN_FILE].iter().any(|name| part.join(name).is_file()) {
+            others.push(part.clone());
+            continue;
+        }
+        others.extend(others_files(part));
+        let is_other = |file: &PathBuf| {
+            // A file that is being replaced has a second form.
+            let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            let name = name.strip_suffix(".new").unwrap_or(&name);
+            let own =
+                [CSV_FILE, SPEC_FILE, ORIGIN_FILE, distribution::LATENCIES_FILE, RUNS_FOLDER, COPY_FOLDER];
+            !own.contains(&name)
+        };
+        others.extend(files_in(part).into_iter().filter(is_other));
+    }
+    others.sort();
+    let shown: Vec<String> = others.iter().take(5).map(|file| format!("\n  {}", file.display())).collect();
+    ensure!(
+        others.is_empty(),
+        "{} in the way that no sweep wrote:{}\nMove {}, or give another --out or --name",
+        if others.len() == 1 { "a file is".to_owned() } else { format!("{} files are", others.len()) },
+        shown.concat(),
+        if others.len() == 1 { "it" } else { "them" }
+    );
+    Ok(())
+}
+
+/// What is in a folder; nothing if it does not exist.
+pub fn files_in(folder: &Path) -> Vec<PathBuf> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+}
+
+/// What is in the way of a sweep in `folder`, although no sweep wrote it.
+fn others_files(folder: &Path) -> Vec<PathBuf> {
+    let mut others: Vec<PathBuf> = Vec::new();
+    for run in files_in(&folder.join(RUNS_FOLDER)) {
+        match fs::metadata(run.join(LOG_FILE)).and_then(|log| log.modified()) {
+            Ok(ended) => others.extend(files_in(&run).into_iter().filter(|file| is_added(file, ended))),
+            Err(_) if files_in(&run).is_empty() && run.is_dir() => {}
+            Err(_) => others.push(run),
+        }
+    }
+    if !folder.join(SPEC_FILE).exists() && !csv_file::may_be_one(&folder.join(CSV_FILE)) {
+        let tables = [CSV_FILE, distribution::LATENCIES_FILE].map(|name| folder.join(name));
+        others.extend(tables.into_iter().filter(|file| file.exists()));
+    }
+    others
+}
+
+/// Whether a file in the folder of a run that ended then was added later. The node may write there, too.
+fn is_added(file: &Path, ended: SystemTime) -> bool {
+    const SLACK: Duration = Duration::from_secs(60);
+    let is_known = file
+        .file_name()
+        .is_some_and(|name| [LOG_FILE, DATA_FOLDER, STORE_FOLDER].iter().any(|own| name == *own));
+    !is_known && file.symlink_metadata().and_then(|file| file.modified()).is_ok_and(|at| at > ended + SLACK)
+}
+
+/// Gives the records the distributions of their latencies that are in the folder, as far as they are. Returns
+/// how many lines cannot be read.
+pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usize {
+    let (mut found, unread) = distribution::read(folder);
+    for record in records.iter_mut().filter(|record| record.is_ok()) {
+        record.measured.distribution = found.remove(&record.run.identity());
+    }
+    unread
+}
+
+/// Calls the records what their sweep's description does: the CSV has no labels.
+pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
+    for record in records {
+        record.run.label = spec.label_of(record.run.strategy);
+    }
+}
+
+/// The engine of the runs that are in a sweep's folder already.
+pub fn engine_in(folder: &Path) -> Option<EngineKind> {
+    let rows = csv_file::read(&folder.join(CSV_FILE)).ok()?;
+    rows.records.first().map(|record| record.run.engine)
+}
+
+/// The description in a sweep's folder. `None` if there is none.
+///
+/// # Errors
+/// If it cannot be read.
+pub fn spec_in(folder: &Path) -> anyhow::Result<Option<SweepSpec>> {
+    let path = folder.join(SPEC_FILE);
+    if !path.exists() {
+        return Ok(None);
+    }
+    // A written description is complete, so it takes nothing from these two.
+    let spec = SpecFile::read(&path)?.resolve(EngineKind::Embedded, 0);
+    spec.map(Some).with_context(|| format!("{} does not describe a sweep", path.display()))
+}
+
+/// Writes a sweep's description. A crash leaves either the old or the new one. `is_whole` says whether the
+/// runs are all of the grid, or were chosen among them.
+///
+/// # Errors
+/// If it cannot be written.
+pub(crate) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole: bool) -> anyhow::Result<()> {
+    let path = folder.join(SPEC_FILE);
+    let heading = if is_whole {
+        format!(
+            "# The values of this sweep. To repeat its runs: bench-cli sweep --spec {SPEC_FILE} --out ANOTHER-FOLDER"
+        )
+    } else {
+        "# The values among which bench-cli tune chose the configurations to run; sweep.csv has the runs."
+            .to_owned()
+    };
+    let text = format!("{heading}\n{}", SpecFile::from(spec).to_toml()?);
+    // A full disk takes no second copy, and a resumed sweep needs none.
+    if fs::read_to_string(&path).is_ok_and(|there| there == text) {
+        return Ok(());
+    }
+    replace_file(&path, &text)
+}
+
+/// What a TOML file holds, if there is one.
+///
+/// # Errors
+/// If it cannot be read.
+pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
+    let text = match text::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        text => text.map_err(anyhow::Error::from),
+    };
+    let read = text.and_then(|text| Ok(toml::from_str(&text)?));
+    read.map(Some).with_context(|| format!("{} cannot be read", path.display()))
+}
+
+/// Writes a file so that a crash, or somebody who reads it meanwhile, finds either the old one or the new
+/// one.
+///
+/// # Errors
+/// If it cannot be written.
+pub fn replace_file(path: &Path, text: &str) -> anyhow::Result<()> {
+    let mut fresh = path.as_os_str().to_owned();
+    fresh.push(".new");
+    let written: io::Result<()> = fs::write(&fresh, text).and_then(|()| fs::rename(&fresh, path));
+    written.with_context(|| format!("cannot write {}", path.display()))
+}

@@ -1,0 +1,148 @@
+//! Keeps the records of a sweep as its runs end.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::Context as _;
+use bench_harness::{checker, history, verdict};
+use bench_test::explain::EXPLANATION_FILE;
+use bench_test::page::RunPage;
+use bench_test::options::engine::ClockKind;
+use bench_harness::settings::{NodeCommand, node_names};
+
+use super::scheduler::{Completed, Events, Job};
+use super::{Event, Observer, Options, VERSION};
+use crate::engine::Finished;
+use crate::engine::child::{LOG_FILE, STORE_FOLDER};
+use crate::record::csv_file::CsvFile;
+use crate::record::distribution::LatencyFile;
+use crate::record::{Measured, Outcome, RunRecord};
+
+/// Writes records, and reports them to the observer.
+pub(super) struct Recorder<'a, O> {
+    pub engine_version: String,
+    pub latencies: Option<LatencyFile>,
+    pub csv: &'a mut CsvFile,
+    pub options: &'a Options,
+    /// How often each run was tried before this sweep.
+    pub tried: Vec<u32>,
+    pub records: Vec<RunRecord>,
+    pub observer: &'a mut O,
+}
+
+impl<O: Observer> Events for Recorder<'_, O> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        self.observer.on(event)
+    }
+
+    fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand> {
+        let current = self.options.kept_node.current(&job.node.bin, Some(index))?;
+        if current.is_news {
+            self.observer.on(Event::Warned(&format!(
+                "warning: {} was changed or removed; the sweep continues with a copy of the program with which it began",
+                job.node.bin.display()
+            )))?;
+        }
+        Ok(NodeCommand { bin: current.program, ..job.node.clone() })
+    }
+
+    fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool {
+        self.options.kept_node.was_one_build(index, is_ok)
+    }
+
+    fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
+        let leaves_files = job.run.engine.leaves_files(&job.run.node);
+        let kept = !leaves_files || self.options.keep.keeps(completed.finished.outcome.status());
+        let mut measured = self.measured(job, completed);
+        measured.attempts += self.tried[index];
+        if leaves_files && kept {
+            let log = job.directory.strip_prefix(&self.options.directory).unwrap_or(&job.directory);
+            measured.log = log.join(LOG_FILE).display().to_string();
+        }
+        let record = RunRecord { run: job.run.clone(), measured };
+        if kept && !record.is_ok() && record.figures().is_some() {
+            explain(&job.directory, &job.name, &record)
+                .unwrap_or_else(|error| log::warn!("run {} has no explanation: {error:#}", job.name));
+        }
+        // Once for a sweep; its summary counts all such runs.
+        if let Some(reason) = &completed.finished.fallback
+            && !self.records.iter().any(RunRecord::fell_back)
+        {
+            let name = &job.name;
+            self.observer.on(Event::Warned(&format!("warning: {name} ran in real time, since {reason}")))?;
+        }
+        // Only a plot needs it, so the sweep continues without it.
+        if let Some(file) = &mut self.latencies
+            && let Err(error) = file.append(std::slice::from_ref(&record))
+        {
+            log::warn!("cannot write the run's latencies: {error}");
+        }
+        if self.tried[index] == 0 {
+            self.csv.append(&record)?;
+        } else {
+            // The record of the earlier failure stays until this one replaces it.
+            let identity = record.run.identity();
+            self.records.retain(|other| other.run.identity() != identity);
+        }
+        self.records.push(record);
+        if self.tried[index] > 0 {
+            self.csv.rewrite(&self.records)?;
+        }
+        if !kept {
+            fs::remove_dir_all(&job.directory)
+                .with_context(|| format!("cannot remove {}", job.directory.display()))?;
+        }
+        self.observer.on(Event::Completed(index, self.records.last().expect("it was just added")))
+    }
+}
+
+impl<O> Recorder<'_, O> {
+    /// The measurements of a run.
+    fn measured(&self, job: &Job, completed: &Completed) -> Measured {
+        let Finished { outcome, timer_p99, distribution, fallback, .. } = &completed.finished;
+        Measured {
+            status: outcome.status(),
+            reason: Outcome::reason(outcome).to_owned(),
+            figures: outcome.figures().cloned(),
+            distribution: distribution.clone(),
+            timer_p99: *timer_p99,
+            late: timer_p99.map(|_| completed.is_late),
+            clock: Some(if fallback.is_some() { ClockKind::Real } else { job.run.engine.clock() }),
+            engine_version: self.engine_version.clone(),
+            host: host(),
+            bench_version: VERSION.to_owned(),
+            started_at: Some(completed.started_at),
+            duration: completed.duration,
+            attempts: completed.attempts,
+            log: String::new(),
+        }
+    }
+}
+
+/// Writes the page that explains the failed run `name` in `directory`, if it has none. `bench-cli test`
+/// writes it itself, but Maelstrom does not.
+///
+/// # Errors
+/// If the run's history cannot be read, or the page not be written.
+fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<()> {
+    let store = directory.join(STORE_FOLDER).join("latest");
+    let page = store.join(EXPLANATION_FILE);
+    if page.exists() {
+        return Ok(());
+    }
+    let settings = record.settings();
+    let text = fs::read_to_string(store.join("history.edn")).context("cannot read its history")?;
+    let mut history = history::file::read_edn_of(&text, settings.workload)?;
+    history.set_nodes(&node_names(settings.node_count), settings.client_count());
+    let report = verdict::check(&history, settings);
+    let title = format!("{name}: {}", record.measured.reason);
+    let (validity, stories) = (report.validity(), &report.workload.stories);
+    let shown = RunPage { title: &title, validity, history: &history, stories, sent: None, problems: "" };
+    fs::write(&page, shown.html()).with_context(|| format!("cannot write {}", page.display()))
+}
+
+/// The name of this machine in its cluster: Slurm's name of the node, else the host name.
+fn host() -> String {
+    let slurm = std::env::var("SLURMD_NODENAME").ok().filter(|name| !name.is_empty());
+    slurm.unwrap_or_else(|| rustix::system::uname().nodename().to_string_lossy().into_owned())
+}

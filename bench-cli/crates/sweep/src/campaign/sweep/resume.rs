@@ -1,0 +1,372 @@
+//! Resuming a sweep: which of its runs are still to be done.
+//!
+//! `sweep.toml` says what was measured, `sweep.csv` which runs have ended. A sweep can be extended, too: more
+//! repetitions or values of parameters are runs that are missing.
+
+use std::collections::{HashMap, HashSet};
+use std::path::Path;
+
+use anyhow::{Context as _, bail, ensure};
+use jiff::Timestamp;
+use bench_test::options::list::Choice;
+
+use super::VERSION;
+use crate::record::RunRecord;
+use crate::record::columns::to_the_second;
+use crate::spec::{Parameter, RunSpec, SweepSpec};
+
+/// What to do about a folder that has another sweep.
+const OTHER_SWEEP: &str = "Give the same settings to resume it, another --out or --name for a sweep of its own, or \
+                           --force to replace it";
+
+/// What is left of a sweep.
+#[derive(Debug)]
+pub(super) struct Remaining {
+    /// The runs to be done, in the plan's order.
+    pub runs: Vec<RunSpec>,
+    /// How often each of them was tried before.
+    pub tried: Vec<u32>,
+    /// The runs of the plan that are done.
+    pub done: usize,
+}
+
+/// The runs that have a record, with it.
+pub(crate) fn recorded(records: &[RunRecord]) -> HashMap<RunSpec, &RunRecord> {
+    records.iter().map(|record| (record.run.identity(), record)).collect()
+}
+
+/// Whether a run is not to be executed again when its sweep is resumed. Failed ones are if `retry_failed`
+/// says so, and always those that the node did not break.
+fn stays(record: &RunRecord, retry_failed: bool) -> bool {
+    record.is_ok() || record.is_result() && !retry_failed
+}
+
+/// The runs that are not to be executed again, with their records.
+pub fn ended_runs(records: &[RunRecord], retry_failed: bool) -> HashMap<RunSpec, &RunRecord> {
+    let mut ended = recorded(records);
+    ended.retain(|_, record| stays(record, retry_failed));
+    ended
+}
+
+/// The runs of `plan` that are still to be executed.
+pub(super) fn remaining(plan: Vec<RunSpec>, records: &[RunRecord], retry_failed: bool) -> Remaining {
+    let (there, done) = (recorded(records), ended_runs(records, retry_failed));
+    let planned = plan.len();
+    let runs: Vec<RunSpec> = plan.into_iter().filter(|run| !done.contains_key(&run.identity())).collect();
+    let tried = |run: &RunSpec| there.get(&run.identity()).map_or(0, |record| record.measured.attempts);
+    Remaining { tried: runs.iter().map(tried).collect(), done: planned - runs.len(), runs }
+}
+
+/// Refuses records of another sweep than `wanted`, in a folder without a description.
+///
+/// # Errors
+/// If they are of another one; the message names what differs.
+pub(crate) fn refuse_other_records(
+    records: &[RunRecord],
+    wanted: &SweepSpec,
+) -> anyhow::Result<()> {
+    let runs = || records.iter().map(|record| &record.run);
+    let Some(first) = runs().next() else { return Ok(()) };
+    let mut there = SweepSpec { engine: first.engine, node: first.node.clone(), ..wanted.clone() };
+    there.grid = there.grid.among(&runs().collect::<Vec<_>>());
+    refuse_other_settings(&there, wanted)?;
+    // Other timeouts, strategies or repetitions are no other sweep, but other arguments are.
+    let mut all = wanted.clone();
+    all.grid.include(&there.grid);
+    all.grid.repetitions =
+        runs().map(|run| run.repetition).max().unwrap_or_default().max(all.grid.repetitions);
+    all.grid.sample = None;
+    let known: HashSet<RunSpec> = all.runs()?.iter().map(RunSpec::identity).collect();
+    if let Some(other) = runs().find(|run| !known.contains(&run.identity())) {
+        let args = other.args_shown();
+        bail!("a run there had the arguments {args:?}, which the node does not get now; {OTHER_SWEEP}");
+    }
+    Ok(())
+}
+
+/// The description of a sweep that resumes `existing` and measures what `wanted` asks for.
+///
+/// # Errors
+/// If `wanted` is another sweep; the message names what differs.
+pub(super) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<SweepSpec> {
+    refuse_other_settings(existing, wanted)?;
+    let mut spec = wanted.clone();
+    for (parameter, values) in &mut spec.grid.axes {
+        for choice in values {
+            // The node is given the text, and `1500ms` should not be another run than `1.5s`.
+            if let Some(same) = existing.grid.values(parameter).iter().find(|same| *same == choice) {
+                choice.text.clone_from(&same.text);
+            }
+        }
+    }
+    // An axis does not change a run.
+    spec.axis = spec.axis.or(existing.axis.clone());
+    Ok(spec)
+}
+
+/// The description of a folder in which `now` follows `before`. It has the values of both and the most
+/// repetitions, so that it repeats all runs there. A sample would become another one, so it stays as it is.
+pub(super) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
+    if before.grid.sample.or(now.grid.sample).is_none() {
+        now.grid.include(&before.grid);
+        now.grid.repetitions = now.grid.repetitions.max(before.grid.repetitions);
+    }
+    now
+}
+
+/// Refuses another sweep. What is no longer asked for of a sweep that may be extended stays where it is.
+fn refuse_other_settings(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
+    let differing = differences(existing, wanted, true);
+    let line = |(name, there, now): &(&str, String, String)| format!("  {name}: {there} there, {now} now\n");
+    let lines: String = differing.iter().map(line).collect();
+    ensure!(lines.is_empty(), "it was measured with other settings:\n{lines}{OTHER_SWEEP}");
+    Ok(())
+}
+
+/// What makes two sweeps different ones: each name with its values in the first and in the second. If the
+/// second `may_extend` the first, the values that were measured must be among those that are wanted; of batch
+/// timeouts, strategies and repetitions fewer may be wanted, too.
+pub(crate) fn differences<'a>(
+    there: &'a SweepSpec,
+    now: &'a SweepSpec,
+    may_extend: bool,
+) -> Vec<(&'a str, String, String)> {
+    let both = |name, of: &dyn Fn(&SweepSpec) -> String| (name, of(there), of(now));
+    let mut all = vec![
+        both("engine", &|spec| spec.engine.to_string()),
+        both("node_bin", &|spec| spec.node.shown()),
+        both("node_args", &|spec| spec.args.to_string()),
+        both("node_env", &|spec| spec.env.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")),
+        both("seed", &|spec| spec.seed.to_string()),
+    ];
+    if !may_extend {
+        all.push(both("repetitions", &|spec| spec.grid.repetitions.to_string()));
+        all.push(both("sample", &|spec| {
+            spec.grid.sample.map_or_else(String::new, |sample| sample.to_string())
+        }));
+    }
+    let shown = |values: &[Choice]| values.iter().map(|one| one.text.as_str()).collect::<Vec<_>>().join(", ");
+    let new = now.grid.axes.iter().filter(|(parameter, _)| there.grid.values(parameter).is_empty());
+    for (parameter, _) in there.grid.axes.iter().chain(new) {
+        let (before, after) = (there.grid.values(parameter), now.grid.values(parameter));
+        let gone: Vec<&Choice> = before.iter().filter(|one| !after.contains(one)).collect();
+        let is_same = match parameter {
+            _ if !may_extend => before == after,
+            Parameter::BatchTimeout => true,
+            Parameter::Strategy => gone.is_empty() || after.iter().all(|one| before.contains(one)),
+            _ => gone.is_empty() && !before.is_empty(),
+        };
+        if !is_same {
+            all.push((parameter.name(), shown(before), shown(after)));
+        }
+    }
+    all.retain(|(_, there, now)| there != now);
+    for (_, there, now) in &mut all {
+        [there, now].into_iter().filter(|text| text.is_empty()).for_each(|text| text.push_str("none"));
+    }
+    all
+}
+
+/// Refuses records of an older build of `program`, the user's node: the rest would be measured with another
+/// one.
+///
+/// Where [`Origin`](super::origin::Origin) does not know the build, it is told by when its file was last
+/// modified. What a script starts is not looked at, nor are records that are to be measured again since they
+/// failed and `retry_failed` says so.
+///
+/// # Errors
+/// If the program was modified after the first of the runs was started, or cannot be looked at.
+pub(crate) fn refuse_rebuilt(
+    program: &Path,
+    records: &[RunRecord],
+    retry_failed: bool,
+) -> anyhow::Result<()> {
+    let Some((first, modified)) = modified_since(program, records, retry_failed)? else { return Ok(()) };
+    bail!(
+        "{} was modified at {}, after the runs there had begun ({}); runs of two builds are not one sweep\nGive \
+         another --out or --name to keep what is there, or --force to start over with the program as it is now",
+        program.display(),
+        to_the_second(modified),
+        to_the_second(first.measured.started_at.unwrap_or_default())
+    )
+}
+
+/// Warns that bench-cli was upgraded since the first of the records, so that the rest of a sweep of its own
+/// node is measured by another version. Nobody should lose a sweep to that.
+///
+/// # Errors
+/// If the program cannot be looked at.
+pub(super) fn upgraded(
+    program: &Path,
+    records: &[RunRecord],
+    retry_failed: bool,
+) -> anyhow::Result<Option<String>> {
+    let Some((first, modified)) = modified_since(program, records, retry_failed)? else { return Ok(None) };
+    let (before, now) = (&first.measured.bench_version, VERSION);
+    let column = if before == now { "started_at" } else { "bench_version" };
+    Ok(Some(format!(
+        "the runs there began at {} with bench-cli {before}, and new ones are made with bench-cli {now} of {}; its node \
+         may behave differently. The column {column} tells them apart, and --force starts over",
+        to_the_second(first.measured.started_at.unwrap_or_default()),
+        to_the_second(modified)
+    )))
+}
+
+/// The first record and when the program was modified, if that was later.
+fn modified_since<'a>(
+    program: &Path,
+    records: &'a [RunRecord],
+    retry_failed: bool,
+) -> anyhow::Result<Option<(&'a RunRecord, Timestamp)>> {
+    let stays = |record: &&RunRecord| stays(record, retry_failed);
+    let began = |record: &&RunRecord| record.measured.started_at;
+    let Some(first) = records.iter().filter(stays).filter(|record| began(record).is_some()).min_by_key(began)
+    else {
+        return Ok(None);
+    };
+    let modified = program.metadata().and_then(|file| file.modified());
+    let modified = modified.with_context(|| format!("cannot look at {}", program.display()))?;
+    let modified = Timestamp::try_from(modified)?;
+    // Records have whole seconds, rounded down.
+    let is_later = Some(modified.as_second()) > began(&first).map(Timestamp::as_second);
+    Ok(is_later.then_some((first, modified)))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, SystemTime};
+
+    use node::StrategyKind;
+    use bench_test::options::engine::EngineKind;
+
+    use super::*;
+    use crate::record::Status;
+    use crate::examples::example;
+
+    fn spec(timeouts: &[u64], repetitions: u32) -> SweepSpec {
+        let timeouts: Vec<Duration> = timeouts.iter().copied().map(Duration::from_millis).collect();
+        let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
+        spec.grid.repetitions = repetitions;
+        spec.seed = 1000;
+        spec
+    }
+
+    fn records(spec: &SweepSpec) -> Vec<RunRecord> {
+        spec.runs().unwrap().into_iter().map(|run| RunRecord { run, ..example(50, 1) }).collect()
+    }
+
+    /// What is left of `spec` once `records` are there.
+    fn left(spec: &SweepSpec, records: &[RunRecord]) -> Vec<(u64, u32)> {
+        let left = remaining(spec.runs().unwrap(), records, false);
+        left.runs.iter().map(|run| (run.batch_timeout_ms().unwrap(), run.repetition)).collect()
+    }
+
+    #[test]
+    fn runs_without_a_record_are_left() {
+        let spec = spec(&[50, 100], 2);
+        let all = records(&spec);
+        let missing = [(100, 1), (50, 2), (100, 2)];
+        assert_eq!(left(&spec, &all[..1]), missing);
+        assert_eq!(left(&spec, &[all[3].clone(), all[0].clone()]), missing[..2]);
+        assert!(left(&spec, &all).is_empty());
+        assert_eq!(left(&spec, &[]).len(), 4);
+    }
+
+    #[test]
+    fn a_sweep_can_be_extended() {
+        let first = spec(&[50, 100], 2);
+        let all = records(&first);
+        let more = extended(&first, &spec(&[50, 75, 100], 2)).unwrap();
+        assert_eq!(left(&more, &all), [(75, 1), (75, 2)]);
+        assert_eq!(left(&extended(&first, &spec(&[50], 3)).unwrap(), &all), [(50, 3)]);
+        assert_eq!(extended(&first, &first).unwrap(), first);
+    }
+
+    #[test]
+    fn failed_runs_are_repeated_only_on_request_and_say_so() {
+        let spec = spec(&[50, 100], 1);
+        let mut all = records(&spec);
+        all[1].measured.status = Status::TimedOut;
+        all[1].measured.attempts = 2;
+        let retry = |retry| remaining(spec.runs().unwrap(), &all, retry);
+        assert_eq!((retry(false).runs.len(), retry(false).done), (0, 2));
+        let again = retry(true);
+        assert_eq!((again.runs, again.tried, again.done), (vec![all[1].run.clone()], vec![2], 1));
+        // What the machine broke says nothing of the node.
+        all[1].measured.status = Status::RunnerFailed;
+        let resumed = remaining(spec.runs().unwrap(), &all, false);
+        assert_eq!((resumed.runs, resumed.tried), (vec![all[1].run.clone()], vec![2]));
+    }
+
+    #[test]
+    fn records_of_an_older_build_are_refused_unless_all_of_them_are_repeated() {
+        let program = tempfile::NamedTempFile::new().unwrap();
+        let first: Timestamp = "2026-01-02T03:04:05Z".parse().unwrap();
+        let at = |seconds: i64, repetition| {
+            let started_at = first + jiff::SignedDuration::from_secs(seconds);
+            example(50, repetition).with(|record| record.measured.started_at = Some(started_at))
+        };
+        let records = [at(20, 2), at(0, 1)];
+        let failed =
+            records.clone().map(|record| record.with(|record| record.measured.status = Status::Crashed));
+        let modified = |millis: i64, records: &[RunRecord], retry_failed| {
+            let time = first + jiff::SignedDuration::from_millis(millis);
+            program.as_file().set_modified(SystemTime::try_from(time).unwrap()).unwrap();
+            refuse_rebuilt(program.path(), records, retry_failed).map_err(|error| error.to_string())
+        };
+        // Built in the second in which the first run was started.
+        assert_eq!(modified(900, &records, false), Ok(()));
+        let error = modified(1000, &records, false).unwrap_err();
+        assert!(
+            error.contains("was modified at 2026-01-02T03:04:06Z, after the runs there had begun"),
+            "{error}"
+        );
+        assert!(error.contains("--force") && error.contains("another --out"), "{error}");
+        assert!(modified(1000, &records, true).is_err());
+        assert!(modified(1000, &failed, false).is_err());
+        assert_eq!(modified(1000, &failed, true), Ok(()));
+        assert_eq!(modified(1000, &[], false), Ok(()));
+        // The bundled node comes with bench-cli, which users upgrade.
+        let said = upgraded(program.path(), &records, false).unwrap().unwrap();
+        assert!(said.contains(&format!("began at {first} with bench-cli {VERSION}, and new ones")), "{said}");
+        assert!(said.contains("The column started_at"), "{said}");
+        let older =
+            records.map(|record| record.with(|record| record.measured.bench_version = "0.0.9".into()));
+        let said = upgraded(program.path(), &older, false).unwrap().unwrap();
+        assert!(said.contains("bench-cli 0.0.9, ") && said.contains("column bench_version"), "{said}");
+        assert_eq!(upgraded(program.path(), &failed, true).unwrap(), None);
+    }
+
+    #[test]
+    fn other_settings_are_refused_by_name() {
+        let there = spec(&[50, 100], 1);
+        let other = |change: &dyn Fn(&mut SweepSpec)| {
+            let mut now = there.clone();
+            change(&mut now);
+            extended(&there, &now).map(|_| ()).map_err(|error| error.to_string())
+        };
+        let set = |name: &'static str, values: &'static str| {
+            move |spec: &mut SweepSpec| spec.grid.give(name, values).unwrap()
+        };
+        assert_eq!(other(&|_| {}), Ok(()));
+        let rate = other(&set("rate", "50")).unwrap_err();
+        assert!(rate.contains("\n  rate: 100 there, 50 now\n"), "{rate}");
+        // More values extend the sweep.
+        assert_eq!(other(&set("rate", "50,100")), Ok(()));
+        let both = other(&|spec| {
+            set("strategy", "tree")(spec);
+            set("availability", "total")(spec);
+        })
+        .unwrap_err();
+        assert!(both.contains("  strategy: hub there, tree now\n"), "{both}");
+        assert!(both.contains("  availability: none there, total now\n"), "{both}");
+        assert_eq!(other(&set("strategy", "tree,hub")), Ok(()));
+        let mut two = there.clone();
+        set("strategy", "tree,hub")(&mut two);
+        assert!(extended(&two, &there).is_ok(), "runs that are no longer asked for stay");
+        let args = other(&|spec| spec.args = "-x".parse().unwrap()).unwrap_err();
+        assert!(args.contains("node_args: none there, -x now"), "{args}");
+        let seed = other(&|spec| spec.seed = 5).unwrap_err();
+        assert!(seed.contains("  seed: 1000 there, 5 now\n"), "{seed}");
+    }
+}

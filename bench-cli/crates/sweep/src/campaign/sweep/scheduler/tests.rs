@@ -1,0 +1,295 @@
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use bench_test::options::engine::EngineKind;
+use node::StrategyKind;
+use tokio::sync::watch;
+
+use super::*;
+use crate::spec::SweepSpec;
+
+/// Takes as many (simulated) milliseconds for a run as its batch timeout says.
+#[derive(Default)]
+struct Mock {
+    running: Mutex<(usize, usize)>,
+    deadlines: Mutex<Vec<Duration>>,
+    tries: AtomicU32,
+}
+
+impl Execute for Mock {
+    fn kind(&self) -> EngineKind {
+        EngineKind::Embedded
+    }
+
+    fn default_deadline(&self, run: &RunSpec) -> Duration {
+        run.settings.time_limit + Duration::from_millis(7)
+    }
+
+    async fn run(
+        &self,
+        request: RunRequest,
+        progress: Progress,
+        mut stop: StopSignal,
+    ) -> Result<Finished, Interrupted> {
+        {
+            let mut running = self.running.lock().unwrap();
+            running.0 += 1;
+            running.1 = running.1.max(running.0);
+        }
+        progress.enter(Phase::Operations);
+        self.deadlines.lock().unwrap().push(request.deadline);
+        let ms = request.run.batch_timeout_ms().unwrap();
+        assert_ne!(ms, 13, "the test's panic");
+        if ms % 10 == 7 {
+            // The directory of a run that is tried again is empty.
+            let tries = self.tries.fetch_add(1, Ordering::Relaxed) + 1;
+            self.running.lock().unwrap().0 -= 1;
+            fs::write(request.directory.join("left"), "").unwrap();
+            assert_eq!(fs::read_dir(&request.directory).unwrap().count(), 1);
+            return Ok(match (ms, tries) {
+                (17, 2) => Outcome::failed(Status::Invalid, "the node's fault"),
+                _ => Outcome::failed(Status::Crashed, "the harness's fault").transient(),
+            }
+            .into());
+        }
+        if ms % 10 == 9 {
+            // As on a machine that takes two runs at a time.
+            tokio::time::sleep(Duration::from_millis(ms)).await;
+            let mut running = self.running.lock().unwrap();
+            let late = Duration::from_millis(if running.0 > 2 || ms == 89 { 50 } else { 0 });
+            running.0 -= 1;
+            let outcome = Outcome::failed(Status::Invalid, "in time or not");
+            return Ok(Finished { timer_p99: Some(late), ..outcome.into() });
+        }
+        let ended = tokio::select! {
+            () = stop.at_least(Stop::Soon) => Err(Interrupted),
+            () = tokio::time::sleep(Duration::from_millis(ms)) => {
+                Ok(Outcome::failed(Status::Invalid, format!("seed {:?}", request.run.seed)).into())
+            }
+        };
+        self.running.lock().unwrap().0 -= 1;
+        ended
+    }
+}
+
+#[derive(Default)]
+struct Log {
+    lines: Vec<String>,
+    attempts: Vec<u32>,
+    late: usize,
+    fail_at: Option<usize>,
+    /// The run during which the node is built again.
+    mixed: Option<usize>,
+    stop_at: Option<(usize, watch::Sender<Stop>)>,
+}
+
+impl Events for Log {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        match event {
+            Event::Started(index, _) => self.lines.push(format!("start {index}")),
+            Event::Entered(_, phase) => assert_eq!(phase, Phase::Operations),
+            Event::Abandoned(index) => self.lines.push(format!("abandon {index}")),
+            Event::Paced(jobs, why) => {
+                assert!(!matches!(why, Pace::Cost(0.1..)), "a mock starts no process");
+                self.lines.push(format!("{jobs} at a time"));
+            }
+            other => panic!("the scheduler reports {other:?}"),
+        }
+        Ok(())
+    }
+
+    fn node(&mut self, _: usize, job: &Job) -> anyhow::Result<NodeCommand> {
+        Ok(job.node.clone())
+    }
+
+    fn is_of_one_build(&mut self, index: usize, _: bool) -> bool {
+        std::mem::take(&mut self.mixed) != Some(index)
+    }
+
+    fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
+        let outcome = &completed.finished.outcome;
+        self.lines.push(format!("end {index} {}", outcome.status()));
+        self.attempts.push(completed.attempts);
+        self.late += usize::from(completed.is_late);
+        if outcome.reason().starts_with("seed") {
+            assert_eq!(outcome.reason(), format!("seed {:?}", job.run.seed));
+        }
+        if let Some((at, sender)) = &self.stop_at
+            && *at == index
+        {
+            sender.send(Stop::Soon).unwrap();
+        }
+        anyhow::ensure!(self.fail_at != Some(index), "the disk is full");
+        Ok(())
+    }
+}
+
+/// A job for each timeout, with its directory in `folder`.
+fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
+    let spec = |&ms| {
+        let timeouts = [Duration::from_millis(ms)];
+        SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts).runs().unwrap().remove(0)
+    };
+    let job = |(index, run): (usize, RunSpec)| Job {
+        node: NodeCommand { bin: "/bin/node".into(), args: Vec::new(), env: Vec::new() },
+        name: index.to_string(),
+        directory: folder.join(index.to_string()),
+        run,
+    };
+    timeouts.iter().map(spec).enumerate().map(job).collect()
+}
+
+struct Bench {
+    mock: Arc<Mock>,
+    log: Log,
+    result: anyhow::Result<Jobs>,
+}
+
+async fn bench(timeouts: &[u64], at_once: usize, log: Log) -> Bench {
+    let jobs = Jobs::fixed(NonZeroUsize::new(at_once).unwrap());
+    bench_with(timeouts, jobs, log).await
+}
+
+async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
+    let folder = tempfile::tempdir().unwrap();
+    let schedule = Schedule { jobs: at_once, start_cost: Duration::ZERO, deadline: None, latest_start: None };
+    let (sender, receiver) = watch::channel(Stop::No);
+    if let Some((_, stop)) = &mut log.stop_at {
+        *stop = sender;
+    }
+    let mock = Arc::new(Mock::default());
+    let result =
+        execute(&mock, &jobs(timeouts, folder.path()), &schedule, StopSignal::new(receiver), &mut log).await;
+    Bench { mock, log, result }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_result_is_handed_on_before_the_next_run_starts() {
+    let bench = bench(&[10, 20, 30], 1, Log::default()).await;
+    bench.result.unwrap();
+    assert_eq!(
+        bench.log.lines,
+        ["start 0", "end 0 invalid", "start 1", "end 1 invalid", "start 2", "end 2 invalid"]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn as_many_run_at_a_time_as_asked_for() {
+    let bench = bench(&[10, 20, 30, 40, 50], 2, Log::default()).await;
+    assert_eq!(bench.mock.running.lock().unwrap().1, 2);
+    assert_eq!(bench.log.lines[..4], ["start 0", "start 1", "end 0 invalid", "start 2"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
+    let two = Jobs { most: NonZeroUsize::new(2).unwrap(), now: None };
+    let bench = bench_with(&[10, 20, 30], two, Log::default()).await;
+    assert_eq!(
+        bench.log.lines[..5],
+        ["start 0", "2 at a time", "end 0 invalid", "start 1", "start 2"],
+        "{:?}",
+        bench.log.lines
+    );
+    let of = |cores, available| affordable(cores, available, NonZeroUsize::new(8).unwrap()).get();
+    // Half of two cores: eight cheap runs, three that take a third of a core each, one that takes all.
+    assert_eq!([of(0.0, 2.0), of(0.1, 2.0), of(0.3, 2.0), of(1.9, 2.0)], [8, 8, 3, 1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn runs_that_others_may_have_disturbed_are_repeated_once_after_all_with_a_quarter_at_a_time() {
+    let eight = Jobs::fixed(NonZeroUsize::new(8).unwrap());
+    let log = bench_with(&[99; 12], eight, Log::default()).await.log;
+    assert_eq!((log.late, log.attempts.len()), (0, 12), "{:?}", log.lines);
+    assert!(log.attempts.iter().all(|attempts| *attempts <= 2));
+    let repeated = log.lines.iter().position(|line| line == "2 at a time").unwrap();
+    let firsts = log.lines[..repeated].iter().filter(|line| line.starts_with("start")).count();
+    assert_eq!(firsts, 12);
+    // One at a time cannot disturb each other.
+    let alone = bench(&[89], 1, Log::default()).await.log;
+    assert_eq!((alone.late, alone.attempts), (1, vec![1]));
+}
+
+#[test]
+fn the_first_run_and_the_last_wave_take_time() {
+    let eight = Jobs::fixed(NonZeroUsize::new(8).unwrap());
+    let waves = |jobs: Jobs, runs| jobs.duration(runs, Duration::from_secs(1)).as_secs();
+    assert_eq!([0, 1, 8, 9, 18].map(|runs| waves(eight, runs)), [0, 1, 1, 2, 3]);
+    let unknown = Jobs { now: None, ..eight };
+    assert_eq!([0, 1, 8, 9, 18].map(|runs| waves(unknown, runs)), [0, 1, 2, 2, 4]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_engine_says_when_a_run_is_given_up_unless_the_user_does() {
+    let bench = bench(&[10], 1, Log::default()).await;
+    let of_engine = bench_harness::settings::Settings::default().time_limit + Duration::from_millis(7);
+    assert_eq!(*bench.mock.deadlines.lock().unwrap(), [of_engine]);
+    let jobs_of_one = Jobs::fixed(NonZeroUsize::MIN);
+    let schedule = Schedule {
+        jobs: jobs_of_one,
+        start_cost: Duration::ZERO,
+        deadline: Some(Duration::from_secs(1)),
+        latest_start: None,
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let job = &jobs(&[10], folder.path())[0];
+    let request = prepare(job, job.node.clone(), &schedule, &Mock::default()).unwrap();
+    assert_eq!(request.deadline, Duration::from_secs(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_panic_costs_one_run() {
+    let bench = bench(&[10, 13, 20], 1, Log::default()).await;
+    bench.result.unwrap();
+    assert_eq!(bench.log.lines[2..4], ["start 1", "end 1 crashed"]);
+    assert_eq!(bench.log.lines[5], "end 2 invalid");
+}
+
+#[tokio::test(start_paused = true)]
+async fn failures_of_the_harness_are_retried_and_those_of_the_node_are_not() {
+    let until_the_node_fails = bench(&[17, 20], 1, Log::default()).await.log;
+    assert_eq!(
+        until_the_node_fails.lines[..5],
+        ["start 0", "abandon 0", "start 1", "end 1 invalid", "start 0"]
+    );
+    assert_eq!(until_the_node_fails.attempts, [1, 2]);
+    let for_ever = bench(&[27], 1, Log::default()).await.log;
+    assert_eq!(
+        (for_ever.lines.last().unwrap().as_str(), for_ever.attempts),
+        ("end 0 runner-failed", vec![MAX_ATTEMPTS])
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_run_starts_after_the_latest_start() {
+    let folder = tempfile::tempdir().unwrap();
+    let latest_start = Some(Instant::now() - Duration::from_millis(1));
+    let jobs_of_one = Jobs::fixed(NonZeroUsize::MIN);
+    let schedule = Schedule { jobs: jobs_of_one, start_cost: Duration::ZERO, deadline: None, latest_start };
+    let mut log = Log::default();
+    let mock = Arc::new(Mock::default());
+    let ended = execute(&mock, &jobs(&[10], folder.path()), &schedule, StopSignal::never(), &mut log).await;
+    assert!(ended.is_ok() && log.lines.is_empty(), "{:?}", log.lines);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_run_with_nodes_of_two_builds_is_repeated() {
+    let log = bench(&[10, 20], 1, Log { mixed: Some(0), ..Log::default() }).await.log;
+    let again = ["start 0", "abandon 0", "start 1", "end 1 invalid", "start 0", "end 0 invalid"];
+    assert_eq!((log.lines, log.attempts), (again.map(str::to_owned).into(), vec![1, 2]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stop_ends_running_runs_and_starts_none() {
+    let (sender, _) = watch::channel(Stop::No);
+    let log = Log { stop_at: Some((0, sender)), ..Log::default() };
+    let bench = bench(&[10, 1000, 2000], 2, log).await;
+    bench.result.unwrap();
+    assert_eq!(bench.log.lines, ["start 0", "start 1", "end 0 invalid", "abandon 1"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_result_that_cannot_be_kept_ends_the_sweep() {
+    let bench = bench(&[10, 20, 30], 1, Log { fail_at: Some(1), ..Log::default() }).await;
+    assert_eq!(bench.result.unwrap_err().to_string(), "the disk is full");
+    assert_eq!(bench.log.lines.last().unwrap(), "end 1 invalid");
+}

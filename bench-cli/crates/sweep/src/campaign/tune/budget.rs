@@ -1,0 +1,74 @@
+//! What a search may cost: a number of runs, or time by the wall clock.
+
+use std::str::FromStr;
+use std::time::Duration;
+
+use bench_test::options::durations::{DefaultUnit, parse_duration};
+
+use crate::record::RunRecord;
+
+/// What a search may cost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Budget {
+    /// A number of runs.
+    Runs(usize),
+    /// So much time, in which several runs may execute in parallel.
+    Time(Duration),
+}
+
+impl FromStr for Budget {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Budget, String> {
+        if let Ok(runs) = text.parse::<usize>() {
+            return if runs == 0 { Err("give at least 1 run".to_owned()) } else { Ok(Budget::Runs(runs)) };
+        }
+        parse_duration(text, DefaultUnit::Seconds).map(Budget::Time).map_err(|_| {
+            format!("{text:?} is not a budget; give a number of runs such as 200, or a time such as 30m")
+        })
+    }
+}
+
+impl Budget {
+    /// About how many runs it is enough for.
+    pub fn runs(self, jobs: usize, each: Duration) -> usize {
+        match self {
+            Budget::Runs(runs) => runs,
+            Budget::Time(time) => (time.as_secs_f64() / each.as_secs_f64().max(1e-3) * jobs as f64) as usize,
+        }
+    }
+}
+
+/// How long some runs took in all, counting times in which several executed in parallel once.
+pub(super) fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Duration {
+    let began = |record: &RunRecord| {
+        let at = record.measured.started_at?.as_millisecond();
+        Some((at, at + i64::try_from(record.measured.duration.as_millis()).ok()?))
+    };
+    let mut times: Vec<(i64, i64)> = records.filter_map(began).collect();
+    times.sort_unstable();
+    let mut busy = (0, i64::MIN);
+    for (begin, end) in times {
+        busy = (busy.0 + (end - begin.max(busy.1)).max(0), busy.1.max(end));
+    }
+    Duration::from_millis(busy.0 as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::example;
+
+    #[test]
+    fn runs_that_executed_in_parallel_cost_their_time_once() {
+        let run = |second: i64, seconds| {
+            example(100, 1).with(|record| {
+                record.measured.started_at = Some(jiff::Timestamp::from_second(second).unwrap());
+                record.measured.duration = Duration::from_secs(seconds);
+            })
+        };
+        let runs = [run(100, 10), run(105, 10), run(106, 2), run(1000, 7)];
+        assert_eq!(busy_time(runs.iter()), Duration::from_secs(15 + 7));
+        assert_eq!(busy_time([].iter()), Duration::ZERO);
+    }
+}

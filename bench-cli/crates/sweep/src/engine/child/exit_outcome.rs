@@ -1,0 +1,316 @@
+//! The outcome of a run whose process has ended, from its exit status, its files and the end of its output.
+
+use std::cell::OnceCell;
+use std::fs::File;
+use std::io;
+use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use bench_harness::{edn, checker, history, verdict};
+use bench_harness::checker::{Outcomes, Stats, set_full};
+use bench_harness::history::History;
+use bench_test::store::abort::{Broken, on_one_line};
+use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE, METRICS_FILE};
+use bench_test::explain::failures::unanswered;
+use bench_harness::settings::Settings;
+
+use crate::engine::locate::java_complaint;
+use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results};
+
+/// How many bytes at the end of a log are searched for the reason of a failure.
+const TAIL_BYTES: u64 = 256 << 10;
+
+/// The messages of a JVM that is out of memory, or cannot get any.
+const LACKS_MEMORY: [&str; 3] =
+    ["java.lang.OutOfMemoryError", "There is insufficient memory for the Java Runtime", "Could not allocate"];
+
+/// What a run left in its directory. Its history is long, so that it is read once, and only if it is asked
+/// for.
+pub(super) struct RunFiles {
+    store: PathBuf,
+    history: OnceCell<Option<History>>,
+}
+
+impl RunFiles {
+    /// The files in the store of a run.
+    pub(super) fn of(store: PathBuf) -> RunFiles {
+        RunFiles { store, history: OnceCell::new() }
+    }
+
+    fn text(&self, name: &str) -> Option<String> {
+        std::fs::read_to_string(self.store.join(name)).ok()
+    }
+
+    /// `None` if its file cannot be read.
+    pub(super) fn history(&self) -> Option<&History> {
+        self.history.get_or_init(|| history::file::read_edn(&self.text("history.edn")?).ok()).as_ref()
+    }
+
+    pub(super) fn results(&self) -> Option<edn::Value> {
+        edn::parse(&self.text("results.edn")?).ok()
+    }
+
+    /// What our runner wrote of itself; `None` for Maelstrom.
+    fn metrics(&self) -> Option<edn::Value> {
+        edn::parse(&self.text(METRICS_FILE)?).ok()
+    }
+
+    /// Why our runner fell back to real time, if it did.
+    pub(super) fn fallback(&self) -> Option<String> {
+        self.text(FALLBACK_FILE).map(|reason| on_one_line(&reason))
+    }
+
+    /// How our runner's run broke, if it did.
+    fn broken(&self) -> Option<Broken> {
+        Broken::read(&self.metrics()?)
+    }
+
+    /// Why the run has no results: what our runner says, or else what Maelstrom printed.
+    fn reason(&self, log: &str) -> String {
+        self.broken().map_or_else(|| failure_reason(log), |broken| broken.reason)
+    }
+
+    /// Whether a node did not answer in the time that it had before the test.
+    pub(super) fn is_slow_start(&self, log: &str) -> bool {
+        let silent = "to respond to ";
+        let maelstroms = || {
+            log.split(silent).skip(1).any(|rest| {
+                ["an init message,", "a topology message,"].iter().any(|request| rest.starts_with(request))
+            })
+        };
+        self.broken().map_or_else(maelstroms, |broken| broken.is_slow_start)
+    }
+
+    /// The lateness of our runner's timers (99th percentile).
+    pub(super) fn timer_p99(&self) -> Option<Duration> {
+        let p99 = self.metrics()?.at(&[":timer-lateness-us", ":p99"])?.as_int()?;
+        u64::try_from(p99).ok().map(Duration::from_micros)
+    }
+}
+
+/// The outcome of a process that ended by itself.
+pub(super) fn of(status: ExitStatus, files: &RunFiles, log: &str, settings: &Settings) -> Outcome {
+    let lacks_memory = LACKS_MEMORY.iter().any(|text| log.contains(text));
+    let expected = status.code().and_then(Validity::of_exit_status);
+    let expected = match (expected, status.code()) {
+        (Some(expected), _) => expected,
+        // With these exit statuses there are no results in the store, or no store at all.
+        (None, Some(254)) => return Outcome::failed(Status::BadArguments, failure_reason(log)),
+        (None, Some(code)) if code == i32::from(FAILED_STATUS) => {
+            return Outcome::failed(Status::RunnerFailed, files.reason(log));
+        }
+        (None, Some(code)) => {
+            let reason = format!("exit status {code}: {}", files.reason(log));
+            let crash = Outcome::failed(Status::Crashed, reason);
+            // The exit status of a start script if a signal ended the JVM.
+            let signalled = (128 + 1..=128 + 31).contains(&code);
+            return if signalled || lacks_memory { crash.transient() } else { crash };
+        }
+        // Neither this program nor a node killed it: the JVM crashed, or memory ran out.
+        (None, None) => {
+            let signal = status.signal().unwrap_or_default();
+            return Outcome::failed(Status::Crashed, format!("killed by signal {signal}")).transient();
+        }
+    };
+    // Java has these exit statuses, too.
+    if expected != Validity::Valid && !files.store.exists() {
+        let crash =
+            Outcome::failed(Status::Crashed, format!("Maelstrom did not start: {}", java_complaint(log)));
+        return if lacks_memory { crash.transient() } else { crash };
+    }
+    let results = files.store.join("results.edn");
+    match results::read(&results, settings.workload) {
+        // Maelstrom prints the exceptions of its checkers in forms that are not always EDN.
+        Err(error) if expected == Validity::Unknown && results.exists() => {
+            explained(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
+        }
+        Err(error) => Outcome::failed(Status::Unreadable, error.to_string()),
+        Ok(figures) if figures.validity != expected => Outcome::failed(
+            Status::Unreadable,
+            format!(
+                "exit status and results.edn contradict each other: {expected:?}, {:?}",
+                figures.validity
+            ),
+        ),
+        Ok(mut figures) => {
+            figures.operation_latencies = files.history().and_then(StableLatencies::of_operations);
+            if let Some(history) = files.history().filter(|_| figures.operations == 0) {
+                // Maelstrom's checker stopped before it had counted them.
+                let stats = Stats::of(history);
+                let Outcomes { ok, fail, info } = stats.all();
+                (figures.operations, figures.fail_count, figures.info_count) =
+                    (stats.invocations, fail, info);
+                figures.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
+            }
+            let missed = || Some(checker::missed_by_final_reads(files.history()?));
+            explained(Outcome::of(figures, settings.recovery, missed), files, settings)
+        }
+    }
+}
+
+/// The outcome with the nodes that lack values, or else the first fault that the history shows, or the
+/// requests that none answered, if it is a failure and there is a history.
+fn explained(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
+    if outcome.status() == Status::Ok {
+        return outcome;
+    }
+    let Some(history) = files.history() else { return outcome };
+    let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
+    let found = || {
+        let report = verdict::check(history, settings).workload;
+        let undecided = report.notes.into_iter().next().filter(|_| outcome.status() == Status::Unknown);
+        undecided.or_else(|| report.stories.into_iter().next().map(|story| story.headline))
+    };
+    let detail = missing.or_else(found).unwrap_or_else(|| unanswered(history).join("; "));
+    if detail.is_empty() { outcome } else { outcome.explained(&detail) }
+}
+
+/// The distribution of an ok run's stable latencies, if there is a history.
+pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distribution> {
+    if outcome.status() != Status::Ok {
+        return None;
+    }
+    let history = files.history().filter(|history| history.workload().is_set())?;
+    Distribution::of(&set_full::check(history).sorted_stable_latencies)
+}
+
+/// Puts the reason why a run is not ok in front of its log, where a reader looks first.
+pub(super) fn head_log(log: &Path, outcome: &Outcome) -> io::Result<()> {
+    let headed = log.with_extension("txt.new");
+    let mut file = File::create(&headed)?;
+    writeln!(file, "This run is not ok ({}): {}\n", outcome.status(), outcome.reason())?;
+    io::copy(&mut File::open(log)?, &mut file)?;
+    std::fs::rename(headed, log)
+}
+
+/// The end of a log. Replaces bytes that are not UTF-8, because a node may print anything.
+pub(super) fn tail(log: &Path) -> io::Result<String> {
+    let mut file = File::open(log)?;
+    let length = file.metadata()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
+    let mut bytes = Vec::new();
+    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// The reason for the failure in a log: the last reported crash, or the last line.
+fn failure_reason(log: &str) -> String {
+    let last = || log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("it printed nothing");
+    crash_in(log).unwrap_or_else(|| on_one_line(last()))
+}
+
+/// How the run of Maelstrom broke that has this log, if it did.
+pub fn reported_crash(log: &Path) -> Option<String> {
+    crash_in(&tail(log).ok()?.replace("\r\n", "\n"))
+}
+
+/// The last reported crash.
+fn crash_in(log: &str) -> Option<String> {
+    log.rsplit_once("Test crashed!\n").map(|(_, report)| on_one_line(&crash_message(report)))
+}
+
+/// The message of a crash report, with the stderr of a node that crashed.
+fn crash_message(report: &str) -> String {
+    let message = report.lines().next().unwrap_or_default();
+    // "clojure.lang.ExceptionInfo: Node n1 crashed with …"
+    let message = match message.split_once(": ") {
+        Some((class, message)) if class.ends_with("Exception") || class.ends_with("ExceptionInfo") => message,
+        _ => message,
+    };
+    let Some((headline, _)) = message.split_once(" Before crashing,") else { return message.to_owned() };
+    let stderr = report.split_once("And to STDERR:").map_or("", |(_, text)| text);
+    let stderr = stderr.split("Full STDERR").next().unwrap_or_default().trim();
+    format!("{headline} It wrote to stderr: {}", if stderr.is_empty() { "nothing" } else { stderr })
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::settings::WorkloadKind;
+
+    use super::*;
+
+    #[test]
+    fn the_reason_of_a_crash_is_found_before_its_stack_trace() {
+        let crash = "INFO x\nWARN main - jepsen.core Test crashed!\nclojure.lang.ExceptionInfo: ";
+        let node = "Node n1 crashed with exit status 3. Before crashing, it wrote to STDOUT:\n\n{}\n\nAnd to \
+                    STDERR:\n\nthread main panicked\nat x\n\nFull STDERR logs are available in n1.log\n\tat a.b\n";
+        assert_eq!(
+            failure_reason(&format!("{crash}{node}")),
+            "Node n1 crashed with exit status 3. It wrote to stderr: thread main panicked at x"
+        );
+        let io = "Cannot run program \"/x\": error=13, Permission denied\n\tat a.b\n";
+        assert_eq!(
+            failure_reason(&format!("WARN Test crashed!\njava.io.IOException: {io}")),
+            io.lines().next().unwrap()
+        );
+        assert_eq!(
+            failure_reason("Unknown option: \"--no-such-flag\"\n\n"),
+            "Unknown option: \"--no-such-flag\""
+        );
+        assert_eq!(failure_reason(""), "it printed nothing");
+    }
+
+    /// Its checker of transactions stops all others, so that nothing is counted.
+    #[test]
+    fn a_run_that_maelstrom_cannot_check_is_unknown_with_the_reason() {
+        let directory = tempfile::tempdir().unwrap();
+        let store = directory.path().join("store/latest");
+        std::fs::create_dir_all(&store).unwrap();
+        let results = "{:valid? :unknown, :error {:cause \"Assert failed: x\", :trace []}}";
+        std::fs::write(store.join("results.edn"), results).unwrap();
+        let history = "{:index 0, :time 0, :type :invoke, :process 0, :f :txn, :value [[:w 1 1]]}\n\
+                       {:index 1, :time 1, :type :ok, :process 0, :f :txn, :value [[:w \"1\" 1]]}\n";
+        std::fs::write(store.join("history.edn"), history).unwrap();
+        let settings = Settings { workload: WorkloadKind::TxnRwRegister, ..Settings::default() };
+        let outcome = of(ExitStatus::from_raw(2 << 8), &RunFiles::of(store), "", &settings);
+        assert_eq!(outcome.status(), Status::Unknown);
+        assert!(outcome.reason().contains("the key \"1\" has another type"), "{}", outcome.reason());
+        assert_eq!(outcome.figures().map(|figures| figures.operations), Some(1));
+    }
+
+    #[test]
+    fn an_exit_status_decides_whether_results_are_read() {
+        let directory = tempfile::tempdir().unwrap();
+        let settings = Settings::default();
+        let ended = |status: i32, log: &str| {
+            let files = RunFiles::of(directory.path().join("store/latest"));
+            of(ExitStatus::from_raw(status), &files, log, &settings)
+        };
+        let exit = |code: i32| ended(code << 8, "bad flag\n");
+        assert_eq!(exit(0).status(), Status::Unreadable);
+        let no_java =
+            ended(1 << 8, "Unrecognized option: -Xfoo\nError: Could not create the Java Virtual Machine.");
+        assert_eq!(no_java.reason(), "Maelstrom did not start: Unrecognized option: -Xfoo");
+        assert_eq!((no_java.status(), no_java.is_transient()), (Status::Crashed, false));
+        assert!(ended(1 << 8, "Could not allocate compressed class space: 1 bytes").is_transient());
+        let store = directory.path().join("store/latest");
+        std::fs::create_dir_all(&store).unwrap();
+        let recorded =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/maelstrom/article-T200/results.edn");
+        std::fs::copy(recorded, store.join("results.edn")).unwrap();
+        assert_eq!(exit(0).status(), Status::Ok);
+        std::fs::copy(store.join("results.edn"), directory.path().join("kept")).unwrap();
+        std::fs::write(store.join("results.edn"), "{:valid? :unknown, :error #object[x 0x1 }").unwrap();
+        assert_eq!([exit(2).status(), exit(1).status()], [Status::Unknown, Status::Unreadable]);
+        std::fs::rename(directory.path().join("kept"), store.join("results.edn")).unwrap();
+        assert_eq!(
+            (exit(254).status(), exit(254).reason().to_owned()),
+            (Status::BadArguments, "bad flag".to_owned())
+        );
+        assert_eq!(exit(255).status(), Status::Crashed);
+        assert_eq!((exit(253).status(), exit(253).is_transient()), (Status::RunnerFailed, false));
+        assert!(exit(1).reason().contains("contradict"));
+        let killed = ended(9, "");
+        assert_eq!((killed.status(), killed.reason()), (Status::RunnerFailed, "killed by signal 9"));
+        assert!(killed.is_transient() && exit(134).is_transient());
+        assert!(!exit(255).is_transient() && !exit(1).is_transient() && !exit(254).is_transient());
+        let full = ended(255 << 8, "java.lang.OutOfMemoryError: x");
+        assert!(full.is_transient());
+        assert_eq!(RunFiles::of(store.clone()).timer_p99(), None);
+        std::fs::write(store.join("embedded.edn"), "{:timer-lateness-us {:p50 8, :p99 120}}").unwrap();
+        assert_eq!(RunFiles::of(store).timer_p99(), Some(Duration::from_micros(120)));
+    }
+}

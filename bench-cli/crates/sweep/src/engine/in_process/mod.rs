@@ -1,0 +1,154 @@
+//! The simulated engine: the harness and the `node` crate's state machines in one process, in simulated time.
+//!
+//! Network, workload, faults, history and checks come from the harness, which the embedded runner drives as
+//! well. Only the clock and the way to reach a node differ. Time jumps from one deadline to the next, so a
+//! run of 30 s takes milliseconds. The same seed gives the same history on every platform.
+//!
+//! ```text
+//!  harness ──► processes (stdin, wake-ups) ──► node's state machine ──► pipes (stdout) ──► harness
+//! ```
+//!
+//! # What a run costs
+//!
+//! `make bench` measures it. The profile is flat: the loop over events, the nodes, the
+//! [timer queues](node::TimerQueue), random delays and the checker. Each message passes up to four queues,
+//! and the order in which they hand messages on decides the history.
+
+mod payload;
+mod pipes;
+mod processes;
+mod simulation;
+
+use bench_harness::checker;
+
+pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
+use super::{Finished, Interrupted, Phase, Progress, RunRequest};
+use crate::record::{Distribution, Outcome, Status};
+use crate::spec::RunSpec;
+use crate::supervise::stop::{Stop, StopSignal};
+
+/// Executes a run of this repository's node.
+///
+/// # Errors
+/// If it was stopped.
+pub(super) async fn execute(
+    request: RunRequest,
+    progress: Progress,
+    stop: StopSignal,
+) -> Result<Finished, Interrupted> {
+    if stop.current() != Stop::No {
+        return Err(Interrupted);
+    }
+    let Some(config) = request.run.config() else {
+        let reason = "only the bundled node runs inside bench-cli";
+        return Ok(Outcome::failed(Status::BadArguments, reason).into());
+    };
+    progress.enter(Phase::Operations);
+    // Also condensed there: memory is best returned by the thread that asked for it.
+    let simulation = tokio::task::spawn_blocking(move || record(&request.run, config));
+    Ok(simulation.await.unwrap_or_else(|panic| {
+        Outcome::failed(Status::Crashed, format!("the simulation failed: {panic}")).into()
+    }))
+}
+
+/// Executes one run, and condenses it to what a sweep records.
+fn record(spec: &RunSpec, config: node::Config) -> Finished {
+    let RunSpec { settings, seed, .. } = spec;
+    let finished = match run(settings, config, seed.unwrap_or_default()) {
+        Ok(finished) => finished,
+        Err(error) => return Outcome::failed(Status::Crashed, error.to_string()).into(),
+    };
+    let SimulatedRun { history, report, .. } = &finished;
+    let missed = || Some(checker::missed_by_final_reads(history));
+    let outcome = Outcome::of(finished.figures(), settings.recovery, missed);
+    if outcome.status() == Status::Ok {
+        let set = report.workload.set.as_ref();
+        let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
+        return Finished { distribution, ..outcome.into() };
+    }
+    match checker::missing_values(history, settings.client_count(), settings.node_count) {
+        Some(missing) => outcome.explained(&missing).into(),
+        None => outcome.into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use bench_harness::checker::Validity;
+    use bench_harness::history::Kind;
+    use bench_harness::results;
+    use bench_harness::results::Plots;
+    use bench_harness::settings::{Availability, Faults, Latency, LatencyDistribution, Nemesis, Settings};
+    use node::StrategyKind;
+
+    use super::*;
+    use crate::record::Figures;
+
+    fn config(strategy: StrategyKind, batch_timeout_ms: u64) -> node::Config {
+        node::Config { strategy, batch_timeout: Duration::from_millis(batch_timeout_ms) }
+    }
+
+    #[test]
+    fn every_strategy_passes_the_challenge_run_and_becomes_idle() {
+        for strategy in StrategyKind::ALL {
+            let settings = Settings::default();
+            let mut simulation = Simulation::new(&settings, config(strategy, 200), 1);
+            simulation.run_to_end().unwrap();
+            assert!(simulation.settle(Duration::from_secs(20)), "{strategy:?} never becomes idle");
+            let finished = simulation.finish(&settings);
+            assert_eq!(finished.report.validity(), Validity::Valid, "{strategy:?}");
+        }
+    }
+
+    /// Requests wait behind messages of 8 s for longer than the clients' time-out. A reply to a client that
+    /// has gone is the last message read from its node.
+    #[test]
+    fn nothing_more_is_read_from_a_node_that_answers_too_late() {
+        let latency = Latency { mean: Duration::from_secs(8), distribution: LatencyDistribution::Constant };
+        let time_limit = Duration::from_secs(60);
+        let settings = Settings { node_count: 3, rate: 5.0, latency, time_limit, ..Settings::default() };
+        let finished = run(&settings, config(StrategyKind::Direct, 100), 1).unwrap();
+        let events = finished.history.events();
+        let gave_up =
+            events.iter().filter(|event| matches!(event.kind, Kind::Info | Kind::Fail) && !event.is_final);
+        assert!(gave_up.count() > 0);
+        let final_answers = events.iter().filter(|event| event.kind == Kind::Ok && event.is_final);
+        assert!(final_answers.count() < 3);
+    }
+
+    #[test]
+    fn a_seed_gives_the_same_run() {
+        let settings = Settings { time_limit: Duration::from_secs(3), ..Settings::default() };
+        let events = |seed| {
+            let finished = run(&settings, config(StrategyKind::Hub, 100), seed).unwrap();
+            (finished.history.events().to_vec(), finished.counts)
+        };
+        assert_eq!(events(7), events(7));
+        assert_ne!(events(7), events(8));
+    }
+
+    #[test]
+    fn the_figures_are_those_that_results_edn_would_give() {
+        let short = Settings { node_count: 5, time_limit: Duration::from_secs(4), ..Settings::default() };
+        let cases = [
+            short.clone(),
+            Settings { rate: 0.0, ..short.clone() },
+            Settings { availability: Some(Availability::Total), ..short.clone() },
+            Settings {
+                nemesis: Nemesis { faults: Faults::partition(), interval: Duration::from_secs(1) },
+                ..short
+            },
+        ];
+        for settings in cases {
+            let finished = run(&settings, node::Config::default(), 5).unwrap();
+            let SimulatedRun { history, counts, report, .. } = &finished;
+            let printed = results::results(history, *counts, report, Plots::Skipped).pretty();
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(file.path(), printed).unwrap();
+            let read = crate::record::results::read(file.path(), settings.workload).unwrap();
+            assert_eq!(Figures { operation_latencies: None, ..finished.figures() }, read);
+        }
+    }
+}

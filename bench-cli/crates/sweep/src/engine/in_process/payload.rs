@@ -1,0 +1,110 @@
+//! Messages as typed values, never encoded.
+
+use node::{PeerMessage, Reply, Value};
+use serde_json::{Value as Json, json};
+use bench_harness::edn::Value as Edn;
+use bench_harness::address::NodeId;
+use bench_harness::history::{Element, History, LogId, OpValue, ReadValue};
+use bench_harness::payload::{Call, Payload, Reply as Answer};
+use bench_harness::json;
+use bench_harness::json::Object;
+
+/// The body of a message. Small, because messages move through several queues on their way.
+#[derive(Clone, Debug)]
+pub(super) enum TypedBody {
+    /// From a client to a node.
+    Request { request: node::Request, msg_id: u64 },
+    /// From a node to a client: the values that a read lists, or an error.
+    Reply { reply: Result<Option<ReadValue>, Box<Answer>>, in_reply_to: u64 },
+    /// From a node to another.
+    Peer(PeerMessage),
+}
+
+const _: () = assert!(size_of::<TypedBody>() <= 40);
+
+impl TypedBody {
+    /// A node's reply, with the log that has the values of a read.
+    pub(super) fn reply_to(in_reply_to: u64, reply: Reply, log: Option<LogId>) -> TypedBody {
+        let reply = match reply {
+            Reply::ReadOk { len } => Ok(log.map(|log| ReadValue { log, len: len as u32 })),
+            Reply::Error { code, text } => {
+                let (code, text) = (Some(i64::from(code.number())), Edn::Str(text.into_owned()));
+                Err(Box::new(Answer::Error { code, text }))
+            }
+            Reply::InitOk | Reply::TopologyOk | Reply::BroadcastOk => Ok(None),
+        };
+        TypedBody::Reply { reply, in_reply_to }
+    }
+
+    /// The body as a process would write it. `history` has the values of reads.
+    pub(super) fn to_json(&self, history: &History) -> String {
+        match self {
+            TypedBody::Request { request: node::Request::Init { .. }, .. } => r#"{"type":"init"}"#.to_owned(),
+            TypedBody::Request { request: node::Request::Topology, .. } => {
+                r#"{"type":"topology"}"#.to_owned()
+            }
+            TypedBody::Request { request: node::Request::Broadcast(value), .. } => {
+                format!(r#"{{"type":"broadcast","message":{}}}"#, json!(value))
+            }
+            TypedBody::Request { request: node::Request::Read, .. } => r#"{"type":"read"}"#.to_owned(),
+            TypedBody::Reply { reply: Ok(None), .. } => r#"{"type":"ok"}"#.to_owned(),
+            TypedBody::Reply { reply: Ok(Some(read)), .. } => {
+                let values = history.values(*read).iter().map(|value| json::from_edn(&history.edn(*value)));
+                json!({"type": "read_ok", "messages": values.collect::<Json>()}).to_string()
+            }
+            TypedBody::Reply { reply: Err(error), .. } => match **error {
+                Answer::Error { code: Some(code), .. } => format!(r#"{{"type":"error","code":{code}}}"#),
+                _ => r#"{"type":"error"}"#.to_owned(),
+            },
+            TypedBody::Peer(message) => node::wire::peer_body(message),
+        }
+    }
+}
+
+impl Payload for TypedBody {
+    fn init(node: NodeId, names: &[String], msg_id: u64) -> TypedBody {
+        let request = node::Request::Init { me: node, nodes: names.len() as u32 };
+        TypedBody::Request { request, msg_id }
+    }
+
+    fn request(call: &Call, msg_id: u64) -> TypedBody {
+        let request = match call.fields.get("message").and_then(Json::as_i64) {
+            Some(value) => node::Request::Broadcast(value.into()),
+            None if call.kind == "topology" => node::Request::Topology,
+            None => node::Request::Read,
+        };
+        TypedBody::Request { request, msg_id }
+    }
+
+    fn in_reply_to(&self) -> Option<u64> {
+        match self {
+            TypedBody::Reply { in_reply_to, .. } => Some(*in_reply_to),
+            TypedBody::Request { .. } | TypedBody::Peer(_) => None,
+        }
+    }
+
+    fn reply(self) -> Answer {
+        match self {
+            TypedBody::Reply { reply: Ok(read), .. } => Answer::Done(read.map(OpValue::Read)),
+            TypedBody::Reply { reply: Err(error), .. } => *error,
+            TypedBody::Request { .. } | TypedBody::Peer(_) => unreachable!("only replies are asked for"),
+        }
+    }
+
+    fn body(&self) -> Object {
+        unreachable!("this repository's node uses no services")
+    }
+
+    fn of_service(_body: &Json) -> TypedBody {
+        unreachable!("this repository's node uses no services")
+    }
+}
+
+/// A value as the history stores it. The workload broadcasts only small whole numbers.
+pub(super) fn element(value: &Value) -> Element {
+    match value {
+        Value::Int(value) => Element::from_int(*value),
+        Value::Other(_) => None,
+    }
+    .expect("the workload broadcasts small whole numbers")
+}

@@ -1,0 +1,314 @@
+//! A run in simulated time, from its first event to its last.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use node::{Incarnation, Node, Recovery, Reply, ReplyTo, Start, Time, Transmit, Values};
+use bench_harness::address::{Address, ClientId, NodeId};
+use bench_harness::{checker, launch, results, verdict};
+use bench_harness::checker::Report;
+use bench_harness::network::delays::HostDelays;
+use bench_harness::history::{History, LogId};
+use bench_harness::network::counts::MessageCounts;
+use bench_harness::network::Delivery;
+use bench_harness::results::Plots;
+use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
+use bench_test::store::journal::Journal;
+use bench_harness::settings::{Fault, Settings, node_names};
+
+use super::payload;
+use super::payload::TypedBody;
+use super::pipes::{Outbound, Pipes};
+use super::processes::{Inbound, Processes};
+use crate::record;
+use crate::record::{Figures, StableLatencies};
+
+/// A run that has ended.
+#[derive(Debug)]
+pub struct SimulatedRun {
+    /// Every operation of the clients and the nemesis.
+    pub history: History,
+    /// The messages up to the last final read.
+    pub counts: MessageCounts,
+    /// The checkers' report.
+    pub report: Report,
+    /// All messages, if they were to be kept.
+    pub journal: Option<Journal>,
+}
+
+impl SimulatedRun {
+    /// The run's figures, read from its results as those of any other run.
+    pub fn figures(&self) -> Figures {
+        let SimulatedRun { history, counts, report, .. } = self;
+        let results = results::results(history, *counts, report, Plots::Skipped);
+        let figures = record::results::figures(&results, history.workload());
+        let figures = figures.expect("results have the figures that are read from them");
+        Figures { operation_latencies: StableLatencies::of_operations(history), ..figures }
+    }
+}
+
+/// Executes one run.
+///
+/// # Errors
+/// If a node does not answer during set-up.
+pub fn run(settings: &Settings, config: node::Config, seed: u64) -> Result<SimulatedRun, SetupError> {
+    let mut simulation = Simulation::new(settings, config, seed);
+    simulation.run_to_end()?;
+    Ok(simulation.finish(settings))
+}
+
+/// What a node still has of its values after it was killed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Storage {
+    /// All that it acknowledged: it writes a log first, as with `--data-dir`.
+    #[default]
+    Log,
+    /// In memory only: a killed node forgets everything.
+    Memory,
+}
+
+/// A run in simulated time.
+#[derive(Debug)]
+pub struct Simulation {
+    run: Run<TypedBody>,
+    processes: Processes,
+    pipes: Pipes,
+    config: node::Config,
+    seed: u64,
+    now: Time,
+    /// The clients that the awake node has not answered yet, in the order of their requests.
+    unanswered: VecDeque<ClientId>,
+    /// What the awake node has written.
+    written: Vec<(Address, TypedBody)>,
+    /// What each client is called. A constant name will do, because `unanswered` knows them.
+    client_name: Arc<str>,
+    /// Each node's values in the history, in the order in which its reads list them.
+    values: Vec<Option<LogId>>,
+    /// Each node's log, which outlives its process, if nodes keep logs.
+    logs: Option<Vec<Values>>,
+    /// All messages, if they are to be kept.
+    journal: Option<Journal>,
+}
+
+impl Simulation {
+    /// A run that has not begun.
+    pub fn new(settings: &Settings, config: node::Config, seed: u64) -> Simulation {
+        let names = node_names(settings.node_count);
+        let nodes = names.len();
+        let launches = launch::schedule(nodes, seed);
+        let launches = launches.into_iter().map(|(after, node)| (Time::ZERO + after, node));
+        let delays = HostDelays::of(settings.noise);
+        Simulation {
+            run: Run::new(settings.clone(), names, seed),
+            processes: Processes::new(nodes, launches, delays, seed),
+            pipes: Pipes::new(nodes, seed),
+            config,
+            seed,
+            now: Time::ZERO,
+            unanswered: VecDeque::new(),
+            written: Vec::new(),
+            client_name: Arc::from("c"),
+            values: vec![None; nodes],
+            logs: settings.nemesis.faults.contains(Fault::Kill).then(|| vec![Values::default(); nodes]),
+            journal: None,
+        }
+    }
+
+    /// The same run, of which all messages are kept.
+    #[must_use]
+    pub fn with_journal(self) -> Simulation {
+        Simulation { journal: Some(Journal::default()), ..self }
+    }
+
+    /// The same run with nodes that keep their values in this way.
+    #[must_use]
+    pub fn with_storage(mut self, storage: Storage) -> Simulation {
+        self.logs = self.logs.filter(|_| storage == Storage::Log);
+        self
+    }
+
+    /// The nodes that have been launched.
+    pub fn nodes(&self) -> impl Iterator<Item = &Node> {
+        self.processes.nodes()
+    }
+
+    /// Runs until the last final read has been answered.
+    ///
+    /// # Errors
+    /// If a node does not answer during set-up.
+    pub fn run_to_end(&mut self) -> Result<(), SetupError> {
+        while !self.run.is_over() && self.step(None) {}
+        match self.run.phase() {
+            RunPhase::Failed(error) => Err(error.clone()),
+            _ => Ok(()),
+        }
+    }
+
+    /// After the end: runs the nodes for up to `timeout` longer, until they send nothing more. Returns
+    /// whether all became idle.
+    pub fn settle(&mut self, timeout: Duration) -> bool {
+        let limit = self.now + timeout;
+        while self.step(Some(limit)) {}
+        self.nodes().all(Node::is_idle)
+    }
+
+    /// The values whose broadcasts were acknowledged, or that a read showed.
+    pub fn known_to_clients(&self) -> impl Iterator<Item = node::Value> + '_ {
+        let history = self.run.history();
+        let values = checker::known_to_clients(history).into_iter();
+        values.filter_map(|element| history.edn(element).as_int().map(node::Value::Int))
+    }
+
+    /// The current simulated time.
+    pub fn now(&self) -> Time {
+        self.now
+    }
+
+    /// Checks the history.
+    pub fn finish(mut self, settings: &Settings) -> SimulatedRun {
+        let counts = self.run.message_counts();
+        if let Some(journal) = &mut self.journal {
+            // Replies are never on their way, so no reads are among these.
+            journal.complete(&mut self.run, self.now, |body| body.to_json(&History::default()).into());
+        }
+        let history = self.run.into_history();
+        let report = verdict::check(&history, settings);
+        SimulatedRun { history, counts, report, journal: self.journal }
+    }
+
+    /// The messages so far.
+    pub fn message_counts(&self) -> MessageCounts {
+        self.run.message_counts()
+    }
+
+    /// Jumps to the next deadline and handles everything due then. Returns false if there is none up to
+    /// `limit`.
+    fn step(&mut self, limit: Option<Time>) -> bool {
+        let next =
+            self.run.next_deadline().min(self.processes.next_deadline()).min(self.pipes.next_deadline());
+        if next == Time::NEVER || limit.is_some_and(|limit| next > limit) {
+            return false;
+        }
+        self.now = self.now.max(next);
+        self.run.handle_timeout(self.now);
+        while let Some(Delivery { src, dest, payload, sent, .. }) = self.run.poll_delivery(self.now) {
+            self.note((src, Address::Node(dest)), sent, &payload);
+            self.processes.deliver(self.now, dest, src, payload);
+        }
+        self.act_on_processes();
+        while let Some(node) = self.processes.waking(self.now) {
+            self.wake(node);
+        }
+        while let Some(node) = self.pipes.readable(self.now) {
+            while let Some(Outbound { dest, body, .. }) = self.pipes.read(self.now, node) {
+                if let Address::Client(_) = dest {
+                    self.note((Address::Node(node), dest), self.now, &body);
+                }
+                // A reply can come after its client has timed out and gone. As in real Maelstrom, nothing
+                // more is read from the node after such a reply.
+                if self.run.handle_message(self.now, Address::Node(node), dest, body).is_err() {
+                    self.pipes.close(node);
+                }
+            }
+        }
+        self.act_on_processes();
+        true
+    }
+
+    /// Notes a message that is delivered now.
+    fn note(&mut self, way: (Address, Address), sent: Time, body: &TypedBody) {
+        if let Some(journal) = &mut self.journal {
+            let text = body.to_json(self.run.history());
+            journal.deliver(way, (sent, self.now), text.into(), None);
+        }
+    }
+
+    /// Does to processes what the nemesis wants.
+    fn act_on_processes(&mut self) {
+        while let Some((node, action)) = self.run.poll_process_action() {
+            match action {
+                ProcessAction::Kill => {
+                    self.processes.kill(node);
+                    self.pipes.reset(node);
+                }
+                ProcessAction::Start => self.processes.restart(self.now, node),
+                ProcessAction::Pause => self.processes.pause(self.now, node),
+                ProcessAction::Resume => self.processes.resume(self.now, node),
+            }
+        }
+    }
+
+    /// Launches a node, or lets it read its messages and handle its deadline.
+    fn wake(&mut self, id: NodeId) {
+        let now = self.now;
+        let stages = self.processes.stages(now);
+        let Some((node, stdin)) = self.processes.awake(id) else { return self.launch(id) };
+        let values = &mut self.values[id.index()];
+        while let Some((Inbound { src, body, .. }, is_late)) = stdin.poll(now) {
+            match (body, src) {
+                (TypedBody::Request { request, .. }, Address::Client(_))
+                    if is_late && !matches!(request, node::Request::Init { .. }) =>
+                {
+                    node.on_late_request(now, request);
+                }
+                (TypedBody::Request { request, msg_id }, Address::Client(client)) => {
+                    self.unanswered.push_back(client);
+                    node.on_request(now, ReplyTo { client: self.client_name.clone(), msg_id }, request);
+                }
+                (TypedBody::Peer(message), Address::Node(from)) => {
+                    node.on_message(now, from, message);
+                }
+                _ => {}
+            }
+        }
+        if let Some(logs) = &mut self.logs {
+            logs[id.index()].insert_all(node.unlogged());
+            node.on_logged(now);
+        }
+        let mut deadline = node.next_deadline();
+        if deadline.is_some_and(|at| at <= now) {
+            node.on_timeout(now);
+            deadline = node.next_deadline();
+        }
+        while let Some(transmit) = node.poll_transmit() {
+            self.written.extend(match transmit {
+                Transmit::ToPeer { to, message } => Some((Address::Node(to), TypedBody::Peer(message))),
+                Transmit::ToClient { to, reply } => {
+                    if let Reply::ReadOk { len } = reply {
+                        let history = self.run.history_mut();
+                        let log = *values.get_or_insert_with(|| history.add_log(len));
+                        let recorded = history.log(log).len();
+                        let new = &node.values().as_slice()[recorded.min(len)..len];
+                        history.extend_log(log, new.iter().map(payload::element));
+                    }
+                    // A node answers requests in the order in which it has read them.
+                    let client = self.unanswered.pop_front().map(Address::Client);
+                    client.map(|client| (client, TypedBody::reply_to(to.msg_id, reply, *values)))
+                }
+            });
+        }
+        self.pipes.write(now, id, stages, &mut self.written);
+        self.processes.sleep(now, id, deadline);
+    }
+
+    fn launch(&mut self, id: NodeId) {
+        // After a restart, it may list values in another order than before.
+        self.values[id.index()] = None;
+        let seed = self.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(u64::from(id.0));
+        let mut node = Node::new(self.config, self.now, seed);
+        let is_first = matches!(self.run.phase(), RunPhase::Init(_));
+        let log = self.logs.as_ref().map(|logs| logs[id.index()].clone());
+        if !is_first || log.is_some() {
+            node.recover(Recovery {
+                // As by a wall clock, but zero for the first life.
+                incarnation: Incarnation(if is_first { 0 } else { 1 + self.now.as_nanos() / 1_000_000 }),
+                start: if is_first { Start::First } else { Start::Restarted },
+                log,
+            });
+        }
+        self.processes.start(id, node);
+        self.run.handle_started(self.now, id);
+        self.processes.sleep(self.now, id, None);
+    }
+}

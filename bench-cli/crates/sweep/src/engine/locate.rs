@@ -1,0 +1,260 @@
+//! Finding real Maelstrom on this machine.
+
+use std::{env, io};
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context as _, bail, ensure};
+use zip::ZipArchive;
+use zip::result::ZipError;
+use bench_test::process::program::is_executable;
+
+/// The command that starts Maelstrom, and where it was found.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Launcher {
+    /// The program.
+    pub program: PathBuf,
+    /// The arguments before `test`.
+    pub leading_args: Vec<OsString>,
+    /// A description for the user.
+    pub shown: String,
+}
+
+/// The places to search, in this order.
+#[derive(Clone, Debug, Default)]
+pub struct Places {
+    /// The value of `--maelstrom`.
+    pub flag: Option<PathBuf>,
+    /// `MAELSTROM` in the environment.
+    pub variable: Option<PathBuf>,
+    /// The value of `PATH`.
+    pub path: Option<OsString>,
+    /// The folder to search for `./maelstrom/maelstrom`.
+    pub current: PathBuf,
+}
+
+impl Places {
+    /// The places of this process, with this value of the flag.
+    pub fn of_process(flag: Option<PathBuf>) -> Places {
+        Places {
+            flag,
+            variable: env::var_os("MAELSTROM").filter(|value| !value.is_empty()).map(PathBuf::from),
+            path: env::var_os("PATH"),
+            current: env::current_dir().unwrap_or_default(),
+        }
+    }
+
+    /// Searches the places. `None` if Maelstrom is in none of them.
+    ///
+    /// # Errors
+    /// If a path from the user is not Maelstrom. The search stops there, because another Maelstrom is not
+    /// what the user wants.
+    pub fn find(&self) -> anyhow::Result<Option<Launcher>> {
+        if let Some(path) = &self.flag {
+            return self.resolve("--maelstrom", path).map(Some);
+        }
+        if let Some(path) = &self.variable {
+            return self.resolve("MAELSTROM", path).map(Some);
+        }
+        let local = self.current.join("maelstrom/maelstrom");
+        if let Some(program) = self.on_path("maelstrom") {
+            return Ok(Some(script(program, "on PATH")));
+        }
+        Ok(is_executable(&local).then(|| script(local, "in this folder")))
+    }
+
+    /// The launcher for a script, a folder or a jar.
+    fn resolve(&self, origin: &str, given: &Path) -> anyhow::Result<Launcher> {
+        let (path, shown) = (self.current.join(given), given.display());
+        if path.is_dir() {
+            let inside = ["maelstrom", "lib/maelstrom.jar", "maelstrom/maelstrom"];
+            return match inside.map(|name| path.join(name)).into_iter().find(|inner| inner.is_file()) {
+                Some(inner) => self.resolve(origin, &inner),
+                None => {
+                    bail!(
+                        "{origin} names the folder {shown}, which holds neither maelstrom nor lib/maelstrom.jar"
+                    )
+                }
+            };
+        }
+        ensure!(
+            path.is_file(),
+            "{origin} names {shown}, which does not exist; give Maelstrom's wrapper script, its folder, or maelstrom.jar"
+        );
+        if path.extension().is_some_and(|extension| extension == "jar") {
+            let no_java = || format!("{origin} names {shown}, but there is no java on PATH; install Java");
+            let java = self.on_path("java").with_context(no_java)?;
+            let shown = format!("{}, from {origin}", path.display());
+            let leading_args = vec!["-Djava.awt.headless=true".into(), "-jar".into(), path.into()];
+            return Ok(Launcher { program: java, leading_args, shown });
+        }
+        ensure!(
+            is_executable(&path),
+            "{origin} names {shown}, which is not executable; run: chmod +x {shown}"
+        );
+        Ok(script(path, &format!("from {origin}")))
+    }
+
+    fn on_path(&self, name: &str) -> Option<PathBuf> {
+        let folders = self.path.as_ref()?;
+        let mut candidates = env::split_paths(folders).map(|folder| self.current.join(folder).join(name));
+        candidates.find(|candidate| is_executable(candidate))
+    }
+}
+
+impl Launcher {
+    /// The command that makes Maelstrom list the options of a test.
+    pub fn help(&self) -> Command {
+        let mut command = Command::new(&self.program);
+        command.args(&self.leading_args).args(["test", "--help"]).stdin(Stdio::null());
+        command
+    }
+
+    /// The jar that it runs: the one that it names, or the one next to its script.
+    pub fn jar(&self) -> Option<PathBuf> {
+        let named = self.leading_args.iter().map(Path::new);
+        let named = named.filter(|path| path.extension().is_some_and(|extension| extension == "jar"));
+        let script = self.program.canonicalize().ok();
+        let neighbour = script.and_then(|script| Some(script.parent()?.join("lib/maelstrom.jar")));
+        named.map(Path::to_owned).next_back().or(neighbour).filter(|jar| jar.is_file())
+    }
+}
+
+/// Where the build of a jar leaves its version.
+pub(crate) const PROPERTIES: &str = "META-INF/maven/maelstrom/maelstrom/pom.properties";
+
+/// The version that a jar says it is, if it does. Maelstrom has no option that prints it.
+///
+/// # Errors
+/// If the file is not a readable jar.
+pub fn version(jar: &Path) -> io::Result<Option<String>> {
+    /// A comment, a date and three short lines.
+    const LONGEST: u64 = 4 << 10;
+    let mut archive = ZipArchive::new(File::open(jar)?)?;
+    let properties = match archive.by_name(PROPERTIES) {
+        Ok(properties) => properties,
+        Err(ZipError::FileNotFound) => return Ok(None),
+        Err(error) => return Err(error.into()),
+    };
+    let mut text = String::new();
+    properties.take(LONGEST).read_to_string(&mut text)?;
+    Ok(text.lines().find_map(|line| line.strip_prefix("version=")).map(|version| version.trim().to_owned()))
+}
+
+/// Why Java did not start Maelstrom, by what it printed.
+pub fn java_complaint(output: &str) -> String {
+    // Java reports its options first, and problems with them under a headline.
+    const BEFORE: [&str; 2] = ["Picked up ", "Error occurred during initialization of VM"];
+    let mut lines = output.lines().map(str::trim).filter(|line| !line.is_empty());
+    let line = lines.find(|line| !BEFORE.iter().any(|text| line.starts_with(text)));
+    let line = line.unwrap_or("it printed nothing");
+    // "… (class file version 55.0), this version of the Java Runtime only recognizes … up to 52.0"
+    let version =
+        |text: &str| text.split('.').next()?.parse::<u32>().ok()?.checked_sub(CLASS_FILES_OF_JAVA_0);
+    let versions = line.split_once("(class file version ").and_then(|(_, needed)| {
+        let (_, there) = needed.rsplit_once("up to ")?;
+        Some((version(needed)?, version(there)?))
+    });
+    versions.map_or_else(
+        || line.to_owned(),
+        |(needed, there)| format!("Maelstrom needs Java {needed} or newer, and this is Java {there}"),
+    )
+}
+
+/// Java 8 reads class files up to version 52, Java 11 up to 55.
+const CLASS_FILES_OF_JAVA_0: u32 = 44;
+
+fn script(program: PathBuf, origin: &str) -> Launcher {
+    let shown = format!("{}, {origin}", program.display());
+    Launcher { program, leading_args: Vec::new(), shown }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt as _;
+
+    fn put(path: PathBuf, mode: u32) -> PathBuf {
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, "").unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
+        path
+    }
+
+    fn places(current: &Path) -> Places {
+        Places { current: current.to_owned(), ..Places::default() }
+    }
+
+    #[test]
+    fn the_places_are_searched_in_order() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        assert_eq!(places(root).find().unwrap(), None);
+        let local = put(root.join("maelstrom/maelstrom"), 0o755);
+        assert_eq!(places(root).find().unwrap().unwrap().program, local);
+        let on_path = put(root.join("bin/maelstrom"), 0o755);
+        let with_path = Places { path: Some(root.join("bin").into()), ..places(root) };
+        assert_eq!(with_path.find().unwrap().unwrap().program, on_path);
+        let named = put(root.join("elsewhere/run-it"), 0o755);
+        let with_variable = Places { variable: Some("elsewhere/run-it".into()), ..with_path.clone() };
+        assert_eq!(with_variable.find().unwrap().unwrap().program, named);
+        let with_flag = Places { flag: Some("maelstrom".into()), ..with_variable };
+        assert_eq!(with_flag.find().unwrap().unwrap().program, local);
+    }
+
+    #[test]
+    fn java_says_why_it_does_not_start_maelstrom() {
+        for (output, reason) in [
+            (
+                "Exception in thread \"main\" java.lang.UnsupportedClassVersionError: ch/qos/logback/A has been compiled \
+                 by a more recent version of the Java Runtime (class file version 55.0), this version of the Java Runtime \
+                 only recognizes class file versions up to 52.0\n\tat java.lang.A",
+                "Maelstrom needs Java 11 or newer, and this is Java 8",
+            ),
+            (
+                "Picked up JAVA_TOOL_OPTIONS: -Da=\"b\nUnmatched quote in JAVA_TOOL_OPTIONS\nError: Could not create",
+                "Unmatched quote in JAVA_TOOL_OPTIONS",
+            ),
+            (
+                "Error occurred during initialization of VM\nToo small maximum heap\n",
+                "Too small maximum heap",
+            ),
+            ("", "it printed nothing"),
+        ] {
+            assert_eq!(java_complaint(output), reason);
+        }
+    }
+
+    #[test]
+    fn a_jar_runs_under_java() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        let jar = put(root.join("m/lib/maelstrom.jar"), 0o644);
+        let without = Places { flag: Some("m".into()), ..places(root) };
+        assert!(without.find().unwrap_err().to_string().contains("no java on PATH"));
+        let java = put(root.join("bin/java"), 0o755);
+        let launcher = Places { path: Some(root.join("bin").into()), ..without }.find().unwrap().unwrap();
+        assert_eq!(launcher.program, java);
+        assert_eq!(launcher.leading_args.last().unwrap(), jar.as_os_str());
+    }
+
+    #[test]
+    fn a_path_that_is_not_maelstrom_is_an_error_not_a_fallback() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        put(root.join("maelstrom/maelstrom"), 0o755);
+        put(root.join("plain"), 0o644);
+        fs::create_dir(root.join("empty")).unwrap();
+        let error = |path: &str| Places { flag: Some(path.into()), ..places(root) }.find().unwrap_err();
+        assert!(error("nowhere").to_string().contains("which does not exist"));
+        assert!(error("empty").to_string().contains("names the folder empty, which holds neither"));
+        assert_eq!(
+            error("plain").to_string(),
+            "--maelstrom names plain, which is not executable; run: chmod +x plain"
+        );
+    }
+}

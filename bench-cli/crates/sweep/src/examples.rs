@@ -1,0 +1,139 @@
+//! Records for tests.
+
+use std::time::Duration;
+
+use node::StrategyKind;
+use bench_harness::checker::Validity;
+use bench_harness::settings::{Settings, Faults};
+use bench_test::options::engine::EngineKind;
+
+use crate::record::{Figures, Measured, StableLatencies, RunRecord, Status};
+use crate::spec::{RunSpec, Node};
+
+/// A run of the hub whose maximum stable latency is `max_ms`.
+pub fn with_max(batch_timeout_ms: u64, repetition: u32, max_ms: u64) -> RunRecord {
+    example(batch_timeout_ms, repetition)
+        .with(|record| record.stable_mut().max = Duration::from_millis(max_ms))
+}
+
+/// A run that failed.
+pub fn failed(batch_timeout_ms: u64, repetition: u32, status: Status) -> RunRecord {
+    example(batch_timeout_ms, repetition).with(|record| record.measured.status = status)
+}
+
+/// A run of this strategy.
+pub fn of_strategy(strategy: StrategyKind, batch_timeout_ms: u64) -> RunRecord {
+    example(batch_timeout_ms, 1).with(|record| record.run.strategy = Some(strategy))
+}
+
+/// A run of another program.
+pub fn of_program(program: &str, batch_timeout_ms: u64) -> RunRecord {
+    example(batch_timeout_ms, 1).with(|record| {
+        record.run.strategy = None;
+        record.run.node = Node::Program(program.into());
+    })
+}
+
+/// A run with so many nodes.
+pub fn with_nodes(node_count: usize, batch_timeout_ms: u64, repetition: u32) -> RunRecord {
+    example(batch_timeout_ms, repetition).with(|record| record.run.settings.node_count = node_count)
+}
+
+/// A run on a machine that was too busy to deliver messages in time.
+pub fn late(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
+    example(batch_timeout_ms, repetition).with(|record| {
+        record.measured.timer_p99 = Some(Duration::from_millis(5));
+        record.measured.late = Some(true);
+    })
+}
+
+/// A run with partitions.
+pub fn with_partitions(batch_timeout_ms: u64) -> RunRecord {
+    example(batch_timeout_ms, 1).with(|record| record.run.settings.nemesis.faults = Faults::partition())
+}
+
+/// A run in which a tenth of the messages between nodes got lost.
+pub fn with_loss(batch_timeout_ms: u64) -> RunRecord {
+    example(batch_timeout_ms, 1).with(|record| record.run.settings.message_faults.loss = 0.1)
+}
+
+/// A plausible run of the hub at `batch_timeout_ms`.
+pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
+    let ms = Duration::from_millis;
+    RunRecord {
+        run: RunSpec {
+            engine: EngineKind::Embedded,
+            node: Node::Bundled,
+            label: None,
+            strategy: Some(StrategyKind::Hub),
+            batch_timeout: Some(ms(batch_timeout_ms)),
+            parameters: Vec::new(),
+            settings: Settings::default(),
+            args: ["--strategy", "hub"].map(str::to_owned).into(),
+            env: Vec::new(),
+            repetition,
+            seed: Some(7),
+        },
+        measured: Measured {
+            status: Status::Ok,
+            reason: String::new(),
+            figures: Some(Figures {
+                validity: Validity::Valid,
+                complaints: Vec::new(),
+                operations: 2000,
+                fail_count: 0,
+                info_count: 0,
+                ok_fraction: Some(1.0),
+                msgs_per_op: Some(1.5),
+                msgs_per_op_all: Some(3.5),
+                attempt_count: 1000,
+                stable_count: 1000,
+                lost_count: 0,
+                never_read_count: 0,
+                stable: Some(StableLatencies {
+                    p0: ms(0),
+                    p50: ms(200 + batch_timeout_ms / 2),
+                    p95: ms(200 + batch_timeout_ms * 9 / 10),
+                    p99: ms(200 + batch_timeout_ms),
+                    max: ms(201 + batch_timeout_ms),
+                }),
+                operation_latencies: Some(StableLatencies {
+                    p0: ms(0),
+                    p50: ms(1),
+                    p95: ms(2),
+                    p99: ms(3),
+                    max: ms(4),
+                }),
+            }),
+            distribution: None,
+            timer_p99: Some(Duration::from_micros(90)),
+            late: Some(false),
+            clock: None,
+            engine_version: "0.1.0".to_owned(),
+            bench_version: env!("CARGO_PKG_VERSION").to_owned(),
+            host: "here".to_owned(),
+            started_at: Some("2026-01-01T00:00:00Z".parse().expect("a valid example")),
+            duration: Duration::from_millis(30_500),
+            attempts: 1,
+            log: "runs/hub-50ms-r1/log.txt".to_owned(),
+        },
+    }
+}
+
+impl RunRecord {
+    /// The record with something changed.
+    pub fn with(mut self, change: impl FnOnce(&mut RunRecord)) -> RunRecord {
+        change(&mut self);
+        self
+    }
+
+    /// The figures, of a record that has some.
+    pub fn figures_mut(&mut self) -> &mut Figures {
+        self.measured.figures.as_mut().expect("a valid example")
+    }
+
+    /// The stable latencies, of a record that has some.
+    pub fn stable_mut(&mut self) -> &mut StableLatencies {
+        self.figures_mut().stable.as_mut().expect("a valid example")
+    }
+}

@@ -1,0 +1,141 @@
+//! Which version of Maelstrom is there. It has no option that prints it, but its jar carries what built it.
+
+use bench_harness::settings::{Fault, Faults};
+
+use super::Finding;
+use crate::engine::locate;
+use crate::engine::locate::Launcher;
+
+/// The version that this tool's figures were compared with.
+pub const EXPECTED: &str = "0.2.4";
+
+/// Looks at the Maelstrom that `launcher` starts.
+pub fn check(launcher: &Launcher) -> Finding {
+    let shown = &launcher.shown;
+    let fault = |text| Finding::fault("maelstrom", text, download());
+    let Some(jar) = launcher.jar() else {
+        let text = format!("{shown}; there is no lib/maelstrom.jar next to it, so its version is not known");
+        return fault(text).softened();
+    };
+    let name = jar.display();
+    match locate::version(&jar) {
+        Ok(Some(version)) if version == EXPECTED => {
+            Finding::fine("maelstrom", format!("v{version}, {shown}"))
+        }
+        Ok(Some(version)) => {
+            fault(format!("v{version}, {shown}; this tool was compared with v{EXPECTED}")).softened()
+        }
+        Ok(None) => fault(format!("{shown}; {name} does not say its version")).softened(),
+        Err(error) => fault(format!("{shown}; {name} is not a readable jar: {error}")),
+    }
+}
+
+/// What is wrong if this Maelstrom is to inject `faults`: all versions have partitions, and its help names
+/// any others. `None` if it gives no help.
+pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
+    let others = faults.without(Fault::Partition);
+    if others.is_empty() {
+        return None;
+    }
+    let help = String::from_utf8_lossy(&launcher.help().output().ok()?.stdout).into_owned();
+    let known = help.lines().find(|line| line.trim_start().starts_with("--nemesis "))?;
+    let lacked = Faults::of(others.kinds().filter(|fault| !known.contains(fault.name())));
+    (!lacked.is_empty()).then(|| {
+        let text = format!("{} has no --nemesis {lacked}", launcher.shown);
+        Finding::fault("maelstrom", text, "use --engine embedded or simulated")
+    })
+}
+
+/// The command that puts the version that is expected into this folder.
+pub fn download() -> String {
+    let archive = "maelstrom.tar.bz2";
+    let release = format!("https://github.com/jepsen-io/maelstrom/releases/download/v{EXPECTED}/{archive}");
+    format!("curl -LO {release} && tar xf {archive}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::preflight::Severity;
+    use std::fs::{self, File};
+    use std::io::Write as _;
+    use std::os::unix::fs::PermissionsExt as _;
+    use std::path::Path;
+
+    use crate::engine::locate::PROPERTIES;
+    use zip::write::SimpleFileOptions;
+
+    /// What is found of a distribution whose jar holds these files.
+    fn found(files: &[(&str, &str)]) -> Finding {
+        with_jar(files, of)
+    }
+
+    /// Calls `ask` with the folder of a distribution whose jar holds these files.
+    fn with_jar<T>(files: &[(&str, &str)], ask: impl FnOnce(&Path) -> T) -> T {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("lib")).unwrap();
+        let mut jar = zip::ZipWriter::new(File::create(folder.path().join("lib/maelstrom.jar")).unwrap());
+        for (name, text) in files {
+            jar.start_file(*name, SimpleFileOptions::default()).unwrap();
+            jar.write_all(text.as_bytes()).unwrap();
+        }
+        jar.finish().unwrap();
+        ask(folder.path())
+    }
+
+    fn of(folder: &Path) -> Finding {
+        check(&launcher(folder))
+    }
+
+    fn launcher(folder: &Path) -> Launcher {
+        let script = folder.join("maelstrom");
+        fs::write(&script, "").unwrap();
+        let link = folder.join("link");
+        std::os::unix::fs::symlink(&script, &link).unwrap();
+        Launcher { program: link, leading_args: Vec::new(), shown: "m".to_owned() }
+    }
+
+    #[test]
+    fn kills_need_a_maelstrom_whose_help_names_them() {
+        let all = Faults::of(Fault::ALL.iter().copied());
+        let lacks = |help: &str, faults| {
+            let script = format!("#!/bin/sh\n[ \"$2\" = --help ] && echo '{help}'");
+            let folder = tempfile::tempdir().unwrap();
+            let launcher = launcher(folder.path());
+            fs::write(&launcher.program, script).unwrap();
+            fs::set_permissions(&launcher.program, fs::Permissions::from_mode(0o755)).unwrap();
+            super::lacks(&launcher, faults).map(|finding| finding.text)
+        };
+        let options =
+            |faults: &str| format!("  --rate RATE  5\n  --nemesis FAULTS  #{{}}  Faults to inject{faults}");
+        assert_eq!(lacks(&options(""), all).as_deref(), Some("m has no --nemesis kill,pause"));
+        let old = options(", which can only be partition");
+        assert_eq!(lacks(&old, Faults::of([Fault::Pause])).as_deref(), Some("m has no --nemesis pause"));
+        assert_eq!(lacks(&options(": partition, kill or pause"), all), None);
+        assert_eq!(lacks(&old, Faults::partition()), None);
+        assert_eq!(lacks("", all), None, "nobody knows");
+    }
+
+    #[test]
+    fn a_jar_says_its_version() {
+        let properties = |version| format!("#Leiningen\ngroupId=maelstrom\nversion={version}\r\n");
+        let right = found(&[("a", "b"), (PROPERTIES, &properties("0.2.4"))]);
+        assert_eq!((right.severity, right.text.as_str()), (Severity::Fine, "v0.2.4, m"));
+        let other = found(&[(PROPERTIES, &properties("0.2.3"))]);
+        assert_eq!(other.severity, Severity::Note);
+        assert!(other.text.starts_with("v0.2.3, m; this tool was compared with v0.2.4"), "{other}");
+        assert!(other.remedy.unwrap().contains("/v0.2.4/maelstrom.tar.bz2"));
+        assert!(found(&[("a", "b")]).text.contains("does not say its version"));
+    }
+
+    #[test]
+    fn an_unreadable_jar_is_a_fault_and_a_missing_one_a_note() {
+        let folder = tempfile::tempdir().unwrap();
+        assert_eq!(of(folder.path()).severity, Severity::Note);
+        fs::remove_file(folder.path().join("link")).unwrap();
+        fs::create_dir(folder.path().join("lib")).unwrap();
+        fs::write(folder.path().join("lib/maelstrom.jar"), "<html>404</html>").unwrap();
+        let broken = of(folder.path());
+        assert!(broken.is_fault() && broken.text.contains("not a readable jar"), "{broken}");
+    }
+}

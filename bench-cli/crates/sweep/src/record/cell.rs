@@ -1,0 +1,136 @@
+//! One field of `sweep.csv`: how a value is written, and read again.
+
+use std::borrow::Cow;
+use std::str::FromStr;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde::Serialize;
+use bench_test::options::engine::{ClockKind, EngineKind};
+
+use super::Status;
+use super::localized::{flag, time};
+
+/// One field of a record.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(untagged)]
+pub enum Cell {
+    /// The run has no such figure.
+    Empty,
+    /// A whole number.
+    Count(u64),
+    /// A number.
+    Number(f64),
+    /// Yes or no.
+    Flag(bool),
+    /// Anything else.
+    Text(String),
+}
+
+impl Cell {
+    /// The field as the CSV has it.
+    pub fn text(&self) -> String {
+        match self {
+            Cell::Empty => String::new(),
+            Cell::Count(count) => count.to_string(),
+            // With a fraction even if it is whole, so that readers guess the column's type right.
+            Cell::Number(number) => format!("{number:?}"),
+            Cell::Flag(flag) => flag.to_string(),
+            // Nothing that would break its line, so that a line is a record and a torn one is seen.
+            Cell::Text(text) => {
+                text.split(char::is_control).filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+            }
+        }
+    }
+
+    pub(super) fn count<T: TryInto<u64>>(count: Option<T>) -> Cell {
+        count.and_then(|count| count.try_into().ok()).map_or(Cell::Empty, Cell::Count)
+    }
+}
+
+impl From<&str> for Cell {
+    fn from(text: &str) -> Cell {
+        Cell::Text(text.to_owned())
+    }
+}
+
+/// A number as it is written here, whoever wrote it: `27.0` and `2.7e1` are 27.
+///
+/// # Errors
+/// If it is infinite or not a number.
+pub(super) fn number(text: &str) -> Result<Cow<'_, str>, String> {
+    /// The largest float below which every whole number is one.
+    const LARGEST: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    if text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return Ok(text.into());
+    }
+    match text.parse::<f64>() {
+        Ok(number) if !number.is_finite() => Err(format!("{text:?} is not a number that a run can have")),
+        Ok(number) if number.fract() == 0.0 && number.abs() < LARGEST => {
+            Ok(format!("{}", number + 0.0).into())
+        }
+        Err(_) if text.contains(',') && text.replace(',', "").parse::<f64>().is_ok() => {
+            Err(format!("{text:?} may have a decimal comma; write a point, or no comma"))
+        }
+        Err(_) => Err(format!("{text:?} is not a number")),
+        Ok(_) => Ok(text.into()),
+    }
+}
+
+/// A run's duration as the file has it.
+pub fn seconds(duration: Duration) -> f64 {
+    (duration.as_secs_f64() * 10.0).round() / 10.0
+}
+
+/// A time as the CSV has it.
+pub fn to_the_second(time: Timestamp) -> String {
+    time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
+}
+
+/// A value that a column has as it is.
+pub(super) trait Field: Sized {
+    fn cell(&self) -> Cell;
+    fn read(text: &str) -> Result<Self, String>;
+}
+
+macro_rules! fields {
+    ($($type:ty: $cell:expr, $read:expr;)+) => {$(
+        impl Field for $type {
+            fn cell(&self) -> Cell {
+                let cell: fn(&$type) -> Cell = $cell;
+                cell(self)
+            }
+
+            fn read(text: &str) -> Result<$type, String> {
+                $read(text)
+            }
+        }
+    )+};
+}
+
+fields! {
+    u32: |count| Cell::Count((*count).into()), parse;
+    u64: |count| Cell::Count(*count), parse;
+    usize: |count| Cell::Count(*count as u64), parse;
+    f64: |number| Cell::Number(*number), parse;
+    bool: |flag| Cell::Flag(*flag), |text| flag(text).ok_or_else(|| format!("{text:?} is not true or false"));
+    String: |text| Cell::Text(text.clone()), parse;
+    Timestamp: |at| Cell::Text(to_the_second(*at)), time;
+    EngineKind: |engine| engine.name().into(), parse;
+    ClockKind: |clock| clock.name().into(), parse;
+    Status: |status| status.name().into(), parse;
+}
+
+impl<T: Field> Field for Option<T> {
+    fn cell(&self) -> Cell {
+        self.as_ref().map_or(Cell::Empty, T::cell)
+    }
+
+    fn read(text: &str) -> Result<Option<T>, String> {
+        if text.is_empty() { Ok(None) } else { T::read(text).map(Some) }
+    }
+}
+
+pub(super) fn parse<T: FromStr<Err: ToString>>(text: &str) -> Result<T, String> {
+    text.parse().map_err(|error: T::Err| error.to_string())
+}

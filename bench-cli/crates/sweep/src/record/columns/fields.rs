@@ -1,0 +1,229 @@
+//! The columns of `sweep.csv` that are not settings: which run it is, what it measured, and how it was made.
+
+use std::time::Duration;
+
+use node::StrategyKind;
+use bench_test::options::durations::milliseconds;
+use bench_test::options::shell;
+
+use super::{Access, Column, TIME};
+use crate::record::cell::{Cell, Field, parse, seconds};
+use crate::record::localized::flag;
+use crate::record::{Figures, RunRecord, Validity};
+use crate::spec::parameter::strategy;
+use crate::spec::Node;
+
+/// A column with its own way to write and to read fields.
+fn column(
+    name: &'static str,
+    unit: &'static str,
+    write: fn(&RunRecord) -> Cell,
+    read: fn(&mut RunRecord, &str) -> Result<(), String>,
+) -> Column {
+    Column { name, unit, access: Access::Field { write, read } }
+}
+
+/// A column of what a record has at some place.
+macro_rules! plain {
+    ($name:literal, $unit:expr, $part:ident.$field:ident) => {
+        column(
+            $name,
+            $unit,
+            |record| record.$part.$field.cell(),
+            |record, text| Field::read(text).map(|value| record.$part.$field = value),
+        )
+    };
+}
+
+/// A column of one of the run's figures, which may be empty for some workloads.
+macro_rules! figure {
+    ($field:ident, $unit:literal $(, if $has:ident)?) => {
+        column(
+            stringify!($field),
+            $unit,
+            |record| {
+                let figures = record.figures()$(.filter(|_| record.settings().workload.$has()))?;
+                figures.map_or(Cell::Empty, |figures| figures.$field.cell())
+            },
+            |record, text| optional(text, |value| figures_of(record).$field = value),
+        )
+    };
+}
+
+/// A column of a quantile of some latencies, in milliseconds that are whole numbers or not.
+macro_rules! quantile {
+    ($name:literal, $latencies:ident.$quantile:ident, $number:ty) => {
+        column(
+            $name,
+            "ms",
+            |record| {
+                let latencies = record.figures().and_then(|figures| figures.$latencies);
+                latencies.map(|latencies| milliseconds(latencies.$quantile) as $number).cell()
+            },
+            |record, text| {
+                optional(text, |ms: $number| {
+                    let latencies = figures_of(record).$latencies.get_or_insert_default();
+                    latencies.$quantile = Duration::from_micros((ms as f64 * 1e3).round() as u64);
+                })
+            },
+        )
+    };
+}
+
+/// Maelstrom's verdicts.
+const VALIDITIES: [(&str, Validity); 3] =
+    [("true", Validity::Valid), ("false", Validity::Invalid), ("unknown", Validity::Unknown)];
+
+/// Which run it is, and what it measured.
+pub(super) fn outcome() -> Vec<Column> {
+    vec![
+        plain!("engine", "text", run.engine),
+        column(
+            "strategy",
+            "text",
+            |record| record.strategy().map_or("", StrategyKind::name).into(),
+            |record, text| {
+                record.run.strategy = if text.is_empty() { None } else { Some(strategy(text)?) };
+                Ok(())
+            },
+        ),
+        column(
+            "batch_timeout_ms",
+            "ms",
+            |record| record.batch_timeout_ms().cell(),
+            |record, text| optional(text, |ms| record.run.batch_timeout = Some(Duration::from_millis(ms))),
+        ),
+        plain!("repetition", "number", run.repetition),
+        plain!("status", "text", measured.status),
+        column(
+            "valid",
+            "text",
+            |record| {
+                let own = record.figures().map(|figures| figures.validity);
+                let named = VALIDITIES.iter().find(|(_, validity)| Some(*validity) == own);
+                named.map_or("", |(name, _)| name).into()
+            },
+            |record, text| {
+                let word = flag(text).map_or_else(|| text.to_lowercase(), |flag| flag.to_string());
+                match VALIDITIES.iter().find(|(name, _)| word == *name) {
+                    Some((_, validity)) => figures_of(record).validity = *validity,
+                    None if text.is_empty() => {}
+                    None => return Err(format!("{text:?} is not true, false or unknown")),
+                }
+                Ok(())
+            },
+        ),
+        figure!(operations, "number"),
+        figure!(msgs_per_op, "ratio"),
+        figure!(msgs_per_op_all, "ratio"),
+        quantile!("stable_p0_ms", stable.p0, u64),
+        quantile!("stable_p50_ms", stable.p50, u64),
+        quantile!("stable_p95_ms", stable.p95, u64),
+        quantile!("stable_p99_ms", stable.p99, u64),
+        quantile!("stable_max_ms", stable.max, u64),
+        figure!(lost_count, "number", if has_stable_latencies),
+        figure!(ok_fraction, "ratio"),
+        figure!(attempt_count, "number", if has_stable_latencies),
+        figure!(stable_count, "number", if has_stable_latencies),
+        figure!(never_read_count, "number", if has_stable_latencies),
+        figure!(fail_count, "number"),
+        figure!(info_count, "number"),
+        column(
+            "timer_p99_us",
+            "µs",
+            |record| Cell::count(record.measured.timer_p99.map(|late| late.as_micros())),
+            |record, text| optional(text, |us| record.measured.timer_p99 = Some(Duration::from_micros(us))),
+        ),
+        plain!("seed", "number", run.seed),
+    ]
+}
+
+/// What ran as a node, and how the run was made.
+pub(super) fn provenance() -> Vec<Column> {
+    vec![
+        column(
+            "node_bin",
+            "text",
+            |record| Cell::Text(record.run.node.shown()),
+            |record, text| {
+                let program = || Node::Program(text.into());
+                record.run.node = record.run.strategy.map_or_else(program, |_| Node::Bundled);
+                Ok(())
+            },
+        ),
+        column(
+            "node_args",
+            "text",
+            |record| Cell::Text(record.run.args_shown()),
+            |record, text| {
+                record.run.args = shlex::split(text).unwrap_or_else(|| vec![text.to_owned()]);
+                Ok(())
+            },
+        ),
+        plain!("engine_version", "text", measured.engine_version),
+        plain!("bench_version", "text", measured.bench_version),
+        plain!("started_at", TIME, measured.started_at),
+        column(
+            "duration_s",
+            "s",
+            |record| Cell::Number(seconds(record.measured.duration)),
+            |record, text| {
+                let duration = Duration::try_from_secs_f64(parse(text)?);
+                record.measured.duration = duration.map_err(|error| error.to_string())?;
+                Ok(())
+            },
+        ),
+        plain!("attempts", "number", measured.attempts),
+        plain!("reason", "text", measured.reason),
+        plain!("log", "text", measured.log),
+        plain!("late", "text", measured.late),
+        column(
+            "node_env",
+            "text",
+            |record| {
+                let words = record.run.env.iter().map(|(name, value)| format!("{name}={value}"));
+                Cell::Text(shell::join(&words.collect::<Vec<_>>()))
+            },
+            |record, text| {
+                let words = shlex::split(text).unwrap_or_default();
+                let variable =
+                    |word: &String| word.split_once('=').map(|(a, b)| (a.to_owned(), b.to_owned()));
+                record.run.env = words.iter().filter_map(variable).collect();
+                Ok(())
+            },
+        ),
+    ]
+}
+
+/// The columns that came after those of the first settings.
+pub(super) fn later() -> Vec<Column> {
+    vec![
+        // It follows from the other columns and the description in the sweep's folder.
+        column("series", "text", |record| Cell::Text(record.series()), |_, _| Ok(())),
+        plain!("host", "text", measured.host),
+    ]
+}
+
+/// How long operations took, in every workload.
+pub(super) fn operation_latencies() -> Vec<Column> {
+    vec![
+        quantile!("op_p50_ms", operation_latencies.p50, f64),
+        quantile!("op_p95_ms", operation_latencies.p95, f64),
+        quantile!("op_p99_ms", operation_latencies.p99, f64),
+        quantile!("op_max_ms", operation_latencies.max, f64),
+    ]
+}
+
+/// The clock that the run really had.
+pub(super) fn clock() -> Column {
+    plain!("clock", "text", measured.clock)
+}
+
+/// Sets a value, unless the field is empty.
+fn optional<T: Field>(text: &str, set: impl FnOnce(T)) -> Result<(), String> {
+    if text.is_empty() { Ok(()) } else { T::read(text).map(set) }
+}
+
+fn figures_of(record: &mut RunRecord) -> &mut Figures {
+    record.measured.figures.get_or_insert_default()
+}

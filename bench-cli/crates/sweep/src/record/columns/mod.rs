@@ -1,0 +1,234 @@
+//! The columns of `sweep.csv`: their names, and how a record has them. Nothing else knows them.
+//! `results/README.md` says what they mean.
+//!
+//! Names are stable: a column keeps its name, its meaning and its place. New ones come after the others.
+
+mod fields;
+
+use std::sync::LazyLock;
+
+use bench_test::options::setting_table::{Setting, ValueKind};
+use bench_harness::settings::Settings;
+use bench_test::options::value::Value;
+use bench_test::options::engine::EngineKind;
+
+use super::cell::number;
+pub use super::cell::{Cell, seconds, to_the_second};
+use super::parameter_columns::ParameterColumns;
+use super::{Measured, RunRecord};
+use crate::spec::{Node, RunSpec};
+
+/// The unit of columns of times.
+pub(super) const TIME: &str = "RFC 3339";
+
+/// A column.
+#[derive(Debug)]
+pub struct Column {
+    /// Its name, with the unit where it has one.
+    pub name: &'static str,
+    /// Its unit, or the kind of its fields.
+    pub unit: &'static str,
+    access: Access,
+}
+
+#[derive(Debug)]
+enum Access {
+    /// A figure, or what was run.
+    Field { write: fn(&RunRecord) -> Cell, read: fn(&mut RunRecord, &str) -> Result<(), String> },
+    /// A setting.
+    Setting(&'static Setting),
+}
+
+impl Column {
+    /// A record's field.
+    pub fn cell(&self, record: &RunRecord) -> Cell {
+        match self.access {
+            Access::Field { write, .. } => write(record),
+            Access::Setting(setting) => setting_cell(setting, record.settings()),
+        }
+    }
+
+    /// Whether its fields are numbers.
+    pub fn is_number(&self) -> bool {
+        !["text", TIME].contains(&self.unit)
+    }
+
+    /// Whether it is a setting of network, workload or faults.
+    pub fn is_setting(&self) -> bool {
+        matches!(self.access, Access::Setting(_))
+    }
+
+    pub(super) fn read(&self, record: &mut RunRecord, text: &str) -> Result<(), String> {
+        let text = &if self.is_number() { number(text)? } else { text.into() };
+        match self.access {
+            Access::Field { read, .. } if self.is_number() => {
+                read(record, text).map_err(|_| format!("{text:?} is too large or not a whole number"))
+            }
+            Access::Field { read, .. } => read(record, text),
+            Access::Setting(setting) => {
+                let text = setting.left_empty.filter(|_| text.is_empty()).unwrap_or(text);
+                setting.apply_cell(&mut record.run.settings, text).map_err(|error| error.to_string())
+            }
+        }
+    }
+}
+
+/// A number in the unit that the column's name says.
+fn setting_cell(setting: &Setting, settings: &Settings) -> Cell {
+    let value = (setting.get)(settings);
+    if setting.left_empty == Some(setting.text(&value).as_str()) {
+        return Cell::Text(String::new());
+    }
+    match value {
+        Value::Number(number) => match setting.kind == ValueKind::Count {
+            true => Cell::Count(number.get() as u64),
+            false => Cell::Number(number.get()),
+        },
+        Value::Duration(duration) => match setting.kind == ValueKind::Seconds {
+            true => Cell::Number(duration.as_secs_f64()),
+            false => Cell::Count(duration.as_millis() as u64),
+        },
+        Value::Word(word) => Cell::Text(word),
+    }
+}
+
+/// All columns, in order.
+pub fn all() -> &'static [Column] {
+    static ALL: LazyLock<Vec<Column>> = LazyLock::new(|| in_order(Setting::ALL));
+    &ALL
+}
+
+/// The columns of a version with these settings. Those that were released keep their places, so the column of
+/// a new setting comes last.
+fn in_order(settings: &'static [Setting]) -> Vec<Column> {
+    let column = |setting: &'static Setting| Column {
+        name: setting.column,
+        unit: setting.unit,
+        access: Access::Setting(setting),
+    };
+    let mut settings = settings.iter().map(column);
+    let mut columns = fields::outcome();
+    columns.extend(settings.by_ref().take(12));
+    columns.sort_by_key(|column| column.name == "availability");
+    columns.extend(fields::provenance());
+    columns.extend(settings.next());
+    columns.extend(fields::later());
+    columns.extend(settings.by_ref().take(6));
+    columns.extend(fields::operation_latencies());
+    columns.push(fields::clock());
+    columns.extend(settings);
+    columns
+}
+
+/// The columns that say which run it is, other than the user's parameters.
+pub(super) fn identity() -> impl Iterator<Item = &'static Column> {
+    const FIELDS: [&str; 8] =
+        ["engine", "strategy", "batch_timeout_ms", "repetition", "seed", "node_bin", "node_args", "node_env"];
+    let is_one =
+        |column: &&Column| matches!(column.access, Access::Setting(_)) || FIELDS.contains(&column.name);
+    all().iter().filter(is_one)
+}
+
+/// A run's fields in [`identity`].
+pub(super) fn identity_cells(run: &RunSpec) -> impl Iterator<Item = Cell> {
+    let record = RunRecord { run: run.clone(), ..blank() };
+    identity().map(move |column| column.cell(&record))
+}
+
+/// The names of all columns of a sweep with these parameters.
+pub fn names(parameters: &ParameterColumns) -> impl Iterator<Item = String> {
+    all().iter().map(|column| column.name.to_owned()).chain(parameters.names())
+}
+
+/// A record's fields in these columns.
+pub fn cells<'a>(record: &'a RunRecord, parameters: &'a ParameterColumns) -> impl Iterator<Item = Cell> + 'a {
+    all().iter().map(|column| column.cell(record)).chain(parameters.cells(&record.run))
+}
+
+/// The columns' names, as a line of the file.
+pub fn header(parameters: &ParameterColumns) -> String {
+    names(parameters).collect::<Vec<_>>().join(",")
+}
+
+/// Writes lines to memory.
+///
+/// A line is much shorter than the usual buffer, which would be cleared for every line.
+pub(super) fn writer() -> csv::Writer<Vec<u8>> {
+    csv::WriterBuilder::new().buffer_capacity(1 << 10).from_writer(Vec::new())
+}
+
+/// A record as a line of the file.
+pub fn line(record: &RunRecord, parameters: &ParameterColumns) -> Vec<u8> {
+    let mut writer = writer();
+    writer.write_record(cells(record, parameters).map(|cell| cell.text())).expect("memory takes everything");
+    writer.into_inner().expect("memory takes everything")
+}
+
+/// A record before its fields are read. A field that a CSV does not have stays as it is here.
+pub(super) fn blank() -> RunRecord {
+    // Records from before there were attempts.
+    let measured = Measured { attempts: 1, ..Measured::default() };
+    RunRecord { run: RunSpec::of(EngineKind::Maelstrom, Node::Bundled), measured }
+}
+
+/// Whether the column of this name has numbers.
+pub(super) fn is_number(name: &str) -> bool {
+    all().iter().any(|column| column.is_number() && name.eq_ignore_ascii_case(column.name))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::examples::example;
+
+    #[test]
+    fn every_column_is_documented_in_the_files_order() {
+        let expected: Vec<String> =
+            all().iter().map(|Column { name, unit, .. }| format!("| `{name}` | {unit} | ")).collect();
+        let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../results/README.md");
+        let readme = std::fs::read_to_string(readme).unwrap();
+        let table = readme.split_once("| column | unit | meaning |\n|---|---|---|\n").unwrap().1;
+        let table: Vec<&str> = table.lines().take_while(|line| line.starts_with('|')).collect();
+        let is_documented =
+            |(row, start): (&&str, &String)| row.starts_with(start) && row.len() > start.len() + 10;
+        assert!(
+            table.len() == expected.len() && table.iter().zip(&expected).all(is_documented),
+            "the table of columns in results/README.md should have these rows, each with a meaning:\n{}",
+            expected.join("\n")
+        );
+    }
+
+    #[test]
+    fn the_first_columns_are_those_that_there_have_always_been() {
+        assert!(header(&ParameterColumns::default()).starts_with(
+            "engine,strategy,batch_timeout_ms,repetition,status,valid,operations,msgs_per_op,msgs_per_op_all,\
+             stable_p0_ms,stable_p50_ms,stable_p95_ms,stable_p99_ms,stable_max_ms,lost_count,ok_fraction,attempt_count,\
+             stable_count,never_read_count,fail_count,info_count,timer_p99_us,seed,node_count,concurrency,rate,\
+             time_limit_s,latency_ms,latency_dist,topology,nemesis,nemesis_interval_s,message_loss,message_duplication,\
+             availability,node_bin,node_args,engine_version,bench_version,started_at,duration_s,attempts,reason,log,late"
+        ));
+    }
+
+    #[test]
+    fn the_column_of_a_new_setting_comes_last() {
+        let mut new = Setting::ALL[0];
+        new.column = "new";
+        let settings = [Setting::ALL, &[new]].concat();
+        let names = |columns: &[Column]| columns.iter().map(|column| column.name).collect::<Vec<_>>();
+        assert_eq!(names(&in_order(settings.leak())), [names(all()), vec!["new"]].concat());
+    }
+
+    #[test]
+    fn fields_are_written_in_their_units() {
+        let record = example(50, 1);
+        let field =
+            |name: &str| all().iter().find(|column| column.name == name).unwrap().cell(&record).text();
+        assert_eq!(
+            ["node_count", "rate", "time_limit_s", "latency_ms", "availability", "nemesis", "timer_p99_us"]
+                .map(field),
+            ["25", "100.0", "20.0", "100", "", "none", "90"]
+        );
+    }
+}

@@ -1,0 +1,326 @@
+//! Reading the `results.edn` that a run leaves.
+//!
+//! Strict on purpose: a key that is missing, of another type or out of range is an error that names it, never
+//! a zero. Keys that nothing here needs may be missing or new.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{anyhow, ensure};
+use bench_harness::edn;
+use bench_harness::edn::Value;
+use bench_harness::settings::WorkloadKind;
+use bench_harness::plural::count;
+use bench_test::text;
+
+use super::{StableLatencies, Validity};
+
+/// The largest file that is read, in bytes. A challenge run's results take some 30 kB.
+const MAX_BYTES: u64 = 64 << 20;
+
+/// The figures of one run, as its checkers computed them. The counts of values and stable latencies are those
+/// of the broadcast workload.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Figures {
+    /// The verdict over all checkers.
+    pub validity: Validity,
+    /// The checkers that were not satisfied, with what they say, unless `lost_count` says it.
+    pub complaints: Vec<String>,
+    /// Operations that clients invoked, reads and final reads included.
+    pub operations: u64,
+    /// Operations that failed for certain.
+    pub fail_count: u64,
+    /// Operations whose outcome is not known (a time-out, say).
+    pub info_count: u64,
+    /// The fraction of operations that succeeded.
+    pub ok_fraction: Option<f64>,
+    /// Messages between nodes for each operation: the figure that the challenges limit. Absent without
+    /// operations.
+    pub msgs_per_op: Option<f64>,
+    /// All messages for each operation, those from and to clients included.
+    pub msgs_per_op_all: Option<f64>,
+    /// Values whose broadcast was attempted.
+    pub attempt_count: u64,
+    /// Values that became stable.
+    pub stable_count: u64,
+    /// Values that were acknowledged or read, and then gone.
+    pub lost_count: u64,
+    /// Values that no read ever showed.
+    pub never_read_count: u64,
+    /// How long values took to become stable. Absent if none did.
+    pub stable: Option<StableLatencies>,
+    /// How long successful operations took. Absent if there were none, or no history.
+    pub operation_latencies: Option<StableLatencies>,
+}
+
+impl Figures {
+    /// Why the run is not valid, in one sentence.
+    pub(super) fn complaint(&self) -> String {
+        let mut parts = Vec::new();
+        if self.lost_count > 0 {
+            parts.push(format!(
+                "{} of {} lost",
+                self.lost_count,
+                count(self.attempt_count as usize, "value")
+            ));
+        }
+        parts.extend(self.complaints.iter().cloned());
+        if parts.is_empty() { "no checker says why".to_owned() } else { parts.join("; ") }
+    }
+}
+
+/// Reads the figures from the file at `path`.
+///
+/// # Errors
+/// If the file cannot be read, or is anything but the complete results of a run of this workload.
+pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Figures> {
+    let shown = path.display();
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes));
+    read.map_err(|error| anyhow!("cannot read {shown}: {error}"))?;
+    ensure!(
+        bytes.len() as u64 <= MAX_BYTES,
+        "{shown} is larger than {} MiB; no results.edn is",
+        MAX_BYTES >> 20
+    );
+    let text = text::decode(bytes)
+        .map_err(|error| anyhow!("{shown} is not a results.edn: {}", text::explain(&error)))?;
+    let results = edn::parse(&text).map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
+    figures(&results, workload)
+        .map_err(|problem| anyhow!("{shown} does not hold the results of a {workload} run: {problem}"))
+}
+
+/// Takes the figures from parsed results.
+///
+/// # Errors
+/// If they are not the complete results of a run of this workload.
+pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, String> {
+    let Value::Map(_) = results else { return Err("it is not a map".to_owned()) };
+    let validity = ResultField::of(results, &[":valid?"]).validity()?;
+    if results.get(":workload").is_none()
+        && let Some(error) = results.get(":error")
+    {
+        // An assertion of a checker failed, which ends all of them.
+        let reason = match error.get(":cause") {
+            // The failed expression is on the next line.
+            Some(Value::Str(cause)) => shortened(cause.lines().next().unwrap_or_default()),
+            _ => first_message(error).unwrap_or_else(|| shortened(&error.to_string())),
+        };
+        let reason = reason.trim_start_matches("Assert failed: ");
+        let complaints = vec![format!("Maelstrom cannot check this run: {reason}")];
+        return Ok(Figures { validity, complaints, ..Figures::default() });
+    }
+    let count = |path: &[&str]| ResultField::of(results, path).count();
+    let ratio = |path: &[&str]| ResultField::of(results, path).optional(ResultField::ratio);
+    // Without its verdict the workload's other figures would be those of something else.
+    ResultField::of(results, &[":workload", ":valid?"]).validity()?;
+    let mut figures = Figures {
+        validity,
+        operations: count(&[":stats", ":count"])?,
+        fail_count: count(&[":stats", ":fail-count"])?,
+        info_count: count(&[":stats", ":info-count"])?,
+        ok_fraction: ratio(&[":availability", ":ok-fraction"])?,
+        msgs_per_op: ratio(&[":net", ":servers", ":msgs-per-op"])?,
+        msgs_per_op_all: ratio(&[":net", ":all", ":msgs-per-op"])?,
+        ..Figures::default()
+    };
+    if workload.has_stable_latencies() {
+        figures.attempt_count = count(&[":workload", ":attempt-count"])?;
+        figures.stable_count = count(&[":workload", ":stable-count"])?;
+        figures.lost_count = count(&[":workload", ":lost-count"])?;
+        figures.never_read_count = count(&[":workload", ":never-read-count"])?;
+        figures.stable =
+            ResultField::of(results, &[":workload", ":stable-latencies"]).optional(ResultField::latencies)?;
+        // The figures that everything else rests on must agree with each other.
+        if figures.stable.is_some() != (figures.stable_count > 0) {
+            return Err(":stable-latencies and :stable-count in :workload contradict each other".to_owned());
+        }
+    }
+    if figures.operations > 0 && figures.msgs_per_op.is_none() {
+        return Err(":net :servers has no :msgs-per-op although there were operations".to_owned());
+    }
+    figures.complaints = complaints(results, figures.lost_count > 0);
+    Ok(figures)
+}
+
+/// A value and the path of keys that led to it, for messages.
+struct ResultField<'a> {
+    path: String,
+    value: Option<&'a Value>,
+}
+
+impl<'a> ResultField<'a> {
+    fn of(root: &'a Value, path: &[&str]) -> ResultField<'a> {
+        ResultField { path: path.join(" "), value: root.at(path) }
+    }
+
+    fn wrong(&self, expected: &str) -> String {
+        match self.value {
+            None => format!("{} is missing", self.path),
+            Some(value) => {
+                let shown: String = value.to_string().chars().take(40).collect();
+                format!("{} should be {expected}, not {shown}", self.path)
+            }
+        }
+    }
+
+    /// `read` if the field is there and not nil.
+    fn optional<T>(self, read: impl FnOnce(Self) -> Result<T, String>) -> Result<Option<T>, String> {
+        match self.value {
+            None | Some(Value::Nil) => Ok(None),
+            Some(_) => read(self).map(Some),
+        }
+    }
+
+    fn validity(self) -> Result<Validity, String> {
+        match self.value {
+            Some(Value::Bool(true)) => Ok(Validity::Valid),
+            Some(Value::Bool(false)) => Ok(Validity::Invalid),
+            Some(Value::Keyword(key)) if key == "unknown" => Ok(Validity::Unknown),
+            _ => Err(self.wrong("true, false or :unknown")),
+        }
+    }
+
+    fn count(self) -> Result<u64, String> {
+        self.value.and_then(whole).ok_or_else(|| self.wrong("a count"))
+    }
+
+    fn ratio(self) -> Result<f64, String> {
+        // A 32-bit float in the file: reading its digits as a 64-bit one keeps what the user sees there.
+        self.value
+            .and_then(Value::as_float)
+            .filter(|r| r.is_finite() && *r >= 0.0)
+            .ok_or_else(|| self.wrong("a number of at least 0"))
+    }
+
+    fn latencies(self) -> Result<StableLatencies, String> {
+        let quantile = |keys: [&str; 2]| {
+            let value = self.value.and_then(|map| keys.iter().find_map(|&key| map.get(key)));
+            let field = ResultField { path: format!("{} {}", self.path, keys[0]), value };
+            field.count().map(Duration::from_millis)
+        };
+        let latencies = StableLatencies {
+            p0: quantile(["0", "0.0"])?,
+            p50: quantile(["0.5", "1/2"])?,
+            p95: quantile(["0.95", "19/20"])?,
+            p99: quantile(["0.99", "99/100"])?,
+            max: quantile(["1", "1.0"])?,
+        };
+        let StableLatencies { p0, p50, p95, p99, max } = latencies;
+        if [p0, p50, p95, p99, max].is_sorted() { Ok(latencies) } else { Err(self.wrong("in rising order")) }
+    }
+}
+
+/// The number, if it is a whole one of at least 0.
+fn whole(value: &Value) -> Option<u64> {
+    value.as_int().and_then(|number| u64::try_from(number).ok())
+}
+
+/// The checkers at the top level that did not say `true`, for another reason than lost values.
+fn complaints(results: &Value, has_lost_values: bool) -> Vec<String> {
+    let checkers = results.entries().unwrap_or_default().iter();
+    let mut complaints: Vec<String> = checkers
+        .filter_map(|(name, result)| {
+            // Lost values are why the workload is invalid: one reason is enough.
+            let is_explained = has_lost_values && *name == Value::Keyword("workload".into());
+            let verdict = match result.get(":valid?")? {
+                Value::Bool(true) => return None,
+                Value::Bool(false) if is_explained => return None,
+                Value::Bool(false) => "invalid",
+                _ => "unknown",
+            };
+            let detail = first_message(result).map(|text| format!(" ({text})")).unwrap_or_default();
+            Some(format!("{name} is {verdict}{detail}"))
+        })
+        .collect();
+    // Independent of the order in the file.
+    complaints.sort_unstable();
+    complaints
+}
+
+/// The first error message inside a checker's result, on one line and shortened.
+fn first_message(value: &Value) -> Option<String> {
+    if let Some(Value::Str(text)) = value.get(":message").or_else(|| value.get(":error")) {
+        return Some(shortened(text));
+    }
+    match value {
+        Value::Map(entries) => entries.iter().find_map(|(_, inner)| first_message(inner)),
+        Value::List(items) | Value::Vector(items) => items.iter().find_map(first_message),
+        _ => None,
+    }
+}
+
+fn shortened(text: &str) -> String {
+    const LONGEST: usize = 160;
+    text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(LONGEST).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(text: &str) -> Result<Figures, String> {
+        figures(&edn::parse(text).unwrap(), WorkloadKind::Broadcast)
+    }
+
+    const COMPLETE: &str = "{:stats {:count 10 :fail-count 1 :info-count 0} :availability {:ok-fraction 0.9}
+        :net {:all {:msgs-per-op 3.5} :servers {:msgs-per-op 1}}
+        :workload {:valid? true :attempt-count 5 :stable-count 5 :lost-count 0 :never-read-count 0
+                   :stable-latencies {0 0, 0.5 10, 0.95 20, 0.99 30, 1 40}}
+        :valid? true}";
+
+    #[test]
+    fn complete_results_give_every_figure() {
+        let figures = parse(COMPLETE).unwrap();
+        assert_eq!(figures.validity, Validity::Valid);
+        assert_eq!((figures.operations, figures.fail_count), (10, 1));
+        assert_eq!((figures.msgs_per_op, figures.msgs_per_op_all), (Some(1.0), Some(3.5)));
+        assert_eq!(figures.stable.unwrap().p95, Duration::from_millis(20));
+    }
+
+    #[test]
+    fn a_missing_or_wrong_figure_is_named() {
+        for (from, to, problem) in [
+            ("        :valid? true}", "}", ":valid? is missing"),
+            (":valid? true}", ":valid? :maybe}", ":valid? should be true, false or :unknown, not :maybe"),
+            (":lost-count 0", "", ":workload :lost-count is missing"),
+            (":lost-count 0", ":lost-count \"0\"", ":workload :lost-count should be a count, not \"0\""),
+            (":count 10", ":count 9.6", ":stats :count should be a count, not 9.6"),
+            (":count 10", ":count -1", ":stats :count should be a count, not -1"),
+            (" 0.95 20,", "", ":workload :stable-latencies 0.95 is missing"),
+            (
+                "{:msgs-per-op 1}",
+                "{:msgs-per-op -1.0}",
+                ":net :servers :msgs-per-op should be a number of at least 0, not -1.0",
+            ),
+            ("{:msgs-per-op 1}", "{}", ":net :servers has no :msgs-per-op although there were operations"),
+            (
+                ":stable-count 5",
+                ":stable-count 0",
+                ":stable-latencies and :stable-count in :workload contradict each other",
+            ),
+        ] {
+            assert!(COMPLETE.contains(from), "{from}");
+            assert_eq!(parse(&COMPLETE.replace(from, to)).unwrap_err(), problem);
+        }
+        assert!(parse(&COMPLETE.replace("0.95 20", "0.95 50")).unwrap_err().contains("in rising order"));
+        assert_eq!(parse("[1 2]").unwrap_err(), "it is not a map");
+    }
+
+    /// What Maelstrom writes if its checker of transactions meets keys of several types.
+    #[test]
+    fn results_of_a_checker_that_stopped_are_unknown_with_its_reason() {
+        let figures = parse(
+            "{:valid? :unknown, :error {:via [{:type java.util.concurrent.ExecutionException, :message \"x\"}], \
+             :trace [[elle.txn$assert_type_sanity invokeStatic \"txn.clj\" 87]], \
+             :cause \"Assert failed: History includes a mix of different types for transaction keys\n(<= 2 1)\"}}",
+        );
+        let figures = figures.unwrap();
+        assert_eq!(figures.validity, Validity::Unknown);
+        let reason =
+            "Maelstrom cannot check this run: History includes a mix of different types for transaction keys";
+        assert_eq!(figures.complaint(), reason);
+    }
+}

@@ -1,0 +1,156 @@
+//! The command line that makes a sweep.
+
+use std::path::{Path, PathBuf};
+
+use bench_test::options::usage::{PROGRAM, setting_flags};
+use bench_test::options::node::Node;
+use bench_test::options::setting_table::Setting;
+use bench_harness::settings::Settings;
+use bench_test::options::shell;
+
+use super::limits::Limits;
+use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
+use super::sweep::{Grid, SweepSpec};
+
+/// The command, executed in the directory `start`.
+pub fn from(start: &Path, command: &str) -> String {
+    format!("cd {} && {command}", shell::path(start))
+}
+
+impl SweepSpec {
+    /// The directory in which a relative path of the node begins, for a reader who may be anywhere: this one,
+    /// or else one above the sweep's `folder`. `None` if commands work everywhere, or there is no such node.
+    pub fn start(&self, folder: &Path) -> Option<PathBuf> {
+        let Node::Program(program) = &self.node else { return None };
+        let here = std::env::current_dir().ok()?;
+        let folder = std::path::absolute(folder).ok()?;
+        let mut places = std::iter::once(here.as_path()).chain(folder.ancestors());
+        let is_start = |place: &&Path| program.is_relative() && place.join(program).is_file();
+        places.find(is_start).map(Path::to_owned)
+    }
+
+    /// The command that makes runs like these, as one would type it: of its own, or as an extension of the
+    /// sweep `there` in a folder.
+    pub fn command(&self, there: Option<(&SweepSpec, &str)>) -> String {
+        let mut words: Vec<String> = [PROGRAM, "sweep"].map(String::from).into();
+        let mut flag = |name: &str, value: String| words.extend([format!("--{name}"), value]);
+        let mut known = Grid::of(&Settings::default());
+        if let Some((there, folder)) = there {
+            flag("spec", folder.to_owned());
+            flag("out", folder.to_owned());
+            known.clone_from(&there.grid);
+        } else {
+            flag("engine", self.engine.to_string());
+            if let Node::Program(program) = &self.node {
+                flag("bin", program.display().to_string());
+            }
+            self.label.iter().for_each(|label| flag("label", label.clone()));
+            if !self.args.is_empty() {
+                flag("node-args", self.args.to_string());
+            }
+            self.env.iter().for_each(|variable| flag("node-env", variable.to_string()));
+        }
+        for (parameter, values) in self.grid.own_first() {
+            let list = values.iter().map(|one| one.text.as_str()).collect::<Vec<_>>().join(",");
+            match parameter {
+                Parameter::BatchTimeout => flag("batch-timeout", list.replace("ms", "")),
+                _ if values == known.values(parameter) => {}
+                Parameter::User(name) => flag("param", format!("{name}={list}")),
+                _ => flag(&parameter.name().replace('_', "-"), list),
+            }
+        }
+        if self.grid.users().next().is_none() && self.grid.values(&Parameter::BatchTimeout).is_empty() {
+            flag("batch-timeout", NO_BATCH_TIMEOUT.to_owned());
+        }
+        flag("repetitions", self.grid.repetitions.to_string());
+        if there.is_none_or(|(there, _)| there.limits != self.limits) {
+            Limits::flags(&self.limits).into_iter().for_each(|(name, value)| flag(name, value));
+        }
+        shell::join(&words)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use node::StrategyKind;
+    use bench_test::options::engine::EngineKind;
+
+    use super::*;
+
+    fn spec() -> SweepSpec {
+        let timeouts = [400, 50].map(Duration::from_millis);
+        let mut spec =
+            SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Tree, StrategyKind::Hub], &timeouts);
+        spec.grid.repetitions = 2;
+        spec.seed = 7;
+        spec
+    }
+
+    #[test]
+    fn a_sweep_is_one_command() {
+        assert_eq!(
+            spec().command(None),
+            "bench-cli sweep --engine embedded --strategy tree,hub --batch-timeout 50,400 --repetitions 2"
+        );
+    }
+
+    #[test]
+    fn a_relative_node_begins_above_the_folder_of_its_sweep() {
+        let place = tempfile::tempdir().unwrap();
+        let folder = place.path().join("results/mine");
+        std::fs::create_dir_all(&folder).unwrap();
+        let start = |node: &str| SweepSpec { node: Node::Program(node.into()), ..spec() }.start(&folder);
+        assert_eq!(start("./my-node"), None);
+        std::fs::write(place.path().join("my-node"), "").unwrap();
+        assert_eq!(start("./my-node").as_deref(), Some(place.path()));
+        assert_eq!((start("/bin/sh"), spec().start(&folder)), (None, None));
+        assert_eq!(from(Path::new("/my work"), "bench-cli"), "cd '/my work' && bench-cli");
+    }
+
+    #[test]
+    fn an_extension_names_only_new_values() {
+        let mut more = spec();
+        more.grid.give("strategy", "hub").unwrap();
+        more.grid.give("batch_timeout", "75").unwrap();
+        more.grid.repetitions = 5;
+        assert_eq!(
+            more.command(Some((&spec(), "my sweep"))),
+            "bench-cli sweep --spec 'my sweep' --out 'my sweep' --strategy hub --batch-timeout 75 --repetitions 5"
+        );
+    }
+
+    #[test]
+    fn commands_have_only_settings_that_are_not_the_default() {
+        let mut spec = spec();
+        for (name, values) in [
+            ("node_count", "25,5"),
+            ("rate", "12.5"),
+            ("latency", "20"),
+            ("nemesis", "partition"),
+            ("availability", "total"),
+        ] {
+            spec.grid.give(name, values).unwrap();
+        }
+        let command = spec.command(None);
+        assert!(
+            command.ends_with(
+                " --node-count 25,5 --rate 12.5 --latency 20ms --nemesis partition --availability total --repetitions 2"
+            ),
+            "{command}"
+        );
+    }
+
+    #[test]
+    fn a_program_has_its_arguments_as_they_were_typed() {
+        let args = "--ms {batch_timeout_ms} 'a b {{x}}'".parse().unwrap();
+        let label = Some("my node".to_owned());
+        let spec = SweepSpec { node: Node::Program("my node.py".into()), label, args, ..spec() };
+        let command = spec.command(None);
+        let words = shlex::split(&command).unwrap();
+        let after = |flag: &str| &words[words.iter().position(|word| word == flag).unwrap() + 1];
+        assert_eq!((after("--bin").as_str(), after("--label").as_str()), ("my node.py", "my node"));
+        assert_eq!(after("--node-args"), "--ms {batch_timeout_ms} 'a b {{x}}'");
+    }
+}

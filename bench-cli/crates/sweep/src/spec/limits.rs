@@ -1,0 +1,145 @@
+//! Limits that a user wants runs to stay below: those of Gossip Glomers' challenges, or own ones.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
+use bench_test::options::durations;
+
+/// What every figure of a run is to stay below; a limit that is absent does not count.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+#[serde(into = "LimitsTable")]
+pub struct Limits {
+    /// The name of a challenge for `--limit`, such as 3d; empty for limits of the user's own.
+    pub name: &'static str,
+    /// Messages between nodes for each operation.
+    pub msgs_per_op: Option<f64>,
+    /// The median stable latency.
+    pub median: Option<Duration>,
+    /// The maximum stable latency.
+    pub max: Option<Duration>,
+}
+
+impl Limits {
+    /// Those of challenges 3d and 3e.
+    pub const CHALLENGES: [Limits; 2] =
+        [Limits::of_challenge("3d", 30.0, [400, 600]), Limits::of_challenge("3e", 20.0, [1_000, 2_000])];
+
+    const fn of_challenge(name: &'static str, msgs_per_op: f64, [median, max]: [u64; 2]) -> Limits {
+        let (median, max) = (Duration::from_millis(median), Duration::from_millis(max));
+        Limits { name, msgs_per_op: Some(msgs_per_op), median: Some(median), max: Some(max) }
+    }
+
+    /// Whether nothing is limited.
+    pub fn is_empty(&self) -> bool {
+        self.msgs_per_op.is_none() && self.median.is_none() && self.max.is_none()
+    }
+
+    /// The flags that set several limits, with their values. Of the user's own there can be one.
+    pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
+        let (own, challenges): (Vec<&Limits>, Vec<&Limits>) =
+            several.iter().partition(|limits| limits.name.is_empty());
+        let names = challenges.iter().map(|limits| limits.name).collect::<Vec<_>>().join(",");
+        let own = own.first().copied().copied().unwrap_or_default();
+        let flags = [
+            ("limit", (!names.is_empty()).then_some(names)),
+            ("max-msgs-per-op", own.msgs_per_op.map(|limit| limit.to_string())),
+            ("max-median", own.median.map(durations::typed)),
+            ("max-latency", own.max.map(durations::typed)),
+        ];
+        flags.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+    }
+
+    /// Their name, or the limits themselves if they have none: a heading.
+    pub fn short(&self) -> String {
+        if self.name.is_empty() { self.to_string() } else { self.name.to_owned() }
+    }
+
+    /// The longest batch timeout that can meet the limits, in milliseconds: the median and the maximum are at
+    /// least half of it and all of it. `None` if no latency is limited.
+    pub fn timeout_bound_ms(&self) -> Option<u64> {
+        let of_median = self.median.map(|median| median * 2);
+        let bound = self.max.into_iter().chain(of_median).min()?;
+        u64::try_from(bound.as_millis()).ok()
+    }
+}
+
+/// Limits in `sweep.toml`: the name of a challenge, or own ones.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct LimitsTable {
+    challenge: Option<String>,
+    msgs_per_op: Option<f64>,
+    median_ms: Option<u64>,
+    max_ms: Option<u64>,
+}
+
+impl<'de> Deserialize<'de> for Limits {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Limits, D::Error> {
+        let LimitsTable { challenge, msgs_per_op, median_ms, max_ms } =
+            Deserialize::deserialize(deserializer)?;
+        let [median, max] = [median_ms, max_ms].map(|ms| ms.map(Duration::from_millis));
+        let own = Limits { name: "", msgs_per_op, median, max };
+        if challenge.is_some() && !own.is_empty() {
+            return Err(D::Error::custom(
+                "a challenge has its own limits; put yours below another [[limits]]",
+            ));
+        }
+        challenge.map_or(Ok(own), |name| name.parse()).map_err(D::Error::custom)
+    }
+}
+
+impl From<Limits> for LimitsTable {
+    fn from(Limits { name, msgs_per_op, median, max }: Limits) -> LimitsTable {
+        if !name.is_empty() {
+            return LimitsTable { challenge: Some(name.to_owned()), ..LimitsTable::default() };
+        }
+        let [median_ms, max_ms] = [median, max].map(|limit| limit.map(|limit| limit.as_millis() as u64));
+        LimitsTable { challenge: None, msgs_per_op, median_ms, max_ms }
+    }
+}
+
+impl FromStr for Limits {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Limits, &'static str> {
+        let challenge = Limits::CHALLENGES.into_iter().find(|limits| limits.name.eq_ignore_ascii_case(text));
+        challenge.ok_or("choose 3d or 3e, or set limits by --max-msgs-per-op, --max-median and --max-latency")
+    }
+}
+
+impl fmt::Display for Limits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let latency =
+            |name: &str, limit: Option<Duration>| Some(format!("{name} < {} ms", limit?.as_millis()));
+        let limits: Vec<String> = [
+            self.msgs_per_op.map(|limit| format!("msgs/op < {limit:.2}")),
+            latency("median", self.median),
+            latency("max", self.max),
+        ]
+        .into_iter()
+        .flatten()
+        .collect();
+        match self.name {
+            "" => f.write_str(&limits.join(", ")),
+            name => write!(f, "{name} ({})", limits.join(", ")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_challenge_or_own_limits() {
+        let limits: Limits = "3d".parse().unwrap();
+        assert_eq!(limits.to_string(), "3d (msgs/op < 30.00, median < 400 ms, max < 600 ms)");
+        let own = Limits { max: Some(Duration::from_secs(2)), ..Limits::default() };
+        assert_eq!(own.to_string(), "max < 2000 ms");
+        assert_eq!("3D".parse(), Ok(limits));
+        assert!("3f".parse::<Limits>().unwrap_err().contains("3d or 3e"));
+    }
+}

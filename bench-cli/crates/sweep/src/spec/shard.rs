@@ -1,0 +1,164 @@
+//! A part of a sweep's runs, so that several machines measure one sweep.
+
+use std::fmt;
+use std::num::NonZeroU32;
+use std::str::FromStr;
+
+use super::run::RunSpec;
+use super::sweep::SweepSpec;
+use super::template::as_text;
+
+/// One of several parts of a sweep, numbered from 1: `3/16` is the third of 16.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Shard {
+    index: NonZeroU32,
+    count: NonZeroU32,
+}
+
+impl Shard {
+    /// The shard `index` of `count`. `None` unless 1 ≤ index ≤ count.
+    pub fn new(index: u32, count: u32) -> Option<Shard> {
+        let (index, count) = (NonZeroU32::new(index)?, NonZeroU32::new(count)?);
+        (index <= count).then_some(Shard { index, count })
+    }
+
+    /// All shards of a sweep that is divided into `count`.
+    pub fn all(count: u32) -> impl Iterator<Item = Shard> + Clone {
+        (1..=count).filter_map(move |index| Shard::new(index, count))
+    }
+
+    /// Which one it is, from 1.
+    pub fn index(self) -> u32 {
+        self.index.get()
+    }
+
+    /// How many shards the sweep has.
+    pub fn count(self) -> u32 {
+        self.count.get()
+    }
+
+    /// The name of its folder.
+    pub fn folder_name(self) -> String {
+        format!("{}-of-{}", self.index, self.count)
+    }
+}
+
+impl fmt::Display for Shard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.index, self.count)
+    }
+}
+
+impl FromStr for Shard {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Shard, String> {
+        let numbers = text.split_once('/').and_then(|(index, count)| {
+            let number = |text: &str| text.parse::<u32>().ok();
+            Shard::new(number(index)?, number(count)?)
+        });
+        numbers
+            .ok_or_else(|| format!("{text:?} is not a valid shard; use I/N with 1 <= I <= N, such as 3/16"))
+    }
+}
+
+as_text!(Shard);
+
+impl SweepSpec {
+    /// The runs of one shard, or of the whole sweep, in the order in which they are executed.
+    ///
+    /// The repetitions of a point go to as many shards as possible, so that a missing shard costs repetitions
+    /// and not points; of two shards neither has more than one run more than the other. In a sweep that is
+    /// extended, a run may belong to another shard than before.
+    ///
+    /// # Errors
+    /// If the node's arguments have a placeholder that no parameter fills.
+    pub fn runs_of(&self, shard: Option<Shard>) -> anyhow::Result<Vec<RunSpec>> {
+        match shard {
+            None => self.runs(),
+            Some(shard) => Ok(self.shards(shard.count())?.swap_remove(shard.index() as usize - 1).1),
+        }
+    }
+
+    /// Every shard of the sweep with its runs, if there are `count`.
+    ///
+    /// # Errors
+    /// As [`SweepSpec::runs_of`].
+    pub fn shards(&self, count: u32) -> anyhow::Result<Vec<(Shard, Vec<RunSpec>)>> {
+        let mut shards: Vec<(Shard, Vec<RunSpec>)> =
+            Shard::all(count).map(|shard| (shard, Vec::new())).collect();
+        let runs = self.runs()?;
+        let repetitions = self.grid.repetitions as usize;
+        let points = runs.len() / repetitions;
+        for (place, run) in runs.into_iter().enumerate() {
+            // Dealt out with the repetitions of each point one after the other.
+            let dealt = place % points * repetitions + place / points;
+            shards[dealt % count as usize].1.push(run);
+        }
+        Ok(shards)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashSet;
+    use std::time::Duration;
+
+    use node::StrategyKind;
+    use bench_test::options::engine::EngineKind;
+
+    use super::*;
+
+    fn spec(points: u64, repetitions: u32) -> SweepSpec {
+        let timeouts: Vec<Duration> = (1..=points).map(|ms| Duration::from_millis(ms * 10)).collect();
+        let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
+        spec.grid.repetitions = repetitions;
+        spec
+    }
+
+    fn shards(spec: &SweepSpec, count: u32) -> Vec<Vec<RunSpec>> {
+        let shards: Vec<_> =
+            Shard::all(count).map(|shard| (shard, spec.runs_of(Some(shard)).unwrap())).collect();
+        assert_eq!(shards, spec.shards(count).unwrap());
+        shards.into_iter().map(|(_, runs)| runs).collect()
+    }
+
+    #[test]
+    fn shards_are_written_as_they_are_read() {
+        let shard: Shard = "3/16".parse().unwrap();
+        assert_eq!((shard.index(), shard.count(), shard.to_string().as_str()), (3, 16, "3/16"));
+        assert_eq!(shard.folder_name(), "3-of-16");
+        for wrong in ["", "3", "0/4", "5/4", "1/0", "-1/4", "1/4/2", "a/b"] {
+            assert!(wrong.parse::<Shard>().is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn every_run_is_in_one_shard_and_shards_are_equally_long() {
+        for (points, repetitions, count) in
+            [(6, 3, 1), (6, 3, 4), (6, 3, 16), (4, 8, 4), (5, 1, 3), (2, 2, 9)]
+        {
+            let spec = spec(points, repetitions);
+            let shards = shards(&spec, count);
+            let lengths: Vec<usize> = shards.iter().map(Vec::len).collect();
+            assert!(lengths.iter().max().unwrap() - lengths.iter().min().unwrap() <= 1, "{lengths:?}");
+            let all: HashSet<RunSpec> = shards.concat().into_iter().collect();
+            assert_eq!(all, spec.runs().unwrap().into_iter().collect());
+            assert_eq!(shards.concat().len(), all.len());
+        }
+    }
+
+    #[test]
+    fn a_missing_shard_costs_repetitions_and_not_points() {
+        // As many points as shards: dealt out in the order of execution, a shard would have all of one point.
+        for (points, repetitions, count) in [(4, 4, 4), (6, 3, 6), (6, 5, 3), (8, 2, 4)] {
+            for shard in shards(&spec(points, repetitions), count) {
+                for timeout in (1..=points).map(|ms| ms * 10) {
+                    let here =
+                        shard.iter().filter(|run| run.batch_timeout_ms() == Some(timeout)).count() as u32;
+                    assert!(here <= repetitions.div_ceil(count) && here < repetitions, "{here} of {timeout}");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! Text with placeholders for a run's parameters: `--flush-every {batch_timeout_ms}`.
+
+use std::fmt;
+use std::str::FromStr;
+
+use anyhow::{Context as _, bail};
+use bench_test::options::value::Value;
+
+use super::parameter::BATCH_TIMEOUT;
+
+/// The parameters of one run, for placeholders: each name with its value and the value as it was typed.
+pub type Bindings<'a> = [(&'a str, Value, String)];
+
+/// The arguments of a program in which placeholders are still open.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ArgsTemplate(String);
+
+/// A variable of a program's environment in whose value placeholders are still open: `NAME=TEMPLATE`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EnvTemplate {
+    name: String,
+    value: String,
+}
+
+/// Words are split as a shell splits them, but no shell is run: `$x` and `*` are plain text.
+impl FromStr for ArgsTemplate {
+    type Err = anyhow::Error;
+
+    fn from_str(text: &str) -> anyhow::Result<ArgsTemplate> {
+        let words = shlex::split(text).with_context(|| format!("{text:?} has a quote that is not closed"))?;
+        words.iter().try_for_each(|word| replace(word, |_| Ok(String::new())).map(drop))?;
+        Ok(ArgsTemplate(text.to_owned()))
+    }
+}
+
+impl ArgsTemplate {
+    /// The arguments of one run.
+    ///
+    /// # Errors
+    /// If no parameter fills a placeholder.
+    pub fn fill(&self, bindings: &Bindings<'_>) -> anyhow::Result<Vec<String>> {
+        self.words().iter().map(|word| fill(word, bindings)).collect()
+    }
+
+    fn words(&self) -> Vec<String> {
+        shlex::split(&self.0).expect("its quotes are closed")
+    }
+
+    /// Whether it mentions a parameter.
+    pub fn uses(&self, parameter: &str) -> bool {
+        self.words().iter().any(|word| uses(word, parameter))
+    }
+
+    /// Whether it gives no arguments.
+    pub fn is_empty(&self) -> bool {
+        self.words().is_empty()
+    }
+}
+
+impl EnvTemplate {
+    /// The variable for one run.
+    ///
+    /// # Errors
+    /// If no parameter fills a placeholder.
+    pub fn fill(&self, bindings: &Bindings<'_>) -> anyhow::Result<(String, String)> {
+        Ok((self.name.clone(), fill(&self.value, bindings)?))
+    }
+
+    /// Whether it mentions a parameter.
+    pub fn uses(&self, parameter: &str) -> bool {
+        uses(&self.value, parameter)
+    }
+}
+
+impl FromStr for EnvTemplate {
+    type Err = anyhow::Error;
+
+    fn from_str(text: &str) -> anyhow::Result<EnvTemplate> {
+        let Some((name, value)) =
+            text.split_once('=').filter(|(name, _)| !name.is_empty() && !name.contains('\0'))
+        else {
+            bail!("{text:?} does not set a variable; write NAME=VALUE");
+        };
+        replace(value, |_| Ok(String::new()))?;
+        Ok(EnvTemplate { name: name.to_owned(), value: value.to_owned() })
+    }
+}
+
+impl fmt::Display for EnvTemplate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}", self.name, self.value)
+    }
+}
+
+/// The word with a value for each placeholder. Double braces stand for one.
+fn replace(word: &str, mut value: impl FnMut(&str) -> anyhow::Result<String>) -> anyhow::Result<String> {
+    let mut text = String::new();
+    let mut rest = word;
+    while let Some(at) = rest.find(['{', '}']) {
+        text.push_str(&rest[..at]);
+        let tail = &rest[at..];
+        if let Some(after) = tail.strip_prefix("{{").or_else(|| tail.strip_prefix("}}")) {
+            text.push_str(&tail[..1]);
+            rest = after;
+            continue;
+        }
+        let brace = || format!("{word:?} has a brace without its partner; write {{{{ or }}}} for a brace");
+        let (name, after) =
+            tail.strip_prefix('{').and_then(|tail| tail.split_once('}')).with_context(brace)?;
+        text.push_str(&value(name)?);
+        rest = after;
+    }
+    Ok(text + rest)
+}
+
+fn fill(word: &str, bindings: &Bindings<'_>) -> anyhow::Result<String> {
+    replace(word, |name| filled(name, bindings).with_context(|| unknown(name, bindings)))
+}
+
+/// Whether a placeholder of the word is for this parameter, in whatever unit.
+fn uses(word: &str, parameter: &str) -> bool {
+    let mut is_used = false;
+    let found = replace(word, |name| {
+        is_used |= name.strip_prefix(parameter).is_some_and(|unit| ["", "_ms", "_s"].contains(&unit));
+        Ok(String::new())
+    });
+    found.is_ok() && is_used
+}
+
+/// `{name}` is the value as it was typed; `{name_ms}` and `{name_s}` are a duration as a number.
+fn filled(name: &str, bindings: &Bindings<'_>) -> Option<String> {
+    let of = |name: &str| bindings.iter().find(|(bound, ..)| *bound == name);
+    let duration = |name: &str| of(name)?.1.as_duration();
+    let in_unit = || {
+        if let Some(name) = name.strip_suffix("_ms") {
+            return Some(duration(name)?.as_millis().to_string());
+        }
+        Some(duration(name.strip_suffix("_s")?)?.as_secs_f64().to_string())
+    };
+    of(name).map(|(_, _, text)| text.clone()).or_else(in_unit)
+}
+
+fn unknown(name: &str, bindings: &Bindings<'_>) -> String {
+    let known = bindings.iter().flat_map(|(bound, value, text)| match value.as_duration() {
+        Some(duration) => vec![
+            format!("{{{bound}_ms}} (as in {})", duration.as_millis()),
+            format!("{{{bound}_s}} (as in {})", duration.as_secs_f64()),
+            format!("{{{bound}}} (as in {text})"),
+        ],
+        None => vec![format!("{{{bound}}} (as in {text})")],
+    });
+    let mut known: Vec<String> = known.collect();
+    if !bindings.iter().any(|(bound, ..)| *bound == BATCH_TIMEOUT) {
+        known.push(
+            "with --batch-timeout {batch_timeout_ms}, {batch_timeout_s} and {batch_timeout}".to_owned(),
+        );
+    }
+    let known = known.join(", ");
+    format!(
+        "{{{name}}} is not a placeholder; there are {known}; --param NAME=LIST adds one; write {{{{ for a brace"
+    )
+}
+
+impl fmt::Display for ArgsTemplate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// Writes and reads a value as its text.
+macro_rules! as_text {
+    ($type:ty) => {
+        impl serde::Serialize for $type {
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.collect_str(self)
+            }
+        }
+
+        impl<'de> serde::Deserialize<'de> for $type {
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<$type, D::Error> {
+                String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+            }
+        }
+    };
+}
+
+pub(super) use as_text;
+
+as_text!(ArgsTemplate);
+as_text!(EnvTemplate);
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    fn fill(text: &str) -> anyhow::Result<Vec<String>> {
+        let timeout = Value::Duration(Duration::from_millis(1500));
+        text.parse::<ArgsTemplate>()?.fill(&[("batch_timeout", timeout, "1500ms".to_owned())])
+    }
+
+    fn filled(text: &str) -> Vec<String> {
+        fill(text).unwrap()
+    }
+
+    #[test]
+    fn placeholders_are_filled_and_words_split_without_a_shell() {
+        assert_eq!(filled("--flush {batch_timeout_ms} -t={batch_timeout}"), ["--flush", "1500", "-t=1500ms"]);
+        assert_eq!(filled("--seconds {batch_timeout_s}"), ["--seconds", "1.5"]);
+        assert_eq!(filled("'two words' $HOME *"), ["two words", "$HOME", "*"]);
+        assert_eq!(filled("'{{\"ms\": {batch_timeout_ms}}}'"), ["{\"ms\": 1500}"]);
+        assert_eq!(filled(""), Vec::<String>::new());
+        assert_eq!(filled("''"), [""]);
+    }
+
+    #[test]
+    fn slips_are_named() {
+        let error = |text| fill(text).unwrap_err().to_string();
+        assert_eq!(error("'open"), "\"'open\" has a quote that is not closed");
+        let brace = " has a brace without its partner; write {{ or }} for a brace";
+        assert_eq!([error("a}"), error("{a")], [format!("\"a}}\"{brace}"), format!("\"{{a\"{brace}")]);
+        let unknown = error("{timeout}");
+        assert!(unknown.starts_with("{timeout} is not a placeholder; there are "), "{unknown}");
+        assert!(unknown.contains("{batch_timeout_ms} (as in 1500)"), "{unknown}");
+    }
+
+    #[test]
+    fn a_variable_is_a_name_and_a_template() {
+        let timeout = Value::Duration(Duration::from_millis(1500));
+        let variable: EnvTemplate = "FLUSH=every {batch_timeout_s}=x".parse().unwrap();
+        let filled = variable.fill(&[("batch_timeout", timeout, "1500ms".to_owned())]).unwrap();
+        assert_eq!(filled, ("FLUSH".to_owned(), "every 1.5=x".to_owned()));
+        assert_eq!(variable.to_string(), "FLUSH=every {batch_timeout_s}=x");
+        assert!("=5".parse::<EnvTemplate>().unwrap_err().to_string().contains("write NAME=VALUE"));
+        assert!("FLUSH".parse::<EnvTemplate>().is_err());
+    }
+}

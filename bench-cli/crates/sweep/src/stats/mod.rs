@@ -1,0 +1,10 @@
+//! Least squares, intervals, tests and quantiles. Nothing here knows of runs.
+
+pub mod distribution;
+pub mod groups;
+pub mod lack_of_fit;
+pub mod least_squares;
+pub mod median;
+pub mod rank_interval;
+pub mod regression;
+pub mod theil_sen;

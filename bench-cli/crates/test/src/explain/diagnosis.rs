@@ -1,0 +1,214 @@
+//! The failures of a completed run, in sentences for the author of the node.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::mem::discriminant;
+
+use serde_json::Value as Json;
+use bench_harness::address::Service;
+use bench_harness::checker::counterexample::list;
+use bench_harness::checker::{Report, Validity};
+use bench_harness::history::History;
+
+use super::stack_trace::ErrorReport;
+use super::failures::{Failures, failures, silenced};
+use crate::process::output_tail::OutputTail;
+use crate::wire::protocol_error::RefusedLine;
+
+/// How many lines are shown.
+const SHOWN: usize = 5;
+/// How many characters of a text are shown.
+const TEXT: usize = 200;
+
+/// The names and the last lines of a run's nodes, in order.
+type NodeTails = [(String, OutputTail)];
+
+/// What may explain everything else, a paragraph for each: errors that nodes reported, and lines after which
+/// nothing more was read from a node. Empty if there is nothing of this kind.
+pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, RefusedLine)]) -> String {
+    let mut paragraphs = Vec::new();
+    let errors = nodes.iter().filter_map(|(name, tail)| Some((name, ErrorReport::first(&tail.stderr)?)));
+    let errors: Vec<_> = errors.collect();
+    if let Some((_, first)) = errors.first() {
+        let names = list(errors.iter().map(|(name, _)| name));
+        paragraphs.push(format!("{names} reported an error on STDERR: {first}"));
+    }
+    for (place, (_, line)) in refused.iter().enumerate() {
+        let is_same = |(_, other): &&(String, RefusedLine)| discriminant(other) == discriminant(line);
+        if refused[..place].iter().any(|earlier| is_same(&earlier)) {
+            continue;
+        }
+        let names: BTreeSet<&String> = refused.iter().filter(is_same).map(|(name, _)| name).collect();
+        let (names, what, advice) = (list(names.iter()), line.what(), line.advice());
+        paragraphs.push(format!(
+            "{names} {what}\n{advice}\nAs under Maelstrom, nothing more was read from {names}."
+        ));
+    }
+    for (name, tail) in nodes.iter().filter(|(_, tail)| !tail.unfinished.is_empty()) {
+        paragraphs.push(format!("{name} {}", tail.silence().unwrap_or_default()));
+    }
+    let silenced = silenced(history);
+    if let (true, Some((_, since))) = (paragraphs.is_empty(), silenced.first()) {
+        let names = list(silenced.iter().map(|(name, _)| name));
+        paragraphs.push(format!(
+            "{names} answered nothing from {since:.1} s on, but did not end. Look for a handler that holds a lock while it \
+             waits for an answer or for another lock."
+        ));
+    }
+    paragraphs.join("\n\n")
+}
+
+/// Describes the operations that failed, and quotes the last lines of a node that failed. Empty if nothing
+/// failed.
+pub fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String {
+    let mut text = String::new();
+    let mut suspect = None;
+    for Failures { function, count, first, error, misunderstood } in failures(history) {
+        let name = history.node_of(first);
+        let total = report.stats.by_function.iter().find(|(of, _)| *of == function);
+        let total = total.map_or(0, |(_, outcomes)| outcomes.count());
+        let _ = writeln!(
+            text,
+            "- {count} of {total} {} operations failed, the first because {name} {}",
+            function.name(),
+            error.chars().take(TEXT).collect::<String>()
+        );
+        if let Some(request) = misunderstood {
+            let right = history.workload().right_reply(&request);
+            let _ = writeln!(text, "  A right reply: {right}, with the request's msg_id as in_reply_to");
+            suspect = suspect.or_else(|| nodes.iter().find(|(node, _)| *node == name));
+        }
+    }
+    if report.workload.set.as_ref().is_some_and(|set| set.attempts == 0) {
+        text.push_str("- clients added no values, so there was nothing to check\n");
+    }
+    for note in &report.workload.notes {
+        let _ = writeln!(text, "- {note}");
+    }
+    if report.availability.validity == Validity::Invalid {
+        let reached = report.availability.ok_fraction.unwrap_or(1.0);
+        let _ = writeln!(text, "- {reached} of all requests succeeded, less than --availability demands");
+    }
+    let codes = nodes.iter().filter_map(|(name, tail)| Some((name, wrong_code(tail)?)));
+    if let Some((name, code)) = codes.into_iter().next() {
+        let _ = writeln!(
+            text,
+            "- {name} sent errors whose code is {code}, so clients cannot know what happened. It must be a number, such \
+             as 30 for txn-conflict"
+        );
+    }
+    if text.is_empty() {
+        return text;
+    }
+    if let Some((name, service)) = suspect.and_then(|(name, tail)| Some((name, last_asked(tail)?))) {
+        let _ = writeln!(
+            text,
+            "- {name} last asked {service}, which answers. Does it read STDIN while it waits?"
+        );
+    }
+    let failed = nodes.iter().find(|(_, tail)| ErrorReport::first(&tail.stderr).is_some()).or(suspect);
+    let first = nodes.first().filter(|_| report.workload.stories.is_empty());
+    if report.validity() != Validity::Valid
+        && let Some((name, OutputTail { stdout, stderr, .. })) = failed.or(first)
+    {
+        let _ = write!(text, "Last lines of {name} on stdout:\n{}", last(stdout));
+        let _ = write!(text, "and on stderr:\n{}", last(stderr));
+    }
+    format!("What the nodes did:\n{text}")
+}
+
+/// The last messages that a node sent, if they are whole.
+fn messages(tail: &OutputTail) -> impl DoubleEndedIterator<Item = Json> {
+    tail.stdout.lines().filter_map(|line| serde_json::from_str(line).ok())
+}
+
+/// The service to which the node's last message went, if it was one.
+fn last_asked(tail: &OutputTail) -> Option<Service> {
+    messages(tail).next_back()?["dest"].as_str()?.parse().ok()
+}
+
+/// The code of an error that the node sent, in words, if it is not a number.
+fn wrong_code(tail: &OutputTail) -> Option<String> {
+    let mut errors = messages(tail).filter(|message| message["body"]["type"] == "error");
+    errors.find_map(|message| match &message["body"]["code"] {
+        Json::Number(_) => None,
+        Json::Null => Some("missing".to_owned()),
+        Json::String(code) => Some(format!("the text \"{code}\"")),
+        code => Some(code.to_string()),
+    })
+}
+
+fn last(lines: &str) -> String {
+    let all: Vec<&str> = lines.lines().collect();
+    let shown = &all[all.len().saturating_sub(SHOWN)..];
+    if shown.is_empty() {
+        return "  (nothing)\n".to_owned();
+    }
+    shown.iter().map(|line| format!("  {}\n", line.chars().take(TEXT).collect::<String>())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::settings::{WorkloadKind, Settings};
+    use bench_harness::{checker, history, verdict};
+
+    use super::*;
+
+    /// The cause and the diagnosis of a node that does not answer a read, and wrote this.
+    fn said(tail: OutputTail, refused: &[(String, RefusedLine)]) -> [String; 2] {
+        let events = "{:index 0, :time 0, :type :invoke, :process 0, :f :read, :value nil, :final? true}\n\
+                      {:index 1, :time 1, :type :info, :process 0, :f :read, :value nil, :final? true, :error :net-timeout}";
+        let mut history = history::file::read_edn_of(events, WorkloadKind::GCounter).expect("a history");
+        history.set_nodes(&["n0".to_owned()], 1);
+        let report = verdict::check(&history, &Settings::default());
+        let nodes = [("n0".to_owned(), tail)];
+        [cause(&history, &nodes, refused), diagnose(&history, &report, &nodes)]
+    }
+
+    fn stdout(text: &str) -> OutputTail {
+        OutputTail { stdout: text.to_owned(), ..OutputTail::default() }
+    }
+
+    #[test]
+    fn the_output_of_a_silent_node_tells_why() {
+        let [_, waits] =
+            said(stdout(r#"{"src": "n0", "dest": "seq-kv", "body": {"type": "read", "msg_id": 8}}"#), &[]);
+        assert!(waits.contains("n0 last asked seq-kv, which answers. Does it read STDIN"), "{waits}");
+        assert!(waits.contains("no last read succeeded, so the sum was not checked"), "{waits}");
+        assert!(waits.contains("A right reply: {\"type\": \"read_ok\", \"value\": 8}"), "{waits}");
+        let unfinished = OutputTail { unfinished: "{}".to_owned(), ..OutputTail::default() };
+        assert_eq!(said(unfinished, &[])[0], "n0 wrote a message without a newline at its end: {}");
+        let stderr = "Traceback (most recent call last):\n  File \"/n.py\", line 3\nKeyError: 6".to_owned();
+        let [cause, failures] = said(OutputTail { stderr, ..OutputTail::default() }, &[]);
+        assert_eq!(cause, "n0 reported an error on STDERR: KeyError: 6 (/n.py:3)");
+        assert!(failures.ends_with("KeyError: 6\n"), "{failures}");
+    }
+
+    #[test]
+    fn a_line_that_ended_the_reading_is_the_cause() {
+        let line = |node: &str, line: RefusedLine| (node.to_owned(), line);
+        let late = || RefusedLine::Late("broadcast", std::time::Duration::from_secs(5));
+        let refused =
+            [line("n2", late()), line("n1", RefusedLine::NotJson("got 5".to_owned())), line("n1", late())];
+        let [cause, _] = said(stdout("got 5"), &refused);
+        let paragraphs: Vec<&str> = cause.split("\n\n").collect();
+        let [late, prints] = *paragraphs else { panic!("{cause}") };
+        assert!(late.starts_with("n1 and n2 answered broadcast after more than 5s, when"), "{late}");
+        assert!(late.ends_with("nothing more was read from n1 and n2."), "{late}");
+        assert!(
+            prints.starts_with("n1 printed a line to STDOUT which was not well-formed JSON: got 5\n"),
+            "{prints}"
+        );
+    }
+
+    #[test]
+    fn a_code_that_is_not_a_number_is_named() {
+        let said = |code: &str| {
+            let body =
+                format!(r#"{{"type": "error", "in_reply_to": 4, "code": {code}, "text": "conflict"}}"#);
+            said(stdout(&format!(r#"{{"src": "n0", "dest": "c1", "body": {body}}}"#)), &[])[1].clone()
+        };
+        assert!(said("\"30\"").contains("n0 sent errors whose code is the text \"30\", so"));
+        assert!(!said("30").contains("whose code"));
+    }
+}

@@ -1,0 +1,126 @@
+//! Runs that ended while a value still spread from node to node.
+
+use std::collections::BTreeMap;
+
+use bench_harness::address::{Address, NodeId};
+use bench_harness::checker::counterexample::{Story, list};
+use bench_harness::history::History;
+use bench_harness::network::Loss;
+
+use crate::store::journal::Journal;
+
+/// The type of the stories of such runs.
+pub const TOO_SHORT: &str = "run-too-short";
+
+/// The story of a value that nodes lacked, or another one if the value was still on its way to them.
+pub fn explain(history: &History, journal: &Journal, story: Story) -> Story {
+    if !is_on_its_way(history, journal, &story) {
+        return story;
+    }
+    let name = |event: u32| history.node_at(event);
+    let lacking = list(story.lacking.iter().map(|&read| name(read)));
+    let (node, value) = (name(story.moments[0].operation), &story.subjects[0]);
+    let words =
+        Story::new(TOO_SHORT, &[("node", &node), ("value", value), ("lacking", &lacking)], Vec::new());
+    Story { kind: words.kind, headline: words.headline, advice: words.advice, ..story }
+}
+
+/// Whether a set's value still reached new nodes when nodes without it were read for the last time.
+fn is_on_its_way(history: &History, journal: &Journal, story: &Story) -> bool {
+    let last_reads: BTreeMap<NodeId, u64> = story.lacking_nodes(history).collect();
+    if story.lacking.iter().any(|&read| !history.event(read).is_final) {
+        // The node has answered no read after the recovery.
+        return false;
+    }
+    let (Some(&end), Some(added)) = (last_reads.values().min(), story.moments.first()) else { return false };
+    let added = history.began(added.operation);
+    // When each node got it first.
+    let mut arrivals: BTreeMap<NodeId, u64> = BTreeMap::new();
+    for message in journal.about(&story.subjects) {
+        let on_its_way = message.lost.filter(|(_, why)| *why == Loss::Ended).map(|(at, _)| at);
+        if let (Address::Node(dest), Some(at)) = (message.dest, message.delivered.or(on_its_way)) {
+            let first = arrivals.entry(dest).or_insert(at);
+            *first = at.min(*first);
+        }
+    }
+    if last_reads.iter().any(|(node, read)| arrivals.get(node).is_some_and(|at| at < read)) {
+        // The node had it, and lost it.
+        return false;
+    }
+    let is_late = last_reads.keys().any(|node| arrivals.contains_key(node));
+    // A value that spreads reaches new nodes at short intervals.
+    let progress = arrivals.values().filter(|at| **at < end).max().copied().unwrap_or(added);
+    is_late || 3 * end.saturating_sub(progress) < end.saturating_sub(added)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use node::Time;
+    use bench_harness::{checker, history, verdict};
+    use bench_harness::settings::Settings;
+
+    use super::*;
+
+    /// The name of the fault if n0 gets 7 at 1 s, n2 lacks it at 3 s, and these messages had it. Each is the
+    /// receiver, and when it was sent and delivered, in milliseconds. `is_final` says
+    /// whether the reads came after the recovery.
+    fn fault(messages: &[(u32, u64, Option<u64>)], is_final: bool) -> String {
+        const MS: u64 = 1_000_000;
+        let line = |(index, (time, event)): (usize, &(u64, &str))| {
+            format!("{{:index {index}, :time {}, {event}}}\n", time * MS)
+        };
+        let text: String = [
+            (1000, ":type :invoke, :process 0, :f :broadcast, :value 7"),
+            (1000, ":type :ok, :process 0, :f :broadcast, :value 7"),
+            (3000, ":type :invoke, :process 0, :f :read, :value nil, :final? true"),
+            (3000, ":type :ok, :process 0, :f :read, :value [7], :final? true"),
+            (3000, ":type :invoke, :process 2, :f :read, :value nil, :final? true"),
+            (3000, ":type :ok, :process 2, :f :read, :value [], :final? true"),
+        ]
+        .iter()
+        .enumerate()
+        .map(line)
+        .collect();
+        let text = if is_final { text } else { text.replace(", :final? true", "") };
+        let mut history = history::file::read_edn(&text).expect("a history");
+        history.set_nodes(&["n0", "n1", "n2"].map(str::to_owned), 3);
+        let mut journal = Journal::default();
+        let body = |number: usize| Arc::from(format!(r#"{{"msg_id":{number},"messages":[7]}}"#));
+        for (number, &(dest, sent, delivered)) in messages.iter().enumerate() {
+            if let Some(at) = delivered {
+                let link = (Address::Node(NodeId(0)), Address::Node(NodeId(dest)));
+                journal.deliver(
+                    link,
+                    [sent, at].map(|ms| Time::from_nanos(ms * MS)).into(),
+                    body(number),
+                    None,
+                );
+            }
+        }
+        let mut stories = verdict::check(&history, &Settings::default()).workload.stories;
+        explain(&history, &journal, stories.remove(0)).name().to_owned()
+    }
+
+    #[test]
+    fn a_value_that_still_spread_was_not_lost() {
+        for (messages, expected) in [
+            // It reached n1 shortly before the end, or n2 shortly after it.
+            (&[(1, 2700, Some(2800))][..], "Run too short"),
+            (&[(2, 2950, Some(3050))], "Run too short"),
+            // It spread no further, was never sent, was lost on its way, or by n2 itself.
+            (&[(1, 1000, Some(1100))], "Lost value"),
+            (&[], "Lost value"),
+            (&[(2, 1000, None)], "Lost value"),
+            (&[(2, 1000, Some(1100)), (1, 2700, Some(2800))], "Lost value"),
+        ] {
+            assert_eq!(fault(messages, true), expected, "{messages:?}");
+        }
+        assert_eq!(
+            fault(&[(2, 2950, Some(3050))], false),
+            "Lost value",
+            "n2 answered no read after the recovery"
+        );
+    }
+}

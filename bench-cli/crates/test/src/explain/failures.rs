@@ -1,0 +1,197 @@
+//! The operations of a run that did not succeed, and why.
+
+use std::collections::BTreeMap;
+
+use bench_harness::edn::Value;
+use bench_harness::checker::counterexample::{error_in_words, problem};
+use bench_harness::checker::{Stats, Validity};
+use bench_harness::history::{Function, History, Kind, Op, Process};
+use bench_harness::nemesis::timeline;
+use bench_harness::nemesis::timeline::FaultPeriod;
+use bench_harness::settings::Fault;
+
+/// Failures of one function that differ at most in what nodes quote.
+pub(crate) struct Failures {
+    pub(crate) function: Function,
+    pub(crate) count: u64,
+    /// The first client process that saw one.
+    pub(crate) first: Process,
+    /// What its node did.
+    pub(crate) error: String,
+    /// The type of the request to which the node's author should see a right reply.
+    pub(crate) misunderstood: Option<String>,
+}
+
+/// For each function of which no operation succeeded, what the node did instead.
+pub fn unanswered(history: &History) -> Vec<String> {
+    let failures = failures(history);
+    let first = never_done(history).into_iter();
+    let first = first.filter_map(|function| failures.iter().find(|failures| failures.function == function));
+    first.map(|first| format!("{}: it {}", first.function.name(), first.error)).collect()
+}
+
+/// The functions of which no operation succeeded.
+fn never_done(history: &History) -> Vec<Function> {
+    let stats = Stats::of(history);
+    let never = stats.by_function.iter().filter(|(_, outcomes)| outcomes.validity() == Validity::Invalid);
+    never.map(|(function, _)| *function).collect()
+}
+
+/// All failures, by function.
+pub(crate) fn failures(history: &History) -> Vec<Failures> {
+    let mut failures: BTreeMap<(Function, String), Failures> = BTreeMap::new();
+    let (faults, never_done) = (timeline::periods(history), never_done(history));
+    for event in history.events().iter().filter(|event| matches!(event.kind, Kind::Fail | Kind::Info)) {
+        let (Some(failure), Process::Client(_)) = (&event.failure, event.process) else { continue };
+        let (error, misunderstood) = if let Some((request, problems)) = failure.malformed_reply() {
+            (format!("answered {request} with a malformed reply: {problems}"), Some(request.to_owned()))
+        } else if event.is_time_out() {
+            let fault = fault_during(&faults, history, event);
+            let is_unknown = fault.is_none() && never_done.contains(&event.function);
+            (
+                format!("did not answer in time{}", fault.map_or("", excuse)),
+                is_unknown.then(|| event.function.name().to_owned()),
+            )
+        } else if let error @ Value::Vector(_) = failure.cause() {
+            (format!("answered with {}", error_in_words(error)), None)
+        } else {
+            (format!("crashed its client: {}", problem(event)), None)
+        };
+        let kind = error.split('"').next().unwrap_or_default().to_owned();
+        let new = Failures { function: event.function, count: 0, first: event.process, error, misunderstood };
+        failures.entry((event.function, kind)).or_insert(new).count += 1;
+    }
+    failures.into_values().collect()
+}
+
+/// The nodes that at some time stopped answering, although no fault kept them from it. Each with the time of
+/// its last answer, in seconds.
+pub(crate) fn silenced(history: &History) -> Vec<(&str, f64)> {
+    /// How many requests such a node has not answered.
+    const FEWEST: usize = 2;
+    let faults = timeline::periods(history);
+    let completions = || history.events().iter().filter(|event| event.kind != Kind::Invoke);
+    let silenced = history.nodes().iter().filter_map(|node| {
+        let mut own = completions().filter(|event| history.node_of(event.process) == **node).rev().peekable();
+        let is_silence = |event: &&Op| event.is_time_out() && fault_during(&faults, history, event).is_none();
+        let unanswered = std::iter::from_fn(|| own.next_if(is_silence)).count();
+        let last = own.next().filter(|event| unanswered >= FEWEST && !event.is_time_out())?;
+        Some((node.as_str(), last.time as f64 / 1e9))
+    });
+    silenced.collect()
+}
+
+/// Whether the nemesis had stopped a node at some time since then, in nanoseconds since operations began.
+pub fn was_stopped(history: &History, node: &str, since: u64) -> bool {
+    timeline::periods(history)
+        .iter()
+        .any(|one| one.fault == Fault::Pause && one.hits(node) && one.ended >= since)
+}
+
+/// The first fault from which the node of an operation suffered during that operation.
+fn fault_during(faults: &[FaultPeriod], history: &History, end: &Op) -> Option<Fault> {
+    let (began, node) = (history.began(end.invocation), history.node_of(end.process));
+    let meets =
+        |period: &&FaultPeriod| began <= period.ended && period.began <= end.time && period.hits(&node);
+    faults.iter().find(meets).map(|period| period.fault)
+}
+
+/// Why a node did not answer during this fault, as the end of a sentence.
+fn excuse(fault: Fault) -> &'static str {
+    match fault {
+        Fault::Pause => ", because --nemesis had stopped it",
+        Fault::Kill => ", because --nemesis had killed it",
+        Fault::Partition => " while the network was cut",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::history;
+    use bench_harness::settings::WorkloadKind;
+
+    use super::*;
+
+    /// A history of echoes on two nodes. Each event is its time in seconds and the rest of its line.
+    fn history(events: &[(u64, &str)]) -> History {
+        let line = |(index, (time, event)): (usize, &(u64, &str))| {
+            format!("{{:index {index}, :time {time}000000000, {event}}}\n")
+        };
+        let text: String = events.iter().enumerate().map(line).collect();
+        let mut history = history::file::read_edn_of(&text, WorkloadKind::Echo).expect("a history");
+        history.set_nodes(&["n0", "n1"].map(str::to_owned), 2);
+        history
+    }
+
+    const ASKED: &str = ":type :invoke, :process 0, :f :echo, :value \"a\"";
+    const ANSWERED: &str = ":type :ok, :process 0, :f :echo, :value \"a\"";
+    const SILENT: &str = ":type :info, :process 0, :f :echo, :value \"a\", :error :net-timeout";
+
+    #[test]
+    fn a_node_that_was_stopped_is_not_to_blame() {
+        let pause = ":type :info, :process :nemesis, :f :pause, :value";
+        let resume = ":type :info, :process :nemesis, :f :resume, :value";
+        let failed = |paused: &str, resumed| {
+            let paused = format!("{pause} {paused}");
+            let history = history(&[
+                (1, &format!("{pause} :one")),
+                (1, &paused),
+                (2, ASKED),
+                (resumed, &format!("{resume} :all")),
+                (resumed, &format!("{resume} {{}}")),
+                (7, SILENT),
+            ]);
+            let [Failures { error, misunderstood, .. }] = &*failures(&history) else { panic!("one failure") };
+            (error.clone(), misunderstood.is_some())
+        };
+        let silent = "did not answer in time";
+        assert_eq!(
+            failed("{\"n0\" :paused}", 6),
+            (format!("{silent}, because --nemesis had stopped it"), false)
+        );
+        assert_eq!(failed("{\"n1\" :paused}", 6), (silent.to_owned(), true));
+        assert_eq!(failed("{\"n0\" :paused}", 1), (silent.to_owned(), true), "it ran again");
+    }
+
+    #[test]
+    fn an_answer_is_late_because_of_a_stop_shortly_before() {
+        let pause = ":type :info, :process :nemesis, :f :pause, :value";
+        let resume = ":type :info, :process :nemesis, :f :resume, :value";
+        let (begin, end) = (format!("{pause} :one"), format!("{resume} :all"));
+        let (began, ended) = (format!("{pause} {{\"n0\" :paused}}"), format!("{resume} {{}}"));
+        let history = history(&[(1, &begin), (1, &began), (9, &end), (9, &ended)]);
+        assert!(was_stopped(&history, "n0", 4_000_000_000));
+        assert!(!was_stopped(&history, "n0", 10_000_000_000) && !was_stopped(&history, "n1", 4_000_000_000));
+    }
+
+    #[test]
+    fn a_node_that_answers_nothing_more_is_found() {
+        let events = [(1, ASKED), (2, ANSWERED), (3, ASKED), (8, SILENT), (9, ASKED), (14, SILENT)];
+        assert_eq!(silenced(&history(&events)), [("n0", 2.0)]);
+        assert_eq!(silenced(&history(&events[..4])), [], "one answer may be lost");
+        assert_eq!(silenced(&history(&events[2..])), [], "it never answered");
+        let recovered = [&events[..], &[(15, ASKED), (16, ANSWERED)]].concat();
+        assert_eq!(silenced(&history(&recovered)), []);
+    }
+
+    #[test]
+    fn failures_do_not_depend_on_the_words_of_their_errors() {
+        for (data, expected) in [
+            (
+                r#":request "add", :problems "type is missing""#,
+                "answered add with a malformed reply: type is missing",
+            ),
+            (":body :net-timeout", "did not answer in time"),
+            (r#":body [:abort "no"]"#, "answered with error abort: no"),
+            (":type :other", "crashed its client: any words"),
+        ] {
+            let events = format!(
+                "{{:index 0, :time 0, :type :invoke, :process 0, :f :add, :value 1}}\n\
+                 {{:index 1, :time 1, :type :info, :process 0, :f :add, :value 1, \
+                 :exception {{:data {{{data}}}}}, :error \"indeterminate: any words\"}}"
+            );
+            let history = history::file::read_edn_of(&events, WorkloadKind::GCounter).expect("a history");
+            assert_eq!(unanswered(&history), [format!("add: it {expected}")]);
+        }
+    }
+}

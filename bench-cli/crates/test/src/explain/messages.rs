@@ -1,0 +1,201 @@
+//! The messages between nodes that a fault is about.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::Value as Json;
+use bench_harness::address::{Address, NodeId};
+use bench_harness::checker::counterexample::{Story, list};
+use bench_harness::history::{Function, History, Kind, Op};
+use bench_harness::settings::WorkloadKind;
+use bench_harness::plural::{count, were};
+
+use super::{StoryLine, performer, spread};
+use crate::explain::early_end;
+use crate::store::journal::{Journal, Message, plain};
+
+/// How much of a message is shown, in characters.
+const SHOWN: usize = 100;
+
+/// What the messages say about a fault, and where to look first.
+pub fn advice(history: &History, story: &Story, journal: Option<&Journal>) -> String {
+    let Some(journal) = journal else { return story.advice.clone() };
+    let cause = match history.workload() {
+        _ if !journal.is_complete() => None,
+        WorkloadKind::Broadcast | WorkloadKind::GSet => spread::in_words(history, story, journal),
+        WorkloadKind::LinKv => performer::in_words(history, story, journal),
+        _ => None,
+    };
+    cause.unwrap_or_else(|| {
+        let sent = in_words(history, story, journal).unwrap_or_default();
+        format!("{sent} {}", story.advice).trim().to_owned()
+    })
+}
+
+/// Who got what from whom, in words. Says that a message is missing only if all messages are known.
+fn in_words(history: &History, story: &Story, journal: &Journal) -> Option<String> {
+    let names = history.nodes();
+    let what = match (history.workload(), &*story.subjects) {
+        _ if names.len() < 2 || story.kind == early_end::TOO_SHORT => return None,
+        // These workloads need no messages between nodes.
+        (WorkloadKind::Echo | WorkloadKind::UniqueIds, _) => return None,
+        (WorkloadKind::Kafka, [log, value, ..]) => format!("message {value} of log {log}"),
+        (_, [key, value]) => format!("value {value} of key {key}"),
+        (WorkloadKind::GCounter | WorkloadKind::PnCounter, _) | (_, [_]) => String::new(),
+        _ => return None,
+    };
+    if let WorkloadKind::GCounter | WorkloadKind::PnCounter = history.workload()
+        && let Some(words) = refused_changes(history, journal)
+    {
+        return Some(words);
+    }
+    let is_between_nodes = |message: &&Message| matches!(message.dest, Address::Node(_));
+    let all: Vec<&Message> = journal.messages().iter().filter(is_between_nodes).collect();
+    if journal.is_complete() && all.is_empty() {
+        let words = "The nodes sent each other nothing in the whole run.";
+        return journal.messages().is_empty().then(|| words.to_owned());
+    }
+    if what.is_empty() {
+        let lost = all.iter().filter(|message| message.delivered.is_none()).count();
+        return (lost > 0).then(|| {
+            format!("{lost} of {} between nodes {} not delivered.", count(all.len(), "message"), were(lost))
+        });
+    }
+    // The message by which each node got it first, or did not get it.
+    let mut first: BTreeMap<NodeId, &Message> = BTreeMap::new();
+    let mut senders = Vec::new();
+    let time = |message: &Message| message.delivered.unwrap_or(u64::MAX);
+    for message in journal.of_story(history, story).filter(is_between_nodes) {
+        let Address::Node(dest) = message.dest else { continue };
+        senders.push(message.src);
+        let earliest = first.entry(dest).or_insert(message);
+        *earliest = std::cmp::min_by_key(*earliest, message, |message| time(message));
+    }
+    if senders.is_empty() {
+        let is_known = journal.is_complete() && !journal.mentions(&story.subjects);
+        return is_known.then(|| format!("No message has {what} in it."));
+    }
+    let name = |node: NodeId| names[node.index()].as_str();
+    let mut arrived: Vec<(u64, String)> = Vec::new();
+    let mut lost = Vec::new();
+    for (&dest, message) in &first {
+        let (src, dest) = (name(message.src), name(dest));
+        match message.delivered {
+            Some(at) => arrived.push((at, format!("{dest} at {:.3} s from {src}", at as f64 / 1e9))),
+            None => lost.push(format!("from {src} to {dest}")),
+        }
+    }
+    arrived.sort_unstable();
+    let never = (0..names.len() as u32).map(NodeId);
+    let never = never.filter(|node| !first.contains_key(node) && !senders.contains(node));
+    let never: Vec<&str> = never.filter(|_| journal.is_complete()).map(name).collect();
+    let mut sentences = Vec::new();
+    if !arrived.is_empty() {
+        sentences.push(format!("Nodes that got {what}: {}.", list(arrived.iter().map(|(_, text)| text))));
+    }
+    if !lost.is_empty() {
+        sentences.push(format!("Sent and not delivered: {what} {}.", list(lost.iter())));
+    }
+    if !never.is_empty() {
+        sentences.push(format!("Nobody sent {what} to {}.", list(never.iter())));
+    }
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+/// That services refused to change a sum, if fewer changes were made than clients asked for.
+fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
+    let changes = journal.messages().iter().filter(|message| message.body.contains("\"cas\""));
+    let (done, refused): (Vec<&Message>, Vec<&Message>) = changes
+        .filter(|message| message.reply.is_some())
+        .partition(|message| message.reply.as_ref().is_some_and(|reply| reply.contains("cas_ok")));
+    let is_addition = |event: &&Op| event.function == Function::Add && event.kind == Kind::Ok;
+    let additions = history.events().iter().filter(is_addition).count();
+    (!refused.is_empty() && done.len() < additions).then(|| {
+        format!(
+            "{} refused {} of {} cas requests. Each must be repeated with the value that is there now.",
+            address(history.nodes(), refused[0].dest),
+            refused.len(),
+            refused.len() + done.len()
+        )
+    })
+}
+
+/// Where a value was lost: the last message with it to each of the first nodes that lack it, or the write by
+/// which a service lost it.
+pub(crate) fn last_ones(history: &History, story: &Story, journal: &Journal) -> Vec<StoryLine> {
+    /// As many as the story has reads without the value.
+    const SHOWN: usize = 2;
+    let last = spread::last_messages(history, story, journal).into_iter().take(SHOWN).map(|last| StoryLine {
+        remark: last.remark(story),
+        ..row(history.nodes(), &story.subjects, last.message)
+    });
+    let (subjects, overwritten) = match (history.workload(), &*story.subjects) {
+        // Their lists only grow.
+        (WorkloadKind::Broadcast | WorkloadKind::GSet, all @ [_])
+        | (WorkloadKind::Kafka | WorkloadKind::TxnListAppend, all @ [_, _]) => {
+            (all, journal.overwritten(all))
+        }
+        (WorkloadKind::GCounter | WorkloadKind::PnCounter, _) => (&[][..], journal.overwritten_unread()),
+        _ => return last.collect(),
+    };
+    // The second write has the key only.
+    let key = &subjects[..subjects.len().saturating_sub(1)];
+    let parts = [(subjects, ""), (key, "overwrote it: use cas instead")];
+    let overwritten = overwritten.into_iter().flatten().zip(parts);
+    let overwritten = overwritten.map(|(message, (values, remark))| StoryLine {
+        answer: String::new(),
+        remark: remark.to_owned(),
+        ..row(history.nodes(), values, message)
+    });
+    last.chain(overwritten).collect()
+}
+
+/// The part of a message around these values, which follow each other.
+fn excerpt(body: &str, values: &[Json]) -> String {
+    let mut at = 0;
+    for value in values.iter().map(plain) {
+        let mut places = body[at..].match_indices(&value).map(|(place, _)| at + place);
+        let is_whole = |place: &usize| {
+            let (before, after) = (&body[..*place], &body[place + value.len()..]);
+            !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+        };
+        at = places.find(is_whole).map_or(at, |place| place + value.len());
+    }
+    let start = body[..at].chars().count().saturating_sub(SHOWN / 2);
+    let shown: String = body.chars().skip(start).take(SHOWN).collect();
+    let rest = if body.chars().nth(start + SHOWN).is_some() { "…" } else { "" };
+    format!("{}{shown}{rest}", if start > 0 { "…" } else { "" })
+}
+
+fn row(names: &[String], values: &[Json], message: &Message) -> StoryLine {
+    let excerpt = |body: &Arc<str>| excerpt(body, values);
+    StoryLine {
+        began: message.sent,
+        ended: message.delivered,
+        who: format!("{} → {}", names[message.src.index()], address(names, message.dest)),
+        what: excerpt(&message.body),
+        answer: message.reply.as_ref().map_or(String::new(), excerpt),
+        remark: if message.delivered.is_none() { "not delivered".to_owned() } else { String::new() },
+    }
+}
+
+fn address(names: &[String], address: Address) -> String {
+    match address {
+        Address::Node(node) => names[node.index()].clone(),
+        other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn long_messages_are_shown_around_the_value() {
+        let body = format!("{{\"19\": [7], \"9\": [{}17, 7, 8]}}", "1, ".repeat(100));
+        let shown = excerpt(&body, &[json!("9"), json!(7)]);
+        assert!(shown.starts_with('…') && shown.ends_with("17, 7, 8]}"), "{shown}");
+        assert_eq!(excerpt("{}", &[json!(7)]), "{}");
+    }
+}

@@ -1,0 +1,191 @@
+//! Explains the faults of a run: a few lines for the terminal, and parts of its page.
+
+pub mod diagnosis;
+pub mod early_end;
+pub mod failures;
+pub mod retries;
+pub mod stack_trace;
+mod messages;
+mod page;
+mod performer;
+mod picture;
+mod spread;
+
+use std::fmt::Write as _;
+
+use bench_harness::checker::counterexample::{Diagram, Moment, Story, list};
+use bench_harness::history::{History, Kind};
+use bench_harness::nemesis::timeline;
+use bench_harness::nemesis::timeline::FaultChange;
+use bench_harness::settings::{Fault, WorkloadKind};
+
+pub(crate) use self::messages::advice;
+pub(crate) use self::page::section;
+use crate::store::journal::Journal;
+use crate::output::{terminal, wrap};
+
+/// The file of a run's store that explains its faults.
+pub const EXPLANATION_FILE: &str = "explanation.html";
+
+/// The columns of an explanation: 80, or fewer on a narrower terminal.
+pub fn width() -> usize {
+    const WIDTH: usize = 80;
+    terminal::columns().map_or(WIDTH, |columns| columns.clamp(WIDTH / 2, WIDTH))
+}
+
+/// How many lines a terminal shows at most.
+const LINES: usize = 15;
+
+/// A line of a story.
+#[derive(Default)]
+struct StoryLine {
+    /// Nanoseconds since operations began.
+    began: u64,
+    /// `None` if it never ended, or is a fault that was injected.
+    ended: Option<u64>,
+    who: String,
+    what: String,
+    answer: String,
+    remark: String,
+}
+
+impl StoryLine {
+    fn of_moment(history: &History, moment: &Moment) -> StoryLine {
+        let event = history.event(moment.operation);
+        let node = history.nodes().first().map(|_| format!(" → {}", history.node_of(event.process)));
+        StoryLine {
+            began: history.began(moment.operation),
+            ended: (event.kind != Kind::Invoke).then_some(event.time),
+            who: format!("client {}{}", event.process, node.unwrap_or_default()),
+            what: moment.request.clone(),
+            answer: moment.answer.clone(),
+            remark: moment.remark.clone(),
+        }
+    }
+
+    fn of_fault(change: &FaultChange) -> StoryLine {
+        /// How many nodes of a partition's side are named.
+        const NAMED: usize = 4;
+        let nodes = list(change.nodes.iter());
+        let what = match (change.fault, change.begins, change.nodes.len()) {
+            (Fault::Kill, true, _) => format!("{nodes} killed"),
+            (Fault::Kill, false, _) => format!("{nodes} started again"),
+            (Fault::Pause, true, _) => format!("{nodes} stopped"),
+            (Fault::Pause, false, _) => "all nodes continue".to_owned(),
+            (Fault::Partition, true, 0) => "the network is cut".to_owned(),
+            (Fault::Partition, true, ..=NAMED) => format!("the network is cut: {nodes} from the others"),
+            (Fault::Partition, true, many) => format!("the network is cut: {many} nodes from the others"),
+            (Fault::Partition, false, _) => "the network is whole again".to_owned(),
+        };
+        StoryLine { began: change.time, who: "fault".to_owned(), what, ..StoryLine::default() }
+    }
+
+    fn time(&self) -> String {
+        seconds(self.began)
+    }
+}
+
+/// When a story begins, in nanoseconds.
+pub(crate) fn begin(history: &History, story: &Story, journal: Option<&Journal>) -> u64 {
+    proofs(history, story, journal).iter().map(|row| row.began).min().unwrap_or_default()
+}
+
+/// The operations of a story, and the messages that show where a value was lost.
+fn proofs(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<StoryLine> {
+    let operations = story.moments.iter().map(|moment| StoryLine::of_moment(history, moment));
+    let messages = journal.into_iter().flat_map(|journal| messages::last_ones(history, story, journal));
+    operations.chain(messages).collect()
+}
+
+/// The same, and between them the faults that were injected.
+fn rows(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<StoryLine> {
+    let mut rows = proofs(history, story, journal);
+    if story.picture != Diagram::Cycle {
+        rows.sort_by_key(|row| row.began);
+    }
+    let times = || rows.iter().map(|row| row.began);
+    let (Some(first), Some(last)) = (times().min(), times().max()) else { return rows };
+    // What nobody found afterwards may have been lost at any time.
+    let last = if rows.len() > 1 { last } else { u64::MAX };
+    let mut changes = timeline::changes(history);
+    changes.retain(|change| change.time < last);
+    // At the end, faults are ended that may not be there.
+    changes.dedup_by(|change, earlier| !change.begins && !earlier.begins && change.fault == earlier.fault);
+    let before = changes.partition_point(|change| change.time < first);
+    // Of those before, only one that lasts, unless everything before counts, as for a sum. A killed node has
+    // lost what it did not store.
+    let is_sum = matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter);
+    let counts = |&place: &usize| {
+        changes[place].begins && (changes[place].fault == Fault::Kill || is_sum || place + 1 == before)
+    };
+    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(StoryLine::of_fault) {
+        let place = rows.iter().position(|row| row.began > fault.began).unwrap_or(rows.len());
+        rows.insert(place, fault);
+    }
+    rows
+}
+
+/// The first story in at most 15 lines, with what the messages of the run say about it, and the names of the
+/// others. Empty if there is none.
+pub fn text(history: &History, stories: &[Story], journal: Option<&Journal>) -> String {
+    let width = width();
+    let Some((story, others)) = stories.split_first() else { return String::new() };
+    let wrapped = |text: &str, indent: &str| -> Vec<String> {
+        wrap::lines(text, |_, line| line.chars().count() + indent.len() <= width)
+            .into_iter()
+            .map(|line| format!("{indent}{line}"))
+            .collect()
+    };
+    let mut lines = wrapped(&story.headline, "");
+    let mut end = wrapped(&messages::advice(history, story, journal), "");
+    let also = list(others.iter().map(|other| other.name().to_lowercase()));
+    let also = if also.is_empty() { also } else { format!("Also found: {also}.") };
+    let more = format!("{} {also}", story.more());
+    end.extend(wrapped(more.trim(), "").into_iter().filter(|line| !line.is_empty()));
+    let rows = rows(history, story, journal);
+    let widest = |text: fn(&StoryLine) -> &str, most: usize| {
+        // Faults have one text, which may be longer.
+        let operations = rows.iter().filter(|row| !row.answer.is_empty());
+        operations.map(|row| text(row).chars().count()).filter(|width| *width <= most).max().unwrap_or(0)
+    };
+    let (who, what) = (widest(|row| &row.who, 40), widest(|row| &row.what, 40));
+    let answer = widest(|row| &row.answer, 40);
+    let mut middle = Vec::new();
+    for row in &rows {
+        let mut line = format!("{:>10}  {:who$}", row.time(), row.who);
+        for (text, room) in [(row.what.clone(), what), (row.answer.clone(), answer), (mark(&row.remark), 0)] {
+            if text.is_empty() {
+                line = format!("{line:<0$}", line.chars().count() + 2 + room);
+            } else if line.chars().count() + 2 + text.chars().count() <= width {
+                let _ = write!(line, "  {text:room$}");
+            } else {
+                middle.push(line.trim_end().to_owned());
+                let indent = " ".repeat(12);
+                let mut rest = wrapped(&text, &indent);
+                line = rest.pop().unwrap_or_default();
+                middle.extend(rest);
+            }
+        }
+        middle.push(line.trim_end().to_owned());
+    }
+    let room = LINES.saturating_sub(lines.len() + end.len());
+    if middle.len() > room {
+        middle.truncate(room.saturating_sub(1));
+        middle.push("            …".to_owned());
+    }
+    lines.extend(middle);
+    lines.extend(end);
+    lines.join("\n")
+}
+
+fn mark(remark: &str) -> String {
+    if remark.is_empty() { String::new() } else { format!("← {remark}") }
+}
+
+/// A time in words.
+fn seconds(nanoseconds: u64) -> String {
+    format!("{:.3} s", nanoseconds as f64 / 1e9)
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -1,0 +1,129 @@
+//! Which node performed an operation: the one that was asked may only have passed it on.
+
+use std::collections::BTreeSet;
+
+use bench_harness::address::{Address, NodeId};
+use bench_harness::checker::counterexample::{Moment, Story};
+use bench_harness::history::History;
+
+use super::seconds;
+use crate::store::journal::{Journal, Message};
+
+/// Who performed an operation, and when it had.
+struct Performed<'a> {
+    node: &'a str,
+    place: NodeId,
+    at: u64,
+    /// The node that was asked, if that was another one.
+    asked: Option<&'a str>,
+    function: &'static str,
+}
+
+/// Follows an operation from the node that was asked to the one that answered it in that node's place.
+fn performed<'a>(history: &'a History, journal: &Journal, moment: &Moment) -> Option<Performed<'a>> {
+    let names = history.nodes();
+    let end = history.event(moment.operation);
+    let asked = names.iter().position(|name| **name == *history.node_of(end.process))?;
+    let (begin, function) = (history.event(end.invocation).time, end.function.name());
+    // Also that of a type such as `forwarded_read_ok`.
+    let answer = format!("{function}_ok\"");
+    let (mut place, mut at) = (NodeId(asked as u32), end.time);
+    for _ in names {
+        let answers = journal.messages().iter().filter(|message| {
+            message.dest == Address::Node(place)
+                && message.sent >= begin
+                && message.delivered.is_some_and(|delivered| delivered <= at)
+                && message.body.contains(&answer)
+        });
+        let answers: BTreeSet<(NodeId, u64)> = answers.map(|message| (message.src, message.sent)).collect();
+        // Several nodes that answer make a quorum.
+        let (Some(first), Some(last)) = (answers.first(), answers.last()) else { break };
+        if first.0 != last.0 {
+            break;
+        }
+        (place, at) = *last;
+    }
+    let name = |place: usize| names[place].as_str();
+    let asked = (place.index() != asked).then(|| name(asked));
+    Some(Performed { node: name(place.index()), place, at, asked, function })
+}
+
+/// Who used an old state of a register or lost a write, and where to look first.
+pub(crate) fn in_words(history: &History, story: &Story, journal: &Journal) -> Option<String> {
+    let [.., before, last] = &story.moments[..] else { return None };
+    let performed = |moment| performed(history, journal, moment);
+    let (before, last) = (performed(before)?, performed(last)?);
+    let is_old = story.kind.starts_with("old-value");
+    let kind = match before.node == last.node {
+        _ if !is_old => &story.kind,
+        true => "old-value",
+        false => "old-value-elsewhere",
+    };
+    let mut words = String::new();
+    for Performed { node, asked, function, .. } in [&before, &last] {
+        if let Some(asked) = asked {
+            words += &format!("{asked} had passed the {function} on to {node}. ");
+        }
+    }
+    let is_question =
+        |message: &&Message| message.src == last.place && message.sent <= last.at && !message.is_answer();
+    let asked = journal.messages().iter().filter(is_question).map(|message| message.sent).max();
+    if is_old && before.node != last.node && asked.is_none_or(|asked| asked < before.at) {
+        let since = asked.map_or(String::new(), |asked| format!(" since {}", seconds(asked)));
+        words += &format!("{} answered by itself: it had asked no other node or service{since}. ", last.node);
+    }
+    let advice = Story::new(kind, &[("node", &last.node), ("other", &before.node)], Vec::new()).advice;
+    Some(words + &advice)
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::{checker, verdict};
+    use bench_harness::settings::{Settings, WorkloadKind};
+
+    use crate::explain::tests::{history, journal};
+    use crate::explain::text;
+
+    /// n0 acknowledges the write of 2 after that of 1, and then n1 answers a read with 1.
+    #[test]
+    fn the_node_that_answered_is_named_and_not_the_one_that_was_asked() {
+        let history = history(
+            WorkloadKind::LinKv,
+            &[
+                (0, 0, "invoke", "write", "[0 1]"),
+                (2, 0, "ok", "write", "[0 1]"),
+                (10, 0, "invoke", "write", "[0 2]"),
+                (14, 0, "ok", "write", "[0 2]"),
+                (20, 1, "invoke", "read", "[0 nil]"),
+                (24, 1, "ok", "read", "[0 1]"),
+            ],
+        );
+        let stories = verdict::check(&history, &Settings::default()).workload.stories;
+        let passed_on = |of: u32, at, function: &str| {
+            let answer = format!(r#"{{"type":"{function}_ok","in_reply_to":1}}"#);
+            [(of, 2, at, format!(r#"{{"type":"{function}","key":0}}"#)), (2, of, at + 1, answer)]
+        };
+        for (messages, expected) in [
+            // n2 has lost the write.
+            (
+                [passed_on(0, 11, "write"), passed_on(1, 21, "read")].concat(),
+                "n0 had passed the write on to n2. n1 had passed the read on to n2. n2 had the newer value.",
+            ),
+            // n2 was behind.
+            (
+                passed_on(1, 21, "read").to_vec(),
+                "n1 had passed the read on to n2. n2 answered by itself: it had asked no other node or service. \
+                 n2 used a copy that was behind n0.",
+            ),
+            // A quorum has answered, and n1 decided.
+            (
+                [passed_on(1, 21, "read").to_vec(), vec![(0, 1, 22, r#"{"type":"read_ok"}"#.to_owned())]]
+                    .concat(),
+                "n1 used a copy that was behind n0.",
+            ),
+        ] {
+            let told = text(&history, &stories, Some(&journal(&messages))).replace('\n', " ");
+            assert!(told.contains(expected), "{told}");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Nodes that send a request again before its answer could arrive.
+
+use std::hash::Hasher as _;
+use std::time::Duration;
+
+use rustc_hash::{FxHashMap, FxHasher};
+use bench_harness::address::{Address, NodeId};
+
+use crate::store::journal::Journal;
+
+/// Requests that nodes repeated too soon.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct HastyResends {
+    /// Their share of all messages between nodes.
+    pub share: f64,
+    /// The sender and the receiver of one that is typical.
+    pub link: (NodeId, NodeId),
+    /// The time since the same request had been sent before.
+    pub after: Duration,
+}
+
+/// A request with the same content, by a hash.
+type RequestContent = u64;
+
+impl Journal {
+    /// The requests that nodes repeated to other nodes before a round trip of this length was over, if they
+    /// are many.
+    ///
+    /// Nodes that pass on whatever they receive repeat themselves as well, but only when something arrives.
+    /// Those are not meant here.
+    pub fn hasty_resends(&self, round_trip: Duration) -> Option<HastyResends> {
+        /// The first messages show it.
+        const MOST: usize = 50_000;
+        const SMALLEST_SHARE: f64 = 0.2;
+        /// How soon nodes pass something on, in nanoseconds.
+        const REACTION: u64 = 10_000_000;
+        let messages = self.messages().iter().take(MOST).filter_map(|message| match message.dest {
+            Address::Node(dest) => Some((message, dest, content(&message.body))),
+            _ => None,
+        });
+        let messages: Vec<_> = messages.collect();
+        let mut arrivals: FxHashMap<(NodeId, RequestContent), Vec<u64>> = FxHashMap::default();
+        for (message, dest, content) in &messages {
+            let (Some(content), Some(at)) = (content, message.delivered) else { continue };
+            arrivals.entry((*dest, *content)).or_default().push(at);
+        }
+        let mut last_sent: FxHashMap<(NodeId, NodeId, RequestContent), u64> = FxHashMap::default();
+        let mut hasty = Vec::new();
+        for &(message, dest, content) in &messages {
+            let (src, now) = (message.src, message.sent);
+            let Some(content) = content else { continue };
+            let Some(before) = last_sent.insert((src, dest, content), now) else { continue };
+            let causes = now.saturating_sub(REACTION)..=now;
+            let arrivals = arrivals.get(&(src, content)).map_or(&[][..], Vec::as_slice);
+            let after = Duration::from_nanos(now - before);
+            if after < round_trip && !arrivals.iter().any(|at| causes.contains(at)) {
+                hasty.push((after, (src, dest)));
+            }
+        }
+        let share = hasty.len() as f64 / messages.len().max(1) as f64;
+        hasty.sort_unstable();
+        let &(after, link) = hasty.get(hasty.len() / 2)?;
+        (share >= SMALLEST_SHARE).then_some(HastyResends { share, link, after })
+    }
+}
+
+/// What a request contains besides its `msg_id`. `None` if it has none, and so expects no answer.
+fn content(body: &str) -> Option<RequestContent> {
+    let (before, after) = body.split_once("\"msg_id\":")?;
+    let mut hasher = FxHasher::default();
+    hasher.write(before.as_bytes());
+    hasher.write(
+        after.trim_start_matches([' ', '-']).trim_start_matches(|c: char| c.is_ascii_digit()).as_bytes(),
+    );
+    Some(hasher.finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use node::Time;
+
+    use super::*;
+
+    const ROUND_TRIP: Duration = Duration::from_millis(200);
+
+    /// What is found if these messages take 100 ms each: the time in milliseconds, the sender, the receiver,
+    /// and the value in it.
+    fn found(messages: impl IntoIterator<Item = (u64, u32, u32, u64)>) -> Option<HastyResends> {
+        let mut messages: Vec<_> = messages.into_iter().collect();
+        messages.sort_unstable();
+        let mut journal = Journal::default();
+        for (number, (at, src, dest, value)) in messages.into_iter().enumerate() {
+            let body: Arc<str> =
+                format!(r#"{{"type":"gossip","msg_id":{number},"messages":[{value}]}}"#).into();
+            let link = (Address::Node(NodeId(src)), Address::Node(NodeId(dest)));
+            let times = [at, at + 100].map(|ms| Time::from_nanos(ms * 1_000_000)).into();
+            journal.deliver(link, times, body, None);
+        }
+        journal.hasty_resends(ROUND_TRIP)
+    }
+
+    #[test]
+    fn requests_that_are_repeated_before_their_answer_are_found() {
+        let every = |period: u64| (0..20).map(move |time| (time * period, 0, 1, 7));
+        let hasty = found(every(150)).expect("too soon");
+        assert_eq!((hasty.after, hasty.link), (Duration::from_millis(150), (NodeId(0), NodeId(1))));
+        assert!(hasty.share > 0.9, "{hasty:?}");
+        assert_eq!(found(every(250)), None);
+        assert_eq!(found((0..20).map(|value| (value * 10, 0, 1, value))), None, "each value once");
+        assert_eq!(found([]), None);
+    }
+
+    /// Two nodes pass a value on to each other, and to a third, whenever they receive it.
+    #[test]
+    fn passing_on_again_and_again_is_another_fault() {
+        let passed =
+            (0..20).flat_map(|time| [(time * 100, 0, 1, 7), (time * 100, 1, 0, 7), (time * 100, 1, 2, 7)]);
+        assert_eq!(found(passed), None);
+    }
+}

@@ -1,0 +1,173 @@
+//! What became of a set's value on its way to a node that lacks it.
+
+use bench_harness::address::{Address, NodeId};
+use bench_harness::checker::counterexample::Story;
+use bench_harness::history::History;
+use bench_harness::nemesis::timeline;
+use bench_harness::network::Loss;
+use bench_harness::settings::Fault;
+
+use super::seconds;
+use crate::store::journal::{Journal, Message};
+use crate::runner::DATA_VARIABLE;
+use crate::explain::early_end;
+
+/// The last message that could have brought the value to a node.
+pub(crate) struct LastMessage<'a> {
+    pub(crate) message: &'a Message,
+    /// The node that lacks the value.
+    node: &'a str,
+    has_value: bool,
+    /// Whether it arrived before the node was read for the last time.
+    is_there: bool,
+}
+
+/// The last message to each node that lacks the value: with it, or else without it from a node that has it.
+/// Those that had it first.
+pub(crate) fn last_messages<'a>(
+    history: &'a History,
+    story: &'a Story,
+    journal: &'a Journal,
+) -> Vec<LastMessage<'a>> {
+    if !journal.is_complete() {
+        return Vec::new();
+    }
+    let lacking: Vec<(NodeId, u64)> = story.lacking_nodes(history).collect();
+    let lacks = |node: NodeId| lacking.iter().any(|(other, _)| *other == node);
+    let is_there = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
+    let last = |&(node, read): &(NodeId, u64)| {
+        let is_to_node = |message: &&Message| message.dest == Address::Node(node);
+        let with = journal.of_story(history, story).filter(is_to_node);
+        let with = with.max_by_key(|message| (is_there(message, read), message.sent));
+        let is_other =
+            |message: &&Message| !message.is_answer() && !lacks(message.src) && message.sent < read;
+        let without = || journal.messages().iter().filter(is_to_node).rfind(is_other);
+        let message = with.or_else(without)?;
+        let (has_value, is_there) = (with.is_some(), is_there(message, read));
+        Some(LastMessage { message, node: &history.nodes()[node.index()], has_value, is_there })
+    };
+    let mut all: Vec<LastMessage<'_>> = lacking.iter().filter_map(last).collect();
+    all.sort_by_key(|last| !last.has_value);
+    all
+}
+
+impl LastMessage<'_> {
+    /// What is remarkable about the message.
+    pub(crate) fn remark(&self, story: &Story) -> String {
+        let (LastMessage { node, message, .. }, value) = (self, &story.subjects[0]);
+        match message.delivered {
+            _ if !self.has_value => format!("the last one to {node}, without {value}"),
+            Some(_) if self.is_there => format!("arrived, so {node} lost it"),
+            Some(_) => "arrived after the last read".to_owned(),
+            None if story.kind == early_end::TOO_SHORT => "still on its way at the end".to_owned(),
+            None => "not delivered, and not sent again".to_owned(),
+        }
+    }
+}
+
+/// What became of the value, and where to look first. `None` if the messages do not tell.
+pub(crate) fn in_words(history: &History, story: &Story, journal: &Journal) -> Option<String> {
+    if story.kind == early_end::TOO_SHORT {
+        return None;
+    }
+    let (add, value) = (story.moments[0].operation, &story.subjects[0]);
+    let (origin, added) = (history.node_at(add), history.began(add));
+    let faults = timeline::periods(history);
+    let forgotten = |node: &str, since: u64| {
+        let is_killed =
+            faults.iter().any(|one| one.fault == Fault::Kill && one.began >= since && one.hits(node));
+        is_killed.then(|| {
+            format!(
+                "{node} lost {value} when it was killed. It must write each value to a file before it answers. The folder \
+                 that {DATA_VARIABLE} names is still there when it starts again."
+            )
+        })
+    };
+    if story.kind == "lost-at-its-origin" {
+        return forgotten(&origin, added);
+    }
+    let all = last_messages(history, story, journal);
+    let LastMessage { message, node, has_value, is_there } = all.first()?;
+    let src = &history.nodes()[message.src.index()];
+    let sent = seconds(message.sent);
+    // Whether the answer to the message arrived only after the value.
+    let is_unanswered = journal.messages().iter().any(|answer| {
+        (answer.dest, Address::Node(answer.src)) == (Address::Node(message.src), message.dest)
+            && answer.is_answer()
+            && message.delivered.is_some_and(|at| at <= answer.sent)
+            && answer.delivered.is_some_and(|at| at >= added)
+    });
+    Some(match message.lost {
+        _ if *has_value && *is_there => forgotten(node, message.sent).unwrap_or_else(|| {
+            format!(
+                "{node} got {value} from {src}, and did not keep it. Look at how {node} stores what other nodes send."
+            )
+        }),
+        Some((_, why)) if *has_value => {
+            let why = match why {
+                Loss::Partition => "the link was cut".to_owned(),
+                Loss::Killed => format!("{node} was killed"),
+                Loss::Chance => "the network loses some".to_owned(),
+                Loss::Ended => return None,
+            };
+            format!(
+                "{src} last sent {value} to {node} at {sent}. That message did not arrive, because {why}. {src} must keep \
+                 {value} for {node}, and send it again until {node} has answered."
+            )
+        }
+        _ if *has_value => return None,
+        _ if message.sent > added => format!(
+            "{src} never sent {value} to {node}, but did send it others after that. Look at when {src} leaves out a value \
+             that {node} needs."
+        ),
+        _ if is_unanswered => format!(
+            "{src} never sent {value} to {node}. It got {value} before {node} had answered its last message. Look at \
+             what {src} forgets when that answer arrives."
+        ),
+        _ => format!(
+            "{src} never sent {value} to {node}, and nothing else after it got {value}. It must send each new value to \
+             its neighbours."
+        ),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::{checker, verdict};
+    use bench_harness::settings::{Settings, WorkloadKind};
+
+    use crate::explain::tests::{history, journal};
+    use crate::explain::text;
+
+    /// n0 gets 7 at 10 ms, and n1 lacks it at 90 ms.
+    #[test]
+    fn the_last_message_to_a_node_tells_why_it_lacks_a_value() {
+        let history = history(
+            WorkloadKind::GSet,
+            &[
+                (10, 0, "invoke", "add", "7"),
+                (10, 0, "ok", "add", "7"),
+                (90, 0, "invoke", "read", "nil"),
+                (90, 0, "ok", "read", "[6 7 8]"),
+                (90, 1, "invoke", "read", "nil"),
+                (90, 1, "ok", "read", "[6]"),
+            ],
+        );
+        let stories = verdict::check(&history, &Settings::default()).workload.stories;
+        for (sent, value, expected) in [
+            (20, 7, "← arrived, so n1 lost it"),
+            (20, 7, "n1 got 7 from n0, and did not keep it."),
+            (5, 6, "← the last one to n1, without 7"),
+            (5, 6, "n0 never sent 7 to n1, and nothing else after it got 7."),
+            (8, 6, "It got 7 before n1 had answered its last message."),
+            (20, 8, "n0 never sent 7 to n1, but did send it others after that."),
+        ] {
+            let message = format!(r#"{{"type":"merge","value":[{value}]}}"#);
+            let answer = r#"{"type":"merge_ok","in_reply_to":1}"#.to_owned();
+            let journal = journal(&[(0, 1, sent, message), (1, 0, sent + 1, answer)]);
+            let told = text(&history, &stories, Some(&journal)).replace('\n', " ");
+            let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(told.contains(expected), "{expected}: {told}");
+        }
+    }
+}

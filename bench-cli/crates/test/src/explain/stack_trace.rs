@@ -1,0 +1,313 @@
+//! What the runtimes of languages write about errors: the decisive line, and its place in the node's code.
+
+use std::fmt;
+
+/// Parts of stack frames outside the node's own code.
+const LIBRARIES: [&str; 20] = [
+    // Go
+    "/pkg/mod/",
+    "/src/bufio/",
+    "/src/encoding/",
+    "/src/internal/",
+    "/src/log/",
+    "/src/reflect/",
+    "/src/runtime/",
+    "/src/sync/",
+    // Python
+    "/lib/python",
+    "<frozen ",
+    // Languages of the JVM
+    "at clojure.",
+    "at java.",
+    "at jdk.",
+    "at kotlin",
+    "at scala.",
+    // Node.js
+    "node:",
+    "/node_modules/",
+    // Rust
+    "/rustc/",
+    "/.cargo/",
+    "/library/std/",
+];
+
+/// The first line of a report of Go's race detector.
+const RACE: &str = "WARNING: DATA RACE";
+/// The first line of most reports of Python.
+const TRACEBACK: &str = "Traceback (most recent call last)";
+/// How many characters of a line are quoted.
+const SHOWN: usize = 200;
+
+/// An error of a node, as its runtime reported it. Shown as `panic: no peers (main.go:7)`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ErrorReport {
+    /// The decisive line.
+    what: String,
+    /// Files with line numbers.
+    places: Vec<String>,
+}
+
+impl fmt::Display for ErrorReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.what)?;
+        if self.places.is_empty() { Ok(()) } else { write!(f, " ({})", self.places.join(" and ")) }
+    }
+}
+
+impl ErrorReport {
+    /// The first report among these lines.
+    pub(crate) fn first(stderr: &str) -> Option<ErrorReport> {
+        reports(stderr).into_iter().next()
+    }
+
+    /// The report of the error that ended a node.
+    pub fn last(stderr: &str) -> Option<ErrorReport> {
+        // In Rust, a panic poisons the locks that its thread held. Other threads then panic because of that.
+        reports(stderr).into_iter().rfind(|report| !report.what.contains("PoisonError"))
+    }
+
+    /// The report that begins with the first of these lines.
+    fn of(lines: &[&str]) -> ErrorReport {
+        let first = lines[0];
+        let (what, places) = if first == RACE {
+            // Both accesses, each with its stack.
+            let stacks = lines.split(|line| line.is_empty()).take(2);
+            let mut places: Vec<String> = stacks.filter_map(|stack| top(stack.iter())).collect();
+            places.dedup();
+            (first, places)
+        } else if first.starts_with(TRACEBACK) || is_file_of_python(first) {
+            // The innermost call comes last, and then the error.
+            let stack = 1 + lines[1..].iter().take_while(|line| line.starts_with(' ')).count();
+            let what = lines.get(stack).copied().unwrap_or(first);
+            (what, top(lines[..stack].iter().rev()).into_iter().collect())
+        } else {
+            let message = lines.get(1).filter(|_| is_panic_of_rust(first) && first.ends_with(':'));
+            let cause = lines.iter().rev().find_map(|line| line.strip_prefix("Caused by: "));
+            (message.copied().or(cause).unwrap_or(first), top(lines.iter()).into_iter().collect())
+        };
+        ErrorReport { what: what.chars().take(SHOWN).collect(), places }
+    }
+}
+
+/// All reports among these lines.
+fn reports(stderr: &str) -> Vec<ErrorReport> {
+    let lines: Vec<&str> = stderr.lines().collect();
+    let start = |number: usize| {
+        let before = if number == 0 { "" } else { lines[number - 1] };
+        ReportStart::of(before, lines[number]).map(|start| number - usize::from(start == ReportStart::Before))
+    };
+    let mut starts: Vec<usize> = (0..lines.len()).filter_map(start).collect();
+    starts.push(lines.len());
+    starts.windows(2).map(|pair| ErrorReport::of(&lines[pair[0]..pair[1]])).collect()
+}
+
+/// Where a report begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReportStart {
+    /// With the line.
+    Here,
+    /// With the line before it, which is the error. The line is the first frame of its stack.
+    Before,
+}
+
+impl ReportStart {
+    /// Whether a report begins with a line or the one before it.
+    pub fn of(before: &str, line: &str) -> Option<ReportStart> {
+        let is_within = before.starts_with([' ', '\t']);
+        let is_first = is_fatal_in_go(line)
+            || line == RACE
+            || line.starts_with(TRACEBACK)
+            || is_panic_of_rust(line)
+            // Errors of syntax have no other heading.
+            || is_file_of_python(line) && !is_within && !before.starts_with(TRACEBACK);
+        if is_first {
+            return Some(ReportStart::Here);
+        }
+        let has_heading = !before.is_empty() && !is_within && !before.starts_with("Caused by: ");
+        (has_heading && is_frame(line)).then_some(ReportStart::Before)
+    }
+}
+
+/// Whether a report of Go begins with this line. The program ends with it, and stacks of all goroutines may
+/// follow.
+pub fn is_fatal_in_go(line: &str) -> bool {
+    line.starts_with("panic: ") || line.starts_with("fatal error: ")
+}
+
+fn is_panic_of_rust(line: &str) -> bool {
+    line.starts_with("thread '") && line.contains(" panicked at ")
+}
+
+fn is_file_of_python(line: &str) -> bool {
+    line.starts_with("  File \"")
+}
+
+/// Whether a line is a call in a stack as Java and Node.js write it, such as `    at handle (/node.js:2:36)`.
+fn is_frame(line: &str) -> bool {
+    let is_indented = line.starts_with([' ', '\t']);
+    is_indented && line.trim_start().starts_with("at ") && (line.ends_with(')') || place(line).is_some())
+}
+
+/// The first place in the node's own code, or else the first one.
+fn top<'a>(stack: impl Iterator<Item = &'a &'a str> + Clone) -> Option<String> {
+    let mut places = stack.filter_map(|line| Some((line, place(line)?)));
+    let is_own = |(line, _): &(&&str, String)| !LIBRARIES.iter().any(|part| line.contains(part));
+    places.clone().find(is_own).or_else(|| places.next()).map(|(_, place)| place)
+}
+
+/// The file and the line number in a line of a stack.
+fn place(line: &str) -> Option<String> {
+    if !line.starts_with([' ', '\t']) && !is_panic_of_rust(line) {
+        return None;
+    }
+    if let Some(file) = line.trim_start().strip_prefix("File \"") {
+        let (file, rest) = file.split_once("\", line ")?;
+        return Some(format!("{file}:{}", rest.split(',').next()?));
+    }
+    let number = |text: &str| text.parse::<u32>().is_ok();
+    // As C# writes it.
+    let line = line.replace(":line ", ":");
+    line.split([' ', '\t', '(', ')']).find_map(|word| {
+        let mut parts = word.trim_end_matches(':').rsplitn(3, ':');
+        let (last, before, file) = (parts.next()?, parts.next()?, parts.next());
+        let (file, line) = match file {
+            // The last number is a column.
+            Some(file) if number(before) => (file, before),
+            Some(_) => return None,
+            None => (before, last),
+        };
+        (number(line) && number(last) && file.contains('.')).then(|| format!("{file}:{line}"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GO: &str = "panic: runtime error: invalid memory address or nil pointer dereference
+[signal SIGSEGV: segmentation violation code=0x1 addr=0x0 pc=0x4a11d5]
+
+goroutine 1 [running]:
+sync.(*Mutex).Lock(...)
+\t/opt/go/src/sync/mutex.go:46
+main.main()
+\t/home/me/node/main.go:18 +0x115
+exit status 2";
+
+    const DEADLOCK: &str = "fatal error: all goroutines are asleep - deadlock!
+
+goroutine 1 [sync.Mutex.Lock]:
+internal/sync.(*Mutex).Lock(...)
+\t/opt/go/src/internal/sync/mutex.go:70
+main.main()
+\t/home/me/node/main.go:21 +0x217";
+
+    const RACING: &str = "==================
+WARNING: DATA RACE
+Write at 0x00c000088210 by goroutine 8:
+  runtime.mapassign_fast64()
+      /opt/go/src/internal/runtime/maps/runtime_fast64.go:196 +0x0
+  main.handle()
+      /home/me/node/main.go:6 +0x3c
+
+Previous write at 0x00c000088210 by main goroutine:
+  main.main()
+      /home/me/node/main.go:11 +0xbd
+
+Goroutine 8 (running) created at:
+  main.main()
+      /home/me/node/main.go:10 +0xbc
+==================";
+
+    const PYTHON: &str = "10:00:00 got a message
+Traceback (most recent call last):
+  File \"/home/me/node.py\", line 8, in main
+    json.loads(line)
+    ^^^^^^^^^^^^^^^^
+  File \"/usr/lib/python3.11/json/decoder.py\", line 355, in raw_decode
+    raise JSONDecodeError(\"Expecting value\", s, err.value) from None
+json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0)
+10:00:01 next:7";
+
+    const SYNTAX: &str = "  File \"/home/me/node.py\", line 1
+    def f(:
+          ^
+SyntaxError: invalid syntax";
+
+    const JAVA: &str = "Exception in thread \"main\" java.lang.RuntimeException: cannot handle
+\tat Node.main(Node.java:7)
+Caused by: java.util.NoSuchElementException
+\tat java.base/java.util.ArrayList$Itr.next(ArrayList.java:970)
+\t... 1 more";
+
+    const PRINTED: &str = "java.lang.NumberFormatException: For input string: \"x\"
+\tat java.base/java.lang.Integer.parseInt(Integer.java:668)
+\tat Node.main(Node.java:8) ~[node.jar:1.0]";
+
+    const NODE_JS: &str = "/home/me/node.js:2
+function handle(b) { return b.body.type; }
+                                   ^
+
+TypeError: Cannot read properties of undefined (reading 'type')
+    at handle (/home/me/node.js:2:36)
+    at Module._compile (node:internal/modules/cjs/loader:1521:14)
+
+Node.js v20.20.2";
+
+    const JSON_JS: &str = "handler failed: SyntaxError: Unexpected token 'x'
+    at JSON.parse (<anonymous>)
+    at /home/me/node.js:8:23";
+
+    const C_SHARP: &str = "Unhandled exception. System.NullReferenceException: Object reference not set
+   at Program.Main() in /home/me/Program.cs:line 12";
+
+    const RUST: &str = "thread '<unnamed>' (14415) panicked at src/main.rs:4:154:
+index out of bounds: the len is 1 but the index is 3
+note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace
+
+thread 'main' (14414) panicked at src/main.rs:9:18:
+called `Result::unwrap()` on an `Err` value: PoisonError { .. }";
+
+    const OLD_RUST: &str = "thread 'main' panicked at 'no peers', src/main.rs:5:10
+stack backtrace:
+   0: std::panicking::begin_panic
+             at /rustc/59807616e1fa/library/std/src/panicking.rs:689:5";
+
+    #[test]
+    fn the_decisive_line_and_its_place_are_found() {
+        for (stderr, expected) in [
+            (
+                GO,
+                "panic: runtime error: invalid memory address or nil pointer dereference (/home/me/node/main.go:18)",
+            ),
+            (DEADLOCK, "fatal error: all goroutines are asleep - deadlock! (/home/me/node/main.go:21)"),
+            (RACING, "WARNING: DATA RACE (/home/me/node/main.go:6 and /home/me/node/main.go:11)"),
+            (
+                PYTHON,
+                "json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0) (/home/me/node.py:8)",
+            ),
+            (SYNTAX, "SyntaxError: invalid syntax (/home/me/node.py:1)"),
+            (JAVA, "java.util.NoSuchElementException (Node.java:7)"),
+            (PRINTED, "java.lang.NumberFormatException: For input string: \"x\" (Node.java:8)"),
+            (NODE_JS, "TypeError: Cannot read properties of undefined (reading 'type') (/home/me/node.js:2)"),
+            (JSON_JS, "handler failed: SyntaxError: Unexpected token 'x' (/home/me/node.js:8)"),
+            (
+                C_SHARP,
+                "Unhandled exception. System.NullReferenceException: Object reference not set (/home/me/Program.cs:12)",
+            ),
+            (RUST, "index out of bounds: the len is 1 but the index is 3 (src/main.rs:4)"),
+            (OLD_RUST, "thread 'main' panicked at 'no peers', src/main.rs:5:10 (src/main.rs:5)"),
+        ] {
+            for report in [ErrorReport::first(stderr), ErrorReport::last(stderr)] {
+                assert_eq!(report.map(|report| report.to_string()).as_deref(), Some(expected), "{stderr}");
+            }
+        }
+    }
+
+    #[test]
+    fn usual_logs_are_no_errors() {
+        let logs = "12:00:01 INFO got 5 from c3\n  at 5 s: 3 peers\nconnected to 127.0.0.1:80\n\n\tat rest";
+        assert_eq!(ErrorReport::first(logs), None);
+        assert_eq!(ErrorReport::first(""), None);
+    }
+}

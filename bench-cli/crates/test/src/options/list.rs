@@ -1,0 +1,289 @@
+//! Lists of values as a user writes them: `5,25`, `1..=5`, `50ms..=400ms:50ms`, `grid,tree2`.
+//!
+//! A list is values and ranges separated by commas. A range is `FROM..=TO:STEP` and includes its end if a
+//! step falls on it; between whole numbers the step may be left out and is 1 then.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, bail, ensure};
+
+use super::durations::{DefaultUnit, parse_duration};
+use super::value::Value;
+use crate::spacing::round_down;
+
+/// More values than any parameter of a sweep has: a range that gives more has a slip in it.
+const MOST: usize = 10_000;
+
+/// A value of a parameter, and how the user wrote it. Equal values are the same choice, however they are
+/// written.
+#[derive(Clone, Debug)]
+pub struct Choice {
+    /// The value.
+    pub value: Value,
+    /// The value as it was typed.
+    pub text: String,
+}
+
+impl PartialEq for Choice {
+    fn eq(&self, other: &Choice) -> bool {
+        self.value == other.value
+    }
+}
+
+impl Eq for Choice {}
+
+impl From<Value> for Choice {
+    fn from(value: Value) -> Choice {
+        Choice { text: value.to_string(), value }
+    }
+}
+
+/// Reads a list of values, each once. If there is a `unit`, all are durations, numbers are in that unit, and
+/// the list is sorted. Else numbers are numbers, and durations next to words are words, too: the column of a
+/// parameter has one unit.
+///
+/// # Errors
+/// If a part is missing, a range cannot be read, or numbers are next to durations; the error names the part.
+pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
+    let mut choices: Vec<Choice> = Vec::new();
+    for part in text.split(',').map(str::trim) {
+        // A path such as ../node.toml is a word.
+        let is_range =
+            part.contains("..=") || part.contains("..") && part.starts_with(|c: char| c.is_ascii_digit());
+        let found = match unit {
+            _ if is_range => range(part, unit)?,
+            Some(unit) => {
+                refuse_dash(part, ":STEP, such as :50")?;
+                vec![Value::Duration(parse_duration(part, unit)?).into()]
+            }
+            None => vec![typed(part)?],
+        };
+        for choice in found {
+            if !choices.contains(&choice) {
+                choices.push(choice);
+            }
+        }
+        ensure!(choices.len() <= MOST, "the list has more than {MOST} points; use a larger step");
+    }
+    let is_duration = |choice: &Choice| choice.value.as_duration().is_some();
+    if unit.is_some() {
+        choices.sort_by(|a, b| a.value.cmp(&b.value));
+    } else if choices.iter().any(is_duration) && !choices.iter().all(is_duration) {
+        if let Some(Choice { text, .. }) = choices.iter().find(|choice| choice.value.as_number().is_some()) {
+            bail!("{text:?} has no unit, but other values of the list have one; write {text}ms or {text}s");
+        }
+        choices.iter_mut().for_each(|choice| choice.value = Value::word(&choice.text));
+    }
+    Ok(choices)
+}
+
+/// A value as it is typed: a number, a duration with its unit, or else a word.
+fn typed(text: &str) -> anyhow::Result<Choice> {
+    ensure!(!text.is_empty(), "a value is missing; write a list such as 5,10 or 1..=5");
+    if let Some(quote) = text.chars().next().filter(|first| ['"', '\''].contains(first))
+        && (text.len() == 1 || !text.ends_with(quote))
+    {
+        bail!("{text:?} has half a pair of quotes; a comma always ends a value, so no value can have one");
+    }
+    let value = match Value::typed(text) {
+        Value::Word(_) if humantime::parse_duration(text).is_ok() => {
+            Value::Duration(parse_duration(text, DefaultUnit::Milliseconds)?)
+        }
+        value => value,
+    };
+    Ok(Choice { value, text: text.to_owned() })
+}
+
+/// The numbers or durations of a range.
+fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
+    let wrong =
+        || format!("the range {text:?} should be written with ..= between its ends, as in 100..=400:50");
+    let (from, rest) = text.split_once("..=").with_context(wrong)?;
+    let (to, step) = rest.split_once(':').map_or((rest, None), |(to, step)| (to, Some(step)));
+    let numbers = [from, to].into_iter().chain(step).map(|part| Value::typed(part.trim()).as_number());
+    if unit.is_none()
+        && let Some(numbers) = numbers.collect::<Option<Vec<f64>>>()
+    {
+        let is_whole = numbers.iter().all(|number| number.fract() == 0.0);
+        let step = numbers.get(2).copied().or(is_whole.then_some(1.0));
+        let step = step.with_context(|| no_step(text, [numbers[0], numbers[1]], 0.0, ""))?;
+        return Ok(steps(text, numbers[0], numbers[1], step)?.map(|one| Value::number(one).into()).collect());
+    }
+    // Whole milliseconds, which a float holds exactly.
+    let ms = |text: &str| {
+        let duration = parse_duration(text, unit.unwrap_or(DefaultUnit::Milliseconds));
+        duration.map(|duration| duration.as_millis() as f64)
+    };
+    if unit.is_none() && ms(to).is_err() {
+        bail!("the range {text:?} should be written as FROM..=TO:STEP, as in 5..=25:5");
+    }
+    let ends = [ms(from)?, ms(to)?];
+    let step = step.with_context(|| match [from, to].map(|end| Value::typed(end.trim()).as_number()) {
+        // In the unit that they have without one.
+        [Some(from), Some(to)] => no_step(text, [from, to], 1.0, ""),
+        _ => no_step(text, ends, 1.0, "ms"),
+    })?;
+    let all = steps(text, ends[0], ends[1], ms(step)?)?;
+    Ok(all.map(|ms| Value::Duration(Duration::from_millis(ms as u64)).into()).collect())
+}
+
+/// Asks for the step of a range with these ends, and proposes one of at least `least`: 1, 2 or 5 times a
+/// power of ten that gives about five values.
+fn no_step(text: &str, [first, last]: [f64; 2], least: f64, unit: &str) -> String {
+    // A little more than a quarter, because 0.5 - 0.1 is not exact.
+    let most = (last - first).abs() / 4.0 * (1.0 + 1e-9);
+    let step = round_down(most);
+    let step = if step.is_normal() { (step.max(least) * 1e9).round() / 1e9 } else { 1.0 };
+    format!("the range {text:?} has no step; write {text}:{step}{unit} for steps of {step}{unit}")
+}
+
+/// The values from `first` to `last`.
+fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<impl Iterator<Item = f64>> {
+    ensure!(step > 0.0, "the range {text:?} has a step of 0; write one above 0");
+    ensure!(first <= last, "the range {text:?} goes down; write its smaller end first");
+    // A little more than whole, so that a step that falls on the end counts although 0.1 is not exact.
+    let count = ((last - first) / step + 1e-9).floor();
+    ensure!(count < MOST as f64, "the list has more than {MOST} points; use a larger step");
+    // Rounded for the same reason: 0.1 + 0.2 should read 0.3.
+    let rounded = |value: f64| (value * 1e9).round() / 1e9;
+    Ok((0..=count as u32).map(move |count| rounded(first + f64::from(count) * step)))
+}
+
+/// Refuses `50-200`, which people write for a range. `hint` is what follows the ends if no step was typed.
+pub(crate) fn refuse_dash(text: &str, hint: &str) -> anyhow::Result<()> {
+    let is_value = |end: &str| end.starts_with(|c: char| c.is_ascii_digit());
+    let (ends, step) =
+        text.split_once(':').map_or((text, hint.to_owned()), |(ends, step)| (ends, format!(":{step}")));
+    if let Some((from, to)) = ends.split_once(['-', '–']).map(|(from, to)| (from.trim(), to.trim()))
+        && is_value(from)
+        && is_value(to)
+        // Such as 1e-3.
+        && text.parse::<f64>().is_err()
+    {
+        bail!("the range {text:?} should be written as {from}..={to}{step}");
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    fn ms(text: &str) -> Result<Vec<u128>, String> {
+        choices(text, Some(DefaultUnit::Milliseconds))
+            .map(|all| all.iter().map(|one| one.value.as_duration().unwrap().as_millis()).collect())
+            .map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn lists_and_ranges_are_merged_and_sorted() {
+        assert_eq!(ms("50,25,100..=400:100,200").unwrap(), [25, 50, 100, 200, 300, 400]);
+        assert_eq!(ms("0").unwrap(), [0]);
+        assert_eq!(ms("100..=260:50").unwrap(), [100, 150, 200, 250]);
+        assert_eq!(ms("50ms..=0.2s:50ms, 1.5s").unwrap(), [50, 100, 150, 200, 1500]);
+        assert_eq!(ms("2min,1s 500ms").unwrap(), [1500, 120_000]);
+        assert_eq!(ms("1500us").unwrap_err(), "\"1500us\" is not a whole number of milliseconds");
+        assert_eq!(ms("2000us").unwrap(), [2]);
+    }
+
+    #[test]
+    fn errors_name_the_part_and_the_right_form() {
+        for (text, message) in [
+            ("", "a duration is missing; write a list such as 25,50,100..=400:50"),
+            ("50,,100", "a duration is missing; write a list such as 25,50,100..=400:50"),
+            ("50,abc", "\"abc\" is not a duration; write a number with a unit, such as 50ms or 1.5s"),
+            ("-5", "\"-5\" is not a duration; write a number with a unit, such as 50ms or 1.5s"),
+            ("1.s", "\"1.s\" is not a duration; write a number with a unit, such as 50ms or 1.5s"),
+            ("50,100..=400", "the range \"100..=400\" has no step; write 100..=400:50 for steps of 50"),
+            ("1..=3", "the range \"1..=3\" has no step; write 1..=3:1 for steps of 1"),
+            ("1s..=2s", "the range \"1s..=2s\" has no step; write 1s..=2s:200ms for steps of 200ms"),
+            (
+                "100..400:50",
+                "the range \"100..400:50\" should be written with ..= between its ends, as in 100..=400:50",
+            ),
+            ("400..=100:50", "the range \"400..=100:50\" goes down; write its smaller end first"),
+            ("100..=400:0", "the range \"100..=400:0\" has a step of 0; write one above 0"),
+            ("1..=20000:1", "the list has more than 10000 points; use a larger step"),
+            (
+                "99999999999999999999s",
+                "\"99999999999999999999s\" is not a duration; write a number with a unit, such as 50ms or 1.5s",
+            ),
+        ] {
+            assert_eq!(ms(text), Err(message.to_owned()), "{text}");
+        }
+    }
+
+    #[test]
+    fn ranges_of_numbers_are_written_out_with_their_ends() {
+        let numbers =
+            |text| -> Vec<String> { read(text).unwrap().into_iter().map(|(_, text)| text).collect() };
+        assert_eq!(numbers("5,10..=25:5"), ["5", "10", "15", "20", "25"]);
+        assert_eq!(numbers("0..=0.3:0.1"), ["0", "0.1", "0.2", "0.3"]);
+        assert_eq!(numbers("1..=4:2"), ["1", "3"]);
+        assert_eq!(numbers("1..=4"), ["1", "2", "3", "4"]);
+        assert_eq!(numbers("1e-3,0.5"), ["1e-3", "0.5"]);
+    }
+
+    fn read(text: &str) -> Result<Vec<(Value, String)>, String> {
+        let choices = choices(text, None).map_err(|error| error.to_string())?;
+        Ok(choices.into_iter().map(|choice| (choice.value, choice.text)).collect())
+    }
+
+    #[test]
+    fn a_choice_is_a_number_a_duration_or_a_word() {
+        let number = |number, text: &str| (Value::number(number), text.to_owned());
+        let ms = |ms, text: &str| (Value::Duration(Duration::from_millis(ms)), text.to_owned());
+        let word = |text: &str| (Value::word(text), text.to_owned());
+        assert_eq!(
+            read("1..=3,0.50, 2").unwrap(),
+            [number(1.0, "1"), number(2.0, "2"), number(3.0, "3"), number(0.5, "0.50")]
+        );
+        assert_eq!(read("1.5s,50ms,1500ms").unwrap(), [ms(1500, "1.5s"), ms(50, "50ms")]);
+        assert_eq!(read("50ms..=100ms:25ms").unwrap(), [ms(50, "50ms"), ms(75, "75ms"), ms(100, "100ms")]);
+        assert_eq!(read("push,inf,2n").unwrap(), [word("push"), word("inf"), word("2n")]);
+        assert_eq!(read("never,50ms").unwrap(), [word("never"), word("50ms")]);
+        assert_eq!(read("../a,b/../c").unwrap(), [word("../a"), word("b/../c")]);
+        assert_eq!(read("auto,5").unwrap(), [word("auto"), number(5.0, "5")]);
+    }
+
+    #[test]
+    fn choices_that_cannot_be_read_are_named() {
+        for (text, problem) in [
+            ("", "a value is missing"),
+            ("a,,b", "a value is missing"),
+            ("\"1,2\",\"3\"", "\"\\\"1\" has half a pair of quotes; a comma always ends a value"),
+            ("0,50ms", "\"0\" has no unit, but other values of the list have one; write 0ms or 0s"),
+            ("1..3", "should be written with ..="),
+            ("1..=x", "should be written as FROM..=TO:STEP"),
+            ("0.1..=0.5", "has no step; write 0.1..=0.5:0.1 for steps of 0.1"),
+            ("0.5..=2", "write 0.5..=2:0.2"),
+            ("5..=1:1", "goes down"),
+            ("1..=5:0", "has a step of 0"),
+            ("0..=1e9:1", "more than 10000 points"),
+            ("a..=c", "should be written as FROM..=TO:STEP"),
+            ("50ms..=100ms", "has no step"),
+            ("1500us", "not a whole number of milliseconds"),
+        ] {
+            let error = read(text).unwrap_err();
+            assert!(error.contains(problem), "{text}: {error}");
+        }
+    }
+
+    proptest! {
+        #![proptest_config(crate::props::config(256))]
+
+        #[test]
+        fn no_text_panics(text in "[0-9.,=:a-zµ -]{0,24}") {
+            let _ = choices(&text, Some(DefaultUnit::Milliseconds));
+            let _ = choices(&text, None);
+        }
+
+        #[test]
+        fn milliseconds_read_back(ms in 0_u64..100_000_000) {
+            prop_assert_eq!(self::ms(&format!("{ms}ms")).unwrap(), [u128::from(ms)]);
+            let seconds = format!("{}.{:03}s", ms / 1000, ms % 1000);
+            prop_assert_eq!(self::ms(&seconds).unwrap(), [u128::from(ms)]);
+        }
+    }
+}

@@ -1,0 +1,464 @@
+//! The table of settings: each of Maelstrom's options that a sweep can vary, defined once.
+//!
+//! The flags, the keys of `sweep.toml`, the CSV's columns, the names of series and the arguments of each
+//! run all come from here. A new setting is a field of [`Settings`] and an entry of [`Setting::ALL`];
+//! nothing else has to know of it.
+
+use std::hash::{Hash, Hasher};
+use std::time::Duration;
+
+use bench_harness::settings::{Availability, InvalidSetting, Settings, WorkloadKind};
+use bench_harness::plural::count;
+
+use super::{durations, list};
+use super::durations::{DefaultUnit, parse_duration};
+use super::engine::EngineKind;
+use super::value::Value;
+
+/// One setting of a run.
+#[derive(Clone, Copy, Debug)]
+pub struct Setting {
+    /// Its name in `sweep.toml`; with dashes, its flag.
+    pub name: &'static str,
+    /// Its column in the CSV.
+    pub column: &'static str,
+    /// The column's unit.
+    pub unit: &'static str,
+    /// What kind of value it has, and so how lists of it are written.
+    pub kind: ValueKind,
+    /// The value for which the CSV has an empty field.
+    pub left_empty: Option<&'static str>,
+    /// The placeholder in its flag's help.
+    pub value_name: &'static str,
+    /// Its flag's help. Short help ends at the first semicolon.
+    pub help: &'static str,
+    /// The engines that have it. Others take only its default.
+    pub engines: &'static [EngineKind],
+    /// The runs to which it makes a difference.
+    pub scope: Scope,
+    /// The value in a run's settings.
+    pub get: fn(&Settings) -> Value,
+    /// Sets it to a value, unless that is out of range or of another kind.
+    set: fn(&mut Settings, &Value) -> Result<(), Problem>,
+    /// A value as the name of a series shows it.
+    label: fn(&str) -> String,
+}
+
+/// How a setting's values are written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ValueKind {
+    /// A whole number.
+    Count,
+    /// A number.
+    Number,
+    /// A duration; without a unit it is in milliseconds.
+    Milliseconds,
+    /// A duration; without a unit it is in seconds, as for Maelstrom.
+    Seconds,
+    /// A word.
+    Word,
+    /// A set of words with `+` or commas between. So a list of settings has one value of it.
+    Set,
+}
+
+/// The runs to which a setting makes a difference.
+#[derive(Clone, Copy, Debug)]
+pub enum Scope {
+    /// All runs.
+    All,
+    /// Those of some workloads.
+    Workloads(fn(WorkloadKind) -> bool),
+    /// Those with faults.
+    Faults,
+}
+
+impl Scope {
+    /// Whether runs with these settings are among them.
+    pub fn includes(self, settings: &Settings) -> bool {
+        match self {
+            Scope::All => true,
+            Scope::Workloads(includes) => includes(settings.workload),
+            Scope::Faults => !settings.nemesis.faults.is_empty(),
+        }
+    }
+
+    /// What makes a run one of them, as the end of an error message.
+    pub fn remedy(self) -> String {
+        match self {
+            Scope::All => String::new(),
+            Scope::Workloads(includes) => {
+                let all = WorkloadKind::ALL.iter().filter(|workload| includes(**workload));
+                let names: Vec<&str> = all.map(|workload| workload.name()).collect();
+                format!("a workload of these: {}", names.join(", "))
+            }
+            Scope::Faults => "--nemesis".to_owned(),
+        }
+    }
+}
+
+/// The engines that conduct runs themselves.
+const OWN_ENGINES: &[EngineKind] = &[EngineKind::Embedded, EngineKind::Simulated];
+/// The workloads whose clients choose keys to write to.
+const WITH_KEYS: Scope =
+    Scope::Workloads(|workload| workload == WorkloadKind::Kafka || workload.has_transactions());
+const TRANSACTIONS: Scope = Scope::Workloads(WorkloadKind::has_transactions);
+
+/// A setting: its name and kind, its place in [`Settings`], how a value is checked, its label, and its flag's
+/// help. Last are the fields that do not follow from the kind.
+macro_rules! setting {
+    (
+        $name:literal: $kind:ident, $($place:ident).+, $read:expr, $label:expr,
+        $help:literal $(, $field:ident: $other:expr)*
+    ) => {
+        Setting {
+            $($field: $other,)*
+            ..Setting {
+                name: $name,
+                column: $name,
+                unit: ValueKind::$kind.unit(),
+                kind: ValueKind::$kind,
+                left_empty: None,
+                value_name: ValueKind::$kind.value_name(),
+                help: $help,
+                engines: EngineKind::ALL,
+                scope: Scope::All,
+                get: |settings| setting!(@value $kind, settings.$($place).+),
+                set: |settings, value| {
+                    settings.$($place).+ = $read(value)?;
+                    Ok(())
+                },
+                label: $label,
+            }
+        }
+    };
+    (@value Word, $settings:ident.availability) => {
+        $settings.availability.map_or_else(|| Value::word("none"), Value::word)
+    };
+    (@value Count, $value:expr) => { Value::count($value) };
+    (@value Number, $value:expr) => { Value::number($value) };
+    (@value Word, $value:expr) => { Value::word($value) };
+    (@value Set, $value:expr) => { Value::word($value.cell()) };
+    (@value $duration:ident, $value:expr) => { Value::Duration($value) };
+}
+
+impl ValueKind {
+    const fn unit(self) -> &'static str {
+        match self {
+            ValueKind::Count => "number",
+            ValueKind::Number => "ratio",
+            ValueKind::Milliseconds => "ms",
+            ValueKind::Seconds => "s",
+            ValueKind::Word | ValueKind::Set => "text",
+        }
+    }
+
+    const fn value_name(self) -> &'static str {
+        match self {
+            ValueKind::Count => "N",
+            ValueKind::Number => "FRACTION",
+            ValueKind::Milliseconds | ValueKind::Seconds => "TIME",
+            ValueKind::Word | ValueKind::Set => "NAME",
+        }
+    }
+}
+
+impl Setting {
+    /// Every setting, in the order in which a sweep varies them and names say them. A new one comes last, as
+    /// its column does.
+    pub const ALL: &[Setting] = &[
+        setting!("node_count": Count, node_count, at_least_one, |text| counted(text, "node"),
+            "Number of nodes"),
+        setting!("concurrency": Word, concurrency, named, |text| counted(text, "client"),
+            "Number of clients, or clients per node (2n)", value_name: "N"),
+        setting!("rate": Number, rate, at_least_zero, |text| format!("{text} op/s"),
+            "Operations per second over all clients", unit: "1/s", value_name: "RATE"),
+        setting!("time_limit": Seconds, time_limit, whole_seconds, spaced,
+            "How long clients send operations; whole seconds", column: "time_limit_s"),
+        setting!("latency": Milliseconds, latency.mean, duration, |text| format!("latency {}", spaced(text)),
+            "Mean latency between nodes", column: "latency_ms"),
+        setting!("latency_dist": Word, latency.distribution, named, str::to_owned,
+            "Distribution of the latency: constant, uniform or exponential"),
+        setting!("topology": Word, topology, named, str::to_owned,
+            "Neighbours that nodes are told of: grid, line, tree, tree2, tree3, tree4 or total",
+            scope: Scope::Workloads(|workload| workload == WorkloadKind::Broadcast)),
+        setting!("nemesis": Set, nemesis.faults, named,
+            |text| if text == "none" { "no faults" } else { text }.to_owned(),
+            "Faults: partition, kill, pause; several with commas between. Maelstrom v0.2.4 has only partition",
+            value_name: "FAULTS"),
+        setting!("nemesis_interval": Seconds, nemesis.interval, positive,
+            |text| format!("faults every {}", spaced(text)), "Mean time between fault operations",
+            column: "nemesis_interval_s", scope: Scope::Faults),
+        setting!("availability": Word, availability, availability,
+            |text| if text == "none" { "any availability".to_owned() } else { format!("availability {text}") },
+            "Fraction of requests that must succeed: 0 to 1, total, or none",
+            value_name: "FRACTION", left_empty: Some("none")),
+        setting!("loss": Number, message_faults.loss, fraction, |text| format!("loss {text}"),
+            "Fraction of messages between nodes that get lost (not under Maelstrom)",
+            column: "message_loss", engines: OWN_ENGINES),
+        setting!("duplication": Number, message_faults.duplication, fraction,
+            |text| format!("duplication {text}"),
+            "Fraction of messages between nodes that arrive twice (not under Maelstrom)",
+            column: "message_duplication", engines: OWN_ENGINES),
+        setting!("noise": Word, noise, named, |text| format!("{text} machine"),
+            "Machine that runs are simulated on: idle, or busy with other programs (simulated engine only)",
+            left_empty: Some("idle"), engines: &[EngineKind::Simulated]),
+        setting!("workload": Word, workload, named, str::to_owned,
+            "Workload, such as kafka or echo; what clients do to the nodes, and what is checked",
+            left_empty: Some("broadcast")),
+        setting!("key_count": Count, key_count, at_least_one, |text| counted(text, "key"),
+            "Number of keys that transactions use at a time", left_empty: Some("10"), scope: WITH_KEYS),
+        setting!("max_txn_length": Count, max_txn_length, at_least_one,
+            |text| format!("transactions up to {text}"), "Most operations in a transaction",
+            left_empty: Some("4"), scope: TRANSACTIONS),
+        setting!("max_writes_per_key": Count, max_writes_per_key, at_least_one,
+            |text| format!("{text} per key"),
+            "Writes to a key before another key replaces it", left_empty: Some("16"), scope: WITH_KEYS),
+        setting!("consistency_models": Set, consistency_models, named, str::to_owned,
+            "What transactions must be, such as serializable or snapshot-isolation; several with commas between",
+            value_name: "MODELS", left_empty: Some("strict-serializable"), scope: TRANSACTIONS),
+        setting!("recovery": Seconds, recovery, duration, |text| format!("{} of recovery", spaced(text)),
+            "Quiet time before the last reads; less makes runs shorter (not under Maelstrom)",
+            column: "recovery_s", left_empty: Some("10s"), engines: OWN_ENGINES),
+    ];
+
+    /// The setting of this name.
+    pub fn named(name: &str) -> Option<&'static Setting> {
+        Setting::ALL.iter().find(|setting| setting.name == name)
+    }
+
+    /// Its flag, without the dashes in front.
+    pub fn flag(&self) -> String {
+        self.name.replace('_', "-")
+    }
+
+    /// A value as it is typed.
+    pub fn text(&self, value: &Value) -> String {
+        match (value, self.kind) {
+            (Value::Duration(duration), ValueKind::Seconds) => durations::typed(*duration),
+            _ => value.to_string(),
+        }
+    }
+
+    /// The value in some settings, as it is typed.
+    pub fn text_of(&self, settings: &Settings) -> String {
+        self.text(&(self.get)(settings))
+    }
+
+    /// Its form in the name of a series.
+    pub fn label_of(&self, settings: &Settings) -> String {
+        (self.label)(&self.text_of(settings))
+    }
+
+    /// Reads a list of values: `5,25`, and for numbers and durations ranges, too: `5..=25:5`.
+    ///
+    /// # Errors
+    /// If a part cannot be read or is out of range.
+    pub fn parse_list(&self, text: &str) -> Result<Vec<Value>, InvalidSetting> {
+        let values: Vec<Value> = match self.kind {
+            ValueKind::Word => text.split(',').map(|word| Value::word(word.trim())).collect(),
+            ValueKind::Set => vec![Value::word(text.replace(',', "+"))],
+            _ => {
+                let read = list::choices(text, self.default_unit()).and_then(|choices| {
+                    // Of durations the list has refused them.
+                    choices.iter().try_for_each(|choice| list::refuse_dash(&choice.text, ""))?;
+                    Ok(choices)
+                });
+                let choices = read.map_err(|error| InvalidSetting(error.to_string()))?;
+                choices.into_iter().map(|choice| choice.value).collect()
+            }
+        };
+        let mut probe = Settings::default();
+        let mut read = Vec::new();
+        for value in values {
+            self.apply(&mut probe, &value)?;
+            // As the settings have it, so that `Grid` and `grid` are one value.
+            let value = (self.get)(&probe);
+            if !read.contains(&value) {
+                read.push(value);
+            }
+        }
+        Ok(read)
+    }
+
+    /// The value of its option of `maelstrom test`, which `bench-cli test` has, too. `None` if a run needs no
+    /// such option.
+    pub fn option(&self, settings: &Settings) -> Option<String> {
+        let value = (self.get)(settings);
+        // Maelstrom's defaults are not those of a sweep, so that its options are always given.
+        let is_default = value == (self.get)(&Settings::default());
+        let may_differ = self.engines.contains(&EngineKind::Maelstrom) && self.scope.includes(settings);
+        let text = match (&value, self.kind) {
+            (Value::Duration(duration), ValueKind::Seconds) => duration.as_secs_f64().to_string(),
+            (Value::Duration(duration), _) => duration.as_millis().to_string(),
+            // Maelstrom separates some names only at commas between spaces.
+            (Value::Word(set), ValueKind::Set) => set.replace('+', " , "),
+            _ => value.to_string(),
+        };
+        ((may_differ || !is_default) && text != "none").then_some(text)
+    }
+
+    /// Reads one value as the CSV has it.
+    ///
+    /// # Errors
+    /// If it is not a value of this setting.
+    pub fn apply_cell(&self, settings: &mut Settings, cell: &str) -> Result<(), InvalidSetting> {
+        let value = match (self.kind, self.default_unit()) {
+            (ValueKind::Word | ValueKind::Set, _) => Value::word(cell),
+            (_, Some(unit)) => {
+                let duration = parse_duration(cell, unit);
+                Value::Duration(duration.map_err(|error| InvalidSetting(error.to_string()))?)
+            }
+            _ => Value::typed(cell),
+        };
+        self.apply(settings, &value)
+    }
+
+    /// Sets it to a value.
+    ///
+    /// # Errors
+    /// If the value is out of range or of another kind.
+    pub fn apply(&self, settings: &mut Settings, value: &Value) -> Result<(), InvalidSetting> {
+        (self.set)(settings, value).map_err(|problem| match problem {
+            Problem::Unnamed(error) => error,
+            Problem::Remedy(remedy) => {
+                InvalidSetting(format!("{:?} is not a valid {}; {remedy}", self.text(value), self.flag()))
+            }
+        })
+    }
+
+    /// The unit of its durations.
+    const fn default_unit(&self) -> Option<DefaultUnit> {
+        match self.kind {
+            ValueKind::Seconds => Some(DefaultUnit::Seconds),
+            ValueKind::Milliseconds => Some(DefaultUnit::Milliseconds),
+            _ => None,
+        }
+    }
+}
+
+/// Why a value was refused.
+enum Problem {
+    /// Its type has no value of that name.
+    Unnamed(InvalidSetting),
+    /// How to write it.
+    Remedy(&'static str),
+}
+
+/// A word that its type reads.
+fn named<T: std::str::FromStr<Err = InvalidSetting>>(value: &Value) -> Result<T, Problem> {
+    value.as_word().unwrap_or_default().parse().map_err(Problem::Unnamed)
+}
+
+fn availability(value: &Value) -> Result<Option<Availability>, Problem> {
+    match value.as_word() {
+        Some(word) if word.is_empty() || word.eq_ignore_ascii_case("none") => Ok(None),
+        word => word
+            .and_then(|word| word.parse().ok())
+            .map(Some)
+            .ok_or(Problem::Remedy("give total, none, or a number between 0 and 1")),
+    }
+}
+
+fn at_least_one(value: &Value) -> Result<usize, Problem> {
+    value.as_count().filter(|&count| count > 0).ok_or(Problem::Remedy("give a whole number of at least 1"))
+}
+
+fn at_least_zero(value: &Value) -> Result<f64, Problem> {
+    let rate = value.as_number().filter(|&rate| rate >= 0.0);
+    rate.ok_or(Problem::Remedy("give operations per second as a number of at least 0, such as 100"))
+}
+
+fn duration(value: &Value) -> Result<Duration, Problem> {
+    value.as_duration().ok_or(Problem::Remedy("it is not a value of this setting"))
+}
+
+fn positive(value: &Value) -> Result<Duration, Problem> {
+    let duration = duration(value)?;
+    if duration.is_zero() { Err(Problem::Remedy("it must be more than 0")) } else { Ok(duration) }
+}
+
+fn whole_seconds(value: &Value) -> Result<Duration, Problem> {
+    let limit = positive(value)?;
+    if limit.subsec_nanos() == 0 {
+        Ok(limit)
+    } else {
+        Err(Problem::Remedy("Maelstrom takes whole seconds only, such as 20s"))
+    }
+}
+
+fn fraction(value: &Value) -> Result<f64, Problem> {
+    let fraction = value.as_number().filter(|fraction| (0.0..1.0).contains(fraction));
+    fraction.ok_or(Problem::Remedy("give a fraction of at least 0 and less than 1, such as 0.05"))
+}
+
+/// Things that a text counts: `1 node`, `25 nodes`, `2n clients`.
+fn counted(text: &str, noun: &str) -> String {
+    text.parse().map_or_else(|_| format!("{text} {noun}s"), |number| count(number, noun))
+}
+
+/// A number apart from its unit.
+pub fn spaced(text: &str) -> String {
+    let number = text.trim_end_matches(char::is_alphabetic);
+    format!("{number} {}", &text[number.len()..])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_for_people() {
+        let settings = Settings::default();
+        let names: Vec<String> = Setting::ALL.iter().map(|setting| setting.label_of(&settings)).collect();
+        let said = "25 nodes, 1n clients, 100 op/s, 20 s, latency 100 ms, constant, grid, no faults, faults every 10 s, \
+                    any availability, loss 0, duplication 0, idle machine, broadcast, \
+                    10 keys, transactions up to 4, 16 per key, strict-serializable, 10 s of recovery";
+        assert_eq!(names.join(", "), said);
+        let label = |name, text: &str| (Setting::named(name).unwrap().label)(text);
+        assert_eq!([label("node_count", "1"), label("concurrency", "1")], ["1 node", "1 client"]);
+    }
+
+    #[test]
+    fn typed_values_read_back() {
+        for setting in Setting::ALL {
+            let text = setting.text_of(&Settings::default());
+            let values = setting.parse_list(&text).unwrap();
+            assert_eq!(values, [(setting.get)(&Settings::default())], "{}", setting.name);
+        }
+    }
+
+    #[test]
+    fn names_mean_the_same_in_any_case() {
+        for (name, list) in [
+            ("topology", "Grid,grid,GRID"),
+            ("latency_dist", "Constant"),
+            ("workload", "Broadcast"),
+            ("nemesis", "None"),
+            ("availability", "None"),
+            ("noise", "Idle"),
+            ("concurrency", "1N"),
+        ] {
+            let setting = Setting::named(name).unwrap();
+            assert_eq!(setting.parse_list(list).unwrap(), [(setting.get)(&Settings::default())], "{name}");
+        }
+    }
+
+    #[test]
+    fn values_out_of_range_are_refused_with_the_right_form() {
+        for (name, text, hint) in [
+            ("node_count", "0", "at least 1"),
+            ("rate", "-1", "at least 0"),
+            ("rate", "inf", "at least 0"),
+            ("time_limit", "1500ms", "whole seconds only"),
+            ("time_limit", "0", "more than 0"),
+            ("topology", "ring", "choose one of grid"),
+            ("nemesis", "flood", "partition, kill, pause"),
+            ("loss", "1", "less than 1"),
+            ("concurrency", "n", "such as 2n"),
+            ("availability", "2", "between 0 and 1"),
+        ] {
+            let error = Setting::named(name).unwrap().parse_list(text).unwrap_err().to_string();
+            assert!(error.contains(hint), "{name} {text}: {error}");
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! The flags of a run's settings: its network, workload and faults. They come from the table that defines
+//! them.
+
+use std::collections::BTreeMap;
+
+use anyhow::bail;
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use bench_harness::settings::Settings;
+
+use crate::options::usage::UsageError;
+use crate::options::durations::{DefaultUnit, parse_duration};
+use crate::options::value_list::ValueList;
+use crate::options::setting_table::Setting;
+
+/// The settings that were typed. Each may be a list; numbers and durations may be ranges.
+#[derive(Clone, Debug, Default)]
+pub struct SettingsArgs {
+    /// The values that were typed, by name.
+    pub given: BTreeMap<String, ValueList>,
+}
+
+impl SettingsArgs {
+    /// These settings with those that the flags say.
+    ///
+    /// # Errors
+    /// If a flag has several values.
+    pub fn applied_to(&self, mut settings: Settings) -> anyhow::Result<Settings> {
+        for setting in Setting::ALL {
+            let Some(ValueList(text)) = self.given.get(setting.name) else { continue };
+            match setting.parse_list(text)?.as_slice() {
+                [value] => setting.apply(&mut settings, value)?,
+                _ => bail!(UsageError::new(format!(
+                    "only a sweep takes lists such as --{} {text}",
+                    setting.flag()
+                ))),
+            }
+        }
+        Ok(settings)
+    }
+}
+
+/// The heading of the flags in a command's help.
+const HEADING: &str = "Network, workload and faults";
+
+/// The settings that `-h` shows; `--help` shows all.
+const COMMON: [&str; 6] = ["node_count", "rate", "time_limit", "latency", "nemesis", "workload"];
+
+/// Changes the flags' heading in the help of a command that takes lists.
+pub fn with_lists(arg: Arg) -> Arg {
+    match arg.get_help_heading() {
+        Some(HEADING) => arg.help_heading(format!("{HEADING} (also lists, such as 5,25)")),
+        _ => arg,
+    }
+}
+
+/// A flag with its help, in a command with these defaults.
+pub fn described(arg: Arg, setting: &Setting, default: &Settings) -> Arg {
+    let short = setting.help.split_once("; ").map_or(setting.help, |(short, _)| short);
+    let with_default = |help: &str| format!("{help} [default: {}]", setting.text_of(default));
+    arg.help(with_default(short)).long_help(with_default(setting.help))
+}
+
+impl FromArgMatches for SettingsArgs {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<SettingsArgs, clap::Error> {
+        let mut args = SettingsArgs::default();
+        args.update_from_arg_matches(matches)?;
+        Ok(args)
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        for setting in Setting::ALL {
+            if let Some(values) = matches.get_one::<ValueList>(setting.name) {
+                self.given.insert(setting.name.to_owned(), values.clone());
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Args for SettingsArgs {
+    fn augment_args(command: Command) -> Command {
+        let flag = |setting: &'static Setting| {
+            let parser = move |text: &str| setting.parse_list(text).map(|_| ValueList(text.to_owned()));
+            let arg = Arg::new(setting.name)
+                .long(setting.flag())
+                .value_name(setting.value_name)
+                .hide_short_help(!COMMON.contains(&setting.name))
+                .value_parser(parser);
+            let arg = described(arg, setting, &Settings::default());
+            match setting.name {
+                "workload" => arg.short('w'),
+                // Names that people type before they have read the help.
+                "node_count" => arg.alias("nodes"),
+                "time_limit" => arg.alias("duration"),
+                _ => arg,
+            }
+        };
+        command.next_help_heading(HEADING).args(Setting::ALL.iter().map(flag))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+/// A duration above 0 for a flag; a number without a unit is in this one.
+pub fn positive(text: &str, unit: DefaultUnit) -> Result<std::time::Duration, String> {
+    let duration = parse_duration(text, unit).map_err(|error| error.to_string())?;
+    if duration.is_zero() { Err("it must be more than 0".to_owned()) } else { Ok(duration) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use bench_harness::settings::LatencyDistribution;
+    use bench_sweep::spec::SweepSpec;
+    use clap::Parser;
+    use node::StrategyKind;
+
+    use super::*;
+    use crate::options::engine::EngineKind;
+
+    #[derive(Parser)]
+    struct Probe {
+        #[command(flatten)]
+        settings: SettingsArgs,
+    }
+
+    fn parse(args: &str) -> Result<Settings, String> {
+        let words = std::iter::once("probe").chain(args.split_whitespace());
+        let probe = Probe::try_parse_from(words).map_err(|error| error.to_string())?;
+        probe.settings.applied_to(Settings::default()).map_err(|error| error.to_string())
+    }
+
+    fn combinations(args: &str) -> Vec<Settings> {
+        let words = std::iter::once("probe").chain(args.split_whitespace());
+        let mut sweep = SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &[Duration::ZERO]);
+        sweep.grid.repetitions = 1;
+        for (name, ValueList(text)) in Probe::try_parse_from(words).unwrap().settings.given {
+            sweep.grid.give(&name, &text).unwrap();
+        }
+        sweep.runs().unwrap().into_iter().map(|run| run.settings).collect()
+    }
+
+    #[test]
+    fn lists_and_ranges_give_every_combination() {
+        let all = combinations("--node-count 5..=15:5,25 --latency 10,1s --latency-dist constant,uniform");
+        assert_eq!(all.len(), 4 * 2 * 2);
+        let last = all.last().unwrap();
+        assert_eq!((last.node_count, last.latency.mean), (25, Duration::from_secs(1)));
+        assert_eq!(last.latency.distribution, LatencyDistribution::Uniform);
+        assert!(parse("--rate 50,100").unwrap_err().contains("only a sweep takes lists"));
+        assert_eq!(
+            combinations("--rate 0.1..=0.5:0.2").iter().map(|s| s.rate).collect::<Vec<_>>(),
+            [0.1, 0.3, 0.5]
+        );
+    }
+
+    #[test]
+    fn aliases_are_understood() {
+        assert_eq!(parse("--nodes 5 --duration 3"), parse("--node-count 5 --time-limit 3s"));
+    }
+
+    #[test]
+    fn no_flag_is_the_challenge() {
+        assert_eq!(parse(""), Ok(Settings::default()));
+    }
+
+    #[test]
+    fn numbers_without_units_have_maelstroms_units() {
+        assert_eq!(
+            parse("--latency 50 --time-limit 5 --nemesis partition --nemesis-interval 2"),
+            parse("--latency 50ms --time-limit 5s --nemesis partition --nemesis-interval 2s")
+        );
+    }
+
+    #[test]
+    fn values_out_of_range_are_refused_with_the_right_form() {
+        for (args, hint) in [
+            ("--node-count 0", "at least 1"),
+            ("--node-count 5-25", "\"5-25\" should be written as 5..=25"),
+            ("--latency 10-50ms", "\"10-50ms\" should be written as 10..=50ms:STEP"),
+            ("--rate -1", "unexpected argument"),
+            ("--rate=-1", "at least 0"),
+            ("--rate inf", "at least 0"),
+            ("--time-limit 1500ms", "whole seconds only"),
+            ("--time-limit 0", "more than 0"),
+            ("--topology ring", "choose one of grid"),
+            ("--nemesis melt", "partition"),
+            ("--loss 1", "less than 1"),
+        ] {
+            let error = parse(args).unwrap_err();
+            assert!(error.contains(hint), "{args}: {error}");
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! The capability to set the machine's clock, which nodes must not inherit.
+
+/// Ensures that no program which this thread or its future threads start has `CAP_SYS_TIME`, even as root.
+///
+/// Capabilities belong to a thread, so call this on the thread that spawns. It cannot be undone.
+///
+/// # Errors
+/// If a program could still get the capability from this thread.
+#[cfg(target_os = "linux")]
+pub fn drop_sys_time() -> std::io::Result<()> {
+    use rustix::thread::{
+        CapabilitySet, capabilities, remove_capability_from_bounding_set, set_capabilities, set_no_new_privs,
+    };
+
+    // Changing the bounding set needs CAP_SETPCAP, which ordinary users lack.
+    let is_bounded = remove_capability_from_bounding_set(CapabilitySet::SYS_TIME).is_ok();
+    // A sandbox that hides capabilities is no reason to refuse a run.
+    let Ok(mut sets) = capabilities(None) else { return Ok(()) };
+    if !(sets.permitted | sets.inheritable).contains(CapabilitySet::SYS_TIME) {
+        return Ok(());
+    }
+    // The kernel removes from the ambient set whatever is not inheritable.
+    for set in [&mut sets.effective, &mut sets.permitted, &mut sets.inheritable] {
+        set.remove(CapabilitySet::SYS_TIME);
+    }
+    set_capabilities(None, sets)?;
+    if !is_bounded && rustix::process::geteuid().is_root() {
+        // Otherwise execve gives root the whole bounding set again.
+        set_no_new_privs(true)?;
+    }
+    Ok(())
+}
+
+/// Does nothing: only Linux has capabilities.
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn drop_sys_time() -> std::io::Result<()> {
+    Ok(())
+}

@@ -1,0 +1,55 @@
+//! Process groups, which are killed as a whole.
+
+use std::fmt;
+use std::io;
+
+use rustix::io::Errno;
+use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
+
+use super::guard;
+
+/// A process group, killed when dropped. The guard kills it if this process is killed.
+#[derive(Debug)]
+pub struct ProcessGroup(Pid);
+
+impl ProcessGroup {
+    /// The group of a child that was just started with `process_group(0)`.
+    pub fn led_by(child: u32) -> ProcessGroup {
+        let group = ProcessGroup(Pid::from_raw(child.cast_signed()).expect("no process has the number 0"));
+        guard::report('+', group.0);
+        log::debug!("started {group}");
+        group
+    }
+
+    /// Sends a signal to all processes of the group, if any is left.
+    ///
+    /// # Errors
+    /// If the system refuses.
+    pub fn signal(&self, signal: Signal) -> io::Result<()> {
+        match kill_process_group(self.0, signal) {
+            // No process is left. macOS reports that as "not permitted".
+            Ok(()) | Err(Errno::SRCH | Errno::PERM) => Ok(()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Whether a process of the group is left. One for which nobody has waited counts.
+    pub fn exists(&self) -> bool {
+        test_kill_process_group(self.0).is_ok()
+    }
+}
+
+impl fmt::Display for ProcessGroup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "process group {}", self.0.as_raw_nonzero())
+    }
+}
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        log::debug!("ending {self}");
+        let _ = self.signal(Signal::KILL);
+        guard::report('-', self.0);
+    }
+}
+

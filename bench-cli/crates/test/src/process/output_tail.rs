@@ -1,0 +1,151 @@
+//! The last lines of a node's output, for error messages.
+
+use std::collections::VecDeque;
+
+use crate::explain::stack_trace::{ErrorReport, ReportStart, is_fatal_in_go};
+use crate::wire::protocol_error::RefusedLine;
+
+/// How many of the last lines of each stream are kept, as in Maelstrom.
+const KEPT_LINES: usize = 32;
+/// How many bytes of a line are kept.
+pub(crate) const KEPT_BYTES: usize = 2_000;
+
+/// How many characters of an unfinished line a sentence quotes.
+const SHOWN: usize = 200;
+
+/// The last lines that a node has written.
+#[derive(Clone, Debug, Default)]
+pub struct OutputTail {
+    /// The last lines on stdout.
+    pub stdout: String,
+    /// The beginning of a line on stdout that has no end.
+    pub unfinished: String,
+    /// The last lines on stderr.
+    pub stderr: String,
+    /// The line after which nothing more was read from stdout.
+    pub(crate) refused: Option<RefusedLine>,
+}
+
+impl OutputTail {
+    /// Why the node's messages may not have arrived: a predicate, such as "wrote nothing to STDOUT". `None`
+    /// if its output shows no reason.
+    pub fn silence(&self) -> Option<String> {
+        if let Some(line) = &self.refused {
+            return Some(line.what());
+        }
+        if !self.unfinished.is_empty() {
+            let line: String = self.unfinished.chars().take(SHOWN).collect();
+            return Some(format!("wrote a message without a newline at its end: {line}"));
+        }
+        let is_silent = self.stdout.is_empty();
+        is_silent.then(|| match self.stderr.is_empty() {
+            true => "wrote nothing (was it still starting? If not, does it flush its output after each message?)",
+            false => "wrote nothing to STDOUT (does it flush its output after each message?)",
+        }.to_owned())
+    }
+
+    /// What to do if the rest of the node's output is ignored.
+    pub fn remedy(&self) -> Option<&'static str> {
+        self.refused.as_ref().map(RefusedLine::advice)
+    }
+
+    /// The error that ended the node, if its runtime reported one: the decisive line and its place.
+    pub fn last_error(&self) -> Option<String> {
+        ErrorReport::last(&self.stderr).map(|report| report.to_string())
+    }
+}
+
+/// The last lines of one stream, and before them the beginning of an error report, which may be long: Go adds
+/// the stacks of all goroutines.
+#[derive(Debug, Default)]
+pub(crate) struct LastLines {
+    lines: VecDeque<String>,
+    report: Vec<String>,
+    /// How many lines have come since the report began, with its first.
+    since: usize,
+}
+
+impl LastLines {
+    /// Adds a line, cut if it is long.
+    pub(crate) fn push(&mut self, line: &str) {
+        let shown = &line[..line.floor_char_boundary(KEPT_BYTES)];
+        let shown = format!("{shown}{}", if shown.len() < line.len() { " …" } else { "" });
+        let before = self.lines.back().map_or("", String::as_str);
+        // Of several errors, the first may have caused the others, unless the last one ends the program.
+        // Messages are no reports.
+        let may_start = (self.report.is_empty() || is_fatal_in_go(&shown)) && !shown.starts_with('{');
+        let start = may_start.then(|| ReportStart::of(before, &shown)).flatten();
+        if let Some(start) = start {
+            self.report = if start == ReportStart::Before { vec![before.to_owned()] } else { Vec::new() };
+            self.since = self.report.len();
+        }
+        if start.is_some() || !self.report.is_empty() {
+            self.since += 1;
+            if self.report.len() < KEPT_LINES {
+                self.report.push(shown.clone());
+            }
+        }
+        if self.lines.len() == KEPT_LINES {
+            self.lines.pop_front();
+        }
+        self.lines.push_back(shown);
+    }
+
+    /// The lines as one text.
+    pub(crate) fn join(&self) -> String {
+        let lost = self.since.saturating_sub(self.lines.len());
+        let report = &self.report[..lost.min(self.report.len())];
+        let gap = (lost > report.len()).then_some("  …");
+        let lines = report.iter().map(String::as_str).chain(gap).chain(self.lines.iter().map(String::as_str));
+        lines.collect::<Vec<_>>().join("\n")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_lines_are_kept_and_long_ones_cut() {
+        let mut lines = LastLines::default();
+        for number in 0..KEPT_LINES + 2 {
+            lines.push(&number.to_string());
+        }
+        lines.push(&"é".repeat(KEPT_BYTES));
+        let text = lines.join();
+        assert!(text.starts_with("3\n4\n") && text.ends_with("é …"), "{text}");
+        assert_eq!(text.lines().count(), KEPT_LINES);
+    }
+
+    /// As Go writes with `GOTRACEBACK=all`.
+    #[test]
+    fn a_panic_is_kept_before_the_stacks_of_all_goroutines() {
+        let mut lines = LastLines::default();
+        let mut write = |text: &str| text.lines().for_each(|line| lines.push(line));
+        write("Traceback (most recent call last):\nan earlier error\n");
+        write(
+            "panic: assignment to entry in nil map\n\ngoroutine 7 [running]:\nmain.work()\n\t/node/main.go:156",
+        );
+        (0..500).for_each(|number| {
+            write(&format!("\ngoroutine {number} [select]:\nmain.rpc()\n\t/node/main.go:9"))
+        });
+        let stderr = lines.join();
+        assert!(stderr.starts_with("panic: ") && stderr.contains("\n  …\n"), "{stderr}");
+        assert!(stderr.lines().count() <= 2 * KEPT_LINES + 1, "{stderr}");
+        let error = OutputTail { stderr, ..OutputTail::default() }.last_error();
+        assert_eq!(error.as_deref(), Some("panic: assignment to entry in nil map (/node/main.go:156)"));
+    }
+
+    #[test]
+    fn a_short_report_is_not_repeated() {
+        let mut lines = LastLines::default();
+        let text = "log\nError: no peers\n    at handle (/node.js:2:36)\nlog";
+        text.lines().for_each(|line| lines.push(line));
+        assert_eq!(lines.join(), text);
+        (0..KEPT_LINES - 1).for_each(|_| lines.push("{}"));
+        assert!(
+            lines.join().starts_with("Error: no peers\n    at handle (/node.js:2:36)\nlog\n{}"),
+            "{lines:?}"
+        );
+    }
+}

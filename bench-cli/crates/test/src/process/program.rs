@@ -1,0 +1,370 @@
+//! Starting a node's program as Maelstrom starts it, and explaining why it does not start.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::io;
+use std::io::Read as _;
+use std::os::unix::ffi::OsStringExt as _;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+
+use rustix::io::Errno;
+
+use crate::options::shell;
+
+/// How much of a program's beginning is looked at.
+const HEAD_BYTES: u64 = 256;
+
+/// Languages whose programs must be built first: the ending of source files, the tool whose command `run`
+/// builds a program and starts it, and what to do instead. `{}` stands for the source code.
+const COMPILED: [(&str, &str, &str); 9] = [
+    ("go", "go", "go build -o my-node {}; then --bin ./my-node"),
+    ("rs", "cargo", "cargo build --release; then --bin target/release/NAME"),
+    ("cs", "dotnet", "dotnet publish -o out; then --bin out/NAME"),
+    ("swift", "swift", "swift build -c release; then --bin .build/release/NAME"),
+    ("c", "", "cc -O2 -o my-node {}; then --bin ./my-node"),
+    ("cc", "", "c++ -O2 -o my-node {}; then --bin ./my-node"),
+    ("cpp", "", "c++ -O2 -o my-node {}; then --bin ./my-node"),
+    ("hs", "", "ghc -O -o my-node {}; then --bin ./my-node"),
+    (
+        "java",
+        "",
+        "javac {}; then name a script that begins with #!/bin/sh and ends with exec java -cp FOLDER CLASS",
+    ),
+];
+
+/// The directory in which nodes run, as under Maelstrom.
+pub fn working_directory() -> PathBuf {
+    std::env::temp_dir()
+}
+
+/// The `PATH` of nodes, if pyenv's scripts are in this process's. Such a script starts some 40 processes to
+/// find the real program, and would do that for each node.
+pub(crate) static PATH_WITHOUT_PYENV: LazyLock<Option<OsString>> = LazyLock::new(|| {
+    let path = std::env::var_os("PATH")?;
+    let is_pyenvs = |folder: &PathBuf| folder.ends_with(".pyenv/shims");
+    let root = std::env::split_paths(&path).find(is_pyenvs)?.parent()?.to_owned();
+    let found = Command::new("pyenv").arg("prefix").current_dir(working_directory()).output().ok()?;
+    let version = PathBuf::from(OsString::from_vec(found.stdout.trim_ascii().to_vec()));
+    let folders = std::env::split_paths(&path)
+        .map(|folder| if is_pyenvs(&folder) { version.join("bin") } else { folder });
+    version.starts_with(root).then(|| std::env::join_paths(folders).ok())?
+});
+
+/// The command that runs a script without `#!`, if `error` says that the system cannot run it. Java and
+/// shells do the same.
+pub(crate) fn shell_command(bin: &Path, error: &io::Error) -> Option<Command> {
+    let is_no_format = error.raw_os_error() == Some(Errno::NOEXEC.raw_os_error());
+    if !is_no_format || machine(&head(bin)?).is_some() {
+        return None;
+    }
+    let mut shell = Command::new("/bin/sh");
+    shell.arg(bin);
+    Some(shell)
+}
+
+/// Why a program cannot be run as a node.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{problem}")]
+pub struct Unrunnable {
+    /// A predicate, such as "does not exist".
+    problem: String,
+    /// What the user can do, as a command where there is one.
+    pub remedy: String,
+}
+
+impl Unrunnable {
+    fn new(problem: impl Into<String>, remedy: impl Into<String>) -> Unrunnable {
+        Unrunnable { problem: problem.into(), remedy: remedy.into() }
+    }
+
+    /// Why no system can run this file, whatever its content.
+    pub fn of_file(bin: &Path) -> Option<Unrunnable> {
+        let quoted = shell::path(bin);
+        match std::fs::metadata(bin) {
+            Err(_) => Some(Unrunnable::of_missing(&bin.to_string_lossy())),
+            Ok(metadata) if metadata.is_dir() => Some(Unrunnable::new(
+                "is a directory",
+                format!("name the program in it: --bin {quoted}/PROGRAM"),
+            )),
+            Ok(_) if is_executable(bin) => None,
+            Ok(_) => Some(Unrunnable::of_source(bin).unwrap_or_else(|| {
+                Unrunnable::new("is not an executable file", format!("chmod +x {quoted}"))
+            })),
+        }
+    }
+
+    /// The reason why there is no such file. The path may be a whole command, such as `python3 ./node.py`.
+    fn of_missing(path: &str) -> Unrunnable {
+        match build_instead(path) {
+            Some(build) => Unrunnable::new("is a command that builds a program, not a program", build),
+            None => Unrunnable::new("does not exist", remedy_of_missing(path)),
+        }
+    }
+
+    /// The reason why this file is not a program, if it is to become one.
+    fn of_source(file: &Path) -> Option<Unrunnable> {
+        build_of_source(file).map(|build| Unrunnable::new("is source code, which must be built first", build))
+    }
+
+    /// The reason why this program did not start, if its file or the system's `error` shows one.
+    pub fn explain(bin: &Path, error: Option<&io::Error>) -> Option<Unrunnable> {
+        let problem = Unrunnable::of_file(bin);
+        if problem.is_some() {
+            return problem;
+        }
+        let directory = working_directory();
+        if !directory.is_dir() {
+            let shown = directory.display();
+            let problem = format!("cannot run in {shown}, which does not exist (nodes run in TMPDIR)");
+            return Some(Unrunnable::new(problem, format!("mkdir -p {}", shell::path(&directory))));
+        }
+        let head = head(bin)?;
+        let this = format!("{} {}", std::env::consts::OS, std::env::consts::ARCH);
+        match machine(&head) {
+            Some(other) if other != this => Some(Unrunnable::new(
+                format!("is built for {other}, this is {this}"),
+                "build it for this machine (Rust: cargo build --release; Go: go build)",
+            )),
+            // The program is there, so only its loader can be missing.
+            Some(_) => error.filter(|error| error.kind() == io::ErrorKind::NotFound).map(|_| {
+                Unrunnable::new(
+                    "needs a program loader that does not exist: it is built for another C library",
+                    "build it on this machine, or link it statically (Go: CGO_ENABLED=0 go build)",
+                )
+            }),
+            None => script(bin, &head),
+        }
+    }
+
+    /// The reason why the shell could not run this program, if it is one that only the shell runs.
+    pub(crate) fn of_shell(bin: &Path) -> Option<Unrunnable> {
+        let head = head(bin).filter(|head| machine(head).is_none() && !head.starts_with(b"#!"))?;
+        let source = Unrunnable::of_source(bin);
+        if source.is_some() {
+            return source;
+        }
+        Some(if head.starts_with("\u{feff}#!".as_bytes()) {
+            let remedy = format!("sed -i '1s/^[^#]*//' {}", shell::path(bin));
+            Unrunnable::new("has a byte order mark before its #!, as files from Windows have", remedy)
+        } else {
+            let remedy = "let it begin with #! and its interpreter, such as #!/usr/bin/env python3";
+            Unrunnable::new("does not begin with #!, so the shell ran it", remedy)
+        })
+    }
+}
+
+/// How to build the program of a source file, if its language needs that.
+fn build_of_source(file: &Path) -> Option<String> {
+    let extension = file.extension()?;
+    let (_, tool, build) = COMPILED.iter().find(|(own, ..)| extension == *own)?;
+    // Go builds the folder, since other files there may be part of the program.
+    let folder = file.parent().map(|folder| if folder == Path::new("") { Path::new(".") } else { folder });
+    let source = if *tool == "go" { folder? } else { file };
+    Some(build.replace("{}", &shell::path(source)))
+}
+
+/// How to build the program of a command that builds one and starts it, such as `go run .`. Nodes cannot be
+/// started by it, because they run in another directory.
+pub fn build_instead(command: &str) -> Option<String> {
+    let mut words = command.split_whitespace();
+    let tool = words.next()?.rsplit('/').next()?;
+    let (.., build) =
+        COMPILED.iter().find(|(_, own, _)| tool == *own).filter(|_| words.next() == Some("run"))?;
+    Some(build.replace("{}", words.next().unwrap_or(".")))
+}
+
+fn remedy_of_missing(path: &str) -> String {
+    let command = path.split_once(' ').and_then(|(program, rest)| Some((program.rsplit('/').next()?, rest)));
+    match command.filter(|(program, _)| on_path(program).is_some()) {
+        Some((program, rest)) => format!(
+            "--bin takes one file, without arguments; write #!/usr/bin/env {program} in the first line of the \
+             script and name that, or give --bin \"$(command -v {program})\" --node-args '{rest}' with full paths"
+        ),
+        None => "--bin must name an executable file by its path; PATH is not searched".to_owned(),
+    }
+}
+
+/// Whether `path` is an executable file.
+pub fn is_executable(path: &Path) -> bool {
+    path.metadata().is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)
+}
+
+/// The executable file with this name on `PATH`.
+pub fn on_path(name: &str) -> Option<PathBuf> {
+    let folders = std::env::var_os("PATH")?;
+    std::env::split_paths(&folders).map(|folder| folder.join(name)).find(|path| is_executable(path))
+}
+
+/// The first bytes of a file.
+fn head(bin: &Path) -> Option<Vec<u8>> {
+    let mut head = Vec::new();
+    File::open(bin).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
+    Some(head)
+}
+
+/// What keeps a script from running, by its first line.
+fn script(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
+    let line = head.strip_prefix(b"#!")?.split(|&byte| byte == b'\n').next()?;
+    if line.ends_with(b"\r") {
+        let problem = "has a carriage return at the end of its first line, as files from Windows have";
+        return Some(Unrunnable::new(problem, format!("sed -i 's/\\r$//' {}", shell::path(bin))));
+    }
+    let line = String::from_utf8_lossy(line);
+    let mut words = line.split_whitespace();
+    let mut program = words.next()?;
+    if Path::new(program).exists() && Path::new(program).file_name()? == "env" {
+        program = words.find(|word| !word.starts_with('-') && !word.contains('='))?;
+    }
+    let exists = if program.contains('/') { Path::new(program).exists() } else { on_path(program).is_some() };
+    (!exists).then(|| {
+        let (problem, bin) = ("in its first line, which does not exist", shell::path(bin));
+        Unrunnable::new(
+            format!("names the interpreter {program} {problem}"),
+            format!("install {program}, or name another interpreter in the first line of {bin}"),
+        )
+    })
+}
+
+/// System and architecture by the header of an executable. Scripts and universal binaries are for any.
+fn machine(head: &[u8]) -> Option<&'static str> {
+    match head {
+        [0x7f, b'E', b'L', b'F', ..] => match head.get(18..20) {
+            Some([62, 0]) => Some("linux x86_64"),
+            Some([183, 0]) => Some("linux aarch64"),
+            _ => Some("another machine"),
+        },
+        [0xcf, 0xfa, 0xed, 0xfe, 0x07, ..] => Some("macos x86_64"),
+        [0xcf, 0xfa, 0xed, 0xfe, 0x0c, ..] => Some("macos aarch64"),
+        [b'M', b'Z', ..] => Some("windows"),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The explanation of a file with this content and mode.
+    fn explained(content: &[u8], mode: u32) -> Option<Unrunnable> {
+        let folder = tempfile::tempdir().expect("a folder");
+        let bin = folder.path().join("node");
+        std::fs::write(&bin, content).expect("a file");
+        std::fs::set_permissions(&bin, std::fs::Permissions::from_mode(mode)).expect("a mode");
+        Unrunnable::explain(&bin, Some(&io::ErrorKind::NotFound.into()))
+    }
+
+    /// The beginning of a 64-bit ELF file for this machine.
+    fn elf() -> Vec<u8> {
+        let mut bytes = b"\x7fELF\x02\x01\x01".to_vec();
+        bytes.resize(64, 0);
+        bytes[18] = if cfg!(target_arch = "x86_64") { 62 } else { 183 };
+        bytes
+    }
+
+    #[test]
+    fn each_reason_is_named_and_has_a_remedy() {
+        let mut elsewhere = b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x02\0\x15\0".to_vec();
+        elsewhere.resize(100, 0);
+        for (content, mode, expected) in [
+            (&b"#!/bin/sh\n"[..], 0o755, None),
+            (b"echo no first line\n", 0o755, None),
+            (b"", 0o755, None),
+            (b"#!/usr/bin/env -S sh -e\n", 0o755, None),
+            (b"#!/bin/sh\n", 0o644, Some("is not an executable file")),
+            (b"#!/bin/sh\r\nexit\r\n", 0o755, Some("has a carriage return")),
+            (b"#!/usr/bin/env sh\r\n", 0o755, Some("has a carriage return")),
+            (b"#!/no/such/sh -e\n", 0o755, Some("names the interpreter /no/such/sh in")),
+            (b"#! /no/such/sh", 0o755, Some("names the interpreter /no/such/sh in")),
+            (b"#!/usr/bin/env no-such-sh\n", 0o755, Some("names the interpreter no-such-sh in")),
+            (b"#!/usr/bin/env -S A=b no-such-sh -e\n", 0o755, Some("names the interpreter no-such-sh in")),
+            (&elsewhere, 0o755, Some("is built for another machine, this is")),
+            (b"MZ\x90\0", 0o755, Some("is built for windows, this is")),
+            (b"\xcf\xfa\xed\xfe\x0c\0\0\x01", 0o755, Some("is built for macos aarch64, this is")),
+        ] {
+            assert_problem(explained(content, mode), expected);
+        }
+        if cfg!(target_os = "linux") {
+            assert_problem(explained(&elf(), 0o755), Some("needs a program loader"));
+        }
+        assert_problem(Unrunnable::explain(Path::new("/no/such/file"), None), Some("does not exist"));
+        assert_problem(Unrunnable::explain(Path::new("/"), None), Some("is a directory"));
+    }
+
+    /// The problem begins with these words.
+    fn assert_problem(found: Option<Unrunnable>, expected: Option<&str>) {
+        let problem = found.as_ref().map(ToString::to_string).unwrap_or_default();
+        assert!(found.is_some() == expected.is_some(), "{found:?} is not {expected:?}");
+        assert!(problem.starts_with(expected.unwrap_or_default()), "{found:?} is not {expected:?}");
+        assert!(found.is_none_or(|found| !found.remedy.is_empty()));
+    }
+
+    #[test]
+    fn source_code_is_to_be_built() {
+        for (command, expected) in [
+            ("go run .", Some("go build -o my-node .; then --bin ./my-node")),
+            ("/home/me/go run ./cmd/node -v", Some("go build -o my-node ./cmd/node; then --bin ./my-node")),
+            ("cargo run", Some("cargo build --release; then --bin target/release/NAME")),
+            ("go build .", None),
+            ("python3 run", None),
+            ("", None),
+        ] {
+            assert_eq!(build_instead(command).as_deref(), expected, "{command}");
+        }
+        for (file, expected) in [
+            ("main.go", Some("go build -o my-node .; then")),
+            ("cmd/a node/main.go", Some("go build -o my-node 'cmd/a node'; then")),
+            ("src/main.cpp", Some("c++ -O2 -o my-node src/main.cpp; then")),
+            ("node.py", None),
+            ("node", None),
+        ] {
+            let build = build_of_source(Path::new(file));
+            assert!(build.is_some() == expected.is_some(), "{file}: {build:?}");
+            assert!(build.is_none_or(|build| build.starts_with(expected.unwrap_or_default())), "{file}");
+        }
+        assert_problem(Unrunnable::of_file(Path::new("go run .")), Some("is a command that builds"));
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = folder.path().join("main.go");
+        std::fs::write(&file, "package main\n").expect("a file");
+        // Whether or not it has been made executable.
+        assert_problem(Unrunnable::explain(&file, None), Some("is source code"));
+        assert_problem(Unrunnable::of_shell(&file), Some("is source code"));
+    }
+
+    #[test]
+    fn a_program_that_only_the_shell_runs_is_told_so() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let bin = folder.path().join("a node");
+        for (content, expected) in [
+            (&b"import sys\n"[..], Some("does not begin with #!")),
+            (b"\n#!/bin/sh\n", Some("does not begin with #!")),
+            (b"#!/bin/sh\n", None),
+            (&elf(), None),
+            (b"\xef\xbb\xbf#!/bin/sh\nexit 7\n", Some("has a byte order mark")),
+        ] {
+            std::fs::write(&bin, content).expect("a file");
+            assert_problem(Unrunnable::of_shell(&bin), expected);
+        }
+        // The remedy can be pasted and leaves a script that runs.
+        let remedy = Unrunnable::of_shell(&bin).expect("a mark").remedy;
+        assert!(Command::new("sh").args(["-c", &remedy]).status().expect("a shell").success());
+        assert_eq!(std::fs::read(&bin).expect("a file"), b"#!/bin/sh\nexit 7\n");
+        std::fs::write(&bin, "#!/bin/sh\r\n").expect("a file");
+        let remedy = Unrunnable::explain(&bin, None).expect("a file that cannot be executed").remedy;
+        assert_eq!(remedy, format!("chmod +x '{}'", bin.display()));
+    }
+
+    #[test]
+    fn only_files_that_the_system_cannot_run_go_to_the_shell() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let bin = folder.path().join("node");
+        let no_format = io::Error::from_raw_os_error(Errno::NOEXEC.raw_os_error());
+        std::fs::write(&bin, "exit 0\n").expect("a file");
+        assert!(shell_command(&bin, &no_format).is_some());
+        assert!(shell_command(&bin, &io::Error::from(io::ErrorKind::PermissionDenied)).is_none());
+        std::fs::write(&bin, elf()).expect("a file");
+        assert!(shell_command(&bin, &no_format).is_none());
+    }
+}

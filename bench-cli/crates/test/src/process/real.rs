@@ -1,0 +1,126 @@
+//! A program that runs in real time: a child process and its pipes.
+
+use std::io;
+use std::os::fd::OwnedFd;
+use std::process::{Child, Command, ExitStatus, Stdio};
+
+use rustix::buffer::spare_capacity;
+use rustix::event::{PollFd, PollFlags};
+use rustix::io::{Errno, ioctl_fionbio};
+use rustix::process::Signal;
+use simtime::Stream;
+
+use crate::process::group::ProcessGroup;
+
+/// How many bytes are read at once: the capacity of a pipe.
+const READ_BYTES: usize = 64 << 10;
+/// How many bytes of one stream are read before the other streams have their turn.
+const TURN_BYTES: usize = 1 << 20;
+
+/// A running program.
+pub(crate) struct RealProcess {
+    group: ProcessGroup,
+    child: Child,
+    /// `None` once the program has closed it.
+    stdin: Option<OwnedFd>,
+    /// Bytes that wait to be written to stdin.
+    outgoing: Vec<u8>,
+    /// The program's stdout and stderr; `None` once it has closed them.
+    pipes: [Option<OwnedFd>; 2],
+}
+
+impl RealProcess {
+    /// Starts a program, which leads a process group.
+    pub(crate) fn start(mut command: Command) -> io::Result<RealProcess> {
+        let command = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = command.spawn()?;
+        let stdin = child.stdin.take().map(OwnedFd::from);
+        let pipes = [child.stdout.take().map(OwnedFd::from), child.stderr.take().map(OwnedFd::from)];
+        let process = RealProcess {
+            group: ProcessGroup::led_by(child.id()),
+            child,
+            stdin,
+            outgoing: Vec::new(),
+            pipes,
+        };
+        for pipe in process.stdin.iter().chain(process.pipes.iter().flatten()) {
+            ioctl_fionbio(pipe, true)?;
+        }
+        Ok(process)
+    }
+
+    /// The pipes to wait for: all, or all but stdout.
+    pub(crate) fn pipes(&self, with_stdout: bool) -> impl Iterator<Item = PollFd<'_>> {
+        let stdin = self.stdin.as_ref().filter(|_| !self.outgoing.is_empty());
+        let outputs = self.pipes.iter().skip(usize::from(!with_stdout)).flatten();
+        let outputs = outputs.map(|pipe| PollFd::new(pipe, PollFlags::IN));
+        stdin.map(|pipe| PollFd::new(pipe, PollFlags::OUT)).into_iter().chain(outputs)
+    }
+
+    /// Adds to what the program reads from stdin.
+    pub(crate) fn write(&mut self, bytes: &[u8]) {
+        if self.stdin.is_some() {
+            self.outgoing.extend_from_slice(bytes);
+        }
+    }
+
+    /// Writes as much as the pipe accepts, and returns how many bytes still wait. If the program has closed
+    /// its stdin, drops everything.
+    pub(crate) fn flush(&mut self) -> usize {
+        while let Some(stdin) = self.stdin.as_ref().filter(|_| !self.outgoing.is_empty()) {
+            match rustix::io::write(stdin, &self.outgoing) {
+                Ok(bytes) => drop(self.outgoing.drain(..bytes)),
+                Err(Errno::AGAIN) => break,
+                Err(Errno::INTR) => {}
+                Err(_) => {
+                    self.outgoing.clear();
+                    self.stdin = None;
+                }
+            }
+        }
+        self.outgoing.len()
+    }
+
+    /// Appends what the program has written. Returns false at the end of the stream.
+    pub(crate) fn read(&mut self, stream: Stream, into: &mut Vec<u8>) -> bool {
+        let pipe = &mut self.pipes[stream as usize];
+        pipe.take_if(|pipe| !read_available(pipe, into));
+        pipe.is_some()
+    }
+
+    /// How the program ended, if it has.
+    pub(crate) fn status(&mut self) -> Option<ExitStatus> {
+        self.child.try_wait().ok()?
+    }
+
+    /// Sends a signal to the program and its child processes.
+    pub(crate) fn signal(&self, signal: Signal) -> io::Result<()> {
+        self.group.signal(signal)
+    }
+}
+
+impl Drop for RealProcess {
+    fn drop(&mut self) {
+        let _ = self.signal(Signal::KILL);
+        let _ = self.child.wait();
+    }
+}
+
+/// Appends the bytes that can be read without waiting, up to about [`TURN_BYTES`]. Returns false at the end
+/// of the stream.
+fn read_available(from: &OwnedFd, into: &mut Vec<u8>) -> bool {
+    let enough = into.len() + TURN_BYTES;
+    while into.len() < enough {
+        into.reserve(READ_BYTES);
+        let room = into.capacity() - into.len();
+        match rustix::io::read(from, spare_capacity(into)) {
+            Ok(0) => return false,
+            // If the pipe holds more, it is ready again at once.
+            Ok(bytes) if bytes < room.min(READ_BYTES) => return true,
+            Ok(_) | Err(Errno::INTR) => {}
+            Err(Errno::AGAIN) => return true,
+            Err(_) => return false,
+        }
+    }
+    true
+}

@@ -1,0 +1,32 @@
+//! The clock of a run.
+
+use std::time::Instant;
+
+use node::Time;
+
+use crate::options::engine::ClockKind;
+
+/// The clock of a run, which begins at [`Time::ZERO`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Clock {
+    Real(Instant),
+    Simulated(Time),
+}
+
+impl Clock {
+    /// A clock that begins now.
+    pub(crate) fn new(kind: ClockKind) -> Clock {
+        match kind {
+            ClockKind::Real => Clock::Real(Instant::now()),
+            ClockKind::Simulated => Clock::Simulated(Time::ZERO),
+        }
+    }
+
+    /// The time.
+    pub(crate) fn now(&self) -> Time {
+        match self {
+            Clock::Real(begin) => Time::ZERO + begin.elapsed(),
+            Clock::Simulated(now) => *now,
+        }
+    }
+}

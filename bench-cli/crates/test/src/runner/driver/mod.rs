@@ -1,0 +1,508 @@
+//! The event loop: moves messages between the nodes' pipes and the harness, at the times that the harness
+//! sets.
+
+mod crash_point;
+mod node_output;
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use node::Time;
+use rustix::event::Timespec;
+use rustix::process::Signal;
+use rustix::time::{ClockId, clock_gettime};
+use simtime::{Machine, Schedule};
+use bench_harness::address::{Address, NodeId};
+use bench_harness::history::History;
+use bench_harness::launch;
+use bench_harness::network::counts::MessageCounts;
+use bench_harness::network::Delivery;
+use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
+use bench_harness::services::Served;
+use bench_harness::settings::Fault;
+
+use self::node_output::shortened;
+use super::{Spec, message_storm};
+use super::clock::Clock;
+use super::error::{Refusal, RunError};
+use super::flood::FloodGuard;
+use crate::store::journal::Journal;
+use crate::wire::message;
+use crate::wire::message::Body;
+use super::lateness::Lateness;
+use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
+use crate::wire::names::AddressBook;
+use crate::process::node_log::{LONGEST_LOG, LogWrite};
+use super::nodes::Nodes;
+use crate::process::output_tail::OutputTail;
+use crate::process::{Host, LONGEST_LINE, NodeProcess};
+use super::signals::CaughtSignals;
+use crate::process::traced::Start;
+use crate::store::Store;
+
+/// A node with this many unread bytes in its stdin gets no more messages until it reads.
+const CONGESTION: usize = 1 << 20;
+
+/// What else is known of a completed run than its history.
+#[derive(Debug)]
+pub(super) struct Ran {
+    pub(super) counts: MessageCounts,
+    pub(super) lateness: Lateness,
+    /// From the first node's launch to the first operation.
+    pub(super) set_up: Duration,
+    /// The processor time that this process used for the run, without its nodes'.
+    pub(super) cpu: Duration,
+    /// The last lines of each node, in the nodes' order.
+    pub(super) output_tails: Vec<OutputTail>,
+    /// All messages.
+    pub(super) journal: Journal,
+}
+
+/// Runs the nodes and the harness to the end of the run. `history` becomes that of the run, even if the run
+/// fails. No process of the run is left when this returns. The run ends with an error at `deadline`.
+pub(super) fn drive(
+    spec: &Spec,
+    store: &Store,
+    log: &mut Log,
+    history: &mut History,
+    deadline: Option<Instant>,
+    machine: &Machine,
+) -> Result<Ran, RunError> {
+    let mut driver = Driver::new(spec, store, log, machine, Some(CaughtSignals::catch()?))?;
+    driver.deadline = deadline;
+    let cpu = cpu_time();
+    let outcome = driver.run_until(|_| false);
+    let cpu = cpu_time().saturating_sub(cpu);
+    let output_tails = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
+    driver.kill_all();
+    let now = driver.now();
+    let Driver { mut run, lateness, mut journal, .. } = driver;
+    journal.complete(&mut run, now, |Body(text)| text);
+    let counts = run.message_counts();
+    *history = run.into_history();
+    Ok(Ran { counts, lateness: Lateness::of(lateness), set_up: outcome?, cpu, output_tails, journal })
+}
+
+/// Launches the first node alone and waits until it is initialised. Returns how long that took. No process
+/// is left when this returns.
+///
+/// Signals are not caught: they end this process.
+pub(super) fn initialise_first(
+    spec: &Spec,
+    store: &Store,
+    log: &mut Log,
+    machine: &Machine,
+) -> Result<Duration, Box<Refusal>> {
+    let mut driver = Driver::new(spec, store, log, machine, None)?;
+    driver.launches = vec![(Duration::ZERO, NodeId(0))];
+    let start = driver.now();
+    let outcome = driver.run_until(|phase| *phase != RunPhase::Init(spec.names.len()));
+    let took = driver.now().saturating_since(start);
+    driver.kill_all();
+    // Messages to nodes that are not there are never received.
+    let servers = driver.run.message_counts().servers;
+    outcome.map(|_| took).map_err(|error| {
+        let warning = driver.log.last_warning().map(str::to_owned);
+        Box::new(Refusal { error, warning, may_await_others: servers.sent > servers.received })
+    })
+}
+
+/// Runs the nodes and the harness until the operations of the main phase have ended. Returns their history.
+/// No process is left when this returns.
+pub(super) fn drive_main_phase(
+    spec: &Spec,
+    store: &Store,
+    log: &mut Log,
+    machine: &Machine,
+) -> Result<History, RunError> {
+    let mut driver = Driver::new(spec, store, log, machine, None)?;
+    let outcome = driver.run_until(|phase| matches!(phase, RunPhase::Recovery(_)));
+    driver.kill_all();
+    outcome.map(|_| driver.run.into_history())
+}
+
+struct Driver<'a> {
+    spec: &'a Spec,
+    /// The node's program. The path is absolute, because nodes run in another directory.
+    bin: PathBuf,
+    node_logs: PathBuf,
+    run: Run<Body>,
+    clock: Clock,
+    machine: Machine,
+    /// `None` if signals end this process.
+    signals: Option<CaughtSignals>,
+    /// When to give the run up, by the real clock.
+    deadline: Option<Instant>,
+    names: AddressBook,
+    nodes: Nodes,
+    /// When to launch which node.
+    launches: Vec<(Duration, NodeId)>,
+    /// How often nodes have been launched.
+    starts: u64,
+    /// How late messages were delivered that had waited for a timer.
+    lateness: Vec<Duration>,
+    journal: Journal,
+    flood: FloodGuard,
+    log: &'a mut Log,
+    /// How many events of the history have been logged.
+    logged: usize,
+}
+
+impl<'a> Driver<'a> {
+    fn new(
+        spec: &'a Spec,
+        store: &Store,
+        log: &'a mut Log,
+        machine: &Machine,
+        signals: Option<CaughtSignals>,
+    ) -> Result<Driver<'a>, RunError> {
+        let count = spec.names.len();
+        let bin = std::fs::canonicalize(&spec.node.bin)
+            .map_err(|error| RunError::Launch { bin: spec.node.bin.clone(), error })?;
+        let mut run = Run::new(spec.settings.clone(), spec.names.clone(), spec.seed);
+        if let Some(most) = spec.max_operations {
+            run.limit_operations(most);
+        }
+        Ok(Driver {
+            spec,
+            bin,
+            node_logs: store.file("node-logs"),
+            run,
+            clock: Clock::new(spec.clock),
+            machine: machine.clone(),
+            signals,
+            deadline: None,
+            names: AddressBook::new(&spec.names),
+            nodes: Nodes::new(count),
+            launches: launch::schedule(count, spec.seed),
+            starts: 0,
+            lateness: Vec::new(),
+            journal: Journal::default(),
+            flood: FloodGuard::new(count),
+            log,
+            logged: 0,
+        })
+    }
+
+    fn now(&self) -> Time {
+        self.clock.now()
+    }
+
+    /// Kills all nodes, without waiting for what they were doing ahead of the run.
+    fn kill_all(&mut self) {
+        self.machine.cancel();
+        self.nodes.kill(self.names.nodes());
+    }
+
+    fn is_parallel(&self) -> bool {
+        self.machine.schedule() == Schedule::Parallel
+    }
+
+    /// Starts a node's process, which begins to run at `at` in simulated time.
+    fn start(&mut self, node: NodeId, at: Time) -> Result<NodeProcess, RunError> {
+        // A node that was killed must not choose the same random numbers again.
+        let seed = self.spec.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(self.starts);
+        self.starts += 1;
+        let log = self.log_path(node);
+        let host = match self.clock {
+            Clock::Real(_) => Host::Real,
+            Clock::Simulated(_) => {
+                let (noise, counts_outputs) = (self.spec.settings.noise, self.is_fragile(node));
+                let count = self.spec.names.len();
+                let competitors = if self.starts > count as u64 { 1 } else { count };
+                let start = Start {
+                    node,
+                    machine: self.machine.clone(),
+                    competitors,
+                    at,
+                    seed,
+                    noise,
+                    counts_outputs,
+                };
+                Host::Simulated { workers: self.nodes.workers(), start }
+            }
+        };
+        NodeProcess::start(self.names.of(node), &self.spec.node, &self.bin, log, host)
+    }
+
+    fn launch(&mut self, node: NodeId) -> Result<(), RunError> {
+        if !self.nodes.has_started(node) {
+            let process = self.start(node, self.now())?;
+            self.nodes.add(node, process);
+        }
+        self.run.handle_started(self.now(), node);
+        Ok(())
+    }
+
+    /// The file with the node's whole stderr.
+    fn log_path(&self, node: NodeId) -> PathBuf {
+        self.node_logs.join(format!("{}.log", self.names.of(node)))
+    }
+
+    /// Does to processes what the nemesis wants.
+    fn act(&mut self) -> Result<(), RunError> {
+        let now = self.now();
+        let mut killed = Vec::new();
+        while let Some((node, action)) = self.run.poll_process_action() {
+            match action {
+                ProcessAction::Kill => killed.push(node),
+                ProcessAction::Start => {
+                    self.nodes.kill(std::mem::take(&mut killed).into_iter());
+                    self.launch(node)?;
+                }
+                ProcessAction::Pause => self.signal(now, node, Signal::STOP)?,
+                ProcessAction::Resume => self.signal(now, node, Signal::CONT)?,
+            }
+        }
+        // All at once, as the nemesis kills them. Of what it does to a dead node, only a start needs its end.
+        self.nodes.kill(killed.into_iter());
+        Ok(())
+    }
+
+    fn signal(&mut self, now: Time, node: NodeId, signal: Signal) -> Result<(), RunError> {
+        let sent = self.nodes.process(node).signal(now, signal);
+        sent.map_err(|error| RunError::of_node(self.names.of(node), error))
+    }
+
+    /// Launches the nodes, and runs until the run is over or this is true of its phase. Returns how long the
+    /// set-up took.
+    fn run_until(&mut self, is_enough: impl Fn(&RunPhase) -> bool) -> Result<Duration, RunError> {
+        let start = self.now();
+        if let Clock::Simulated(_) = self.clock {
+            // All begin to run at the same time. Until their launches, nobody notices what they do.
+            for (after, node) in self.launches.clone() {
+                let process = self.start(node, start + after)?;
+                self.nodes.add(node, process);
+            }
+            if self.is_parallel() {
+                self.nodes.simulated().for_each(|(_, process)| process.begin());
+            }
+        }
+        let mut launches = std::mem::take(&mut self.launches).into_iter().peekable();
+        let mut set_up = None;
+        let mut announced = "";
+        loop {
+            if let Some((_, node)) = launches.next_if(|(after, _)| start + *after <= self.now()) {
+                self.launch(node)?;
+            }
+            let now = self.now();
+            self.run.handle_timeout(now);
+            self.act()?;
+            self.deliver(now)?;
+            self.log_events()?;
+            let event = match self.run.phase() {
+                RunPhase::Failed(error) => return Err(self.set_up_error(error.clone())),
+                phase if is_enough(phase) => return Ok(set_up.unwrap_or_default()),
+                RunPhase::Done => break,
+                RunPhase::Main if set_up.is_none() => {
+                    set_up = Some(now.saturating_since(start));
+                    self.count_outputs(true)?;
+                    OPERATIONS_BEGIN
+                }
+                RunPhase::Recovery(_) => RECOVERY_BEGINS,
+                RunPhase::Final { .. } => "Clients perform their last operations, for up to 10 s",
+                _ => announced,
+            };
+            if event != announced {
+                if let RunPhase::Recovery(_) = self.run.phase() {
+                    self.count_outputs(false)?;
+                }
+                announced = event;
+                self.log.line(event)?;
+            }
+            self.wait(launches.peek().map_or(Time::NEVER, |(after, _)| start + *after))?;
+        }
+        // A node that died unnoticed in the last moments counts as crashed, one that was killed does not.
+        let started: Vec<NodeId> = self.nodes.started().map(|(node, _)| node).collect();
+        self.check_alive(started)?;
+        Ok(set_up.unwrap_or_default())
+    }
+
+    /// Lets services answer the requests that are due.
+    fn serve(&mut self, now: Time) -> Result<(), RunError> {
+        while let Some(Served { service, src, payload, sent, answer }) = self.run.poll_service(now) {
+            if answer.is_none() {
+                let (src, body) = (self.names.name(src), shortened(&payload.0));
+                self.log.warn(&format!("{service} does not answer this request of {src}: {body}"))?;
+            }
+            let reply = answer.map(|answer| answer.0);
+            self.flood.count_served(reply.as_deref().map_or(0, str::len));
+            self.journal.deliver((src, Address::Service(service)), (sent, now), payload.0, reply);
+            self.check_memory()?;
+            self.check_signals()?;
+        }
+        Ok(())
+    }
+
+    /// Delivers the messages that are due.
+    fn deliver(&mut self, now: Time) -> Result<(), RunError> {
+        self.serve(now)?;
+        while let Some(delivery) = self.run.poll_delivery(now) {
+            let Delivery { id, src, dest, payload, sent, due } = delivery;
+            if due > sent {
+                self.lateness.push(self.now().saturating_since(due));
+            }
+            let line = message::line(id, &self.names.name(src), self.names.of(dest), &payload);
+            if self.log.verbosity.receives {
+                self.log.line(&format!(":recv {}", shortened(line.trim_end())))?;
+            }
+            // Each message is written at once, so that no node waits for another node's pipe.
+            if self.nodes.process(dest).send(now, id, &line) > CONGESTION {
+                self.run.pause(dest);
+            }
+            self.flood.count_received(dest);
+            self.journal.deliver((src, Address::Node(dest)), (sent, now), payload.0, None);
+            self.check_signals()?;
+        }
+        Ok(())
+    }
+
+    /// Waits until the next deadline, `limit` or a node that can be served, but not for long. Serves the
+    /// nodes.
+    fn wait(&mut self, limit: Time) -> Result<(), RunError> {
+        self.give_ahead();
+        let ready = self.nodes.advance(&mut self.clock, self.run.next_deadline().min(limit), &self.names)?;
+        self.check_signals()?;
+        if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
+            return Err(RunError::Limit { what: "the run has reached its deadline".to_owned() });
+        }
+        if let Clock::Simulated(_) = self.clock {
+            let counts = self.run.message_counts();
+            let busiest = || self.names.of(self.flood.busiest(&self.names));
+            message_storm::refuse(
+                self.spec.names.len(),
+                counts.servers.sent,
+                counts.request_delays.count,
+                busiest,
+            )?;
+        }
+        for node in ready {
+            if self.nodes.process(node).flush() == 0 {
+                self.run.resume(self.now(), node);
+            }
+            self.read_stdout(node)?;
+            self.read_stderr(node)?;
+            self.check_signals()?;
+        }
+        self.check_alive(self.nodes.unread())
+    }
+
+    /// In simulated time, gives each node the message that it will read next, or lets it act by itself until
+    /// one may come, so that all can work at the same time. A node that may be killed or stopped before that
+    /// has to wait.
+    fn give_ahead(&mut self) {
+        let faults = self.spec.settings.nemesis.faults;
+        let may_be_stopped =
+            faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
+        if may_be_stopped || !self.is_parallel() {
+            return;
+        }
+        let quiet_until = self.run.quiet_until(self.clock.now());
+        for (node, process) in self.nodes.simulated() {
+            match self.run.next_delivery(node) {
+                Some((at, id, src, payload)) => process
+                    .give(at, id, || message::line(id, &self.names.name(src), self.names.of(node), payload)),
+                None => process.advance(quiet_until),
+            }
+        }
+    }
+
+    /// Ends the run if a signal asks for it.
+    fn check_signals(&self) -> Result<(), RunError> {
+        let signal = self.signals.as_ref().and_then(CaughtSignals::arrived);
+        signal.map_or(Ok(()), |signal| Err(RunError::Interrupted(signal)))
+    }
+
+    /// Ends the run if the nodes' messages take too much memory.
+    fn check_memory(&mut self) -> Result<(), RunError> {
+        if !self.flood.is_audit_due() {
+            return Ok(());
+        }
+        // The journal has a limit, and the network's list of lost messages has none.
+        self.journal.lose(self.run.drain_lost(), |Body(text)| text);
+        self.flood.audit(&self.names, &self.run)
+    }
+
+    fn read_stdout(&mut self, node: NodeId) -> Result<(), RunError> {
+        let now = self.now();
+        for line in self.nodes.process(node).read_stdout(now) {
+            if let Some(refused) = self.on_line(now, node, &line)? {
+                self.log.refuse(self.names.of(node), &refused)?;
+                self.journal.stop_reading();
+                self.nodes.process(node).stop_reading(refused);
+                self.run.handle_unread(node);
+                break;
+            }
+            self.check_memory()?;
+            self.check_signals()?;
+        }
+        if self.nodes.process(node).has_endless_line() {
+            let (node, limit) = (self.names.of(node), LONGEST_LINE >> 20);
+            let what = format!("node {node} wrote a line of more than {limit} MiB");
+            return Err(RunError::Limit { what });
+        }
+        Ok(())
+    }
+
+    fn read_stderr(&mut self, node: NodeId) -> Result<(), RunError> {
+        let (write, lines) = self.nodes.process(node).read_stderr(self.clock.now())?;
+        self.flood.count_stderr(&self.names, node, &lines)?;
+        if self.log.verbosity.stderr && write == LogWrite::Complete {
+            for line in lines {
+                self.log.line(&format!("{} stderr: {line}", self.names.of(node)))?;
+            }
+        }
+        if write == LogWrite::Truncated {
+            let (node, limit) = (self.names.of(node), LONGEST_LOG >> 20);
+            self.log.warn(&format!(
+                "Node {node} has written more than {limit} MiB to STDERR; its log holds the first of it"
+            ))?;
+        }
+        Ok(())
+    }
+
+    /// Ends the run if one of these nodes has ended.
+    fn check_alive(&mut self, nodes: impl IntoIterator<Item = NodeId>) -> Result<(), RunError> {
+        for node in nodes {
+            if self.is_fragile(node) && self.nodes.process(node).is_killed() {
+                self.end_between_outputs(node)?;
+            } else if let Some(end) = self.nodes.process(node).end() {
+                // Its last lines may still be in the pipes.
+                self.read_stdout(node)?;
+                self.read_stderr(node)?;
+                return Err(RunError::Node {
+                    node: self.names.of(node).to_owned(),
+                    what: format!("crashed with {end}"),
+                    tail: Box::new(self.nodes.output_tail(node)),
+                    log: self.log_path(node),
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// The error with the last lines of its node.
+    fn set_up_error(&self, error: SetupError) -> RunError {
+        let (SetupError::Silent { node, .. }
+        | SetupError::Unread { node, .. }
+        | SetupError::Refused { node, .. }) = &error;
+        let node = self.names.nodes().find(|&candidate| self.names.of(candidate) == node);
+        let tail = node.map(|node| self.nodes.output_tail(node)).unwrap_or_default();
+        RunError::SetUp { error, tail: Box::new(tail) }
+    }
+
+    fn log_events(&mut self) -> Result<(), RunError> {
+        let history = self.run.history();
+        for event in &history.events()[self.logged..] {
+            self.log.event(history, event)?;
+        }
+        self.logged = history.events().len();
+        Ok(())
+    }
+}
+
+/// The processor time that this process has used.
+fn cpu_time() -> Duration {
+    let Timespec { tv_sec, tv_nsec } = clock_gettime(ClockId::ProcessCPUTime);
+    Duration::new(tv_sec.unsigned_abs(), tv_nsec.unsigned_abs() as u32)
+}

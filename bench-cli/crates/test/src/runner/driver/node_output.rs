@@ -1,0 +1,60 @@
+//! Handling of the lines that nodes write to stdout.
+
+use node::Time;
+use bench_harness::address::{Address, NodeId};
+use bench_harness::run::Unheard;
+
+use super::Driver;
+use crate::runner::error::RunError;
+use crate::explain::failures::was_stopped;
+use crate::wire::message;
+use crate::wire::protocol_error::RefusedLine;
+pub(super) use crate::wire::protocol_error::shortened;
+
+impl Driver<'_> {
+    /// Sends a line that a node wrote over the network. Returns the reason if that cannot be done: as in real
+    /// Maelstrom, nothing more is read from the node then.
+    pub(super) fn on_line(
+        &mut self,
+        now: Time,
+        id: NodeId,
+        line: &str,
+    ) -> Result<Option<RefusedLine>, RunError> {
+        let message = match message::parse_line(line) {
+            Ok(message) => message,
+            Err(problem) => return Ok(Some(RefusedLine::because(line, &problem))),
+        };
+        if self.log.verbosity.sends {
+            self.log.line(&format!(":send {}", shortened(line)))?;
+        }
+        let Some(src) = self.names.address(&message.src) else {
+            return Ok(Some(RefusedLine::Sender(message.src.into_owned())));
+        };
+        let Some(dest) = self.names.address(&message.dest) else {
+            return Ok(Some(RefusedLine::Receiver(message.dest.into_owned(), shortened(line))));
+        };
+        self.flood.count_sent(&self.names, id, dest, line.len())?;
+        if let Address::Client(_) = dest {
+            self.journal.deliver((Address::Node(id), dest), (now, now), message.body.0.clone(), None);
+        }
+        let node = self.names.of(id);
+        Ok(match self.run.handle_message(now, src, dest, message.body) {
+            Ok(()) => None,
+            Err(error @ Unheard::NoAnswer { .. }) => {
+                self.log.warn(&format!(
+                    "Node {node} answered nothing that the client has asked; {error}:\n{}",
+                    shortened(line)
+                ))?;
+                None
+            }
+            Err(Unheard::Late { request, timeout }) => {
+                let sent = self.run.relative(now).saturating_sub(timeout.as_nanos() as u64);
+                Some(match was_stopped(self.run.history(), node, sent) {
+                    true => RefusedLine::Resumed(request, timeout),
+                    false => RefusedLine::Late(request, timeout),
+                })
+            }
+            Err(Unheard::NoClient(_)) => Some(RefusedLine::Unwanted(shortened(line))),
+        })
+    }
+}

@@ -1,0 +1,229 @@
+//! Limits on what nodes write, so that a node that floods its output cannot exhaust the memory.
+//!
+//! The limits are on what piles up, and on output without a cause. A node may send any number of messages
+//! that get delivered.
+
+use bench_harness::address::{Address, NodeId};
+use bench_harness::run::Run;
+
+use super::error::RunError;
+use crate::wire::message::Body;
+use crate::wire::names::AddressBook;
+
+/// The memory of a message or a line in addition to its text, in bytes.
+pub const OVERHEAD: usize = 128;
+
+/// The most bytes in undelivered messages of one node, and of all nodes.
+const MAX_BACKLOG: usize = 128 << 20;
+const MAX_TOTAL_BACKLOG: usize = 384 << 20;
+/// The most bytes in the key-value services.
+const MAX_STORED: usize = 256 << 20;
+/// The most messages, and bytes, that a node sends to clients beyond [`REPLIES_PER_MESSAGE`].
+const MAX_SURPLUS_REPLIES: u64 = 100_000;
+const MAX_SURPLUS_BYTES: usize = 128 << 20;
+/// The most messages that a node sends beyond [`SENDS_PER_MESSAGE`].
+const MAX_SURPLUS_SENDS: u64 = 1_000_000;
+/// The most bytes that a node writes to stderr beyond [`STDERR_PER_MESSAGE`].
+const MAX_SURPLUS_STDERR: u64 = 256 << 20;
+
+/// What a node may write for each message that it has received.
+const REPLIES_PER_MESSAGE: u64 = 4;
+const SENDS_PER_MESSAGE: u64 = 100;
+const STDERR_PER_MESSAGE: u64 = 64 << 10;
+
+/// The fewest bytes that are sent between two audits.
+const MIN_AUDIT_INTERVAL: usize = 4 << 20;
+
+/// The input and output of one node.
+#[derive(Clone, Copy, Debug, Default)]
+struct NodeTraffic {
+    received: u64,
+    /// Messages to nodes and services.
+    sent: u64,
+    /// Messages to clients.
+    replies: u64,
+    surplus_bytes: usize,
+    service_bytes: usize,
+    stderr_bytes: u64,
+}
+
+/// Counts the traffic of each node, and ends the run if one floods.
+#[derive(Debug)]
+pub(crate) struct FloodGuard {
+    nodes: Vec<NodeTraffic>,
+    /// Bytes until the next audit.
+    credit: usize,
+}
+
+impl FloodGuard {
+    pub(crate) fn new(nodes: usize) -> FloodGuard {
+        FloodGuard { nodes: vec![NodeTraffic::default(); nodes], credit: MIN_AUDIT_INTERVAL }
+    }
+
+    pub(crate) fn count_received(&mut self, node: NodeId) {
+        self.nodes[node.index()].received += 1;
+    }
+
+    /// Counts the reply of a service, which may be far longer than the request.
+    pub(crate) fn count_served(&mut self, bytes: usize) {
+        self.credit = self.credit.saturating_sub(bytes + OVERHEAD);
+    }
+
+    /// Counts a message of `bytes` bytes, and fails if the node sends far more than it receives.
+    pub(crate) fn count_sent(
+        &mut self,
+        names: &AddressBook,
+        node: NodeId,
+        dest: Address,
+        bytes: usize,
+    ) -> Result<(), RunError> {
+        self.credit = self.credit.saturating_sub(bytes + OVERHEAD);
+        let traffic = &mut self.nodes[node.index()];
+        let received = traffic.received;
+        if let Address::Client(_) = dest {
+            traffic.replies += 1;
+            let surplus = traffic.replies.saturating_sub(REPLIES_PER_MESSAGE * received);
+            traffic.surplus_bytes = if surplus > 0 { traffic.surplus_bytes + bytes } else { 0 };
+            if surplus > MAX_SURPLUS_REPLIES || traffic.surplus_bytes > MAX_SURPLUS_BYTES {
+                let what =
+                    format!("it sent {} messages to clients, and received {received}", traffic.replies);
+                return Err(flood(names.of(node), "STDOUT", &what));
+            }
+            return Ok(());
+        }
+        traffic.sent += 1;
+        if let Address::Service(_) = dest {
+            traffic.service_bytes += bytes;
+        }
+        if traffic.sent > MAX_SURPLUS_SENDS + SENDS_PER_MESSAGE * received {
+            let what = format!("it sent {} messages, and received {received}", traffic.sent);
+            return Err(flood(names.of(node), "STDOUT", &what));
+        }
+        Ok(())
+    }
+
+    /// Counts lines on stderr, and fails if they are far more than a log of the node's messages.
+    pub(crate) fn count_stderr(
+        &mut self,
+        names: &AddressBook,
+        node: NodeId,
+        lines: &[String],
+    ) -> Result<(), RunError> {
+        let traffic = &mut self.nodes[node.index()];
+        traffic.stderr_bytes += lines.iter().map(|line| (line.len() + OVERHEAD) as u64).sum::<u64>();
+        if traffic.stderr_bytes > MAX_SURPLUS_STDERR + STDERR_PER_MESSAGE * traffic.received {
+            let what = "it writes far more than a log of its messages";
+            return Err(flood(names.of(node), "STDERR", what));
+        }
+        Ok(())
+    }
+
+    /// Whether so much was sent since the last [`FloodGuard::audit`] that the next one is due.
+    pub(crate) fn is_audit_due(&self) -> bool {
+        self.credit == 0
+    }
+
+    /// Measures the undelivered messages and the services' stores, and fails if they are too large.
+    pub(crate) fn audit(&mut self, names: &AddressBook, run: &Run<Body>) -> Result<(), RunError> {
+        let mut backlogs = vec![0; self.nodes.len()];
+        for (src, dest, Body(text)) in run.undelivered() {
+            // The reply of a service counts for the node that asked.
+            if let (Address::Node(node), _) | (_, Address::Node(node)) = (src, dest) {
+                backlogs[node.index()] += text.len() + OVERHEAD;
+            }
+        }
+        let total: usize = backlogs.iter().sum();
+        let node = max_by_key(names, |node| backlogs[node.index()]);
+        let backlog = backlogs[node.index()];
+        if backlog > MAX_BACKLOG || total > MAX_TOTAL_BACKLOG {
+            let what = format!("{} MiB of its messages wait for delivery", backlog >> 20);
+            return Err(flood(names.of(node), "STDOUT", &what));
+        }
+        let stored = run.stored_bytes();
+        if stored > MAX_STORED {
+            let node = max_by_key(names, |node| self.nodes[node.index()].service_bytes);
+            let what = format!("the key-value services hold {} MiB", stored >> 20);
+            return Err(flood(names.of(node), "STDOUT", &what));
+        }
+        // An audit takes time in proportion to what it measures.
+        self.credit = MIN_AUDIT_INTERVAL.max((total + stored) / 32);
+        Ok(())
+    }
+
+    /// The node that has sent the most messages to nodes and services.
+    pub(crate) fn busiest(&self, names: &AddressBook) -> NodeId {
+        max_by_key(names, |node| self.nodes[node.index()].sent)
+    }
+}
+
+fn max_by_key<K: Ord>(names: &AddressBook, key: impl Fn(NodeId) -> K) -> NodeId {
+    names.nodes().max_by_key(|&node| key(node)).expect("a run has a node")
+}
+
+fn flood(node: &str, stream: &str, evidence: &str) -> RunError {
+    RunError::Limit { what: format!("node {node} floods its {stream}: {evidence}") }
+}
+
+#[cfg(test)]
+mod tests {
+    use node::Time;
+    use bench_harness::address::{ClientId, Service};
+    use bench_harness::settings::{Settings, node_names};
+
+    use super::*;
+
+    const N1: NodeId = NodeId(1);
+
+    fn cluster(nodes: usize) -> (FloodGuard, AddressBook, Run<Body>) {
+        let names = node_names(nodes);
+        (FloodGuard::new(nodes), AddressBook::new(&names), Run::new(Settings::default(), names, 1))
+    }
+
+    fn assert_names_n1(result: Result<(), RunError>, evidence: &str) {
+        let error = result.expect_err("a flood").to_string();
+        assert!(error.contains("node n1 floods") && error.contains(evidence), "{error}");
+    }
+
+    #[test]
+    fn output_is_unlimited_while_the_node_receives_messages() {
+        for dest in [Address::Node(NodeId(0)), Address::Client(ClientId(0))] {
+            let (mut guard, names, _) = cluster(2);
+            for _ in 0..2 * MAX_SURPLUS_SENDS {
+                guard.count_received(N1);
+                guard.count_sent(&names, N1, dest, 100_000).expect("no flood");
+            }
+            let (mut guard, names, _) = cluster(2);
+            let mut sends = 0..=MAX_SURPLUS_SENDS;
+            assert_names_n1(sends.try_for_each(|_| guard.count_sent(&names, N1, dest, 20)), "received 0");
+        }
+    }
+
+    #[test]
+    fn a_backlog_names_its_sender_and_not_its_receiver() {
+        let (mut guard, names, mut run) = cluster(25);
+        let body = Body::from(&*" ".repeat(1 << 20));
+        let send = |run: &mut Run<Body>, src, count| {
+            for _ in 0..count {
+                let (src, dest) = (Address::Node(src), Address::Node(NodeId(0)));
+                run.handle_message(Time::ZERO, src, dest, body.clone()).expect("a receiver");
+            }
+        };
+        names.nodes().for_each(|node| send(&mut run, node, 10));
+        guard.audit(&names, &run).expect("the backlog of a paused node");
+        send(&mut run, N1, 120);
+        assert_names_n1(guard.audit(&names, &run), "130 MiB of its messages wait");
+    }
+
+    #[test]
+    fn full_services_name_the_node_that_wrote_most() {
+        let (mut guard, names, mut run) = cluster(3);
+        let (value, dest) = ("x".repeat(1 << 20), Address::Service(Service::LinKv));
+        for key in 0..=MAX_STORED >> 20 {
+            let write = format!(r#"{{"type":"write","key":{key},"value":"{value}"}}"#);
+            guard.count_sent(&names, N1, dest, write.len()).expect("few messages");
+            run.handle_message(Time::ZERO, Address::Node(N1), dest, Body::from(&*write)).expect("a service");
+            while run.poll_service(Time::from_nanos(u64::MAX / 2)).is_some() {}
+        }
+        assert_names_n1(guard.audit(&names, &run), "services hold");
+    }
+}

@@ -1,0 +1,79 @@
+//! The lateness of message deliveries.
+
+use std::time::Duration;
+
+use bench_harness::checker::set_full::quantile;
+
+use crate::options::durations::milliseconds;
+
+/// A summary of the lateness of all messages that waited for a timer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Lateness {
+    /// The number of messages.
+    pub count: usize,
+    /// The median.
+    pub p50: Duration,
+    /// The 99th percentile.
+    pub p99: Duration,
+    /// The maximum.
+    pub max: Duration,
+}
+
+/// The 99th percentile of real Maelstrom's own lateness, measured on a 2-core machine under other load.
+const USUAL: Duration = Duration::from_micros(2_700);
+
+/// Whether deliveries were late enough to affect the run's figures: the 99th percentile exceeds 2.7 ms, and
+/// 2.7 % of the mean latency between nodes.
+///
+/// The first limit is real Maelstrom's own lateness. The second allows more on a slow network, where the same
+/// delay is a smaller share of the measured latencies.
+pub fn is_late(p99: Duration, latency: Duration) -> bool {
+    p99 > USUAL.max(latency.mul_f64(0.027))
+}
+
+impl Lateness {
+    /// The summary of how late these messages were.
+    pub(crate) fn of(mut late: Vec<Duration>) -> Lateness {
+        late.sort_unstable();
+        let at = |point| quantile(&late, point).unwrap_or_default();
+        Lateness { count: late.len(), p50: at(0.5), p99: at(0.99), max: at(1.0) }
+    }
+
+    /// A warning for the user if messages were late on a network of this mean latency.
+    pub fn warning(&self, latency: Duration) -> Option<String> {
+        is_late(self.p99, latency).then(|| {
+            format!(
+                "WARN messages were delivered up to {:.1} ms late (p99; {:.1} ms at most): this machine is too busy, \
+                 and latencies are read too high. End other programs, or lower --jobs of a sweep.",
+                milliseconds(self.p99),
+                milliseconds(self.max)
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lateness_is_flagged_where_real_maelstrom_is_not_as_late() {
+        let warning = |us, latency_ms| {
+            let lateness = Lateness { p99: Duration::from_micros(us), ..Lateness::default() };
+            lateness.warning(Duration::from_millis(latency_ms))
+        };
+        assert_eq!(warning(2_700, 100), None);
+        assert_eq!(warning(2_700, 0), None);
+        assert_eq!(warning(4_200, 200), None);
+        let text = warning(4_200, 100).expect("a warning");
+        assert!(text.contains("4.2 ms late"), "{text}");
+    }
+
+    #[test]
+    fn quantiles_of_a_hundred() {
+        let us = Duration::from_micros;
+        let late = (1..=100).rev().map(us).collect();
+        assert_eq!(Lateness::of(late), Lateness { count: 100, p50: us(51), p99: us(100), max: us(100) });
+        assert_eq!(Lateness::of(Vec::new()), Lateness::default());
+    }
+}

@@ -1,0 +1,154 @@
+//! The start of a node on trial: is it a program that answers `init`?
+//!
+//! The node gets what it gets in a run: the same directory, the names of all nodes, services, ten seconds.
+//! Only the other nodes are missing.
+
+use std::io;
+use std::time::Duration;
+
+use simtime::Machine;
+use bench_harness::address::NodeId;
+use bench_harness::payload::Payload as _;
+use bench_harness::results::Plots;
+use bench_harness::settings::{WorkloadKind, Concurrency, Latency, LatencyDistribution, NodeCommand, Settings, node_names};
+
+pub use super::error::Refusal;
+use crate::wire::message;
+use crate::wire::message::Body;
+use crate::store::log::{Log, Verbosity};
+use crate::process::traced::on_machine;
+use crate::store::Store;
+use crate::options::engine::ClockKind;
+use super::{RunError, Spec, driver};
+use crate::explain::failures::unanswered;
+use crate::process::orphans;
+
+/// Starts the node as the first of nodes with these names. Returns how long it took to answer `init`.
+///
+/// # Errors
+/// If it did not answer as a node does.
+pub fn probe(node: &NodeCommand, names: &[String]) -> Result<Duration, Box<Refusal>> {
+    start(node, names, Settings::default(), ClockKind::Real, driver::initialise_first)
+        .map_err(RunError::from)?
+}
+
+/// Has the driver do something with a node that is started in a folder of its own, without latency.
+fn start<T>(
+    node: &NodeCommand,
+    names: &[String],
+    settings: Settings,
+    clock: ClockKind,
+    drive: impl Fn(&Spec, &Store, &mut Log, &Machine) -> T,
+) -> io::Result<T> {
+    let folder = tempfile::tempdir()?;
+    let latency = Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
+    let spec = Spec {
+        settings: Settings { latency, ..settings },
+        names: names.to_vec(),
+        node: node.clone(),
+        seed: 0,
+        clock,
+        max_operations: None,
+        output_kill: None,
+        directory: folder.path().to_owned(),
+        verbosity: Verbosity { silent: true, ..Verbosity::default() },
+        plots: Plots::Skipped,
+    };
+    let store = Store::create(&spec.directory, spec.settings.workload)?;
+    let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;
+    let outcome = on_machine(|machine| drive(&spec, &store, &mut log, machine));
+    orphans::end_run(store.path());
+    Ok(outcome)
+}
+
+/// Whether programs can run in simulated time on this machine.
+///
+/// # Errors
+/// The reason why they cannot.
+pub fn can_simulate() -> Result<(), String> {
+    simtime::check().map_err(|error| error.to_string())
+}
+
+/// Whether a node can run in simulated time. One that does not start, or does not answer, has other problems.
+///
+/// # Errors
+/// The reason why it cannot.
+pub fn simulates(node: &NodeCommand) -> Result<(), String> {
+    // A node that never waits shows that only after a second without messages.
+    let idle = Settings {
+        workload: WorkloadKind::Echo,
+        rate: 0.0,
+        time_limit: Duration::from_secs(2),
+        ..Settings::default()
+    };
+    match start(node, &["n0".to_owned()], idle, ClockKind::Simulated, driver::drive_main_phase) {
+        Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
+        _ => Ok(()),
+    }
+}
+
+/// Whether a node can run in simulated time when it gets the first operations of a workload.
+///
+/// # Errors
+/// The reason why it cannot.
+pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(), String> {
+    // The second node shows the calls that only a message from another node causes.
+    let names = node_names(settings.node_count.clamp(1, 2));
+    let brief = Settings {
+        workload: settings.workload,
+        node_count: names.len(),
+        concurrency: Concurrency::PerNode(4),
+        rate: 20.0,
+        time_limit: Duration::from_secs(2),
+        ..Settings::default()
+    };
+    match start(node, &names, brief, ClockKind::Simulated, driver::drive_main_phase) {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
+        // The node may be written for another workload.
+        _ => simulates(node),
+    }
+}
+
+/// A notice if runs in simulated time may not repeat on this machine.
+pub fn address_notice() -> Option<&'static str> {
+    let notice = "address randomisation cannot be switched off here (personality(2) is refused), so a seed may not \
+                  repeat its run";
+    (!simtime::has_fixed_addresses()).then_some(notice)
+}
+
+/// A fault of a node on trial.
+#[derive(Debug)]
+pub struct ProbeFault {
+    /// What the node did.
+    pub what: String,
+    /// What to do about it, if that is known.
+    pub remedy: Option<&'static str>,
+}
+
+/// Starts the node alone and performs operations of a workload for a second. Returns the line that ended the
+/// reading of its stdout, or else what happened to each kind of operation that never succeeded.
+///
+/// # Errors
+/// If the node cannot be set up, or ends.
+pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<ProbeFault>, RunError> {
+    let settings = Settings {
+        workload,
+        concurrency: Concurrency::PerNode(4),
+        rate: 100.0,
+        time_limit: Duration::from_secs(1),
+        ..Settings::default()
+    };
+    start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log, machine| {
+        let history = driver::drive_main_phase(spec, store, log, machine)?;
+        if let Some((_, line)) = log.refused().first() {
+            return Ok(vec![ProbeFault { what: format!("it {}", line.what()), remedy: Some(line.advice()) }]);
+        }
+        Ok(unanswered(&history).into_iter().map(|what| ProbeFault { what, remedy: None }).collect())
+    })?
+}
+
+/// The line that the first of nodes with these names is given first.
+pub fn init_line(names: &[String]) -> String {
+    message::line(0, "c0", &names[0], &Body::init(NodeId(0), names, 1)).trim_end().to_owned()
+}

@@ -1,0 +1,129 @@
+//! The check that a seed repeats a run.
+
+use std::{fs, io};
+use std::fs::File;
+use std::io::{BufRead as _, BufReader};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use rustix::process::Signal;
+use simtime::Machine;
+use bench_harness::history::History;
+use bench_harness::history;
+
+use crate::store::log::{Log, Verbosity};
+use crate::process::traced::on_machine;
+use crate::store::Store;
+use super::{CaughtSignals, ExecutedRun, HISTORY_FILE, RunError, Spec, driver, with_data_folder};
+use crate::options::engine::ClockKind;
+use crate::process::orphans;
+
+/// How long the second run may take. Of a longer run, only the beginning is compared.
+const MAX_DURATION: Duration = Duration::from_secs(20);
+
+/// Whether the seed of a run repeats it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Repetition {
+    /// A second run had the same history.
+    Exact,
+    /// A second run had another history, or another end.
+    Differs,
+    /// No seed repeats a run in real time.
+    RealTime,
+    /// There was no second run, or it was cut short before any difference.
+    Unchecked,
+    /// A signal ended the second run.
+    Interrupted(Signal),
+}
+
+impl ExecutedRun {
+    /// Executes the run again, silently, and compares the histories. Leaves the store as it was.
+    pub fn check_repetition(&self) -> Repetition {
+        if self.spec.clock == ClockKind::Real {
+            return Repetition::RealTime;
+        }
+        let is_about_node = !self.result.as_ref().is_err_and(RunError::is_runners);
+        // Nobody reads the advice in the runs of a sweep.
+        let Some(first) = self.directory.as_ref().filter(|_| is_about_node && !orphans::is_marked()) else {
+            return Repetition::Unchecked;
+        };
+        let checked = || -> Result<Repetition, RunError> {
+            // Until the directory is removed.
+            let signals = CaughtSignals::catch()?;
+            // Next to the first run, so that DATA_DIR has the same length: it shifts the node's addresses.
+            let repetition = on_machine(|machine| {
+                let store = Store::create_unlinked(&self.spec.directory, self.spec.settings.workload)?;
+                let repetition = self.compare(first, &store, machine);
+                fs::remove_dir_all(store.path())?;
+                repetition
+            });
+            signals.arrived().map(Repetition::Interrupted).map_or(repetition, Ok)
+        };
+        checked().unwrap_or_else(|error| {
+            log::warn!("cannot check that the run repeats: {error}");
+            Repetition::Unchecked
+        })
+    }
+
+    fn compare(&self, first: &Path, store: &Store, machine: &Machine) -> Result<Repetition, RunError> {
+        let verbosity = Verbosity { silent: true, ..Verbosity::default() };
+        let spec = with_data_folder(&Spec { verbosity, ..self.spec.clone() }, store)?;
+        let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
+        let mut history = History::default();
+        let deadline = Instant::now() + MAX_DURATION;
+        let again = driver::drive(&spec, store, &mut log, &mut history, Some(deadline), machine);
+        orphans::end_run(store.path());
+        let is_cut = match &again {
+            Err(RunError::Interrupted(signal)) => return Ok(Repetition::Interrupted(*signal)),
+            Err(RunError::NotSimulated(_)) => return Ok(Repetition::Differs),
+            again => again.as_ref().is_err_and(RunError::is_runners),
+        };
+        store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
+        Ok(match overlap(&first.join(HISTORY_FILE), &store.file(HISTORY_FILE))? {
+            Overlap::Whole | Overlap::Prefix if is_cut => Repetition::Unchecked,
+            Overlap::Whole if again.is_ok() == self.result.is_ok() => Repetition::Exact,
+            _ => Repetition::Differs,
+        })
+    }
+}
+
+/// How much of a first file a second one repeats.
+#[derive(Debug, PartialEq, Eq)]
+enum Overlap {
+    Whole,
+    /// The second file ends early.
+    Prefix,
+    Diverges,
+}
+
+/// Compares line by line, since a history may have gigabytes.
+fn overlap(first: &Path, second: &Path) -> io::Result<Overlap> {
+    let mut expected = BufReader::new(File::open(first)?).lines();
+    for line in BufReader::new(File::open(second)?).lines() {
+        if expected.next().transpose()? != Some(line?) {
+            return Ok(Overlap::Diverges);
+        }
+    }
+    Ok(if expected.next().is_some() { Overlap::Prefix } else { Overlap::Whole })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_history_that_is_cut_short_does_not_diverge() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let [first, second] = ["first", "second"].map(|name| folder.path().join(name));
+        fs::write(&first, "a\nb\n").expect("a file");
+        for (text, expected) in [
+            ("a\nb\n", Overlap::Whole),
+            ("a\n", Overlap::Prefix),
+            ("b\n", Overlap::Diverges),
+            ("a\nb\nc\n", Overlap::Diverges),
+        ] {
+            fs::write(&second, text).expect("a file");
+            assert_eq!(overlap(&first, &second).expect("two files"), expected, "{text:?}");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Signals that end a run.
+
+use std::io;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, LazyLock};
+
+use rustix::process::Signal;
+use signal_hook::flag;
+
+/// The signals that end a run: Ctrl-C, a request to end, and the loss of the terminal.
+const SIGNALS: [Signal; 3] = [Signal::INT, Signal::TERM, Signal::HUP];
+
+/// What the signals' handlers read and write. The handlers stay installed, because removing one leaves its
+/// signal ignored.
+#[derive(Debug, Default)]
+struct Flags {
+    /// Whether the signals end this process at once, because no run is there to handle them.
+    default_applies: Arc<AtomicBool>,
+    /// The number of the last signal, or 0.
+    arrived: Arc<AtomicUsize>,
+    /// How many [`CaughtSignals`] there are.
+    holders: AtomicUsize,
+}
+
+/// Whether the handlers are installed. Reading [`FLAGS`] would install them.
+static IS_CATCHING: AtomicBool = AtomicBool::new(false);
+
+static FLAGS: LazyLock<io::Result<Flags>> = LazyLock::new(|| {
+    let flags = Flags::default();
+    for signal in SIGNALS.map(Signal::as_raw) {
+        flag::register_conditional_default(signal, Arc::clone(&flags.default_applies))?;
+        flag::register_usize(signal, Arc::clone(&flags.arrived), signal as usize)?;
+    }
+    Ok(flags)
+});
+
+/// While this exists, the signals do not end this process. There is only one run at a time, but who makes
+/// many runs may hold one during all of them.
+pub struct CaughtSignals(&'static Flags);
+
+impl CaughtSignals {
+    /// Starts to catch the signals.
+    ///
+    /// # Errors
+    /// If the system refuses to have them handled.
+    pub fn catch() -> io::Result<CaughtSignals> {
+        let flags = FLAGS.as_ref().map_err(|error| io::Error::from(error.kind()))?;
+        if flags.holders.fetch_add(1, Ordering::SeqCst) == 0 {
+            flags.arrived.store(0, Ordering::SeqCst);
+            flags.default_applies.store(false, Ordering::SeqCst);
+        }
+        IS_CATCHING.store(true, Ordering::SeqCst);
+        Ok(CaughtSignals(flags))
+    }
+
+    /// The last signal that has arrived.
+    pub fn arrived(&self) -> Option<Signal> {
+        Signal::from_named_raw(self.0.arrived.load(Ordering::SeqCst) as i32)
+    }
+}
+
+/// Returns whether a signal has been caught that no run has reported yet.
+pub fn has_arrived() -> bool {
+    IS_CATCHING.load(Ordering::SeqCst)
+        && FLAGS.as_ref().is_ok_and(|flags| {
+            flags.holders.load(Ordering::SeqCst) > 0 && flags.arrived.load(Ordering::SeqCst) != 0
+        })
+}
+
+impl Drop for CaughtSignals {
+    fn drop(&mut self) {
+        if self.0.holders.fetch_sub(1, Ordering::SeqCst) == 1 {
+            self.0.default_applies.store(true, Ordering::SeqCst);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::ExitStatusExt as _;
+    use std::process::Command;
+
+    use signal_hook::low_level::raise;
+
+    use super::*;
+
+    /// Set for the process that the test below starts.
+    const IS_CHILD: &str = "SIGNALS_TEST_CHILD";
+
+    /// Signals concern the whole process, so this test runs in a process of its own.
+    #[test]
+    fn signals_are_reported_during_a_run_and_end_the_process_after_it() {
+        if std::env::var_os(IS_CHILD).is_some() {
+            return raise_signals();
+        }
+        let this = std::env::current_exe().expect("the tests' path");
+        let (_, module) = module_path!().split_once("::").expect("a module in the crate");
+        let name = format!("{module}::signals_are_reported_during_a_run_and_end_the_process_after_it");
+        let output =
+            Command::new(this).args([&name, "--exact"]).env(IS_CHILD, "1").output().expect("a child");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(output.status.signal(), Some(Signal::TERM.as_raw()), "{:?}: {stdout}", output.status);
+    }
+
+    fn raise_signals() {
+        // To this very thread, so that the signal has been handled when the call returns.
+        let raise = |signal: Signal| raise(signal.as_raw()).expect("a signal");
+        for _ in 0..3 {
+            let caught = CaughtSignals::catch().expect("caught signals");
+            assert_eq!(caught.arrived(), None);
+            raise(Signal::HUP);
+            assert_eq!(caught.arrived(), Some(Signal::HUP));
+            raise(Signal::INT);
+            assert_eq!(caught.arrived(), Some(Signal::INT));
+            let inner = CaughtSignals::catch().expect("caught signals");
+            assert_eq!(inner.arrived(), Some(Signal::INT));
+            drop(inner);
+            raise(Signal::TERM);
+        }
+        raise(Signal::TERM);
+    }
+}

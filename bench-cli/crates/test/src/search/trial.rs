@@ -1,0 +1,299 @@
+//! A run of a search: how it is chosen, and made smaller.
+
+use std::time::Duration;
+
+use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::settings::{WorkloadKind, Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings, Topology, node_names};
+
+use super::{Failing, Search};
+use crate::runner::OutputKill;
+use crate::options::setting_table::Setting;
+
+/// The largest cluster, unless the node count is given. More nodes take longer, and seldom show more.
+const MOST_NODES: usize = 5;
+
+/// The most clients of each node.
+const MOST_CLIENTS: usize = 10;
+
+/// About the most operations of a run.
+const MOST_OPERATIONS: u64 = 1_000;
+
+/// A run that `bench-cli test` can repeat.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Trial {
+    /// Network, workload and faults.
+    pub settings: Settings,
+    /// The most operations before the last ones.
+    pub operations: Option<u64>,
+    /// The node that is killed between two outputs.
+    pub output_kill: Option<OutputKill>,
+    /// The run's seed.
+    pub seed: u64,
+}
+
+impl Search {
+    /// The trial of this number. The first ones are the mildest.
+    pub fn draw(&self, number: u64) -> Trial {
+        /// So many trials are as wild as the next ones.
+        const OF_A_LEVEL: u64 = 8;
+        /// From mild to wild.
+        const LEVELS: u64 = 4;
+        let seed = self.seed.wrapping_add(number);
+        let mut rng = RngStream::new(seed, Purpose::Soak);
+        let level =
+            if number < LEVELS * OF_A_LEVEL { number / OF_A_LEVEL } else { 1 + number % (LEVELS - 1) };
+        let level = level as usize;
+        let has_faults = level > 0 && self.allows_faults() && rng.chance(0.75);
+        let chosen = up_to(&mut rng, level, &[2, 3, 1, MOST_NODES]);
+        let node_count = if self.has_all_nodes { MOST_NODES } else { chosen }.min(self.settings.node_count);
+        // Nodes take longer to start than to answer some hundred requests. After a fault, clients wait up to
+        // 5 s for an answer, and only then see what has become of the node.
+        let seconds = if has_faults { [10, 20, 5] } else { [1, 5, 2] };
+        let seconds = up_to(&mut rng, level, &seconds);
+        // Answers that stay short are cheap, and there is little else in such a run.
+        let is_cheap = matches!(self.settings.workload, WorkloadKind::Echo | WorkloadKind::UniqueIds);
+        let factor = if is_cheap { 10.0 } else { 1.0 };
+        let rate = up_to::<f64>(&mut rng, level, &[20.0, 100.0, 300.0, 1_000.0])
+            .min((MOST_OPERATIONS / seconds) as f64);
+        let latency = Latency {
+            // Many nodes ask again after a second, which a slow network reaches.
+            mean: up_to(&mut rng, level + 1, &[0, 10, 100, 300].map(Duration::from_millis)),
+            // Only unequal latencies let messages overtake each other.
+            distribution: up_to(&mut rng, 2 * level, LatencyDistribution::ALL),
+        };
+        // If nodes handle requests one after the other, more clients than that would not get answers in time.
+        let most = 600 / latency.mean.as_millis().max(1) as usize / node_count;
+        let mut settings = Settings {
+            node_count,
+            concurrency: Concurrency::PerNode(up_to(&mut rng, level, &[1, 2, 3, 5]).min(most.max(1))),
+            rate: factor * rate,
+            time_limit: Duration::from_secs(seconds),
+            latency,
+            topology: up_to(&mut rng, level, &[Topology::Grid, Topology::Total, Topology::Line]),
+            noise: up_to(&mut rng, level, Noise::ALL),
+            nemesis: Nemesis::default(),
+            message_faults: MessageFaults::default(),
+            ..self.settings.clone()
+        };
+        if has_keys(&settings) {
+            settings.key_count = up_to(&mut rng, level + 1, &[10, 2, 1]);
+        }
+        self.fix(&mut settings);
+        let mut trial = Trial { settings, operations: None, output_kill: None, seed };
+        if has_faults {
+            self.add_faults(&mut trial, &mut rng, level);
+        }
+        self.corrected(trial)
+    }
+
+    fn allows_faults(&self) -> bool {
+        !self.settings.nemesis.faults.is_empty() || self.settings.message_faults.any()
+    }
+
+    /// Adds faults that the node must stand: one, or several if the trial is wild.
+    fn add_faults(&self, trial: &mut Trial, rng: &mut RngStream, level: usize) {
+        let allowed: Vec<Fault> = self.settings.nemesis.faults.kinds().collect();
+        let MessageFaults { loss, duplication } = self.settings.message_faults;
+        let settings = &mut trial.settings;
+        settings.nemesis.faults =
+            Faults::of((0..level).filter_map(|_| allowed.get(rng.index(allowed.len())).copied()));
+        settings.message_faults = MessageFaults {
+            loss: if rng.chance(0.5) { loss } else { 0.0 },
+            duplication: if rng.chance(0.5) { duplication } else { 0.0 },
+        };
+        settings.nemesis.interval =
+            up_to(rng, level, &[10_000, 3_000, 1_000, 300].map(Duration::from_millis));
+        if settings.nemesis.faults.contains(Fault::Kill) && rng.chance(0.6) {
+            settings.nemesis.faults = settings.nemesis.faults.without(Fault::Kill);
+            // As often early as late.
+            let operations = settings.rate * settings.time_limit.as_secs_f64() / settings.node_count as f64;
+            let most = 1 + rng.below(3 * operations as u64);
+            let node = node_names(settings.node_count).swap_remove(rng.index(settings.node_count));
+            trial.output_kill = Some(OutputKill { node, outputs: rng.below(most) });
+        }
+    }
+
+    /// Sets what each trial has.
+    fn fix(&self, settings: &mut Settings) {
+        for setting in Setting::ALL.iter().filter(|setting| self.fixed.contains(setting.name)) {
+            let value = (setting.get)(&self.settings);
+            setting.apply(settings, &value).expect("a value that was valid before");
+        }
+    }
+
+    /// The trial with the settings that each has, and those that follow from others.
+    fn corrected(&self, mut trial: Trial) -> Trial {
+        if trial.settings.latency.mean.is_zero() {
+            trial.settings.latency.distribution = LatencyDistribution::Constant;
+        }
+        let settings = &mut trial.settings;
+        self.fix(settings);
+        // No node answers while it is dead or stopped.
+        let is_away =
+            settings.nemesis.faults.contains(Fault::Kill) || settings.nemesis.faults.contains(Fault::Pause);
+        if (is_away || trial.output_kill.is_some() || settings.message_faults.any())
+            && !self.fixed.contains("availability")
+        {
+            settings.availability = None;
+        }
+        // Some workloads need more clients.
+        while let Concurrency::PerNode(clients @ ..MOST_CLIENTS) = settings.concurrency
+            && settings.workload.validate(settings).is_err()
+        {
+            settings.concurrency = Concurrency::PerNode(clients + 1);
+        }
+        trial
+    }
+
+    /// Trials with one thing less, the largest steps first.
+    pub(super) fn simpler(&self, Failing { trial, failure }: &Failing) -> Vec<Trial> {
+        let mut trials: Vec<Trial> = Vec::new();
+        // The same run with an earlier end is the one most likely to fail, too.
+        let now = trial.operations.unwrap_or(failure.operations as u64);
+        for operations in [now / 4, now / 2, now * 3 / 4, now.saturating_sub(1)] {
+            let simpler = Trial { operations: Some(operations), ..trial.clone() };
+            if operations < now && !trials.contains(&simpler) {
+                trials.push(simpler);
+            }
+        }
+        let mut with = |change: &dyn Fn(&mut Settings)| {
+            let mut simpler = trial.clone();
+            change(&mut simpler.settings);
+            let simpler = self.corrected(simpler);
+            if simpler != *trial && simpler.is_valid() && !trials.contains(&simpler) {
+                trials.push(simpler);
+            }
+        };
+        for &fault in Fault::ALL {
+            with(&|settings| settings.nemesis.faults = settings.nemesis.faults.without(fault));
+        }
+        with(&|settings| settings.message_faults.loss = 0.0);
+        with(&|settings| settings.message_faults.duplication = 0.0);
+        with(&|settings| settings.time_limit = Duration::from_secs(1));
+        // A node can crash in a small cluster for another reason.
+        if !self.has_all_nodes || !failure.is_crash() {
+            with(&|settings| settings.node_count = 1);
+            with(&|settings| settings.node_count = settings.node_count.min(2));
+            with(&|settings| settings.node_count = (settings.node_count - 1).max(1));
+        }
+        // One fault that lasts.
+        with(&|settings| settings.nemesis.interval = Nemesis::default().interval);
+        with(&|settings| settings.concurrency = Concurrency::PerNode(1));
+        with(&|settings| {
+            if let Concurrency::PerNode(clients) = settings.concurrency {
+                settings.concurrency = Concurrency::PerNode((clients - 1).max(1));
+            }
+        });
+        with(&|settings| settings.noise = Noise::Idle);
+        with(&|settings| settings.topology = Topology::Grid);
+        with(&|settings| settings.latency.distribution = LatencyDistribution::Constant);
+        with(&|settings| settings.latency.mean = Duration::ZERO);
+        if has_keys(&trial.settings) {
+            with(&|settings| settings.key_count = 1);
+            with(&|settings| settings.max_txn_length = settings.max_txn_length.div_ceil(2));
+        }
+        if trial.output_kill.is_some() {
+            trials.insert(0, self.corrected(Trial { output_kill: None, ..trial.clone() }));
+        }
+        trials
+    }
+}
+
+impl Trial {
+    fn is_valid(&self) -> bool {
+        let Settings { node_count, workload, .. } = &self.settings;
+        let exists = |kill: &OutputKill| node_names(*node_count).contains(&kill.node);
+        workload.validate(&self.settings).is_ok() && self.output_kill.as_ref().is_none_or(exists)
+    }
+
+    /// The trial, and the same with other seeds.
+    pub(super) fn variants(self, count: u64) -> impl Iterator<Item = Trial> {
+        (0..count).map(move |number| {
+            let seed = self.seed.wrapping_add(number);
+            let mut rng = RngStream::new(seed, Purpose::Soak);
+            // With fewer operations, the same moment comes earlier.
+            let output_kill = self.output_kill.clone().map(|kill| match number {
+                0 => kill,
+                _ => OutputKill { outputs: rng.below(kill.outputs + 1), ..kill },
+            });
+            Trial { output_kill, seed, ..self.clone() }
+        })
+    }
+}
+
+/// Whether fewer keys make clients write to the same one more often.
+fn has_keys(settings: &Settings) -> bool {
+    Setting::named("key_count").is_some_and(|setting| setting.scope.includes(settings))
+}
+
+/// One of the choices, which go from mild to wild: among more of them at a higher level.
+fn up_to<T: Copy>(rng: &mut RngStream, level: usize, choices: &[T]) -> T {
+    choices[rng.index(choices.len().min(level + 1))]
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::settings::NodeCommand;
+
+    use super::*;
+    use crate::search::failure::{Failure, FailureKind};
+
+    fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {
+        let nemesis = Nemesis { faults: Faults::of(faults.iter().copied()), ..Nemesis::default() };
+        Search {
+            jobs: std::num::NonZeroUsize::MIN,
+            node: NodeCommand { bin: "node".into(), args: Vec::new(), env: Vec::new() },
+            settings: Settings { workload, nemesis, ..Settings::default() },
+            fixed: ["recovery"].into(),
+            has_all_nodes: false,
+            seed: 0,
+            runs: None,
+            time: None,
+        }
+    }
+
+    #[test]
+    fn mild_trials_come_first_and_only_allowed_faults_are_injected() {
+        let faultless = search(WorkloadKind::Kafka, &[]);
+        let kills = search(WorkloadKind::LinKv, &[Fault::Kill]);
+        for number in 0..500 {
+            let trial = faultless.draw(number);
+            assert!(trial.settings.nemesis.faults.is_empty() && trial.output_kill.is_none(), "{trial:?}");
+            let trial = kills.draw(number);
+            assert!(trial.is_valid() && !trial.settings.message_faults.any(), "{trial:?}");
+            let has_faults = !trial.settings.nemesis.faults.is_empty() || trial.output_kill.is_some();
+            assert!(number >= 8 || !has_faults, "{trial:?}");
+        }
+        let killed_at_outputs = (0..500).filter(|number| kills.draw(*number).output_kill.is_some()).count();
+        assert!((100..400).contains(&killed_at_outputs), "{killed_at_outputs}");
+    }
+
+    #[test]
+    fn a_cluster_that_is_always_whole_stays_so_for_crashes() {
+        let search = Search { has_all_nodes: true, ..search(WorkloadKind::Broadcast, &[]) };
+        let nodes = |kind| {
+            let trial = search.draw(0);
+            assert_eq!(trial.settings.node_count, MOST_NODES);
+            let failing = Failing { trial, failure: Failure { kind, operations: 9, faults: 0 } };
+            search.simpler(&failing).iter().map(|trial| trial.settings.node_count).min()
+        };
+        assert_eq!([FailureKind::Crash, FailureKind::Invalid].map(nodes), [Some(MOST_NODES), Some(1)]);
+    }
+
+    #[test]
+    fn each_trial_becomes_the_smallest_in_few_steps() {
+        let search = search(WorkloadKind::TxnListAppend, Fault::ALL);
+        for number in 0..200 {
+            let failure = Failure { kind: FailureKind::Invalid, operations: 1_000, faults: 1 };
+            let mut failing = Failing { trial: search.draw(number), failure };
+            let mut steps = 0;
+            while let Some(trial) = search.simpler(&failing).into_iter().next() {
+                failing.trial = trial;
+                steps += 1;
+            }
+            let Trial { settings, operations, output_kill, .. } = failing.trial;
+            assert_eq!((settings.node_count, operations, output_kill), (1, Some(0), None));
+            assert!(settings.nemesis.faults.is_empty() && steps < 40, "{steps}");
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! The log of a run: everything goes to `jepsen.log`, the important lines also to the terminal.
+
+use std::fs::File;
+use std::io;
+use std::io::{BufWriter, Write};
+use std::path::Path;
+
+use jiff::ZonedDateTime;
+use bench_harness::history::{History, Op};
+use bench_harness::history;
+
+use crate::outln;
+use crate::wire::protocol_error::RefusedLine;
+
+/// What the terminal shows in addition to phases and warnings.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Verbosity {
+    /// Nothing at all, whatever the rest says.
+    pub silent: bool,
+    /// Lines that nodes write to stderr.
+    pub stderr: bool,
+    /// Messages as they are sent.
+    pub sends: bool,
+    /// Messages as they are received.
+    pub receives: bool,
+}
+
+impl Verbosity {
+    /// Whether the terminal shows what nodes read or write.
+    pub fn shows_traffic(self) -> bool {
+        self.stderr || self.sends || self.receives
+    }
+}
+
+/// The line by which a sweep sees that the operations of a run begin.
+pub const OPERATIONS_BEGIN: &str = "All nodes are set up; operations begin";
+/// The same for the recovery. Maelstrom prints this line, too.
+pub const RECOVERY_BEGINS: &str = "Waiting for recovery...";
+
+/// How many warnings of one run the terminal shows; the log has them all.
+const WARNINGS_SHOWN: usize = 20;
+
+/// How many values of a read the log shows; `history.txt` has them all. Values are most of a run's output,
+/// and the runner writes the log while it measures.
+const VALUES_SHOWN: usize = 100;
+
+/// The log of one run.
+pub struct Log {
+    file: BufWriter<File>,
+    pub(crate) verbosity: Verbosity,
+    warnings: usize,
+    last_warning: Option<String>,
+    refused: Vec<(String, RefusedLine)>,
+    /// Lines for the terminal that wait for [`Log::release`].
+    held: Option<Vec<String>>,
+}
+
+impl Log {
+    pub fn create(path: &Path, verbosity: Verbosity) -> io::Result<Log> {
+        Ok(Log {
+            file: BufWriter::new(File::create(path)?),
+            verbosity,
+            warnings: 0,
+            last_warning: None,
+            refused: Vec::new(),
+            held: None,
+        })
+    }
+
+    /// Holds back the terminal's lines, unless the user follows the nodes' output, which has no limit.
+    pub fn hold(&mut self) {
+        self.held = (!self.verbosity.shows_traffic()).then(Vec::new);
+    }
+
+    /// Shows the lines that were held back, and from now on each line at once.
+    pub fn release(&mut self) {
+        self.held.take().into_iter().flatten().for_each(|line| self.show(&line));
+    }
+
+    fn show(&mut self, line: &str) {
+        match &mut self.held {
+            _ if self.verbosity.silent => {}
+            Some(held) => held.push(line.to_owned()),
+            None => outln!("{line}"),
+        }
+    }
+
+    /// The last warning, if there was one.
+    pub fn last_warning(&self) -> Option<&str> {
+        self.last_warning.as_deref()
+    }
+
+    /// The nodes whose stdout is no longer read, each with the reason.
+    pub fn refused(&self) -> &[(String, RefusedLine)] {
+        &self.refused
+    }
+
+    /// Warns that nothing more is read from a node.
+    pub fn refuse(&mut self, node: &str, line: &RefusedLine) -> io::Result<()> {
+        self.warn(&format!(
+            "Node {node} {}\n{}\nAs under Maelstrom, nothing more is read from this node's STDOUT.",
+            line.what(),
+            line.advice()
+        ))?;
+        self.refused.push((node.to_owned(), line.clone()));
+        Ok(())
+    }
+
+    /// Writes a line to the log and the terminal.
+    pub fn line(&mut self, text: &str) -> io::Result<()> {
+        self.write("INFO", text, true)
+    }
+
+    /// Writes a line to the log only.
+    pub fn quiet_line(&mut self, text: &str) -> io::Result<()> {
+        self.write("INFO", text, false)
+    }
+
+    /// Writes an event of the history to the log only.
+    pub fn event(&mut self, history: &History, event: &Op) -> io::Result<()> {
+        write!(self.file, "INFO [{}] ", now())?;
+        history::file::write_event(history, event, VALUES_SHOWN, &mut self.file)?;
+        writeln!(self.file)
+    }
+
+    /// Writes a warning to the log. The terminal shows the first [`WARNINGS_SHOWN`].
+    pub fn warn(&mut self, text: &str) -> io::Result<()> {
+        self.warnings += 1;
+        self.last_warning = Some(text.to_owned());
+        if self.warnings == WARNINGS_SHOWN + 1 {
+            self.show("WARN further warnings are only in jepsen.log");
+        }
+        self.write("WARN", text, self.warnings <= WARNINGS_SHOWN)
+    }
+
+    fn write(&mut self, level: &str, text: &str, is_shown: bool) -> io::Result<()> {
+        let line = format!("{level} [{}] {text}", now());
+        if is_shown {
+            self.show(&line);
+        }
+        writeln!(self.file, "{line}")
+    }
+}
+
+/// The local time of day.
+fn now() -> impl std::fmt::Display {
+    ZonedDateTime::now().strftime("%Y-%m-%d %H:%M:%S,%3f").to_string()
+}

@@ -1,0 +1,121 @@
+//! The directory with a run's files, `store/<workload>/<time>/`, and the links to the latest one.
+
+pub mod abort;
+pub mod journal;
+pub mod log;
+
+use std::{fs, io};
+use std::fs::File;
+use std::io::{BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use jiff::ZonedDateTime;
+use bench_harness::settings::WorkloadKind;
+
+/// One run's directory.
+#[derive(Debug)]
+pub(crate) struct Store {
+    root: PathBuf,
+    /// The run's directory, named after its start.
+    path: PathBuf,
+}
+
+impl Store {
+    /// Creates the directory of a run that starts now, and points `store/current` and `latest` at it, as
+    /// Maelstrom does when a run starts.
+    pub(crate) fn create(directory: &Path, workload: WorkloadKind) -> io::Result<Store> {
+        let store = Store::create_unlinked(directory, workload)?;
+        store.link(&store.root, "current")?;
+        store.link_latest()?;
+        Ok(store)
+    }
+
+    /// Creates the directory of a run that starts now, and leaves the links as they are.
+    pub(crate) fn create_unlinked(directory: &Path, workload: WorkloadKind) -> io::Result<Store> {
+        let root = std::path::absolute(directory.join("store"))?;
+        let runs = root.join(workload.name());
+        fs::create_dir_all(&runs).map_err(|error| explain("create", &runs, &error))?;
+        // A second run in the same millisecond waits for the next one.
+        let path = loop {
+            let path = runs.join(ZonedDateTime::now().strftime("%Y%m%dT%H%M%S%.3f%z").to_string());
+            match fs::create_dir(&path) {
+                Ok(()) => break path,
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                    std::thread::sleep(std::time::Duration::from_millis(1));
+                }
+                Err(error) => return Err(explain("create", &path, &error)),
+            }
+        };
+        let store = Store { root, path };
+        fs::create_dir(store.file("node-logs"))?;
+        Ok(store)
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(crate) fn file(&self, name: &str) -> PathBuf {
+        self.path.join(name)
+    }
+
+    /// Points `store/latest` and `store/<workload>/latest` at this run.
+    pub(crate) fn link_latest(&self) -> io::Result<()> {
+        self.link(&self.root, "latest")?;
+        self.link(self.path.parent().unwrap_or(&self.root), "latest")
+    }
+
+    /// Makes a link in this folder point at the run's directory below it, and replaces an older link.
+    fn link(&self, folder: &Path, name: &str) -> io::Result<()> {
+        let (link, target) = (folder.join(name), self.path.strip_prefix(folder).unwrap_or(&self.path));
+        let fresh = link.with_extension(format!("{}.new", std::process::id()));
+        std::os::unix::fs::symlink(target, &fresh)
+            .and_then(|()| fs::rename(&fresh, &link))
+            .map_err(|error| explain("link", &link, &error))
+    }
+
+    /// Writes a text and a newline.
+    pub(crate) fn write(&self, name: &str, text: &str) -> io::Result<()> {
+        self.write_with(name, |out| writeln!(out, "{text}"))
+    }
+
+    /// Writes a file under a temporary name and renames it, so that a file under its final name is always
+    /// complete.
+    pub(crate) fn write_with(
+        &self,
+        name: &str,
+        write: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let partial = self.file(&format!("{name}.partial"));
+        let result = File::create(&partial).map(BufWriter::new).and_then(|mut out| {
+            write(&mut out)?;
+            out.flush()
+        });
+        result
+            .and_then(|()| fs::rename(&partial, self.file(name)))
+            .map_err(|error| explain("write", &self.file(name), &error))
+    }
+}
+
+/// The error with the action and the path that it concerns.
+pub(crate) fn explain(action: &str, path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("could not {action} {}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn links_lead_to_the_newest_run() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let first = Store::create(directory.path(), WorkloadKind::GSet).expect("a store");
+        let second = Store::create(directory.path(), WorkloadKind::GSet).expect("a second store");
+        assert_ne!(first.path(), second.path());
+        second.write("results.edn", "{}").expect("a written file");
+        for link in ["store/latest", "store/current", "store/g-set/latest"] {
+            let text = fs::read_to_string(directory.path().join(link).join("results.edn"));
+            assert_eq!(text.expect("a file behind the link"), "{}\n");
+        }
+    }
+}

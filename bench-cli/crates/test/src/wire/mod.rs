@@ -1,0 +1,6 @@
+//! TODO
+
+pub mod message;
+pub mod names;
+pub mod protocol_error;
+

@@ -1,0 +1,18 @@
+//! The public paths of earlier releases, as re-exports. Nothing in this workspace may use them, and nothing
+//! new belongs here. `tests/api` names every path that must keep compiling.
+
+pub mod analysis;
+pub mod campaign;
+pub mod edn;
+pub mod engine;
+pub mod harness;
+pub mod json;
+pub mod model;
+pub mod plot;
+pub mod preflight;
+pub mod record;
+pub mod report;
+pub mod runner;
+pub mod spec;
+pub mod stats;
+pub mod supervise;
