@@ -1,7 +1,20 @@
-//! Breaks text into lines.
+//! Wraps text: by display width for terminals, and by a caller's own measure for plots.
 
-/// The lines of `text`, broken at spaces. `fits` says whether a line is short enough, and is told which line
-/// it is, from 0. A word that is too long has a line of its own.
+use std::borrow::Cow;
+
+use textwrap::core::Word;
+use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
+
+/// The extra indentation of continuation lines.
+const INDENT: &str = "    ";
+
+/// The first words of the commands that messages suggest, other than bench-cli itself.
+const OTHER_PROGRAMS: [&str; 8] = ["cd", "(cd", "sudo", "chmod", "curl", "sed", "df", "scancel"];
+
+/// Breaks `text` at spaces into lines for which `fits(line_index, line)` holds. An overlong word gets its own
+/// line.
+///
+/// This serves proportional fonts. `textwrap` needs the width of each word, which a predicate does not give.
 pub(crate) fn lines(text: &str, fits: impl Fn(usize, &str) -> bool) -> Vec<String> {
     let mut words = text.split(' ');
     let mut lines = vec![words.next().unwrap_or_default().to_owned()];
@@ -17,71 +30,71 @@ pub(crate) fn lines(text: &str, fits: impl Fn(usize, &str) -> bool) -> Vec<Strin
     lines
 }
 
-/// A text in lines of up to `width` columns, those after the first one indented.
+/// Breaks `text` at spaces into lines of up to `width` terminal columns.
+pub(crate) fn to_width(text: &str, width: usize) -> Vec<String> {
+    wrap_line(text, options(width)).into_iter().map(Cow::into_owned).collect()
+}
+
+/// Wraps `text` to `width` terminal columns, indents continuation lines, and appends a newline.
 pub(crate) fn wrapped(text: &str, width: usize) -> String {
-    const INDENT: &str = "    ";
-    let room = |line| if line == 0 { width } else { width.saturating_sub(INDENT.len()) };
-    let fits = |line, text: &str| text.chars().count() <= room(line);
-    lines(text, fits).join(&format!("\n{INDENT}")) + "\n"
+    let wrap = |line| wrap_line(line, options(width).subsequent_indent(INDENT));
+    text.split('\n').flat_map(wrap).collect::<Vec<_>>().join("\n") + "\n"
 }
 
-/// The commands of bench-cli, as far as messages name them.
-pub(crate) const OWN_COMMANDS: [&str; 16] = [
-    "test",
-    "sweep",
-    "tune",
-    "plot",
-    "compare",
-    "serve",
-    "confirm",
-    "merge",
-    "node",
-    "check",
-    "parity",
-    "simulate",
-    "soak",
-    "doctor",
-    "completions",
-    "man",
-];
-/// The first words of other commands.
-const OTHER_COMMANDS: [&str; 8] = ["cd", "(cd", "sudo", "chmod", "curl", "sed", "df", "scancel"];
-
-/// A message in lines of up to `width` columns, those that continue one indented. A command stays whole, so
-/// that it can be pasted.
+/// Wraps each line of a message to `width` terminal columns, and indents continuation lines. A command is never
+/// broken, so that it can be pasted.
 pub(crate) fn message(text: &str, width: usize) -> String {
-    let length = |text: &str| text.chars().count();
-    let wrapped = |line: &str| {
-        if length(line) <= width {
-            return line.to_owned();
-        }
-        let indent = " ".repeat(length(line) - length(line.trim_start()) + 4);
-        let (prose, command) = line.split_at(command_start(line));
-        let room = |number| if number == 0 { width } else { width.saturating_sub(indent.len()) };
-        let mut broken = lines(prose.trim_end(), |number, line| length(line) <= room(number));
-        let last = broken.len() - 1;
-        let joined = format!("{} {command}", broken[last]);
-        match command {
-            "" => {}
-            _ if broken[last].trim().is_empty() => broken[last] = line.to_owned(),
-            _ if length(&joined) <= room(last) => broken[last] = joined,
-            _ => broken.push(command.to_owned()),
-        }
-        broken.join(&format!("\n{indent}"))
+    let wrap = |line| {
+        let indent = format!("{}{INDENT}", indentation(line));
+        let separator = WordSeparator::Custom(words_and_command);
+        wrap_line(line, options(width).subsequent_indent(&indent).word_separator(separator)).join("\n")
     };
-    text.split('\n').map(wrapped).collect::<Vec<_>>().join("\n")
+    text.split('\n').map(wrap).collect::<Vec<_>>().join("\n")
 }
 
-/// Where a command begins in a line, or else its end.
+/// Breaks at spaces only, which keeps paths and flags whole. Sets every option whose default depends on the
+/// features of `textwrap`, because another crate in the build may enable them.
+fn options<'a>(width: usize) -> Options<'a> {
+    Options::new(width)
+        .break_words(false)
+        .word_separator(WordSeparator::AsciiSpace)
+        .word_splitter(WordSplitter::NoHyphenation)
+        .wrap_algorithm(WrapAlgorithm::FirstFit)
+}
+
+/// Wraps a line without breaking between its indentation and an overlong first word.
+fn wrap_line<'a>(line: &'a str, options: Options<'a>) -> Vec<Cow<'a, str>> {
+    let indent = indentation(line);
+    textwrap::wrap(&line[indent.len()..], options.initial_indent(indent))
+}
+
+fn indentation(line: &str) -> &str {
+    &line[..line.len() - line.trim_start_matches(' ').len()]
+}
+
+/// Splits a line at spaces, except that a command and the rest of the line count as one word.
+fn words_and_command(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    let (prose, command) = line.split_at(command_start(line));
+    let command = (!command.is_empty()).then(|| Word::from(command));
+    Box::new(WordSeparator::AsciiSpace.find_words(prose).chain(command))
+}
+
+/// Returns the byte offset of the first command in a line, or the line's length if there is none.
+///
+/// "bench-cli" before a lowercase word starts a command, unless a neighbouring word shows that it is a noun in
+/// a sentence. A false match only leaves a line unwrapped; a missed command could not be pasted.
 fn command_start(line: &str) -> usize {
-    let mut start = 0;
-    for word in line.split(' ') {
-        let next = line[start + word.len()..].split(' ').nth(1).unwrap_or_default();
-        let is_own = word.ends_with("bench-cli") && OWN_COMMANDS.contains(&next);
-        if is_own || OTHER_COMMANDS.contains(&word) {
+    let (mut start, mut previous) = (0, "");
+    let mut words = line.split(' ').peekable();
+    while let Some(word) = words.next() {
+        let next = words.peek().copied().unwrap_or_default();
+        let is_noun = matches!(previous, "of" | "if" | "that") || matches!(next, "itself" | "is" | "was");
+        let is_subcommand = !next.is_empty() && next.bytes().all(|byte| byte.is_ascii_lowercase());
+        if word.ends_with("bench-cli") && is_subcommand && !is_noun || OTHER_PROGRAMS.contains(&word) {
             return start;
         }
         start += word.len() + 1;
+        previous = word;
     }
     line.len()
 }
@@ -105,6 +118,18 @@ mod tests {
         assert_eq!(shown("jobs 1 and 2 still run; scancel 1 2"), "jobs 1 and 2 still run;\n    scancel 1 2");
         let command = "  bench-cli sweep --out results/mine --seed 5";
         assert_eq!(shown(command), command);
+    }
+
+    #[test]
+    fn width_is_measured_in_terminal_columns() {
+        assert_eq!(wrapped("日本語 日本語 abc", 10), "日本語\n    日本語\n    abc\n");
+        assert_eq!(to_width("e\u{301}e\u{301} ab cd", 5), ["e\u{301}e\u{301} ab", "cd"]);
+        assert_eq!(message("\x1b[31merror:\x1b[0m two words", 16), "\x1b[31merror:\x1b[0m two words");
+    }
+
+    #[test]
+    fn flags_and_paths_are_not_broken() {
+        assert_eq!(wrapped("  --consistency-models a/b-c", 8), "  --consistency-models\n    a/b-c\n");
     }
 
     fn of_eight(text: &str) -> Vec<String> {

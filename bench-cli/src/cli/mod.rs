@@ -194,17 +194,8 @@ fn guarded<T>(work: impl FnOnce() -> T) -> T {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
     use clap::CommandFactory as _;
-
-    #[test]
-    fn messages_know_every_command() {
-        let cli = Cli::command();
-        let names: BTreeSet<&str> = cli.get_subcommands().map(clap::Command::get_name).collect();
-        assert_eq!(names, crate::wrap::OWN_COMMANDS.into_iter().chain(["help"]).collect());
-    }
 
     /// clap wraps longer lines, and a wrapped command cannot be pasted into a shell.
     #[test]

@@ -125,7 +125,7 @@ pub fn text(history: &History, stories: &[Story], journal: Option<&Journal>) -> 
     let width = width();
     let Some((story, others)) = stories.split_first() else { return String::new() };
     let wrapped = |text: &str, indent: &str| -> Vec<String> {
-        wrap::lines(text, |_, line| line.chars().count() + indent.len() <= width)
+        wrap::to_width(text, width.saturating_sub(indent.len()))
             .into_iter()
             .map(|line| format!("{indent}{line}"))
             .collect()
