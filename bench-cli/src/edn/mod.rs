@@ -1,7 +1,7 @@
 //! EDN, the notation in which Maelstrom writes `results.edn` and `history.edn`.
 //!
-//! [`Value`] is one value, [`parse`] reads it, and its [`Display`](std::fmt::Display) and [`Value::pretty`]
-//! print it as Maelstrom does.
+//! [`parse`] reads a [`Value`]. [`Display`](std::fmt::Display) and [`Value::pretty`] print one as Maelstrom
+//! does.
 
 mod read;
 mod write;
@@ -17,11 +17,11 @@ pub enum Value {
     Nil,
     /// `true` or `false`
     Bool(bool),
-    /// A whole number.
+    /// An integer.
     Int(i64),
-    /// A floating-point number. Maelstrom's are 32-bit floats; [`shortest`] keeps their digits.
+    /// A floating-point number. Maelstrom prints 32-bit floats; convert those with [`shortest`].
     Float(f64),
-    /// The text of a number that neither a 64-bit integer nor a float holds: a ratio, say.
+    /// A ratio, or an integer beyond 64 bits, as text.
     Number(String),
     /// A string, without quotes and escapes.
     Str(String),
@@ -37,22 +37,22 @@ pub enum Value {
     Set(Vec<Value>),
     /// `{ … }`, in the order written.
     Map(Vec<(Value, Value)>),
-    /// `#tag value`. Never read: the reader drops tags.
+    /// `#tag value`. Only for output: [`parse`] drops tags.
     Tagged(&'static str, Box<Value>),
 }
 
 impl Value {
-    /// A keyword, named without its colon.
+    /// Creates a keyword. `name` has no leading colon.
     pub const fn keyword(name: &'static str) -> Value {
         Value::Keyword(Cow::Borrowed(name))
     }
 
-    /// A map with keyword keys.
+    /// Creates a map with keyword keys.
     pub fn record(entries: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
         Value::Map(entries.into_iter().map(|(key, value)| (Value::keyword(key), value)).collect())
     }
 
-    /// The value of the key that EDN writes as `key` (`:valid?`, `0.5`), if this is a map that has it.
+    /// Looks up a map key by its EDN text, such as `:valid?` or `0.5`.
     pub fn get(&self, key: &str) -> Option<&Value> {
         let is_key = |candidate: &Value| match candidate {
             Value::Keyword(name) => key.strip_prefix(':') == Some(name),
@@ -61,17 +61,17 @@ impl Value {
         self.entries()?.iter().find(|(candidate, _)| is_key(candidate)).map(|(_, value)| value)
     }
 
-    /// The value at the end of a path of keys, as [`Value::get`] takes them.
+    /// Follows a path of keys through nested maps, like Clojure's `get-in`. See [`Value::get`].
     pub fn at(&self, path: &[&str]) -> Option<&Value> {
         path.iter().try_fold(self, |value, key| value.get(key))
     }
 
-    /// The whole number, if this is one.
+    /// Returns the value of an [`Int`](Value::Int). Does not convert floats.
     pub fn as_int(&self) -> Option<i64> {
         if let Value::Int(int) = self { Some(*int) } else { None }
     }
 
-    /// The number as a float, if this is a whole number or a float.
+    /// Returns the value of a float, or of an integer converted to a float.
     pub fn as_float(&self) -> Option<f64> {
         match self {
             Value::Int(int) => Some(*int as f64),
@@ -80,18 +80,18 @@ impl Value {
         }
     }
 
-    /// The entries, if this is a map.
+    /// Returns the entries of a map, in the order written.
     pub fn entries(&self) -> Option<&[(Value, Value)]> {
         if let Value::Map(entries) = self { Some(entries) } else { None }
     }
 
-    /// The items, if this is a list or a vector.
+    /// Returns the items of a list or a vector, but not of a set.
     pub fn items(&self) -> Option<&[Value]> {
         if let Value::List(items) | Value::Vector(items) = self { Some(items) } else { None }
     }
 }
 
-/// The 64-bit float that prints with the same digits as this 32-bit one.
+/// Converts to the `f64` that prints with the same digits: `0.1`, not `0.10000000149011612`.
 pub fn shortest(value: f32) -> f64 {
     value.to_string().parse().unwrap_or(f64::from(value))
 }

@@ -1,15 +1,14 @@
-//! The reader. It refuses everything that it does not know for certain, with line and column: an error is
-//! better than a wrong value.
+//! A recursive-descent parser for the subset of EDN that Maelstrom writes. Anything else is an error with line
+//! and column.
 
-use edn_rs::Edn;
 use rustc_hash::FxHashSet;
 
 use super::Value;
 
-/// How deep collections may nest. A history shows replies of nodes, whose JSON may nest 1,000 deep.
+/// A history quotes the replies of nodes, whose JSON may nest 1,000 deep.
 const MAX_DEPTH: usize = 1_020;
 
-/// Why a text is not one well-formed EDN value, and where.
+/// A syntax error and its position.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {problem}")]
 pub struct ReadError {
@@ -17,7 +16,7 @@ pub struct ReadError {
     pub line: usize,
     /// The column in characters, from 1.
     pub column: usize,
-    /// The problem there.
+    /// A description of the error.
     pub problem: String,
 }
 
@@ -35,15 +34,16 @@ pub fn parse(text: &str) -> Result<Value, ReadError> {
     }
 }
 
-/// Reads a text from left to right.
 struct Reader<'a> {
     text: &'a str,
+    /// The byte offset of the next unread character.
     position: usize,
 }
 
-/// A collection that has been opened and not yet closed.
+/// A collection whose closing bracket has not been reached.
 #[derive(Clone, Copy)]
-struct Open {
+struct Collection {
+    /// The byte offset of the opening bracket.
     at: usize,
     close: u8,
     depth: usize,
@@ -74,7 +74,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The next value, which is inside so many collections and tags.
+    /// Reads the next value. `depth` counts the enclosing collections and tags.
     fn value(&mut self, depth: usize) -> Result<Value, ReadError> {
         let byte = self.peek();
         match byte {
@@ -92,17 +92,17 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn open(&mut self, close: u8, depth: usize) -> Result<Open, ReadError> {
+    fn open(&mut self, close: u8, depth: usize) -> Result<Collection, ReadError> {
         let at = self.position;
         if depth >= MAX_DEPTH {
             return Err(self.error(at, format!("nested more than {MAX_DEPTH} deep")));
         }
         self.position += 1;
-        Ok(Open { at, close, depth })
+        Ok(Collection { at, close, depth })
     }
 
-    /// The next value of a collection. `None` where that ends.
-    fn next(&mut self, open: Open) -> Result<Option<Value>, ReadError> {
+    /// Reads the next element of a collection, or consumes the closing bracket and returns `None`.
+    fn next(&mut self, open: Collection) -> Result<Option<Value>, ReadError> {
         let close = char::from(open.close);
         match self.peek() {
             None => {
@@ -146,9 +146,9 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads the form after a `#`: a set or a tag with its value. Refuses all others.
+    /// Reads the form after a `#`: a set, a symbolic float such as `##Inf`, or a tagged value.
     fn dispatch(&mut self, depth: usize) -> Result<Value, ReadError> {
-        // Tags count as collections do, so that a long row of them ends, too.
+        // Tags count towards the depth limit, so that a long chain of tags cannot overflow the stack.
         let at = self.open(b'}', depth)?.at;
         let rest = &self.text[self.position..];
         if rest.starts_with('{') {
@@ -187,7 +187,7 @@ impl<'a> Reader<'a> {
                 return Ok(Value::Str(text));
             }
             let Some(escape) = self.text[end + 1..].chars().next() else { break };
-            let (character, length) = escaped(&self.text[end + 1..])
+            let (character, length) = unescape(&self.text[end + 1..])
                 .ok_or_else(|| self.error(end, format!("\"\\{escape}\" is not an escape in a string")))?;
             text.push(character);
             from = end + 1 + length;
@@ -196,10 +196,10 @@ impl<'a> Reader<'a> {
     }
 
     fn token(&mut self) -> Result<Value, ReadError> {
-        self.atom(self.position + token_length(&self.text[self.position..]), value)
+        self.atom(self.position + token_length(&self.text[self.position..]), parse_token)
     }
 
-    /// Reads the text up to there as one value.
+    /// Consumes the text up to the byte offset `end`, and converts it with `value`.
     fn atom(&mut self, end: usize, value: impl Fn(&str) -> Option<Value>) -> Result<Value, ReadError> {
         let text = &self.text[self.position..end];
         let Some(value) = value(text) else {
@@ -211,10 +211,13 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The character that an escape in a string stands for, and the length of the escape after its backslash.
-fn escaped(text: &str) -> Option<(char, usize)> {
+/// Decodes the string escape that follows a backslash. Returns the character and the bytes consumed.
+fn unescape(text: &str) -> Option<(char, usize)> {
     let simple = match text.chars().next()? {
-        // Clojure writes these, and `edn-rs` does not know them.
+        literal @ ('"' | '\\') => literal,
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
         'f' => '\u{c}',
         'b' => '\u{8}',
         'u' => {
@@ -222,33 +225,28 @@ fn escaped(text: &str) -> Option<(char, usize)> {
                 text.get(1..5).filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
             return Some((char::from_u32(u32::from_str_radix(digits, 16).ok()?)?, 5));
         }
-        // `edn-rs` reads single strings well, but not whole texts: it returns wrong data for some, and panics
-        // on others.
-        other => match format!("\"\\{other}\"").parse() {
-            Ok(Edn::Str(text)) => text.parse().ok()?,
-            _ => return None,
-        },
+        _ => return None,
     };
     Some((simple, 1))
 }
 
-/// The length in bytes of the token at the start of `text`.
+/// Returns the length in bytes of the token at the start of `text`.
 fn token_length(text: &str) -> usize {
     let ends =
         |&byte: &u8| matches!(byte, 0..=b' ' | b',' | b'"' | b';' | b'\\') || b"()[]{}".contains(&byte);
     text.as_bytes().iter().position(ends).unwrap_or(text.len())
 }
 
-/// The value of a token. `None` if it is neither a number, a keyword nor a symbol.
-fn value(token: &str) -> Option<Value> {
+/// Parses a number, a keyword, a symbol, `nil` or a boolean.
+fn parse_token(token: &str) -> Option<Value> {
     let unsigned = token.strip_prefix(['+', '-']).unwrap_or(token);
     if unsigned.starts_with(|c: char| c.is_ascii_digit()) {
-        return number(token);
+        return parse_number(token);
     }
     let keyword = token.strip_prefix(':');
     let name = keyword.unwrap_or(token);
     let is_symbolic = |c: char| {
-        // Maelstrom makes keywords of a message's keys, whatever letters they have.
+        // Maelstrom turns any JSON key into a keyword, so keywords need not be ASCII.
         let is_letter = c.is_ascii_alphanumeric() || !c.is_ascii() && !c.is_whitespace() && keyword.is_some();
         is_letter || "-?_!.*+$%&=<>/:#'|".contains(c) || keyword.is_some() && "@^~`".contains(c)
     };
@@ -264,8 +262,8 @@ fn value(token: &str) -> Option<Value> {
     })
 }
 
-/// The value of a whole number, a ratio or a decimal number.
-fn number(token: &str) -> Option<Value> {
+/// Parses an integer, a ratio or a decimal number, with an optional `N` or `M` suffix.
+fn parse_number(token: &str) -> Option<Value> {
     if let Ok(int) = token.parse() {
         return Some(Value::Int(int));
     }

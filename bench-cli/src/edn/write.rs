@@ -1,23 +1,23 @@
-//! The writer: EDN as Maelstrom prints it, on one line for histories and wrapped for results.
+//! Prints EDN as Maelstrom does: on one line for histories and wrapped for results.
 
 use std::fmt;
 
 use super::Value;
 
-/// Columns after which the wrapped form breaks a collection (fipp's default, which Maelstrom uses).
-const WIDTH: usize = 70;
+/// The line width of [`Value::pretty`]: the default of fipp, Maelstrom's pretty-printer.
+const MAX_WIDTH: usize = 70;
 
 impl Value {
-    /// The value wrapped over lines so that collections that fit stay on one line.
+    /// Pretty-prints the value. A collection that does not fit on its line gets one line per element.
     pub fn pretty(&self) -> String {
         let mut out = String::new();
         let _ = self.write(&mut out, Some(0));
         out
     }
 
-    /// Writes the value: wrapped if it begins in this column and does not fit, on one line without a column.
+    /// Writes the value, wrapping it if it does not fit when it starts at `column`. `None` disables wrapping.
     fn write(&self, out: &mut dyn fmt::Write, column: Option<usize>) -> fmt::Result {
-        let column = column.filter(|column| column + self.to_string().chars().count() > WIDTH);
+        let column = column.filter(|column| column + self.to_string().chars().count() > MAX_WIDTH);
         match self {
             Value::Nil => out.write_str("nil"),
             Value::Bool(value) => write!(out, "{value}"),
@@ -72,7 +72,7 @@ fn write_items(
     out.write_str(close)
 }
 
-/// Begins a new line up to this column. Without one, a space is enough.
+/// Writes a newline and indents to `column`, or writes a space if wrapping is disabled.
 fn separate(out: &mut dyn fmt::Write, column: Option<usize>) -> fmt::Result {
     match column {
         Some(column) => write!(out, "\n{:column$}", ""),

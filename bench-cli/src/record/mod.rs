@@ -12,6 +12,7 @@ mod layout;
 mod localized;
 pub mod parameter_columns;
 pub mod results;
+pub(crate) mod results_edn;
 mod table;
 
 use std::time::Duration;

@@ -1,7 +1,7 @@
-//! Reading the `results.edn` that a run leaves.
+//! Extracts a run's figures from its `results.edn`.
 //!
-//! Strict on purpose: a key that is missing, of another type or out of range is an error that names it, never
-//! a zero. Keys that nothing here needs may be missing or new.
+//! A required key that is missing, has the wrong type or is out of range is an error that names the key; it never
+//! defaults to zero. Other keys are ignored.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -10,52 +10,51 @@ use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
 
-use super::{StableLatencies, Validity};
-use crate::edn::{self, Value};
+use super::{StableLatencies, Validity, results_edn};
+use crate::edn::Value;
 use crate::harness::workload::WorkloadKind;
 use crate::terminal::count;
 use crate::text;
 
-/// The largest file that is read, in bytes. A challenge run's results take some 30 kB.
+/// The limit on the file size. The results of a challenge run take about 30 kB.
 const MAX_BYTES: u64 = 64 << 20;
 
-/// The figures of one run, as its checkers computed them. The counts of values and stable latencies are those
-/// of the broadcast workload.
+/// The figures of one run, as its checkers computed them. Value counts and stable latencies exist only for
+/// the broadcast workload.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Figures {
     /// The verdict over all checkers.
     pub validity: Validity,
-    /// The checkers that were not satisfied, with what they say, unless `lost_count` says it.
+    /// One message for each checker whose verdict is not valid, except a failure that `lost_count` explains.
     pub complaints: Vec<String>,
     /// Operations that clients invoked, reads and final reads included.
     pub operations: u64,
-    /// Operations that failed for certain.
+    /// Operations that definitely failed (`:fail`).
     pub fail_count: u64,
-    /// Operations whose outcome is not known (a time-out, say).
+    /// Operations with an indeterminate outcome (`:info`), such as a timeout.
     pub info_count: u64,
     /// The fraction of operations that succeeded.
     pub ok_fraction: Option<f64>,
-    /// Messages between nodes for each operation: the figure that the challenges limit. Absent without
-    /// operations.
+    /// Inter-node messages per operation, which the challenges limit. `None` if there were no operations.
     pub msgs_per_op: Option<f64>,
-    /// All messages for each operation, those from and to clients included.
+    /// Messages per operation, including client requests and replies.
     pub msgs_per_op_all: Option<f64>,
     /// Values whose broadcast was attempted.
     pub attempt_count: u64,
-    /// Values that became stable.
+    /// Values that, from some time on, every read returned.
     pub stable_count: u64,
-    /// Values that were acknowledged or read, and then gone.
+    /// Values that were acknowledged or read, but missing from all reads from some time on.
     pub lost_count: u64,
-    /// Values that no read ever showed.
+    /// Values that no read returned.
     pub never_read_count: u64,
-    /// How long values took to become stable. Absent if none did.
+    /// Quantiles of the time that values took to become stable. `None` if no value did.
     pub stable: Option<StableLatencies>,
-    /// How long successful operations took. Absent if there were none, or no history.
+    /// Latency quantiles of successful operations. `None` without such operations or without a history.
     pub operation_latencies: Option<StableLatencies>,
 }
 
 impl Figures {
-    /// Why the run is not valid, in one sentence.
+    /// Explains in one sentence why the run is not valid.
     pub(super) fn complaint(&self) -> String {
         let mut parts = Vec::new();
         if self.lost_count > 0 {
@@ -86,24 +85,25 @@ pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Figures> {
     );
     let text = text::decode(bytes)
         .map_err(|error| anyhow!("{shown} is not a results.edn: {}", text::explain(&error)))?;
-    let results = edn::parse(&text).map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
+    let results =
+        results_edn::parse(&text).map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
     figures(&results, workload)
         .map_err(|problem| anyhow!("{shown} does not hold the results of a {workload} run: {problem}"))
 }
 
-/// Takes the figures from parsed results.
+/// Extracts the figures from parsed results.
 ///
 /// # Errors
-/// If they are not the complete results of a run of this workload.
+/// If `results` are not the complete results of a run of this workload.
 pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, String> {
     let Value::Map(_) = results else { return Err("it is not a map".to_owned()) };
-    let validity = ResultField::of(results, &[":valid?"]).validity()?;
+    let validity = ResultField::new(results, &[":valid?"]).validity()?;
     if results.get(":workload").is_none()
         && let Some(error) = results.get(":error")
     {
-        // An assertion of a checker failed, which ends all of them.
+        // A failed assertion in one checker aborts all checkers.
         let reason = match error.get(":cause") {
-            // The failed expression is on the next line.
+            // Keep the message only; the second line is the failed Clojure expression.
             Some(Value::Str(cause)) => shortened(cause.lines().next().unwrap_or_default()),
             _ => first_message(error).unwrap_or_else(|| shortened(&error.to_string())),
         };
@@ -111,10 +111,10 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
         let complaints = vec![format!("Maelstrom cannot check this run: {reason}")];
         return Ok(Figures { validity, complaints, ..Figures::default() });
     }
-    let count = |path: &[&str]| ResultField::of(results, path).count();
-    let ratio = |path: &[&str]| ResultField::of(results, path).optional(ResultField::ratio);
-    // Without its verdict the workload's other figures would be those of something else.
-    ResultField::of(results, &[":workload", ":valid?"]).validity()?;
+    let count = |path: &[&str]| ResultField::new(results, path).count();
+    let ratio = |path: &[&str]| ResultField::new(results, path).optional(ResultField::ratio);
+    // Require the workload checker's verdict, to reject files that are not a run's results.
+    ResultField::new(results, &[":workload", ":valid?"]).validity()?;
     let mut figures = Figures {
         validity,
         operations: count(&[":stats", ":count"])?,
@@ -130,9 +130,8 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
         figures.stable_count = count(&[":workload", ":stable-count"])?;
         figures.lost_count = count(&[":workload", ":lost-count"])?;
         figures.never_read_count = count(&[":workload", ":never-read-count"])?;
-        figures.stable =
-            ResultField::of(results, &[":workload", ":stable-latencies"]).optional(ResultField::latencies)?;
-        // The figures that everything else rests on must agree with each other.
+        figures.stable = ResultField::new(results, &[":workload", ":stable-latencies"])
+            .optional(ResultField::latencies)?;
         if figures.stable.is_some() != (figures.stable_count > 0) {
             return Err(":stable-latencies and :stable-count in :workload contradict each other".to_owned());
         }
@@ -144,18 +143,18 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
     Ok(figures)
 }
 
-/// A value and the path of keys that led to it, for messages.
+/// A possibly missing value, with its key path for error messages.
 struct ResultField<'a> {
     path: String,
     value: Option<&'a Value>,
 }
 
 impl<'a> ResultField<'a> {
-    fn of(root: &'a Value, path: &[&str]) -> ResultField<'a> {
+    fn new(root: &'a Value, path: &[&str]) -> ResultField<'a> {
         ResultField { path: path.join(" "), value: root.at(path) }
     }
 
-    fn wrong(&self, expected: &str) -> String {
+    fn mismatch(&self, expected: &str) -> String {
         match self.value {
             None => format!("{} is missing", self.path),
             Some(value) => {
@@ -165,7 +164,7 @@ impl<'a> ResultField<'a> {
         }
     }
 
-    /// `read` if the field is there and not nil.
+    /// Applies `read` unless the field is missing or nil.
     fn optional<T>(self, read: impl FnOnce(Self) -> Result<T, String>) -> Result<Option<T>, String> {
         match self.value {
             None | Some(Value::Nil) => Ok(None),
@@ -178,20 +177,20 @@ impl<'a> ResultField<'a> {
             Some(Value::Bool(true)) => Ok(Validity::Valid),
             Some(Value::Bool(false)) => Ok(Validity::Invalid),
             Some(Value::Keyword(key)) if key == "unknown" => Ok(Validity::Unknown),
-            _ => Err(self.wrong("true, false or :unknown")),
+            _ => Err(self.mismatch("true, false or :unknown")),
         }
     }
 
     fn count(self) -> Result<u64, String> {
-        self.value.and_then(whole).ok_or_else(|| self.wrong("a count"))
+        self.value.and_then(as_count).ok_or_else(|| self.mismatch("a count"))
     }
 
     fn ratio(self) -> Result<f64, String> {
-        // A 32-bit float in the file: reading its digits as a 64-bit one keeps what the user sees there.
+        // Maelstrom prints an `f32`. Parsing its digits as an `f64` keeps the number as the file shows it.
         self.value
             .and_then(Value::as_float)
             .filter(|r| r.is_finite() && *r >= 0.0)
-            .ok_or_else(|| self.wrong("a number of at least 0"))
+            .ok_or_else(|| self.mismatch("a number of at least 0"))
     }
 
     fn latencies(self) -> Result<StableLatencies, String> {
@@ -208,21 +207,24 @@ impl<'a> ResultField<'a> {
             max: quantile(["1", "1.0"])?,
         };
         let StableLatencies { p0, p50, p95, p99, max } = latencies;
-        if [p0, p50, p95, p99, max].is_sorted() { Ok(latencies) } else { Err(self.wrong("in rising order")) }
+        if [p0, p50, p95, p99, max].is_sorted() {
+            Ok(latencies)
+        } else {
+            Err(self.mismatch("in rising order"))
+        }
     }
 }
 
-/// The number, if it is a whole one of at least 0.
-fn whole(value: &Value) -> Option<u64> {
+fn as_count(value: &Value) -> Option<u64> {
     value.as_int().and_then(|number| u64::try_from(number).ok())
 }
 
-/// The checkers at the top level that did not say `true`, for another reason than lost values.
+/// Describes each top-level checker whose `:valid?` is not `true`.
 fn complaints(results: &Value, has_lost_values: bool) -> Vec<String> {
     let checkers = results.entries().unwrap_or_default().iter();
     let mut complaints: Vec<String> = checkers
         .filter_map(|(name, result)| {
-            // Lost values are why the workload is invalid: one reason is enough.
+            // `Figures::complaint` already reports lost values, which make the workload invalid.
             let is_explained = has_lost_values && *name == Value::Keyword("workload".into());
             let verdict = match result.get(":valid?")? {
                 Value::Bool(true) => return None,
@@ -234,12 +236,12 @@ fn complaints(results: &Value, has_lost_values: bool) -> Vec<String> {
             Some(format!("{name} is {verdict}{detail}"))
         })
         .collect();
-    // Independent of the order in the file.
+    // Do not depend on the order of the checkers in the file.
     complaints.sort_unstable();
     complaints
 }
 
-/// The first error message inside a checker's result, on one line and shortened.
+/// Finds the first error message inside a checker's result, on one line and shortened.
 fn first_message(value: &Value) -> Option<String> {
     if let Some(Value::Str(text)) = value.get(":message").or_else(|| value.get(":error")) {
         return Some(shortened(text));
@@ -252,8 +254,8 @@ fn first_message(value: &Value) -> Option<String> {
 }
 
 fn shortened(text: &str) -> String {
-    const LONGEST: usize = 160;
-    text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(LONGEST).collect()
+    const MAX_CHARS: usize = 160;
+    text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MAX_CHARS).collect()
 }
 
 #[cfg(test)]
@@ -261,7 +263,7 @@ mod tests {
     use super::*;
 
     fn parse(text: &str) -> Result<Figures, String> {
-        figures(&edn::parse(text).unwrap(), WorkloadKind::Broadcast)
+        figures(&results_edn::parse(text).unwrap(), WorkloadKind::Broadcast)
     }
 
     const COMPLETE: &str = "{:stats {:count 10 :fail-count 1 :info-count 0} :availability {:ok-fraction 0.9}
@@ -308,7 +310,7 @@ mod tests {
         assert_eq!(parse("[1 2]").unwrap_err(), "it is not a map");
     }
 
-    /// What Maelstrom writes if its checker of transactions meets keys of several types.
+    /// Maelstrom writes these results if transaction keys have mixed types.
     #[test]
     fn results_of_a_checker_that_stopped_are_unknown_with_its_reason() {
         let figures = parse(

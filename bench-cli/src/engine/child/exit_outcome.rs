@@ -13,7 +13,7 @@ use crate::engine::locate::java_complaint;
 use crate::harness::checker::{self, Outcomes, Stats, set_full};
 use crate::harness::history::History;
 use crate::harness::history_file;
-use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results};
+use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
 use crate::runner::{Broken, FAILED_STATUS, FALLBACK_FILE, METRICS_FILE, on_one_line, unanswered};
 use crate::spec::settings::Settings;
 
@@ -47,7 +47,7 @@ impl RunFiles {
     }
 
     pub(super) fn results(&self) -> Option<edn::Value> {
-        edn::parse(&self.text("results.edn")?).ok()
+        results_edn::parse(&self.text("results.edn")?).ok()
     }
 
     /// What our runner wrote of itself; `None` for Maelstrom.
