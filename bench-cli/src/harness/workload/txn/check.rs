@@ -1,11 +1,11 @@
-//! The check of transactions.
+//! Checks transaction histories for isolation anomalies.
 //!
-//! The crate `adya` infers which transaction depends on which and looks for the anomalies that Maelstrom's
-//! checker Elle reports. It was taken because it gives Elle's verdicts on recorded runs, and names the
-//! operations that prove them. Its search is thorough where Elle's is a heuristic, so it finds the strongest
-//! type of cycle and leaves out those that this one implies. Two things are added here. A history that Elle
-//! does not check is unknown, not valid ([`refused`]). What `adya` does not know of registers is in
-//! [`registers`].
+//! The crate `adya` infers the dependencies between transactions and looks for the anomalies that Elle,
+//! Maelstrom's checker, reports. Unlike Elle, `adya` omits cycle types that a stronger reported type implies.
+//!
+//! - [`refused`] makes a history that Elle cannot check unknown instead of valid.
+//! - [`registers`] adds the rules for read-write registers that `adya` lacks.
+//! - [`cycle_search`] makes the result independent of the machine's speed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,13 +13,13 @@ use adya::history::{Interner, Mop, Op as Transaction, OpType, ReadValue, Scalar}
 use adya::{Opts, Workload, model};
 use serde_json::Value as Json;
 
-use super::{ConsistencyModels, KeyType, refused, registers, stories};
+use super::{ConsistencyModels, KeyType, cycle_search, refused, registers, stories};
 use crate::harness::workload::prelude::*;
 
-/// Why a history cannot be analysed. `adya` reports these only if it is asked for them.
+/// Anomaly types that mean `adya` cannot analyse the history. It reports them only on request.
 const NOT_ANALYSED: [&str; 3] = ["duplicate-appends", "duplicate-writes", "unexpected-txn-micro-op-types"];
 
-/// Checks that transactions are what these models promise.
+/// Checks that the history satisfies all of the consistency `models`.
 pub(in super::super) fn check(
     store: KeyType,
     history: &History,
@@ -30,7 +30,7 @@ pub(in super::super) fn check(
         Err(index) => return WorkloadResult::unknown(&format!("operation {index} is not a transaction")),
     };
     if let Some(mut verdict) = refused::verdict(store, &transactions, history) {
-        verdict.notes.extend(changed(history));
+        verdict.notes.extend(mismatched_reply(history));
         return verdict;
     }
     registers::tell_writes_apart(&mut transactions);
@@ -41,7 +41,7 @@ pub(in super::super) fn check(
         ..Opts::default()
     };
     let workload = if store == KeyType::Lists { Workload::ListAppend } else { Workload::RwRegister };
-    let report = adya::check(&transactions, workload, &options);
+    let report = cycle_search::check(&transactions, workload, &options);
     if let Some(reasons) = NOT_ANALYSED.iter().find_map(|kind| report.anomalies.get(*kind)) {
         return WorkloadResult::unknown(&reasons[0].explanation);
     }
@@ -49,8 +49,8 @@ pub(in super::super) fn check(
     let mut ruled_out = (BTreeSet::from_iter(not), BTreeSet::from_iter(also_not));
     let mut is_valid = report.valid != adya::Valid::False;
     if store == KeyType::Registers {
-        // Maelstrom's checker ignores this one, and takes all others for proof.
-        anomalies.remove("cycle-search-timeout");
+        // Maelstrom's register checker ignores an abandoned search; any other anomaly makes the run invalid.
+        anomalies.remove(cycle_search::TIMEOUT);
         let own = registers::reads_of_later_writes(&transactions);
         if !own.is_empty() && model::prohibited_by(models.names()).contains("G1c") {
             anomalies.entry("G1c".to_owned()).or_default().extend(own);
@@ -73,7 +73,7 @@ pub(in super::super) fn check(
     });
     let count = |kind| transactions.ops.iter().filter(|op| op.kind == kind).count();
     let is_refused = 2 * count(OpType::Ok) < count(OpType::Invoke);
-    let changed = changed(history);
+    let mismatch = mismatched_reply(history);
     WorkloadResult {
         overlooked: None,
         validity,
@@ -83,22 +83,22 @@ pub(in super::super) fn check(
             true if store == KeyType::Lists => Vec::new(),
             true => vec![("anomaly-types", Value::List(Vec::new())), ("anomalies", Value::Nil)],
         },
-        // What the nodes did instead says more.
-        stories: if is_empty && (is_refused || changed.is_some()) {
+        // Failed transactions or mismatched replies explain an empty dependency graph better than a story does.
+        stories: if is_empty && (is_refused || mismatch.is_some()) {
             Vec::new()
         } else {
             stories::of(history, &anomalies)
         },
-        notes: weaker.into_iter().chain(empty_reads(&transactions)).chain(changed).collect(),
+        notes: weaker.into_iter().chain(empty_reads(&transactions)).chain(mismatch).collect(),
     }
 }
 
-/// The models that databases name, from strong to weak.
+/// The isolation levels that databases commonly offer, strongest first.
 const COMMON_MODELS: [&str; 5] =
     ["serializable", "snapshot-isolation", "repeatable-read", "read-committed", "read-uncommitted"];
 
-/// What Maelstrom's results say about anomalies, and about the models that they rule out: the weakest of
-/// these, and all stronger ones.
+/// Builds Elle's entries of `results.edn`: the anomalies, the weakest models that they rule out (`:not`), and
+/// the stronger models that are ruled out with those (`:also-not`).
 fn details(
     history: &History,
     anomalies: &BTreeMap<String, Vec<adya::Anomaly>>,
@@ -117,10 +117,10 @@ fn details(
     ]
 }
 
-/// Says so if no read has found anything, which weak models allow.
+/// Returns a note if every read was empty despite writes. Weak models allow that, but it suggests a bug.
 fn empty_reads(history: &adya::History) -> Option<String> {
-    /// A run may be too short to read a key that was written.
-    const FEW: usize = 20;
+    /// With fewer reads or writes, a correct node may never be asked for a key that was written.
+    const MIN_OPERATIONS: usize = 20;
     let done = history.ops.iter().filter(|op| op.kind == OpType::Ok).flat_map(|op| &op.value);
     let (reads, writes): (Vec<&Mop>, Vec<&Mop>) = done.partition(|mop| matches!(mop, Mop::Read { .. }));
     let is_empty = |mop: &&Mop| match mop {
@@ -128,15 +128,17 @@ fn empty_reads(history: &adya::History) -> Option<String> {
         Mop::Read { value, .. } => *value == ReadValue::Nil,
         _ => true,
     };
-    let is_strange = reads.len() >= FEW && writes.len() >= FEW && reads.iter().all(is_empty);
-    is_strange.then(|| format!("all {} reads found nothing, although keys had been written", reads.len()))
+    let is_suspicious =
+        reads.len() >= MIN_OPERATIONS && writes.len() >= MIN_OPERATIONS && reads.iter().all(is_empty);
+    is_suspicious.then(|| format!("all {} reads found nothing, although keys had been written", reads.len()))
 }
 
-/// Says so if a reply has other operations than its request, which the checker takes as they are.
-fn changed(history: &History) -> Option<String> {
+/// Returns a note on the first reply whose micro-operations differ from its request's. `adya` does not compare
+/// them.
+fn mismatched_reply(history: &History) -> Option<String> {
     let is_read =
         |item: &Value| item.items().is_some_and(|parts| parts.first() == Some(&Value::keyword("r")));
-    // A read in a reply has a value.
+    // Compare reads by key only, because the reply fills in the value.
     let same = |asked: &Value, answered: &Value| {
         asked == answered || is_read(asked) && is_read(answered) && key(asked) == key(answered)
     };
@@ -161,10 +163,10 @@ fn key(item: &Value) -> Option<&Value> {
     item.items()?.get(1)
 }
 
-/// The transactions in the form that `adya` reads, or the index of an event that is not a transaction.
+/// Converts the history for `adya`. The error is the index of an event that is not a well-formed transaction.
 fn transactions(store: KeyType, history: &History) -> Result<adya::History, usize> {
     let mut interner = Interner::default();
-    // It gets the number `registers::NIL`.
+    // Intern nil first, so that its ID is `registers::NIL`.
     interner.intern(Scalar::Str("nil".to_owned()));
     let events = history.events().iter().enumerate().filter(|(_, event)| event.function == Function::Txn);
     let operation = |(index, event): (usize, &Op)| {
@@ -216,7 +218,7 @@ fn mop(store: KeyType, item: &Value, interner: &mut Interner) -> Option<Mop> {
     })
 }
 
-/// An anomaly as Maelstrom's results show it.
+/// Converts an anomaly to the form that Elle writes in `results.edn`.
 fn example(history: &History, anomaly: &adya::Anomaly) -> Value {
     let Some(steps) = anomaly.detail["steps"].as_array() else { return edn(history, &anomaly.detail) };
     let cycle = anomaly.ops.iter().chain(anomaly.ops.first());
@@ -234,7 +236,7 @@ fn example(history: &History, anomaly: &adya::Anomaly) -> Value {
     ])
 }
 
-/// A detail of an anomaly, with operations as the history has them.
+/// Converts an anomaly's JSON detail to EDN, replacing `adya`'s operations by the history's own.
 fn edn(history: &History, detail: &Json) -> Value {
     match detail {
         Json::Object(fields) => match fields.get("index").and_then(Json::as_u64) {
@@ -259,7 +261,7 @@ fn edn(history: &History, detail: &Json) -> Value {
     }
 }
 
-/// A name as a keyword. Elle has another word for strict serializability.
+/// Converts a name to a keyword. Elle calls strict serializability `strong-serializable`.
 fn keyword(name: &str) -> Value {
     let name = if name == "strict-serializable" { "strong-serializable" } else { name };
     Value::Keyword(name.to_owned().into())

@@ -1,6 +1,7 @@
 //! `txn-list-append` and `txn-rw-register`: transactions on a key-value store.
 
 mod check;
+mod cycle_search;
 mod generator;
 mod models;
 mod refused;
