@@ -2,6 +2,7 @@
 
 mod explain;
 mod check;
+mod cycle_search;
 mod generator;
 mod refused;
 mod registers;

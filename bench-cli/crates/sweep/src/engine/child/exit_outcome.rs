@@ -18,7 +18,7 @@ use bench_test::explain::failures::unanswered;
 use bench_harness::settings::Settings;
 
 use crate::engine::locate::java_complaint;
-use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results};
+use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
 
 /// How many bytes at the end of a log are searched for the reason of a failure.
 const TAIL_BYTES: u64 = 256 << 10;
@@ -50,7 +50,7 @@ impl RunFiles {
     }
 
     pub(super) fn results(&self) -> Option<edn::Value> {
-        edn::parse(&self.text("results.edn")?).ok()
+        results_edn::parse(&self.text("results.edn")?).ok()
     }
 
     /// What our runner wrote of itself; `None` for Maelstrom.
