@@ -1,13 +1,19 @@
-//! The axes of every plot: linear or logarithmic, with grid, labels and titles.
-//!
-//! plotters chooses even ticks. Its own charts draw on whole pixels only, which makes lines crooked, so the
-//! drawing is done in [`super::canvas`].
+//! Linear, logarithmic and categorical axes, as plotters coordinates and as a mesh with labels and titles.
 
-use plotters::coord::ranged1d::Ranged as _;
+use std::ops::Range;
+
+use plotters::chart::{ChartBuilder, ChartContext};
+use plotters::coord::cartesian::Cartesian2d;
+use plotters::coord::combinators::{IntoLogRange as _, LogCoord};
+use plotters::coord::ranged1d::{DefaultFormatting, KeyPointHint, Ranged};
 use plotters::coord::types::RangedCoordf64;
+use plotters::style::TRANSPARENT;
+use plotters::style::text_anchor::{HPos, Pos, VPos};
 
-use super::canvas::{Canvas, Position, regular, text_width};
-use super::style::{GRID, INK, MUTED};
+use super::backend::{SvgBackend, to_pixels, to_units};
+use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, text_width};
+use super::shapes;
+use super::style::{GRID, INK, Look, MUTED};
 use crate::stats::median::Spread;
 
 /// The title of an axis of stable latencies.
@@ -24,6 +30,13 @@ pub const BELOW: i32 = 60;
 const PROTRUSION: i32 = 4;
 /// Pixels between two labels of the horizontal axis. A label that has less room is left out.
 const LABEL_GAP: f64 = 6.0;
+/// Pixels between an axis and its tick labels.
+const LABEL_DISTANCE: f64 = 8.0;
+const LABEL_FONT: Font = regular(14);
+/// Pixels from the horizontal axis to the bottom of its title.
+const X_LABEL_AREA: f64 = 44.4;
+/// Pixels from the vertical axis to the left edge of its title.
+const Y_LABEL_AREA: f64 = 58.4;
 
 /// How values map to distances on paper.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,13 +132,35 @@ impl Axis {
             Scale::Logarithmic => value.log10(),
         }
     }
+}
 
-    /// Where a value is between the start (0) and the end (1).
-    fn share(&self, value: f64) -> f64 {
-        let [start, at, end] = [self.start, value, self.end].map(|value| self.position(value));
-        (at - start) / (end - start)
+/// An [`Axis`] as a plotters coordinate. One type for all scales lets a chart choose them at run time.
+pub(super) struct AxisCoord<'a>(&'a Axis);
+
+impl Ranged for AxisCoord<'_> {
+    type FormatOption = DefaultFormatting;
+    type ValueType = f64;
+
+    fn map(&self, value: &f64, limit: (i32, i32)) -> i32 {
+        let Axis { scale, start, end, .. } = *self.0;
+        // Clamp first: far outside the range, plotters overflows, and 0 has no logarithm.
+        let value = value.max(start.min(end)).min(start.max(end));
+        match scale {
+            Scale::Linear | Scale::Words => RangedCoordf64::from(start..end).map(&value, limit),
+            Scale::Logarithmic => LogCoord::from((start..end).log_scale()).map(&value, limit),
+        }
+    }
+
+    fn key_points<Hint: KeyPointHint>(&self, hint: Hint) -> Vec<f64> {
+        self.0.ticks.iter().map(|tick| tick.value).take(hint.max_num_points()).collect()
+    }
+
+    fn range(&self) -> Range<f64> {
+        self.0.start..self.0.end
     }
 }
+
+type Context<'a> = ChartContext<'a, SvgBackend, Cartesian2d<AxisCoord<'a>, AxisCoord<'a>>>;
 
 /// Up to eight multiples of a round step.
 fn even_ticks(start: f64, end: f64) -> Vec<f64> {
@@ -172,10 +207,9 @@ pub struct Axes {
 impl Axes {
     /// Where a point is; one beyond the axes is moved to the chart's edge.
     pub fn at(&self, x: f64, y: f64) -> Position {
-        let place = |start: i32, length: i32, share: f64| {
-            f64::from(start) + f64::from(length) * share.clamp(0.0, 1.0)
-        };
-        (place(self.left, self.width, self.x.share(x)), place(self.top, self.height, 1.0 - self.y.share(y)))
+        let x = AxisCoord(&self.x).map(&x, (to_units(self.left), to_units(self.left + self.width)));
+        let y = AxisCoord(&self.y).map(&y, (to_units(self.top + self.height), to_units(self.top)));
+        (to_pixels(x), to_pixels(y))
     }
 
     /// Whether a point is on the chart.
@@ -186,44 +220,74 @@ impl Axes {
     /// Draws the grid, the axes, their labels and their titles.
     pub fn draw(&self, canvas: &mut Canvas) {
         let (x, y) = (&self.x, &self.y);
+        let (x_labels, shifted) = self.x_labels();
+        let label = |ticks: &[Tick], value: f64| {
+            ticks.iter().find(|tick| tick.value == value).map(|tick| tick.label.clone()).unwrap_or_default()
+        };
+        canvas.with_root(|root| {
+            let mut context = self.context(root)?;
+            context
+                .configure_mesh()
+                .x_labels(x.ticks.len())
+                .y_labels(y.ticks.len())
+                .max_light_lines(0)
+                .bold_line_style(shapes::stroke(GRID, 1.0))
+                // plotters puts labels two tick lengths from the axis. The grid makes tick marks redundant,
+                // and they share their style with the axis lines, so both are hidden here.
+                .set_all_tick_mark_size(to_units(LABEL_DISTANCE / 2.0))
+                .axis_style(TRANSPARENT)
+                .label_style(LABEL_FONT.style(INK))
+                .x_label_formatter(&|&value| label(&x_labels, value))
+                .y_label_formatter(&|&value| label(&y.ticks, value))
+                .axis_desc_style(regular(15).style(INK))
+                .x_desc(&x.title)
+                .y_desc(&y.title)
+                .draw()?;
+            let axis_lines = [(x.start, y.end), (x.start, y.start), (x.end, y.start)];
+            context.draw_series(shapes::line(&axis_lines, Look::solid(MUTED), 1.0)).map(|_| ())
+        });
+        if let Some((centre, label)) = shifted {
+            let at = (centre, f64::from(self.top + self.height) + LABEL_DISTANCE);
+            canvas.text(at, Pos::new(HPos::Center, VPos::Top), &label, LABEL_FONT, INK);
+        }
+    }
+
+    /// Builds the plotters chart whose plotting area is this rectangle.
+    pub(super) fn context(&self, root: Root) -> Result<Context<'_>, DrawError> {
+        let (left, below) = (to_units(Y_LABEL_AREA), to_units(X_LABEL_AREA));
+        // plotters maps the end of an axis to the last unit inside the area, hence the extra unit.
+        let size = (left + to_units(self.width) + 1, to_units(self.height) + 1 + below);
+        ChartBuilder::on(&root.shrink((to_units(self.left) - left, to_units(self.top)), size))
+            .y_label_area_size(left)
+            .x_label_area_size(below)
+            .build_cartesian_2d(AxisCoord(&self.x), AxisCoord(&self.y))
+    }
+
+    /// Chooses the labels of the horizontal axis that do not overlap. Returns those centred on their ticks,
+    /// and the last label with its centre in pixels if it must shift left to stay on the page.
+    fn x_labels(&self) -> (Vec<Tick>, Option<(f64, String)>) {
+        let mut centred = Vec::new();
         let mut occupied = f64::MIN;
-        for Tick { value, label } in &x.ticks {
-            let (at, bottom) = self.at(*value, y.start);
-            canvas.line(&[(at, bottom), self.at(*value, y.end)], GRID, 1.0);
-            let label = match x.scale {
-                Scale::Words => &shortened(label, f64::from(self.width / x.ticks.len() as i32) - LABEL_GAP),
-                Scale::Linear | Scale::Logarithmic => label,
+        for Tick { value, label } in &self.x.ticks {
+            let label = match self.x.scale {
+                Scale::Words => {
+                    shortened(label, f64::from(self.width / self.x.ticks.len() as i32) - LABEL_GAP)
+                }
+                Scale::Linear | Scale::Logarithmic => label.clone(),
             };
-            let half = text_width(label, regular(14)) / 2.0;
-            let middle = at.min(f64::from(self.left + self.width + PROTRUSION) - half);
-            if middle - half > occupied {
-                let place = format_args!(
-                    "x=\"{middle:.1}\" y=\"{}\" dy=\"0.76em\" text-anchor=\"middle\"",
-                    bottom + 8.0
-                );
-                canvas.text(label, regular(14), INK, place);
-                occupied = middle + half + LABEL_GAP;
+            let half = text_width(&label, LABEL_FONT) / 2.0;
+            let (tick, _) = self.at(*value, self.y.start);
+            let centre = tick.min(f64::from(self.left + self.width + PROTRUSION) - half);
+            if centre - half <= occupied {
+                continue;
             }
+            if centre < tick {
+                return (centred, Some((centre, label)));
+            }
+            centred.push(Tick { value: *value, label });
+            occupied = centre + half + LABEL_GAP;
         }
-        for Tick { value, label } in &y.ticks {
-            let (left, at) = self.at(x.start, *value);
-            canvas.line(&[(left, at), self.at(x.end, *value)], GRID, 1.0);
-            let place = format_args!("x=\"{}\" y=\"{at:.1}\" dy=\"0.5ex\" text-anchor=\"end\"", left - 8.0);
-            canvas.text(label, regular(14), INK, place);
-        }
-        canvas.line(
-            &[self.at(x.start, y.end), self.at(x.start, y.start), self.at(x.end, y.start)],
-            MUTED,
-            1.0,
-        );
-        let (middle, below) = (self.left + self.width / 2, self.top + self.height + 32);
-        let place = format_args!("x=\"{middle}\" y=\"{below}\" dy=\"0.76em\" text-anchor=\"middle\"");
-        canvas.text(&x.title, regular(15), INK, place);
-        let (left, middle) = (self.left - 46, self.top + self.height / 2);
-        let place = format_args!(
-            "transform=\"translate({left} {middle}) rotate(270)\" dy=\"-0.5ex\" text-anchor=\"middle\""
-        );
-        canvas.text(&y.title, regular(15), INK, place);
+        (centred, None)
     }
 }
 
@@ -232,7 +296,7 @@ impl Axes {
 fn shortened(label: &str, width: f64) -> String {
     let mut shown = label.to_owned();
     let mut kept: Vec<char> = label.chars().collect();
-    while text_width(&shown, regular(14)) > width && kept.len() > 1 {
+    while text_width(&shown, LABEL_FONT) > width && kept.len() > 1 {
         kept.pop();
         shown = kept.iter().collect::<String>() + "…";
     }

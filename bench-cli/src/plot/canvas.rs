@@ -1,14 +1,23 @@
-//! The SVG that plots are drawn on. Places and sizes are in pixels.
+//! The SVG document of a plot. Positions and sizes are in pixels.
 
 use std::borrow::Cow;
-use std::f64::consts::PI;
-use std::fmt::{Display, Write as _};
+use std::cell::RefCell;
+use std::convert::Infallible;
+use std::fmt::Write as _;
+use std::rc::Rc;
 use std::sync::LazyLock;
 
 use ab_glyph::{Font as _, FontRef};
+use plotters::coord::{CoordTranslate, Shift};
+use plotters::drawing::{DrawingArea, DrawingAreaErrorKind};
+use plotters::element::{IntoDynElement as _, Text};
+use plotters::style::text_anchor::{HPos, Pos, VPos};
+use plotters::style::{FontDesc, FontFamily, FontStyle, TextStyle};
 
+use super::backend::{MAX_COORDINATE, SvgBackend, to_units};
 use super::page::Page;
-use super::style::{BOLD, Colour, FAMILIES, INK, LINE, Look, Marker, REGULAR, WHITE};
+use super::shapes::{self, Element};
+use super::style::{BOLD, Colour, FAMILIES, FAMILY, LINE, Look, REGULAR};
 use crate::markup::escape;
 
 /// A place, from the upper left corner.
@@ -30,6 +39,21 @@ pub struct Note {
 
 /// How every note in an SVG begins.
 const NOTE: &str = "<circle class=\"note\"";
+
+/// The whole canvas as a plotters drawing area, in backend units.
+pub(super) type Root = DrawingArea<SvgBackend, Shift>;
+pub(super) type DrawError = DrawingAreaErrorKind<Infallible>;
+
+/// The plotters coordinate system of a [`Position`].
+struct PixelCoord;
+
+impl CoordTranslate for PixelCoord {
+    type From = Position;
+
+    fn translate(&self, &(x, y): &Position) -> (i32, i32) {
+        (to_units(x), to_units(y))
+    }
+}
 
 /// A drawing.
 #[derive(Debug, Default)]
@@ -58,19 +82,26 @@ impl Canvas {
         svg.replace(|c: char| c.is_control() && c != '\n' && c != '\t', "\u{fffd}")
     }
 
-    /// Adds an element, such as `rect width="2"`.
-    pub(super) fn element(&mut self, element: impl Display) {
-        let _ = writeln!(self.elements, "<{element}/>");
+    /// Lets plotters draw on top of the existing elements.
+    pub(super) fn with_root(&mut self, draw: impl FnOnce(Root) -> Result<(), DrawError>) {
+        let backend = Rc::new(RefCell::new(SvgBackend::default()));
+        draw(Root::from(&backend)).expect("the SVG backend cannot fail");
+        self.elements += &backend.take().finish();
     }
 
-    /// Writes text with these attributes.
-    pub(super) fn text(&mut self, text: &str, font: Font, colour: Colour, attributes: impl Display) {
-        let weight = if font.is_bold { " font-weight=\"bold\"" } else { "" };
-        let (size, text) = (font.em(), escape(text));
-        let _ = writeln!(
-            self.elements,
-            "<text {attributes} font-size=\"{size:.2}\"{weight} fill=\"{colour}\">{text}</text>"
-        );
+    /// Draws elements whose points are in pixels.
+    fn add(&mut self, elements: impl IntoIterator<Item = Element>) {
+        self.with_root(|root| {
+            // plotters clamps points to the area, which would bend a line that starts at a negative position.
+            let (corner, size) = (-MAX_COORDINATE, 2 * MAX_COORDINATE);
+            let area = root.shrink((corner, corner), (size, size)).apply_coord_spec(PixelCoord);
+            elements.into_iter().try_for_each(|element| area.draw(&element))
+        });
+    }
+
+    /// Writes text so that its `anchor` is at the position.
+    pub(super) fn text(&mut self, at: Position, anchor: Pos, text: &str, font: Font, colour: Colour) {
+        self.add([Text::new(text.to_owned(), at, font.style(colour).pos(anchor)).into_dyn()]);
     }
 
     /// Adds a note for a point. Only viewers of the SVG see it.
@@ -85,93 +116,48 @@ impl Canvas {
 
     /// Writes text with its left end and its middle height at `(x, y)`.
     pub fn write(&mut self, (x, y): (i32, i32), text: &str, font: Font, colour: Colour) {
-        self.text(text, font, colour, format_args!("x=\"{x}\" y=\"{y}\" dy=\"0.5ex\""));
+        self.text((f64::from(x), f64::from(y)), Pos::new(HPos::Left, VPos::Center), text, font, colour);
     }
 
     /// Draws a marker with a white rim, which keeps overlapping points apart.
-    pub fn marker(&mut self, (x, y): Position, look: Look, radius: f64) {
-        // All markers cover about the same area.
-        let corners: &[Position] = match look.marker {
-            Marker::Circle => {
-                return self.element(format_args!(
-                    "circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"{:.2}\" fill=\"{}\" stroke=\"white\" stroke-width=\"1.1\"",
-                    radius + 0.55,
-                    look.colour
-                ));
-            }
-            Marker::Square => &[(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)],
-            Marker::Diamond => &[(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)],
-            Marker::Triangle => &[(0.0, -1.3), (1.2, 0.85), (-1.2, 0.85)],
-        };
-        for (colour, radius) in [(WHITE, radius + 1.1), (look.colour, radius)] {
-            let moved: Vec<Position> =
-                corners.iter().map(|(dx, dy)| (x + dx * radius, y + dy * radius)).collect();
-            self.fill(&moved, colour, 1.0);
-        }
+    pub fn marker(&mut self, at: Position, look: Look, radius: f64) {
+        self.add([shapes::marker(at, look, radius)]);
     }
 
-    /// Draws a ring that a marker fits into: a configuration on the Pareto front.
-    pub fn ring(&mut self, (x, y): Position) {
-        let radius = RADIUS + 2.8;
-        self.element(format_args!(
-            "circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"{radius}\" fill=\"none\" stroke=\"{INK}\" stroke-width=\"1.2\""
-        ));
+    /// Draws the ring around a marker on the Pareto front.
+    pub fn ring(&mut self, at: Position) {
+        self.add([shapes::ring(at)]);
     }
 
-    /// Draws a star with a white rim: a recommended configuration.
-    pub fn star(&mut self, (x, y): Position) {
-        const RADIUS: f64 = 9.0;
-        for (colour, radius) in [(WHITE, RADIUS + 3.0), (INK, RADIUS)] {
-            let corner = |place: i32| {
-                let radius = if place % 2 == 0 { radius } else { 0.45 * radius };
-                let (sine, cosine) = (f64::from(place) * PI / 5.0).sin_cos();
-                (x + radius * sine, y - radius * cosine)
-            };
-            self.fill(&(0..10).map(corner).collect::<Vec<_>>(), colour, 1.0);
-        }
+    /// Draws the star of a recommended configuration.
+    pub fn star(&mut self, at: Position) {
+        self.add([shapes::star(at)]);
     }
 
-    /// Draws a line of corners, dashed if the look is.
+    /// Draws a polyline in the colour and dash pattern of `look`.
     pub fn path(&mut self, corners: &[Position], look: Look, width: f64) {
-        let dash =
-            look.dash.map(|(dash, gap)| format!(" stroke-dasharray=\"{dash} {gap}\"")).unwrap_or_default();
-        self.element(format_args!(
-            "polyline points=\"{}\" fill=\"none\" stroke=\"{}\" stroke-width=\"{width}\"{dash}",
-            list(corners),
-            look.colour
-        ));
+        self.add(shapes::line(corners, look, width));
     }
 
-    /// Draws a solid line of corners.
+    /// Draws a solid polyline.
     pub fn line(&mut self, corners: &[Position], colour: Colour, width: f64) {
-        self.path(corners, Look { colour, marker: Marker::Circle, dash: None }, width);
+        self.path(corners, Look::solid(colour), width);
     }
 
-    /// Fills the area between two corners.
-    pub fn shade(&mut self, [(x, y), (right, bottom)]: [Position; 2], colour: Colour, opacity: f64) {
-        self.fill(&[(x, y), (right, y), (right, bottom), (x, bottom)], colour, opacity);
+    /// Fills the rectangle between two opposite corners.
+    pub fn shade(&mut self, corners: [Position; 2], colour: Colour, opacity: f64) {
+        self.add([shapes::rectangle(corners, colour, opacity)]);
     }
 
-    /// Fills a polygon with these corners.
+    /// Fills a polygon.
     pub fn fill(&mut self, corners: &[Position], colour: Colour, opacity: f64) {
-        let opacity = if opacity < 1.0 { format!(" fill-opacity=\"{opacity}\"") } else { String::new() };
-        self.element(format_args!("polygon points=\"{}\" fill=\"{colour}\"{opacity}", list(corners)));
+        self.add([shapes::polygon(corners.to_vec(), colour, opacity)]);
     }
 
-    /// Draws a cross with a white rim: a result of others.
-    pub fn cross(&mut self, (x, y): Position) {
-        const ARM: f64 = 4.0;
-        for (colour, width) in [(WHITE, 3.4), (INK, 1.6)] {
-            for arm in [ARM, -ARM] {
-                self.line(&[(x - ARM, y - arm), (x + ARM, y + arm)], colour, width);
-            }
-        }
+    /// Draws the cross of a published result.
+    pub fn cross(&mut self, at: Position) {
+        self.add([shapes::cross(at)]);
     }
-}
-
-/// Corners as SVG lists them.
-fn list(corners: &[Position]) -> String {
-    corners.iter().map(|(x, y)| format!("{x:.1},{y:.1}")).collect::<Vec<_>>().join(" ")
 }
 
 /// A plot without its notes, for formats that cannot show them: a plot may have thousands.
@@ -203,6 +189,12 @@ pub const fn bold(size: i32) -> Font {
 impl Font {
     fn em(self) -> f64 {
         f64::from(self.size) / LINE
+    }
+
+    pub(super) fn style(self, colour: Colour) -> TextStyle<'static> {
+        let weight = if self.is_bold { FontStyle::Bold } else { FontStyle::Normal };
+        FontDesc::new(FontFamily::Name(FAMILY), f64::from(to_units(self.em())), weight)
+            .color(&shapes::rgb(colour))
     }
 }
 

@@ -7,12 +7,11 @@ use anyhow::ensure;
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::Canvas;
-use super::labels::Labels;
+use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::recommended::Recommended;
-use super::style::{self, Look, Marker};
+use super::style::{self, Look};
 use crate::analysis::Series;
 use crate::record::Distribution;
 use crate::stats::median::Spread;
@@ -76,7 +75,7 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
                 x: Axis::linear(panel.longest()).titled(axes::STABLE_LATENCY),
                 y: Axis::linear(100.0).titled("values (%)"),
             };
-            panel.draw(canvas, &axes);
+            panel.draw(&mut Chart::new(canvas, axes));
         }
     }))
 }
@@ -126,18 +125,16 @@ impl<'a> DistributionPanel<'a> {
         self.curves.iter().filter_map(|curve| curve.percentiles.last().copied()).fold(0.0, f64::max)
     }
 
-    fn draw(&self, canvas: &mut Canvas, axes: &Axes) {
-        axes.draw(canvas);
-        let mut labels = Labels::within(axes);
+    fn draw(&self, chart: &mut Chart<'_>) {
         for curve in &self.curves {
             let points = curve.percentiles.iter().enumerate();
-            let line: Vec<_> = points.map(|(percent, &ms)| axes.at(ms, percent as f64)).collect();
-            canvas.path(&line, curve.look, 1.8);
-            labels.avoid_line(&line);
+            let line: Vec<_> = points.map(|(percent, &ms)| (ms, percent as f64)).collect();
+            chart.line(&line, curve.look, 1.8);
+            chart.avoid_line(&line);
         }
         for curve in &self.curves {
             if let Some(one) = curve.recommended {
-                one.draw(canvas, &mut labels, axes.at(curve.percentiles[50], 50.0));
+                one.mark(chart, (curve.percentiles[50], 50.0));
             }
         }
     }
@@ -155,7 +152,7 @@ fn medians(runs: &[&Distribution]) -> Option<Vec<f64>> {
 /// From light to dark with the timeout: the order of curves can be read without the legend.
 fn look(place: usize, count: usize) -> Look {
     let share = if count > 1 { place as f64 / (count - 1) as f64 } else { 1.0 };
-    Look { colour: style::between(style::LIGHT, style::DARK, share), marker: Marker::Circle, dash: None }
+    Look::solid(style::between(style::LIGHT, style::DARK, share))
 }
 
 #[cfg(test)]

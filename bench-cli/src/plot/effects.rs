@@ -4,10 +4,12 @@ use anyhow::{bail, ensure};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Position, RADIUS, bold, regular, text_width};
+use super::canvas::{Canvas, RADIUS, bold, regular, text_width};
+use super::chart::Chart;
 use super::layout::{self, Layout, MARGIN};
-use super::runs::{apart, nothing_to_draw, room};
-use super::style::{INK, Look, MUTED, Marker, PALE};
+use super::runs::{self, nothing_to_draw};
+use super::shapes::Point;
+use super::style::{INK, Look, MUTED, PALE};
 use crate::analysis::Figure;
 use crate::analysis::effects::{Effects, Level, Main, Term};
 
@@ -109,35 +111,32 @@ struct EffectPanel<'a> {
 
 impl EffectPanel<'_> {
     fn draw(&self, canvas: &mut Canvas, (left, top): (i32, i32), y: Axis) {
-        let chart = left + axes::LEFT;
-        canvas.write((chart, top + 14), &self.main.parameter.words(), bold(15), INK);
+        let left = left + axes::LEFT;
+        canvas.write((left, top + 14), &self.main.parameter.words(), bold(15), INK);
         let (width, height) = self.chart;
         let mut share = explained(self.term);
         if text_width(&share, regular(13)) > f64::from(width) {
             // The subtitle says of what.
             share = share.replace(OF_THE_VARIANCE, "");
         }
-        canvas.write((chart, top + 32), &share, regular(13), MUTED);
+        canvas.write((left, top + 32), &share, regular(13), MUTED);
         let x = self.horizontal().titled(self.main.title.clone());
-        let axes = Axes { left: chart, top: top + ABOVE, width, height, x, y };
-        axes.draw(canvas);
-        let look = Look { colour: INK, marker: Marker::Circle, dash: None };
+        let mut chart = Chart::new(canvas, Axes { left, top: top + ABOVE, width, height, x, y });
         let levels = self.main.levels.iter().enumerate();
         let medians = levels.flat_map(|(place, level)| {
             let x = self.x(place, level);
             level.medians.iter().map(move |median| (x, *median))
         });
-        let points: Vec<Position> = medians.map(|(x, median)| axes.at(x, median)).collect();
-        for place in apart(&points, room(Figure::LIMITED.len() * MOST)) {
-            canvas.marker(points[place], Look { colour: PALE, ..look }, MEDIAN_RADIUS);
-        }
-        let average = |(place, level)| axes.at(self.x(place, level), level.mean);
-        let averages: Vec<Position> = self.main.levels.iter().enumerate().map(average).collect();
+        let medians: Vec<Point> = medians.collect();
+        let medians = chart.thin(&medians, runs::room(Figure::LIMITED.len() * MOST));
+        chart.markers(medians, Look::solid(PALE), MEDIAN_RADIUS);
+        let average = |(place, level)| (self.x(place, level), level.mean);
+        let averages: Vec<Point> = self.main.levels.iter().enumerate().map(average).collect();
         // Words have no order that a line could follow.
         if self.is_numeric() {
-            canvas.path(&averages, look, 1.6);
+            chart.line(&averages, Look::solid(INK), 1.6);
         }
-        averages.into_iter().for_each(|at| canvas.marker(at, look, RADIUS));
+        chart.markers(averages, Look::solid(INK), RADIUS);
     }
 
     fn is_numeric(&self) -> bool {

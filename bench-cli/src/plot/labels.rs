@@ -52,7 +52,7 @@ impl Labels {
     }
 
     /// For the chart within some axes.
-    pub fn within(axes: &Axes) -> Labels {
+    pub fn from_axes(axes: &Axes) -> Labels {
         Labels::new((axes.left, axes.top, axes.width, axes.height))
     }
 

@@ -6,12 +6,13 @@ use anyhow::{bail, ensure};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Position, RADIUS, bold, regular};
-use super::labels::Labels;
+use super::canvas::{Canvas, RADIUS, bold, regular};
+use super::chart::Chart;
 use super::layout::{self, Layout, MARGIN};
 use super::legend::{Legend, sample};
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
+use super::shapes::Point;
 use super::style::{self, INK, Look, MUTED};
 use crate::analysis::{Fit, FitError, Series};
 use crate::record::{Quantile, RunRecord};
@@ -75,11 +76,11 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let columns = panels.len().min(in_row) as i32;
     let rows = panels.len().div_ceil(in_row) as i32;
     let width = layout::width(page, if columns == 1 { WIDE_PANEL } else { NARROW_PANEL });
-    let chart = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
+    let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
     // A column has no room for a table of fits; its caption has them.
     let fits = if page.width().is_some() { SHORT_LEGEND } else { LEGEND };
     let legend = fits + Recommended::entry(recommended, series).map_or(0, |_| LEGEND_ROW);
-    let height = legend + chart + axes::BELOW;
+    let height = legend + chart_height + axes::BELOW;
     let size = (columns * (width + MARGIN) - MARGIN, rows * (height + ROW_GAP) - ROW_GAP);
     ensure!(size.1 < 20_000, "{} series are too many for one plot", panels.len());
     let (x, y) = axes_around(&panels);
@@ -99,17 +100,17 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
                 left: left + axes::LEFT,
                 top: top + legend,
                 width: width - axes::LEFT - CHART_RIGHT,
-                height: chart,
+                height: chart_height,
                 x: x.clone().titled(x_title.as_str()),
                 y,
             };
-            panel.draw_chart(canvas, &axes, room);
-            let mut labels = Labels::within(&axes);
+            let mut chart = Chart::new(canvas, axes);
+            panel.draw_chart(&mut chart, room);
             let curves = || panel.curves.iter().map(|curve| &*curve.runs);
-            curves().for_each(|runs| labels.avoid_line(&runs::medians(&axes, runs)));
+            curves().for_each(|runs| chart.avoid_line(&runs::medians(runs)));
             // The first curve is the maximum, which limits are about.
             let runs: Vec<_> = curves().map(|runs| (panel.series, runs)).collect();
-            recommended::mark(canvas, &axes, labels, recommended, &runs);
+            recommended::mark(&mut chart, recommended, &runs);
         }
     }))
 }
@@ -147,18 +148,17 @@ impl<'a> LatencyPanel<'a> {
         LatencyPanel { title: format!("{} ({runs})", series.name), series, curves }
     }
 
-    fn draw_chart(&self, canvas: &mut Canvas, axes: &Axes, room: usize) {
-        axes.draw(canvas);
+    fn draw_chart(&self, chart: &mut Chart<'_>, room: usize) {
         for curve in &self.curves {
-            curve.draw_band(canvas, axes);
+            curve.draw_band(chart);
         }
         for curve in &self.curves {
-            curve.draw_line(canvas, axes);
+            curve.draw_line(chart);
         }
         // The maximum last: limits are about it, and the 95th percentile is close below it.
         for curve in self.curves.iter().rev() {
             let note = |record: &RunRecord| note(self.series, record);
-            runs::draw(canvas, axes, (curve.look(), RADIUS, room), &curve.runs, note);
+            runs::draw(chart, (curve.look(), RADIUS, room), &curve.runs, note);
         }
     }
 
@@ -237,21 +237,20 @@ impl<'a> FittedCurve<'a> {
         }
     }
 
-    fn draw_band(&self, canvas: &mut Canvas, axes: &Axes) {
+    fn draw_band(&self, chart: &mut Chart<'_>) {
         const STEPS: i32 = 60;
         let Ok(Fit { line: fit, .. }) = &self.fit else { return };
         let Range { start, end } = self.range();
         let xs = || (0..=STEPS).map(|step| start + (end - start) * f64::from(step) / f64::from(STEPS));
-        let edge = |x: f64, sign: f64| axes.at(x, fit.at(x) + sign * fit.band_margin(x));
-        let outline: Vec<Position> =
-            xs().map(|x| edge(x, 1.0)).chain(xs().rev().map(|x| edge(x, -1.0))).collect();
-        canvas.fill(&outline, self.look().colour, 0.16);
+        let edge =
+            |sign: f64| -> Vec<Point> { xs().map(|x| (x, fit.at(x) + sign * fit.band_margin(x))).collect() };
+        chart.band([&edge(1.0), &edge(-1.0)], self.look().colour, 0.16);
     }
 
-    fn draw_line(&self, canvas: &mut Canvas, axes: &Axes) {
+    fn draw_line(&self, chart: &mut Chart<'_>) {
         const DASHED: Option<(i32, i32)> = Some((5, 4));
         let Ok(Fit { line: fit, .. }) = &self.fit else { return };
-        let (all, straight) = (visible(self.range(), fit, axes), self.straight());
+        let (all, straight) = (visible(self.range(), fit, &chart.axes), self.straight());
         let look = self.look();
         let dashed = Look { dash: DASHED, ..look };
         let pieces = if straight.start < straight.end {
@@ -264,7 +263,7 @@ impl<'a> FittedCurve<'a> {
             vec![(all, dashed)]
         };
         for (Range { start, end }, look) in pieces.into_iter().filter(|(piece, _)| piece.start < piece.end) {
-            canvas.path(&[start, end].map(|x| axes.at(x, fit.at(x))), look, 2.0);
+            chart.line(&[start, end].map(|x| (x, fit.at(x))), look, 2.0);
         }
     }
 }

@@ -6,8 +6,8 @@ use anyhow::ensure;
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Position, RADIUS};
-use super::labels::Labels;
+use super::canvas::RADIUS;
+use super::chart::Chart;
 use super::layout::{self, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::multiples::multiples;
@@ -61,11 +61,10 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
             legend.draw(canvas, (MARGIN, top));
             top += legend.height();
             let axes = Axes { left, top, width, height, x: x.clone(), y: y.clone() };
-            axes.draw(canvas);
-            let mut labels = Labels::within(&axes);
-            panel.iter().for_each(|curve| labels.avoid_line(&curve.draw(canvas, &axes, room)));
+            let mut chart = Chart::new(canvas, axes);
+            panel.iter().for_each(|curve| curve.draw(&mut chart, room));
             let runs: Vec<_> = panel.iter().map(|curve| (curve.series, &*curve.runs)).collect();
-            recommended::mark(canvas, &axes, labels, recommended, &runs);
+            recommended::mark(&mut chart, recommended, &runs);
             top += height + axes::BELOW;
         }
     }))
@@ -112,19 +111,18 @@ impl<'a> MessageCurve<'a> {
     }
 
     /// Draws the runs, and the line of the model or else of medians, which is returned.
-    fn draw(&self, canvas: &mut Canvas, axes: &Axes, room: usize) -> Vec<Position> {
+    fn draw(&self, chart: &mut Chart<'_>, room: usize) {
         let (line, width) = match &self.model {
             Some(model) => {
-                let points = axes.x.steps(STEPS).map(|x| (x, at_ms(model, x)));
-                let shown = points.filter(|&(x, y)| axes.contains(x, y));
-                (shown.map(|(x, y)| axes.at(x, y)).collect(), 1.6)
+                let points = chart.axes.x.steps(STEPS).map(|x| (x, at_ms(model, x)));
+                (points.filter(|&(x, y)| chart.axes.contains(x, y)).collect(), 1.6)
             }
-            None => (runs::medians(axes, &self.runs), 1.2),
+            None => (runs::medians(&self.runs), 1.2),
         };
-        canvas.path(&line, self.look, width);
+        chart.line(&line, self.look, width);
+        chart.avoid_line(&line);
         let note = |record: &RunRecord| note(self.series, record);
-        runs::draw(canvas, axes, (self.look, RADIUS - 0.7, room), &self.runs, note);
-        line
+        runs::draw(chart, (self.look, RADIUS - 0.7, room), &self.runs, note);
     }
 }
 

@@ -23,7 +23,9 @@
 //! everywhere.
 
 pub mod axes;
+mod backend;
 pub mod canvas;
+mod chart;
 pub mod distribution;
 pub mod effects;
 mod file;
@@ -38,6 +40,7 @@ pub mod overlay;
 pub mod page;
 mod recommended;
 mod runs;
+mod shapes;
 pub mod store;
 pub mod style;
 

@@ -4,7 +4,8 @@
 use anyhow::bail;
 
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Note, RADIUS};
+use super::canvas::{Note, RADIUS};
+use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::page::Page;
@@ -53,11 +54,11 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
         legend.draw(canvas, (MARGIN, top));
         let top = top + legend.height() + CHART_TITLE;
         let charts = charts(&curves, top, &x_title);
-        for (place, (title, axes)) in charts.iter().enumerate() {
-            layout::chart_title(canvas, (axes.left, top), title);
-            axes.draw(canvas);
+        for (place, (title, axes)) in charts.into_iter().enumerate() {
+            layout::chart_title(canvas, (axes.left, top), &title);
+            let mut chart = Chart::new(canvas, axes);
             for curve in &curves {
-                curve.draw(canvas, axes, (place, room));
+                curve.draw(&mut chart, (place, room));
             }
         }
     }))
@@ -113,13 +114,13 @@ impl<'a> SweepCurve<'a> {
         Entry { symbol: Symbol::Series(self.look), name: self.name.clone(), remark }
     }
 
-    fn draw(&self, canvas: &mut Canvas, axes: &Axes, (chart, room): (usize, usize)) {
-        let runs = &self.charts[chart];
-        canvas.path(&runs::medians(axes, runs), self.look, 1.6);
+    fn draw(&self, chart: &mut Chart<'_>, (place, room): (usize, usize)) {
+        let runs = &self.charts[place];
+        chart.line(&runs::medians(runs), self.look, 1.6);
         // Runs of several sweeps have the same settings, so the note says which sweep it is.
         let text = |record: &RunRecord| format!("{}\n{}", self.name, note(self.series, record).text);
         let note = |record: &RunRecord| Note { run: None, text: text(record) };
-        runs::draw(canvas, axes, (self.look, RADIUS - 1.0, room), runs, note);
+        runs::draw(chart, (self.look, RADIUS - 1.0, room), runs, note);
     }
 }
 

@@ -1,10 +1,11 @@
 //! The configurations that a sweep recommends, each marked by a star.
 
-use super::axes::Axes;
 use super::canvas::{Canvas, Position};
+use super::chart::Chart;
 use super::labels::Labels;
 use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
+use super::shapes::Point;
 use super::style::INK;
 use crate::analysis::{Advice, Figure, Series};
 use crate::spec::Limits;
@@ -62,27 +63,28 @@ impl Recommended {
         labels.write(canvas, (at, f64::INFINITY), &self.label, 13, INK);
         canvas.star(at);
     }
+
+    /// Like [`Recommended::draw`], at a data point of a chart.
+    pub(super) fn mark(&self, chart: &mut Chart<'_>, at: Point) {
+        let at = chart.position(at);
+        self.draw(chart.canvas, &mut chart.labels, at);
+    }
 }
 
-/// Marks the recommended configurations in a chart, each at the median of its series' first group of runs.
-/// Their labels avoid all runs, and what `labels` avoids.
-pub fn mark(
-    canvas: &mut Canvas,
-    axes: &Axes,
-    mut labels: Labels,
-    all: &[Recommended],
-    groups: &[(&Series<'_>, &[RunPoint<'_>])],
-) {
-    /// Of so many points, some are enough to keep labels off all of them.
-    const MANY: usize = 500;
-    let points = groups.iter().flat_map(|(_, runs)| *runs).map(|run| axes.at(run.at.0, run.at.1));
-    let points: Vec<Position> = points.collect();
-    runs::apart(&points, MANY).into_iter().for_each(|place| labels.avoid(points[place], 4.0));
+/// Marks each recommended configuration at the median of the first entry of `groups` that has its series.
+/// The labels avoid all runs.
+pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, &[RunPoint<'_>])]) {
+    /// A thinned set of this size covers the same area as all runs, and keeps label placement fast.
+    const MAX_OBSTACLES: usize = 500;
+    let points: Vec<Point> = groups.iter().flat_map(|(_, runs)| *runs).map(|run| run.at).collect();
+    for at in chart.thin(&points, MAX_OBSTACLES) {
+        chart.avoid(at, 4.0);
+    }
     for one in all {
         let Some((_, runs)) = groups.iter().find(|(series, _)| series.name == one.series) else { continue };
         let own: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == one.x).copied().collect();
-        if let Some(&at) = runs::medians(axes, &own).first() {
-            one.draw(canvas, &mut labels, at);
+        if let Some(&at) = runs::medians(&own).first() {
+            one.mark(chart, at);
         }
     }
 }

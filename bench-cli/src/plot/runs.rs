@@ -1,9 +1,8 @@
 //! Runs as points with a note that says which run it is.
 
-use std::collections::HashSet;
-
-use super::axes::Axes;
-use super::canvas::{Canvas, Note, Position};
+use super::canvas::Note;
+use super::chart::Chart;
+use super::shapes::Point;
 use super::style::Look;
 use crate::analysis::{Figure, Series, names};
 use crate::record::RunRecord;
@@ -18,7 +17,7 @@ const MOST: usize = 1500;
 #[derive(Clone, Copy, Debug)]
 pub struct RunPoint<'a> {
     /// Its place on the axes.
-    pub at: (f64, f64),
+    pub at: Point,
     /// The run.
     pub record: &'a RunRecord,
 }
@@ -45,40 +44,28 @@ pub fn summarised(groups: impl IntoIterator<Item = usize>, room: usize) -> &'sta
     }
 }
 
-/// The places of the points to draw: all if there is room for them, else one in each cell of a grid, so that
-/// the outline of all of them stays.
-pub fn apart(points: &[Position], room: usize) -> Vec<usize> {
-    let mut kept: Vec<usize> = (0..points.len()).collect();
-    let mut cell = 1.0;
-    while kept.len() > room {
-        let mut taken = HashSet::new();
-        let cell_of = |(x, y): Position| ((x / cell) as i32, (y / cell) as i32);
-        kept.retain(|&place| taken.insert(cell_of(points[place])));
-        cell *= 2.0;
-    }
-    kept
-}
-
-/// The medians of runs at each place on the horizontal axis.
-pub fn medians(axes: &Axes, runs: &[RunPoint<'_>]) -> Vec<Position> {
-    let points: Vec<(f64, f64)> = runs.iter().map(|run| run.at).collect();
-    let median = |group: &Group| Some(axes.at(group.x, Spread::of(group.ys.iter().copied())?.median));
+/// Returns the median of the runs at each x value.
+pub fn medians(runs: &[RunPoint<'_>]) -> Vec<Point> {
+    let points: Vec<Point> = runs.iter().map(|run| run.at).collect();
+    let median = |group: &Group| Some((group.x, Spread::of(group.ys.iter().copied())?.median));
     Groups::of(&points).as_slice().iter().filter_map(median).collect()
 }
 
-/// Draws a marker of this radius (pixels) for each run, as far as there is `room`.
+/// Draws a marker with a tooltip for each run, thinned to `max_points`. Returns the points drawn.
 pub fn draw(
-    canvas: &mut Canvas,
-    axes: &Axes,
-    (look, radius, room): (Look, f64, usize),
+    chart: &mut Chart<'_>,
+    (look, radius, max_points): (Look, f64, usize),
     runs: &[RunPoint<'_>],
     note: impl Fn(&RunRecord) -> Note,
-) {
-    let points: Vec<Position> = runs.iter().map(|run| axes.at(run.at.0, run.at.1)).collect();
-    for place in apart(&points, room) {
-        canvas.marker(points[place], look, radius);
-        canvas.note(points[place], &note(runs[place].record));
+) -> Vec<Point> {
+    let points: Vec<Point> = runs.iter().map(|run| run.at).collect();
+    let mut shown = Vec::new();
+    for index in chart.thin_indices(&points, max_points) {
+        chart.tooltip(points[index], &note(runs[index].record));
+        shown.push(points[index]);
     }
+    chart.markers(shown.iter().copied(), look, radius);
+    shown
 }
 
 /// The note on a run.
@@ -107,13 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_points_that_cover_each_other_one_stays_and_so_do_those_far_away() {
-        let mut points: Vec<Position> =
-            (0..10_000).map(|place| (f64::from(place % 100), f64::from(place / 100))).collect();
-        points.push((40_000.0, 90_000.0));
-        let kept = apart(&points, 50);
-        assert!(kept.len() <= 50 && kept.contains(&10_000), "{kept:?}");
-        assert_eq!(apart(&points[..50], 50).len(), 50);
+    fn the_subtitle_mentions_thinning_only_if_it_happens() {
         assert!(summarised([10, 51], 50).contains("too many") && summarised([10, 50], 50).is_empty());
     }
 }

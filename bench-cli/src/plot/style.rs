@@ -66,6 +66,13 @@ pub struct Look {
     pub dash: Option<(i32, i32)>,
 }
 
+impl Look {
+    /// A solid line with round markers.
+    pub(super) const fn solid(colour: Colour) -> Look {
+        Look { colour, marker: Marker::Circle, dash: None }
+    }
+}
+
 const BLUE: Colour = Colour(0x00, 0x72, 0xb2);
 const GREEN: Colour = Colour(0x00, 0x9e, 0x73);
 const VERMILION: Colour = Colour(0xd5, 0x5e, 0x00);

@@ -4,10 +4,11 @@
 use super::FrontierPanel;
 use crate::analysis::pareto::{FrontLatency, Fronts, Standing};
 use crate::analysis::{Figure, Series};
-use crate::plot::canvas::{Position, RADIUS};
+use crate::plot::canvas::RADIUS;
 use crate::plot::recommended::Recommended;
-use crate::plot::runs::{apart, note};
-use crate::plot::style::{self, Look, Marker};
+use crate::plot::runs::{self, RunPoint, note};
+use crate::plot::shapes::{self, Point};
+use crate::plot::style::{self, Look};
 use crate::record::RunRecord;
 use crate::stats::median::Spread;
 use crate::stats::spacing::evenly_spaced;
@@ -50,7 +51,7 @@ impl<'a> FrontierCurve<'a> {
     }
 
     /// The medians of the configurations on the front of messages and this latency.
-    fn front(&self, which: FrontLatency) -> impl Iterator<Item = (f64, f64)> {
+    fn front(&self, which: FrontLatency) -> impl Iterator<Item = Point> {
         let is_on = move |run: &RunRecord| {
             let x = self.series.x(run);
             self.fronts.iter().any(|(at, fronts)| Some(*at) == x && fronts.of(which))
@@ -60,7 +61,7 @@ impl<'a> FrontierCurve<'a> {
 
     /// The median latency and messages of each configuration, in the order of the horizontal axis, each with
     /// its first run.
-    fn medians(&self, which: FrontLatency) -> Vec<(&'a RunRecord, (f64, f64))> {
+    fn medians(&self, which: FrontLatency) -> Vec<(&'a RunRecord, Point)> {
         let median = |values: Vec<f64>| Spread::of(values).map(|one| one.median);
         let configuration = |runs: &[&'a RunRecord]| {
             let (latencies, messages) = runs.iter().map(|run| which.at(run)).unzip();
@@ -68,24 +69,25 @@ impl<'a> FrontierCurve<'a> {
         };
         self.runs.chunk_by(|a, b| self.series.x(a) == self.series.x(b)).filter_map(configuration).collect()
     }
+
+    fn median_points(&self, which: FrontLatency) -> Vec<Point> {
+        self.medians(which).into_iter().map(|(_, at)| at).collect()
+    }
 }
 
 /// Draws the configurations of other panels in the background.
 pub(super) fn draw_pale(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
-    let pale = Look { colour: style::PALE, marker: Marker::Circle, dash: None };
-    let medians = curves.iter().flat_map(|curve| curve.medians(panel.which));
-    let points: Vec<Position> = medians.map(|(_, (x, y))| panel.axes.at(x, y)).collect();
-    for place in apart(&points, panel.room) {
-        panel.canvas.marker(points[place], pale, RUN_RADIUS);
-    }
+    let medians: Vec<Point> = curves.iter().flat_map(|curve| curve.median_points(panel.which)).collect();
+    let medians = panel.chart.thin(&medians, panel.room);
+    panel.chart.markers(medians, Look::solid(style::PALE), RUN_RADIUS);
 }
 
 /// Marks the recommended configurations.
 pub(super) fn recommend(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], all: &[Recommended]) {
     for curve in curves {
-        for (record, (x, y)) in curve.medians(panel.which) {
+        for (record, at) in curve.medians(panel.which) {
             if let Some(one) = Recommended::at(all, curve.series, curve.series.x(record)) {
-                one.draw(panel.canvas, &mut panel.labels, panel.axes.at(x, y));
+                one.mark(&mut panel.chart, at);
             }
         }
     }
@@ -103,48 +105,39 @@ pub(super) fn label(
         let medians = curve.medians(panel.which);
         let colour = style::darker(curve.look.colour);
         for place in evenly_spaced(medians.len(), MOST_LABELS) {
-            let (record, (x, y)) = medians[place];
+            let (record, at) = medians[place];
             if Recommended::at(recommended, curve.series, curve.series.x(record)).is_some() {
                 continue;
             }
             let label = &curve.series.axis.label(&record.run);
-            let at = panel.axes.at(x, y);
             let reach = REACH[usize::from(place > 0 && place + 1 < medians.len())];
-            panel.labels.write(panel.canvas, (at, reach), label, 11, colour);
+            panel.chart.label(at, reach, label, 11, colour);
         }
     }
 }
 
 /// Draws every curve, and keeps labels off them.
 pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
+    let (chart, which, room) = (&mut panel.chart, panel.which, panel.room);
     for curve in curves {
-        let line: Vec<Position> =
-            curve.medians(panel.which).iter().map(|&(_, (x, y))| panel.axes.at(x, y)).collect();
-        panel.canvas.path(&line, curve.look, 1.4);
-        panel.labels.avoid_line(&line);
+        let line = curve.median_points(which);
+        chart.line(&line, curve.look, 1.4);
+        chart.avoid_line(&line);
     }
     for curve in curves {
-        let places = curve.runs.iter().map(|run| panel.which.at(run));
-        let points: Vec<Position> = places.map(|(x, y)| panel.axes.at(x, y)).collect();
-        for place in apart(&points, panel.room) {
-            panel.canvas.marker(points[place], curve.look, RUN_RADIUS);
-            panel.canvas.note(points[place], &note(curve.series, curve.runs[place]));
-            panel.labels.avoid(points[place], 3.0);
+        let points: Vec<_> =
+            curve.runs.iter().map(|&record| RunPoint { at: which.at(record), record }).collect();
+        for at in runs::draw(chart, (curve.look, RUN_RADIUS, room), &points, |run| note(curve.series, run)) {
+            chart.avoid(at, 3.0);
         }
     }
     for curve in curves {
-        let at = |(x, y)| panel.axes.at(x, y);
-        let medians: Vec<Position> =
-            curve.medians(panel.which).into_iter().map(|(_, median)| at(median)).collect();
-        let front: Vec<Position> = curve.front(panel.which).map(at).collect();
-        for place in apart(&medians, panel.room) {
-            panel.canvas.marker(medians[place], curve.look, RADIUS);
-            panel.labels.avoid(medians[place], 6.0);
-        }
-        for place in apart(&front, panel.room) {
-            panel.canvas.ring(front[place]);
-            panel.labels.avoid(front[place], 8.0);
-        }
+        let medians = chart.thin(&curve.median_points(which), room);
+        chart.markers(medians.iter().copied(), curve.look, RADIUS);
+        medians.into_iter().for_each(|at| chart.avoid(at, 6.0));
+        let front = chart.thin(&curve.front(which).collect::<Vec<_>>(), room);
+        chart.draw(front.iter().copied().map(shapes::ring));
+        front.into_iter().for_each(|at| chart.avoid(at, 8.0));
     }
 }
 

@@ -12,14 +12,15 @@ use anyhow::ensure;
 use self::curves::FrontierCurve;
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, Note, Position};
-use super::labels::Labels;
+use super::canvas::Note;
+use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::multiples::multiples;
 use super::recommended::Recommended;
 use super::runs::{self, nothing_to_draw};
-use super::style::{self, INK, MUTED};
+use super::shapes;
+use super::style::{self, INK, Look, MUTED};
 use crate::analysis::pareto::{self, FrontLatency, Fronts};
 use crate::analysis::published::{Published, best_known};
 use crate::analysis::{Figure, Series};
@@ -70,9 +71,8 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
                 let left = MARGIN + axes::LEFT + column * (axes::LEFT + chart.0 + MARGIN);
                 let top = top + CHART_TITLE + row * panel_height;
                 layout::chart_title(canvas, (left, top), &format!("{} {latency}", which.title()));
-                let axes = scene.axes(which, (left, top), chart);
-                let labels = Labels::within(&axes);
-                scene.draw_panel(&mut FrontierPanel { canvas, labels, axes, which, room }, series.clone());
+                let chart = Chart::new(canvas, scene.axes(which, (left, top), chart));
+                scene.draw_panel(&mut FrontierPanel { chart, which, room }, series.clone());
             }
             top += rows * panel_height;
         }
@@ -109,9 +109,7 @@ impl FrontLatency {
 
 /// One of the two charts while it is drawn.
 struct FrontierPanel<'a> {
-    canvas: &'a mut Canvas,
-    labels: Labels,
-    axes: Axes,
+    chart: Chart<'a>,
     which: FrontLatency,
     /// How many points each group of them may have.
     room: usize,
@@ -220,7 +218,6 @@ impl<'a> Scene<'a> {
 
     fn draw_panel(&self, panel: &mut FrontierPanel<'_>, row: Range<usize>) {
         let own = &self.curves[row.clone()];
-        panel.axes.draw(panel.canvas);
         // All that labels have to avoid comes before any label.
         let models = self.cluster.map(|cluster| models::of(&cluster, panel)).unwrap_or_default();
         for model in &models {
@@ -232,7 +229,7 @@ impl<'a> Scene<'a> {
         curves::draw(panel, own);
         draw_published(panel, &self.published);
         curves::recommend(panel, own, self.recommended);
-        if panel.axes.width >= ROOM_FOR_NAMES {
+        if panel.chart.axes.width >= ROOM_FOR_NAMES {
             label_published(panel, &self.published);
         }
         curves::label(panel, own, self.recommended);
@@ -245,28 +242,29 @@ impl<'a> Scene<'a> {
 /// Outlines and fills the area in which configurations meet the limits, and names it at its upper right
 /// corner.
 fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
-    let axes = &panel.axes;
+    let axes = &panel.chart.axes;
     let latency = panel.which.limit(limits);
     if latency.is_none() && limits.msgs_per_op.is_none() {
         return;
     }
     let latency = latency.unwrap_or(f64::INFINITY).min(axes.x.end);
     let msgs_per_op = limits.msgs_per_op.unwrap_or(f64::INFINITY).min(axes.y.end);
-    let corner: Position = axes.at(latency, msgs_per_op.max(axes.y.start));
-    let base = axes.at(axes.x.start, axes.y.start);
-    panel.canvas.shade([(base.0, corner.1), (corner.0, base.1)], MUTED, 0.05);
-    let edge = [(base.0, corner.1), corner, (corner.0, base.1)];
-    panel.canvas.line(&edge, MUTED, 1.0);
-    panel.labels.avoid_line(&edge);
-    panel.labels.write_in_corner(panel.canvas, corner, &format!("{} passes", limits.short()));
+    let (corner, origin) = ((latency, msgs_per_op), (axes.x.start, axes.y.start));
+    let edge = [(origin.0, corner.1), corner, (corner.0, origin.1)];
+    let chart = &mut panel.chart;
+    chart.draw([shapes::rectangle([origin, corner], MUTED, 0.05)]);
+    chart.line(&edge, Look::solid(MUTED), 1.0);
+    chart.avoid_line(&edge);
+    let corner = chart.position(corner);
+    chart.labels.write_in_corner(chart.canvas, corner, &format!("{} passes", limits.short()));
 }
 
 /// Draws a cross for each result, and keeps labels off them.
 fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     for one in published {
-        let at = panel.axes.at(panel.which.published(one), one.msgs_per_op);
-        panel.canvas.cross(at);
-        panel.labels.avoid(at, 6.0);
+        let at = (panel.which.published(one), one.msgs_per_op);
+        panel.chart.draw([shapes::cross(at)]);
+        panel.chart.avoid(at, 6.0);
         let Published {
             name, language, by, engine, msgs_per_op, median_ms, max_ms, protocol, source, ..
         } = one;
@@ -274,15 +272,15 @@ fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
         let text = format!(
             "{name} ({language}): {protocol}\nmedian {median_ms}, max {max_ms} ms\n{msgs_per_op} msgs/op, {by}, {engine}\n{source}"
         );
-        panel.canvas.note(at, &Note { run: None, text });
+        panel.chart.tooltip(at, &Note { run: None, text });
     }
 }
 
 /// Writes the name of every result where there is room.
 fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     for one in published {
-        let at = panel.axes.at(panel.which.published(one), one.msgs_per_op);
-        panel.labels.write(panel.canvas, (at, f64::INFINITY), &one.name, 11, INK);
+        let at = (panel.which.published(one), one.msgs_per_op);
+        panel.chart.label(at, f64::INFINITY, &one.name, 11, INK);
     }
 }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::FrontierPanel;
 use crate::analysis::pareto::FrontLatency;
 use crate::model::Cluster;
-use crate::plot::canvas::Position;
 use crate::plot::legend::Symbol;
+use crate::plot::shapes::Point;
 use crate::plot::style::{INK, Look, MUTED, Marker};
 use crate::spec::durations::milliseconds;
 
@@ -17,8 +17,8 @@ const STEPS: u32 = 240;
 pub(super) struct ModelCurve {
     name: &'static str,
     /// From left to right.
-    line: Vec<Position>,
-    hidden: Vec<Position>,
+    line: Vec<Point>,
+    hidden: Vec<Point>,
 }
 
 /// How opaque a band is.
@@ -31,24 +31,23 @@ pub(super) const SYMBOL: Symbol = Symbol::Model { look: LOOK, band: BAND };
 impl ModelCurve {
     /// Draws the curve, and keeps labels off it.
     pub(super) fn draw(&self, panel: &mut FrontierPanel<'_>) {
-        let band: Vec<_> = self.line.iter().chain(self.hidden.iter().rev()).copied().collect();
-        panel.canvas.fill(&band, MUTED, BAND);
-        panel.labels.avoid_line(&self.line);
-        panel.canvas.path(&self.line, LOOK, 1.3);
+        panel.chart.band([&self.line, &self.hidden], MUTED, BAND);
+        panel.chart.line(&self.line, LOOK, 1.3);
+        panel.chart.avoid_line(&self.line);
     }
 
     pub(super) fn label(&self, panel: &mut FrontierPanel<'_>) {
         // From three quarters of the curve on, where both are apart, then towards its middle.
         let shares = [75, 80, 70, 85, 65, 90, 60, 95, 55, 50, 45, 40, 35, 30, 25, 20, 15, 10];
         let mut points = shares.iter().filter_map(|share| self.line.get(self.line.len() * share / 100));
-        points.any(|&at| panel.labels.write(panel.canvas, (at, 26.0), self.name, 13, MUTED));
+        points.any(|&at| panel.chart.label(at, 26.0, self.name, 13, MUTED));
     }
 }
 
 /// The messages for a latency, with one hop and with two.
 pub(super) fn of(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelCurve> {
     type Model<'a> = (&'static str, &'a dyn Fn(Duration) -> f64, &'a dyn Fn(Duration) -> Duration);
-    let (which, axes) = (panel.which, &panel.axes);
+    let (which, axes) = (panel.which, &panel.chart.axes);
     let hop = cluster.latency;
     let one_hop = |window| cluster.one_hop(window);
     let one_hop_latency = |window| match which {
@@ -76,11 +75,8 @@ pub(super) fn of(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelCurve
             points.filter(|&(d, m)| axes.contains(milliseconds(d), m)).collect();
         ModelCurve {
             name,
-            line: shown.iter().map(|&(d, m)| axes.at(milliseconds(d), m)).collect(),
-            hidden: shown
-                .iter()
-                .map(|&(d, m)| axes.at(milliseconds(d.saturating_sub(hop)).max(axes.x.start), m))
-                .collect(),
+            line: shown.iter().map(|&(d, m)| (milliseconds(d), m)).collect(),
+            hidden: shown.iter().map(|&(d, m)| (milliseconds(d.saturating_sub(hop)), m)).collect(),
         }
     };
     models.into_iter().map(curve).filter(|curve| curve.line.len() > 1).collect()

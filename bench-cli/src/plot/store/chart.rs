@@ -2,6 +2,7 @@
 
 use super::operations::Timeline;
 use crate::plot::axes::{self, Axes, Axis};
+use crate::plot::chart::Chart;
 use crate::plot::layout::{Layout, MARGIN};
 use crate::plot::legend::{Entry, Legend, Symbol};
 use crate::plot::page::Page;
@@ -38,20 +39,19 @@ pub(super) fn draw(title: &str, y: Axis, curves: &[TimeCurve], operations: &Time
         let (left, top) = (MARGIN + axes::LEFT, top + legend.height());
         let x = Axis::linear(operations.end).titled("time (s)");
         let axes = Axes { left, top, width: CHART.0, height: CHART.1, x, y };
-        axes.draw(canvas);
+        let mut chart = Chart::new(canvas, axes);
         for (row, fault) in (0..).zip(&operations.faults) {
             let top = f64::from(top) + FAULTS * f64::from(row);
             for &(from, to) in &fault.intervals {
-                let [from, to] = [from, to].map(|at| axes.at(at, axes.y.start).0);
-                canvas.shade([(from, top + 2.0), (to, top + FAULTS)], fault.colour, 0.6);
+                let [from, to] = [from, to].map(|at| chart.position((at, 0.0)).0);
+                chart.canvas.shade([(from, top + 2.0), (to, top + FAULTS)], fault.colour, 0.6);
             }
         }
         for TimeCurve { look, points, is_joined, .. } in curves {
-            let points: Vec<_> = points.iter().map(|&(at, value)| axes.at(at, value)).collect();
             if *is_joined {
-                canvas.path(&points, *look, 1.5);
+                chart.line(points, *look, 1.5);
             }
-            points.into_iter().for_each(|at| canvas.marker(at, *look, 2.0));
+            chart.markers(points.iter().copied(), *look, 2.0);
         }
     })
 }

@@ -31,8 +31,8 @@ fn each_outcome_has_its_points() {
     for outcome in ["broadcast ok", "broadcast fail", "read ok"] {
         assert!(svg.contains(&format!(">{outcome}</text>")), "{outcome}");
     }
-    // A line of the legend for each of the three kinds has a mark, too. A square is drawn with its rim.
-    let marks = svg.matches("<circle").count() + svg.matches("<polygon").count() / 2;
+    // Each marker is two shapes, one of them its rim. The legend has three more markers.
+    let marks = (svg.matches("<circle").count() + svg.matches("<polygon").count()) / 2;
     assert_eq!(marks, operations.completed().count() + 3);
     let quantiles = latency_quantiles(&operations, "broadcast");
     assert!(quantiles.contains(">read 0.99</text>"));

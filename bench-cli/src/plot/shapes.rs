@@ -1,0 +1,102 @@
+//! Lines, areas and markers as plotters elements.
+//!
+//! An element's points are in the coordinates of whatever draws it: data values in a
+//! [`Chart`](super::chart::Chart), pixels on a [`Canvas`](super::canvas::Canvas). So a legend shows the same
+//! element as its chart. Widths and radii are always in pixels.
+
+use std::f64::consts::PI;
+
+use plotters::element::{Circle, Cross, DynElement, EmptyElement, IntoDynElement as _, Polygon, Rectangle};
+use plotters::series::{DashedLineSeries, LineSeries};
+use plotters::style::{Color as _, RGBColor, ShapeStyle};
+
+use super::backend::{SvgBackend, to_units};
+use super::canvas::RADIUS;
+use super::style::{Colour, INK, Look, Marker, WHITE};
+
+/// `(x, y)` in the coordinates of the chart or canvas that draws the element.
+pub(super) type Point = (f64, f64);
+
+pub(super) type Element = DynElement<'static, SvgBackend, Point>;
+
+/// The width of the white rim that keeps overlapping markers apart.
+const RIM: f64 = 1.1;
+/// The centre of a marker, whose parts are placed relative to its point.
+const CENTRE: (i32, i32) = (0, 0);
+
+pub(super) const fn rgb(Colour(red, green, blue): Colour) -> RGBColor {
+    RGBColor(red, green, blue)
+}
+
+pub(super) fn stroke(colour: Colour, width: f64) -> ShapeStyle {
+    rgb(colour).stroke_width(to_units(width) as u32)
+}
+
+fn fill(colour: Colour, opacity: f64) -> ShapeStyle {
+    rgb(colour).mix(opacity).filled()
+}
+
+/// Joins the points with a line in the colour and dash pattern of `look`.
+pub(super) fn line(points: &[Point], look: Look, width: f64) -> Vec<Element> {
+    let (points, style) = (points.to_vec(), stroke(look.colour, width));
+    match look.dash {
+        None => LineSeries::new(points, style).collect(),
+        Some((dash, gap)) => {
+            let series = DashedLineSeries::new(points, to_units(dash), to_units(gap), style);
+            series.into_iter().map(|path| path.into_dyn()).collect()
+        }
+    }
+}
+
+pub(super) fn polygon(vertices: Vec<Point>, colour: Colour, opacity: f64) -> Element {
+    Polygon::new(vertices, fill(colour, opacity)).into_dyn()
+}
+
+/// Fills the rectangle between two opposite corners.
+pub(super) fn rectangle(corners: [Point; 2], colour: Colour, opacity: f64) -> Element {
+    Rectangle::new(corners, fill(colour, opacity)).into_dyn()
+}
+
+/// Builds the marker of `look`, with a white rim. All shapes of one radius cover about the same area.
+pub(super) fn marker(at: Point, look: Look, radius: f64) -> Element {
+    let outline: &[Point] = match look.marker {
+        Marker::Circle => {
+            let disc = |colour, radius: f64| Circle::new(CENTRE, to_units(radius), fill(colour, 1.0));
+            return (EmptyElement::at(at) + disc(WHITE, radius + RIM) + disc(look.colour, radius)).into_dyn();
+        }
+        Marker::Square => &[(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)],
+        Marker::Diamond => &[(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)],
+        Marker::Triangle => &[(0.0, -1.3), (1.2, 0.85), (-1.2, 0.85)],
+    };
+    rimmed_polygon(at, outline, look.colour, radius, RIM)
+}
+
+/// Builds the ring around a marker on the Pareto front.
+pub(super) fn ring(at: Point) -> Element {
+    (EmptyElement::at(at) + Circle::new(CENTRE, to_units(RADIUS + 2.8), stroke(INK, 1.2))).into_dyn()
+}
+
+/// Builds the star of a recommended configuration.
+pub(super) fn star(at: Point) -> Element {
+    let outline: [Point; 10] = std::array::from_fn(|index| {
+        let radius = if index % 2 == 0 { 1.0 } else { 0.45 };
+        let (sine, cosine) = (index as f64 * PI / 5.0).sin_cos();
+        (radius * sine, -radius * cosine)
+    });
+    rimmed_polygon(at, &outline, INK, 9.0, 3.0)
+}
+
+/// Builds the cross of a published result.
+pub(super) fn cross(at: Point) -> Element {
+    let cross = |colour, width| Cross::new(CENTRE, to_units(4), stroke(colour, width));
+    (EmptyElement::at(at) + cross(WHITE, 3.4) + cross(INK, 1.6)).into_dyn()
+}
+
+/// Scales `outline` by `radius`, and puts it over a white copy scaled by `radius + rim`.
+fn rimmed_polygon(at: Point, outline: &[Point], colour: Colour, radius: f64, rim: f64) -> Element {
+    let scaled = |colour, radius: f64| {
+        let vertices = outline.iter().map(|(x, y)| (to_units(x * radius), to_units(y * radius)));
+        Polygon::new(vertices.collect::<Vec<_>>(), fill(colour, 1.0))
+    };
+    (EmptyElement::at(at) + scaled(WHITE, radius + rim) + scaled(colour, radius)).into_dyn()
+}
