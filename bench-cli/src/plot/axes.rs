@@ -25,10 +25,9 @@ pub const MESSAGES: &str = "messages between nodes per operation";
 pub const LEFT: i32 = 64;
 /// Pixels below a chart for the labels and the title of its horizontal axis.
 pub const BELOW: i32 = 60;
-/// How far a label of the horizontal axis may reach beyond the chart's right edge, in pixels. A figure for a
-/// paper has no more room there.
-const PROTRUSION: i32 = 4;
-/// Pixels between two labels of the horizontal axis. A label that has less room is left out.
+/// Pixels that a tick label may extend past the chart's right edge. A figure for a paper is cropped there.
+const MAX_PROTRUSION: i32 = 4;
+/// Minimum pixels between labels of the horizontal axis. A label that would be closer is dropped.
 const LABEL_GAP: f64 = 6.0;
 /// Pixels between an axis and its tick labels.
 const LABEL_DISTANCE: f64 = 8.0;
@@ -38,13 +37,12 @@ const X_LABEL_AREA: f64 = 44.4;
 /// Pixels from the vertical axis to the left edge of its title.
 const Y_LABEL_AREA: f64 = 58.4;
 
-/// How values map to distances on paper.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scale {
     Linear,
     Logarithmic,
-    /// Words at equal distances. Each has a label, which is shortened if there is too little room.
-    Words,
+    /// Evenly spaced categories. Labels that do not fit are truncated, not dropped.
+    Categorical,
 }
 
 /// A value of an axis that has a grid line and a label.
@@ -54,69 +52,69 @@ struct Tick {
     label: String,
 }
 
-/// One axis.
+/// The range, scale, ticks and title of an axis.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Axis {
     scale: Scale,
-    /// The first value of the axis.
+    /// The lower end of the range.
     pub start: f64,
-    /// The last value of the axis.
+    /// The upper end of the range.
     pub end: f64,
     ticks: Vec<Tick>,
-    /// Empty if the axis needs none.
+    /// Empty for no title.
     title: String,
 }
 
 impl Axis {
-    /// From 0 to 5 % above `largest`, with up to about eight round ticks.
+    /// Creates a linear axis from 0 to 5 % above `largest`, with up to eight round ticks.
     pub fn linear(largest: f64) -> Axis {
         let end = if largest > 0.0 { largest * 1.05 } else { 1.0 };
         Axis::new(Scale::Linear, (0.0, end), even_ticks(0.0, end))
     }
 
-    /// Around `values`, which are above 0. Ticks are at 1, 2 and 5 times the powers of ten; if the axis holds
-    /// fewer than four of those, at even distances. Without a value the axis runs from 1 to 10.
+    /// Creates a logarithmic axis around the positive `values`, or around 1 to 10 if there are none. Ticks
+    /// are at 1, 2 and 5 times the powers of ten, or evenly spaced if that gives fewer than four.
     pub fn logarithmic(values: impl IntoIterator<Item = f64>) -> Axis {
-        const ROOM: f64 = 1.25;
-        const ENOUGH: usize = 4;
-        /// So many powers of ten leave no room for others.
-        const MANY: i32 = 5;
-        let (least, most) = Spread::of(values).map_or((1.0, 10.0), |values| (values.min, values.max));
-        let (start, end) = (least / ROOM, most * ROOM);
+        const PADDING: f64 = 1.25;
+        const MIN_TICKS: usize = 4;
+        /// An axis with more decades has ticks only at powers of ten.
+        const MAX_SUBDIVIDED_DECADES: i32 = 5;
+        let (min, max) = Spread::of(values).map_or((1.0, 10.0), |values| (values.min, values.max));
+        let (start, end) = (min / PADDING, max * PADDING);
         let (first, last) = (start.log10().floor() as i32, end.log10().ceil() as i32);
-        let digits: &[f64] = if last - first > MANY { &[1.0] } else { &[1.0, 2.0, 5.0] };
+        let digits: &[f64] = if last - first > MAX_SUBDIVIDED_DECADES { &[1.0] } else { &[1.0, 2.0, 5.0] };
         let powers = (first..=last).map(|power| 10_f64.powi(power));
         let ticks = powers.flat_map(|power| digits.iter().map(move |digit| digit * power));
         let ticks: Vec<f64> = ticks.filter(|tick| (start..=end).contains(tick)).collect();
-        let ticks = if ticks.len() < ENOUGH { even_ticks(start, end) } else { ticks };
+        let ticks = if ticks.len() < MIN_TICKS { even_ticks(start, end) } else { ticks };
         Axis::new(Scale::Logarithmic, (start, end), ticks)
     }
 
-    /// An axis of words at equal distances, the first one at 0.
+    /// Creates a categorical axis with the words at 0, 1, 2 and so on.
     pub fn words(words: impl IntoIterator<Item = String>) -> Axis {
-        let tick = |(place, label)| Tick { value: f64::from(place), label };
+        let tick = |(index, label)| Tick { value: f64::from(index), label };
         let ticks: Vec<Tick> = (0..).zip(words).map(tick).collect();
         let end = ticks.len() as f64 - 0.5;
-        Axis { scale: Scale::Words, start: -0.5, end, ticks, title: String::new() }
+        Axis { scale: Scale::Categorical, start: -0.5, end, ticks, title: String::new() }
     }
 
     fn new(scale: Scale, (start, end): (f64, f64), ticks: Vec<f64>) -> Axis {
-        let ticks = ticks.into_iter().map(|value| Tick { value, label: number(value) }).collect();
+        let ticks = ticks.into_iter().map(|value| Tick { value, label: format_tick(value) }).collect();
         Axis { scale, start, end, ticks, title: String::new() }
     }
 
-    /// The same axis with a title.
+    /// Sets the title.
     pub fn titled(self, title: impl Into<String>) -> Axis {
         Axis { title: title.into(), ..self }
     }
 
-    /// Values from the start to the end at equal distances on paper.
+    /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
     pub fn steps(&self, count: u32) -> impl Iterator<Item = f64> {
         let (from, to) = (self.position(self.start), self.position(self.end));
         (0..=count).map(move |step| {
             let position = from + (to - from) * f64::from(step) / f64::from(count);
             match self.scale {
-                Scale::Linear | Scale::Words => position,
+                Scale::Linear | Scale::Categorical => position,
                 Scale::Logarithmic => 10_f64.powf(position),
             }
         })
@@ -128,7 +126,7 @@ impl Axis {
 
     fn position(&self, value: f64) -> f64 {
         match self.scale {
-            Scale::Linear | Scale::Words => value,
+            Scale::Linear | Scale::Categorical => value,
             Scale::Logarithmic => value.log10(),
         }
     }
@@ -146,7 +144,7 @@ impl Ranged for AxisCoord<'_> {
         // Clamp first: far outside the range, plotters overflows, and 0 has no logarithm.
         let value = value.max(start.min(end)).min(start.max(end));
         match scale {
-            Scale::Linear | Scale::Words => RangedCoordf64::from(start..end).map(&value, limit),
+            Scale::Linear | Scale::Categorical => RangedCoordf64::from(start..end).map(&value, limit),
             Scale::Logarithmic => LogCoord::from((start..end).log_scale()).map(&value, limit),
         }
     }
@@ -162,24 +160,23 @@ impl Ranged for AxisCoord<'_> {
 
 type Context<'a> = ChartContext<'a, SvgBackend, Cartesian2d<AxisCoord<'a>, AxisCoord<'a>>>;
 
-/// Up to eight multiples of a round step.
+/// Returns up to eight multiples of a round step.
 fn even_ticks(start: f64, end: f64) -> Vec<f64> {
     RangedCoordf64::from(start..end).key_points(8)
 }
 
-/// A number as people write it.
-fn number(value: f64) -> String {
-    // Sums and products of steps are off in the last places.
+fn format_tick(value: f64) -> String {
+    // Remove floating-point error, as in 0.30000000000000004.
     let value = (value * 1e6).round() / 1e6;
-    if value.fract() == 0.0 { thousands(value) } else { format!("{value}") }
+    if value.fract() == 0.0 { group_thousands(value) } else { format!("{value}") }
 }
 
-/// A whole number with narrow spaces between thousands, from five digits on.
-fn thousands(value: f64) -> String {
+/// Formats an integer, with thin spaces between thousands if it has five or more digits.
+fn group_thousands(value: f64) -> String {
     let digits = format!("{value:.0}");
     let mut grouped = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place) % 3 == 0 && digits.len() > 4 {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index) % 3 == 0 && digits.len() > 4 {
             grouped.push('\u{2009}');
         }
         grouped.push(digit);
@@ -187,16 +184,16 @@ fn thousands(value: f64) -> String {
     grouped
 }
 
-/// A chart's place in the plot, in pixels, and its two axes.
+/// A chart's plotting area in pixels, and its two axes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Axes {
-    /// The left edge of the chart; labels are further left.
+    /// The left edge, excluding tick labels.
     pub left: i32,
-    /// The upper edge.
+    /// The top edge.
     pub top: i32,
-    /// The width.
+    /// The width, excluding tick labels.
     pub width: i32,
-    /// The height; labels are below.
+    /// The height, excluding tick labels.
     pub height: i32,
     /// The horizontal axis.
     pub x: Axis,
@@ -205,14 +202,14 @@ pub struct Axes {
 }
 
 impl Axes {
-    /// Where a point is; one beyond the axes is moved to the chart's edge.
+    /// Converts data values to pixels. A point outside the axes is clamped to the edge.
     pub fn at(&self, x: f64, y: f64) -> Position {
         let x = AxisCoord(&self.x).map(&x, (to_units(self.left), to_units(self.left + self.width)));
         let y = AxisCoord(&self.y).map(&y, (to_units(self.top + self.height), to_units(self.top)));
         (to_pixels(x), to_pixels(y))
     }
 
-    /// Whether a point is on the chart.
+    /// Returns whether both values are within the ranges of their axes.
     pub fn contains(&self, x: f64, y: f64) -> bool {
         self.x.contains(x) && self.y.contains(y)
     }
@@ -270,14 +267,14 @@ impl Axes {
         let mut occupied = f64::MIN;
         for Tick { value, label } in &self.x.ticks {
             let label = match self.x.scale {
-                Scale::Words => {
-                    shortened(label, f64::from(self.width / self.x.ticks.len() as i32) - LABEL_GAP)
+                Scale::Categorical => {
+                    truncate(label, f64::from(self.width / self.x.ticks.len() as i32) - LABEL_GAP)
                 }
                 Scale::Linear | Scale::Logarithmic => label.clone(),
             };
             let half = text_width(&label, LABEL_FONT) / 2.0;
             let (tick, _) = self.at(*value, self.y.start);
-            let centre = tick.min(f64::from(self.left + self.width + PROTRUSION) - half);
+            let centre = tick.min(f64::from(self.left + self.width + MAX_PROTRUSION) - half);
             if centre - half <= occupied {
                 continue;
             }
@@ -291,9 +288,8 @@ impl Axes {
     }
 }
 
-/// A label with at most this width (pixels); an ellipsis stands for what is left out, but for the first
-/// character.
-fn shortened(label: &str, width: f64) -> String {
+/// Truncates a label to `width` pixels with an ellipsis. Keeps at least the first character.
+fn truncate(label: &str, width: f64) -> String {
     let mut shown = label.to_owned();
     let mut kept: Vec<char> = label.chars().collect();
     while text_width(&shown, LABEL_FONT) > width && kept.len() > 1 {
@@ -375,7 +371,7 @@ mod tests {
 
     #[test]
     fn thousands_are_grouped_from_five_digits_on() {
-        let shown: Vec<String> = [0.0, 999.0, 4000.0, 12_000.0].into_iter().map(thousands).collect();
+        let shown: Vec<String> = [0.0, 999.0, 4000.0, 12_000.0].into_iter().map(group_thousands).collect();
         assert_eq!(shown, ["0", "999", "4000", "12\u{2009}000"]);
     }
 }

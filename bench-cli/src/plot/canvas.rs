@@ -20,25 +20,25 @@ use super::shapes::{self, Element};
 use super::style::{BOLD, Colour, FAMILIES, FAMILY, LINE, Look, REGULAR};
 use crate::markup::escape;
 
-/// A place, from the upper left corner.
+/// `(x, y)` in pixels from the top left corner.
 pub type Position = (f64, f64);
 
-/// The radius of a point.
+/// The default radius of a marker.
 pub const RADIUS: f64 = 4.2;
-/// The radius within which the pointer is on a point.
+/// The radius of a tooltip's hover target.
 const NOTE_RADIUS: f64 = 6.0;
 
-/// The text that a viewer shows when the pointer rests on a point.
+/// The tooltip of a point.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
-    /// The name of the run, if the point is one: a page that shows the plot can mark the run elsewhere.
+    /// The name of the run that the point shows, if any. The report uses it to highlight the run's table row.
     pub run: Option<String>,
-    /// The note.
+    /// The tooltip's text.
     pub text: String,
 }
 
-/// How every note in an SVG begins.
-const NOTE: &str = "<circle class=\"note\"";
+/// The start of every tooltip element.
+const NOTE_START: &str = "<circle class=\"note\"";
 
 /// The whole canvas as a plotters drawing area, in backend units.
 pub(super) type Root = DrawingArea<SvgBackend, Shift>;
@@ -55,11 +55,11 @@ impl CoordTranslate for PixelCoord {
     }
 }
 
-/// A drawing.
+/// An SVG document being drawn.
 #[derive(Debug, Default)]
 pub struct Canvas {
     elements: String,
-    /// They come last in the file, so that no drawing covers them.
+    /// Tooltip elements. They come last in the file, so that no other element takes their hover events.
     notes: String,
 }
 
@@ -78,7 +78,7 @@ impl Canvas {
             canvas.elements,
             canvas.notes
         );
-        // A name may have characters that XML cannot.
+        // Series names may contain control characters, which XML forbids.
         svg.replace(|c: char| c.is_control() && c != '\n' && c != '\t', "\u{fffd}")
     }
 
@@ -104,17 +104,17 @@ impl Canvas {
         self.add([Text::new(text.to_owned(), at, font.style(colour).pos(anchor)).into_dyn()]);
     }
 
-    /// Adds a note for a point. Only viewers of the SVG see it.
+    /// Adds a tooltip at a position. PNG and PDF output omits it.
     pub fn note(&mut self, (x, y): Position, note: &Note) {
         let run = note.run.as_ref().map(|run| format!(" data-run=\"{}\"", escape(run))).unwrap_or_default();
         let text = escape(&note.text);
         let _ = write!(
             self.notes,
-            "{NOTE}{run} cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"{NOTE_RADIUS}\" fill-opacity=\"0\"><title>{text}</title></circle>"
+            "{NOTE_START}{run} cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"{NOTE_RADIUS}\" fill-opacity=\"0\"><title>{text}</title></circle>"
         );
     }
 
-    /// Writes text with its left end and its middle height at `(x, y)`.
+    /// Writes left-aligned text, vertically centred on `y`.
     pub fn write(&mut self, (x, y): (i32, i32), text: &str, font: Font, colour: Colour) {
         self.text((f64::from(x), f64::from(y)), Pos::new(HPos::Left, VPos::Center), text, font, colour);
     }
@@ -160,28 +160,28 @@ impl Canvas {
     }
 }
 
-/// A plot without its notes, for formats that cannot show them: a plot may have thousands.
+/// Strips the tooltips, of which a plot may have thousands, for formats that cannot show them.
 pub(super) fn without_notes(svg: &str) -> Cow<'_, str> {
-    match svg.find(NOTE) {
+    match svg.find(NOTE_START) {
         Some(notes) => Cow::Owned(format!("{}</svg>\n", &svg[..notes])),
         None => Cow::Borrowed(svg),
     }
 }
 
-/// A font of some size.
+/// A size and weight of the bundled font.
 #[derive(Clone, Copy, Debug)]
 pub struct Font {
-    /// The height of a line.
+    /// The line height in pixels.
     size: i32,
     is_bold: bool,
 }
 
-/// The regular font.
+/// Returns the regular font with a line height of `size` pixels.
 pub const fn regular(size: i32) -> Font {
     Font { size, is_bold: false }
 }
 
-/// The bold font.
+/// Returns the bold font with a line height of `size` pixels.
 pub const fn bold(size: i32) -> Font {
     Font { size, is_bold: true }
 }
@@ -198,7 +198,7 @@ impl Font {
     }
 }
 
-/// The width of a text.
+/// Measures text in pixels, ignoring kerning.
 pub fn text_width(text: &str, font: Font) -> f64 {
     static FONTS: LazyLock<[FontRef<'static>; 2]> = LazyLock::new(|| {
         [REGULAR, BOLD].map(|font| FontRef::try_from_slice(font).expect("the bundled font is a font"))

@@ -1,5 +1,5 @@
-//! The whole distribution of stable latencies: a curve for each batch timeout, a panel for each series. Five
-//! quantiles cannot show two humps; here they are two steep pieces with a flat one between.
+//! The cumulative distribution of stable latencies: a panel per series, a curve per x value (usually the
+//! batch timeout). Unlike five quantiles, the curves reveal a bimodal distribution.
 
 use std::collections::BTreeSet;
 
@@ -17,19 +17,18 @@ use crate::record::Distribution;
 use crate::stats::median::Spread;
 use crate::stats::spacing::evenly_spaced;
 
-/// Panels in one row of the plot.
-const COLUMNS: usize = 3;
+const MAX_COLUMNS: usize = 3;
 /// The size of a chart in pixels.
 const CHART: (i32, i32) = (400, 360);
-/// More curves than these hide each other.
-const MOST_CURVES: usize = 7;
+/// More curves would hide each other. Recommended configurations are drawn in addition.
+const MAX_CURVES: usize = 7;
 
-/// Draws the plot.
+/// Draws the plot as SVG.
 ///
 /// # Errors
-/// If the latencies of no run are known.
+/// If no run has a latency distribution.
 pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
-    let panel = |series| DistributionPanel::of(series, recommended);
+    let panel = |series| DistributionPanel::new(series, recommended);
     let panels: Vec<DistributionPanel<'_>> =
         series.iter().map(panel).filter(|panel| !panel.curves.is_empty()).collect();
     ensure!(!panels.is_empty(), "latencies.csv is missing, or lacks the latencies of these runs");
@@ -43,8 +42,8 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
         ],
         footer: layout::settings(series),
     };
-    let in_row = if page.width().is_some() { 1 } else { panels.len().min(COLUMNS) };
-    let columns = in_row as i32;
+    let per_row = if page.width().is_some() { 1 } else { panels.len().min(MAX_COLUMNS) };
+    let columns = per_row as i32;
     let screen = columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN;
     let width = layout::width(page, screen.max(layout::FOOTER_WIDTH));
     let chart = (width + MARGIN) / columns - MARGIN - axes::LEFT;
@@ -57,16 +56,16 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     };
     let legends: Vec<Legend> = panels.iter().map(entries).collect();
     let legend = legends.iter().map(Legend::height).max().unwrap_or_default();
-    let rows = panels.len().div_ceil(in_row) as i32;
+    let rows = panels.len().div_ceil(per_row) as i32;
     let panel_height = CHART_TITLE + legend + chart.1 + axes::BELOW;
     ensure!(rows * panel_height < 20_000, "{} series are too many for one plot", panels.len());
     Ok(layout.draw((width, rows * panel_height), |canvas, top| {
-        for (place, (panel, legend_of)) in panels.iter().zip(&legends).enumerate() {
-            let (column, row) = ((place % in_row) as i32, (place / in_row) as i32);
+        for (index, (panel, panel_legend)) in panels.iter().zip(&legends).enumerate() {
+            let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
             let left = MARGIN + column * (axes::LEFT + chart.0 + MARGIN);
             let top = top + row * panel_height + CHART_TITLE;
             layout::chart_title(canvas, (left, top), &panel.name);
-            legend_of.draw(canvas, (left, top));
+            panel_legend.draw(canvas, (left, top));
             let axes = Axes {
                 left: left + axes::LEFT,
                 top: top + legend,
@@ -80,13 +79,13 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     }))
 }
 
-/// One series.
+/// The curves of one series.
 struct DistributionPanel<'a> {
     name: String,
     curves: Vec<CumulativeCurve<'a>>,
 }
 
-/// One value on the series' axis.
+/// The latency distribution at one x value of a series.
 #[derive(Clone)]
 struct CumulativeCurve<'a> {
     label: String,
@@ -97,7 +96,7 @@ struct CumulativeCurve<'a> {
 }
 
 impl<'a> DistributionPanel<'a> {
-    fn of(series: &Series<'_>, recommended: &'a [Recommended]) -> DistributionPanel<'a> {
+    fn new(series: &Series<'_>, recommended: &'a [Recommended]) -> DistributionPanel<'a> {
         let points = series.by_x();
         let known: Vec<CumulativeCurve<'a>> = points
             .iter()
@@ -112,15 +111,15 @@ impl<'a> DistributionPanel<'a> {
                 })
             })
             .collect();
-        let mut shown: BTreeSet<usize> = evenly_spaced(known.len(), MOST_CURVES).into_iter().collect();
-        shown.extend((0..known.len()).filter(|&place| known[place].recommended.is_some()));
+        let mut shown: BTreeSet<usize> = evenly_spaced(known.len(), MAX_CURVES).into_iter().collect();
+        shown.extend((0..known.len()).filter(|&index| known[index].recommended.is_some()));
         let curves = shown.iter().enumerate();
         let curves =
-            curves.map(|(n, &place)| CumulativeCurve { look: look(n, shown.len()), ..known[place].clone() });
+            curves.map(|(n, &index)| CumulativeCurve { look: look(n, shown.len()), ..known[index].clone() });
         DistributionPanel { name: series.name.clone(), curves: curves.collect() }
     }
 
-    /// The longest latency in milliseconds.
+    /// Returns the longest latency in milliseconds.
     fn longest(&self) -> f64 {
         self.curves.iter().filter_map(|curve| curve.percentiles.last().copied()).fold(0.0, f64::max)
     }
@@ -140,7 +139,7 @@ impl<'a> DistributionPanel<'a> {
     }
 }
 
-/// The median over runs of each percentile; `None` without runs.
+/// Returns the median over the runs of each percentile, or `None` if there are no runs.
 fn medians(runs: &[&Distribution]) -> Option<Vec<f64>> {
     let percentiles = runs.first()?.percentiles().len();
     let median = |percent: usize| {
@@ -149,9 +148,9 @@ fn medians(runs: &[&Distribution]) -> Option<Vec<f64>> {
     (0..percentiles).map(median).collect()
 }
 
-/// From light to dark with the timeout: the order of curves can be read without the legend.
-fn look(place: usize, count: usize) -> Look {
-    let share = if count > 1 { place as f64 / (count - 1) as f64 } else { 1.0 };
+/// Shades curves from light to dark by index, so that their order is clear without the legend.
+fn look(index: usize, count: usize) -> Look {
+    let share = if count > 1 { index as f64 / (count - 1) as f64 } else { 1.0 };
     Look::solid(style::between(style::LIGHT, style::DARK, share))
 }
 

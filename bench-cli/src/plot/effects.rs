@@ -1,4 +1,4 @@
-//! Which parameters matter: for each of them a panel with the medians at its values, a row for each figure.
+//! The main effect of each parameter: a column per parameter, a row per metric (messages, latencies).
 
 use anyhow::{bail, ensure};
 
@@ -13,17 +13,18 @@ use super::style::{INK, Look, MUTED, PALE};
 use crate::analysis::Figure;
 use crate::analysis::effects::{Effects, Level, Main, Term};
 
-/// The most parameters that have a panel; the tables have all.
-const MOST: usize = 5;
-/// Sizes in pixels.
+/// Panels per row. Further parameters appear only in the tables.
+const MAX_PANELS: usize = 5;
+/// The size of a chart in pixels.
 const CHART: (i32, i32) = (250, 190);
-const ABOVE: i32 = 46;
-/// The narrowest chart that is legible.
-const NARROWEST: i32 = 90;
+/// Pixels above a chart for the parameter's name and its share of the variance.
+const HEADER_HEIGHT: i32 = 46;
+/// A narrower chart is illegible.
+const MIN_CHART_WIDTH: i32 = 90;
 /// The radius of a configuration's median.
 const MEDIAN_RADIUS: f64 = 2.0;
 
-/// Draws the plot.
+/// Draws the plot as SVG.
 ///
 /// # Errors
 /// If no run is ok, or fewer than two parameters vary.
@@ -58,31 +59,31 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
     let all = layout::width(page, screen.max(layout::FOOTER_WIDTH));
     let width = (all + MARGIN) / columns - MARGIN;
     let chart = (width - axes::LEFT, CHART.1);
-    ensure!(chart.0 >= NARROWEST, "a panel for each of {columns} parameters needs a larger --width");
-    let height = ABOVE + chart.1 + axes::BELOW;
+    ensure!(chart.0 >= MIN_CHART_WIDTH, "a panel for each of {columns} parameters needs a larger --width");
+    let height = HEADER_HEIGHT + chart.1 + axes::BELOW;
     let size = (all, rows.len() as i32 * height);
     Ok(layout.draw(size, |canvas, top| {
         for (row, effects) in (0..).zip(&rows) {
-            let y = vertical(effects);
-            for (column, &place) in (0..).zip(&shown) {
+            let y = y_axis(effects);
+            for (column, &index) in (0..).zip(&shown) {
                 let corner = (MARGIN + column * (width + MARGIN), top + row * height);
                 let y = if column == 0 { y.clone().titled(title(effects.figure)) } else { y.clone() };
                 let panel =
-                    EffectPanel { main: &effects.parameters[place], term: &effects.terms[place], chart };
+                    EffectPanel { main: &effects.parameters[index], term: &effects.terms[index], chart };
                 panel.draw(canvas, corner, y);
             }
         }
     }))
 }
 
-/// The parameters that explain most of some figure, in their order.
+/// Returns the sorted indices of the parameters that explain the largest share of any metric's variance.
 fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
-    let strength = |place: &usize| rows.iter().map(|effects| effects.terms[*place].share).fold(0.0, f64::max);
-    let mut places: Vec<usize> = (0..count).collect();
-    places.sort_by(|a, b| strength(b).total_cmp(&strength(a)));
-    places.truncate(MOST);
-    places.sort_unstable();
-    places
+    let strength = |index: &usize| rows.iter().map(|effects| effects.terms[*index].share).fold(0.0, f64::max);
+    let mut indices: Vec<usize> = (0..count).collect();
+    indices.sort_by(|a, b| strength(b).total_cmp(&strength(a)));
+    indices.truncate(MAX_PANELS);
+    indices.sort_unstable();
+    indices
 }
 
 const fn title(figure: Figure) -> &'static str {
@@ -94,14 +95,14 @@ const fn title(figure: Figure) -> &'static str {
     }
 }
 
-/// The axis that all panels of a row share, from 0.
-fn vertical(effects: &Effects) -> Axis {
+/// Returns the y axis that all panels of a row share.
+fn y_axis(effects: &Effects) -> Axis {
     let levels = effects.parameters.iter().flat_map(|main| &main.levels);
     let values = levels.flat_map(|level| level.medians.iter().copied().chain([level.mean]));
     Axis::linear(values.fold(0.0, f64::max))
 }
 
-/// One parameter's effect on one figure.
+/// One parameter's effect on one metric.
 struct EffectPanel<'a> {
     main: &'a Main,
     term: &'a Term,
@@ -116,23 +117,23 @@ impl EffectPanel<'_> {
         let (width, height) = self.chart;
         let mut share = explained(self.term);
         if text_width(&share, regular(13)) > f64::from(width) {
-            // The subtitle says of what.
+            // The subtitle already says that percentages are shares of the variance.
             share = share.replace(OF_THE_VARIANCE, "");
         }
         canvas.write((left, top + 32), &share, regular(13), MUTED);
-        let x = self.horizontal().titled(self.main.title.clone());
-        let mut chart = Chart::new(canvas, Axes { left, top: top + ABOVE, width, height, x, y });
+        let x = self.x_axis().titled(self.main.title.clone());
+        let mut chart = Chart::new(canvas, Axes { left, top: top + HEADER_HEIGHT, width, height, x, y });
         let levels = self.main.levels.iter().enumerate();
-        let medians = levels.flat_map(|(place, level)| {
-            let x = self.x(place, level);
+        let medians = levels.flat_map(|(index, level)| {
+            let x = self.x(index, level);
             level.medians.iter().map(move |median| (x, *median))
         });
         let medians: Vec<Point> = medians.collect();
-        let medians = chart.thin(&medians, runs::room(Figure::LIMITED.len() * MOST));
+        let medians = chart.thin(&medians, runs::points_per_group(Figure::LIMITED.len() * MAX_PANELS));
         chart.markers(medians, Look::solid(PALE), MEDIAN_RADIUS);
-        let average = |(place, level)| (self.x(place, level), level.mean);
+        let average = |(index, level)| (self.x(index, level), level.mean);
         let averages: Vec<Point> = self.main.levels.iter().enumerate().map(average).collect();
-        // Words have no order that a line could follow.
+        // Categories have no order, so no line joins them.
         if self.is_numeric() {
             chart.line(&averages, Look::solid(INK), 1.6);
         }
@@ -143,11 +144,11 @@ impl EffectPanel<'_> {
         self.main.levels.iter().all(|level| level.x.is_some())
     }
 
-    fn x(&self, place: usize, level: &Level) -> f64 {
-        level.x.filter(|_| self.is_numeric()).unwrap_or(place as f64)
+    fn x(&self, index: usize, level: &Level) -> f64 {
+        level.x.filter(|_| self.is_numeric()).unwrap_or(index as f64)
     }
 
-    fn horizontal(&self) -> Axis {
+    fn x_axis(&self) -> Axis {
         let levels = &self.main.levels;
         if self.is_numeric() {
             Axis::linear(levels.iter().filter_map(|level| level.x).fold(0.0, f64::max))
@@ -157,10 +158,10 @@ impl EffectPanel<'_> {
     }
 }
 
-/// What a share is of, where there is room to say it.
+/// Dropped from a panel's header if the panel is too narrow.
 const OF_THE_VARIANCE: &str = " of the variance";
 
-/// What a parameter explains, in words.
+/// Describes the share of the variance that a parameter explains.
 fn explained(term: &Term) -> String {
     let percent =
         if term.share < 0.01 { "less than 1".to_owned() } else { format!("{:.0}", 100.0 * term.share) };

@@ -1,4 +1,4 @@
-//! Plots as files: SVG, PNG and PDF, with the bundled font and no other.
+//! Writes plots as SVG, PNG or PDF. Rendering uses only the bundled font.
 
 use std::fs::File;
 use std::io::{self, Read as _};
@@ -23,7 +23,7 @@ use crate::spec::command::UsageError;
 /// # Errors
 /// If the extension is none of these, or the file cannot be written.
 pub fn write(svg: &str, path: &Path) -> anyhow::Result<()> {
-    let bytes = match Format::of(path)? {
+    let bytes = match Format::from_path(path)? {
         Format::Svg => svg.as_bytes().to_vec(),
         Format::Png => png(svg)?,
         Format::Pdf => pdf(svg)?,
@@ -31,18 +31,18 @@ pub fn write(svg: &str, path: &Path) -> anyhow::Result<()> {
     std::fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
 }
 
-/// Checks that a plot may be written to `path`, which a user gave. A plot there is replaced, anything else is
-/// not.
+/// Checks that a plot may be written to the user's `path`. An existing file may be overwritten only if it is
+/// empty or an SVG, PNG or PDF.
 ///
 /// # Errors
-/// [`UsageError`] for another extension; or if the file there is neither a plot nor empty.
+/// [`UsageError`] for an unknown extension; another error if `path` is a folder or must not be overwritten.
 pub fn check_output(path: &Path) -> anyhow::Result<()> {
-    Format::of(path)?;
+    Format::from_path(path)?;
     ensure!(!path.is_dir(), "{} is a folder; give the name of a file in it", path.display());
     let mut start = Vec::new();
     match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        file => file.and_then(|file| file.take(START).read_to_end(&mut start)),
+        file => file.and_then(|file| file.take(SNIFF_BYTES).read_to_end(&mut start)),
     }
     .with_context(|| format!("cannot read {}, which would be replaced", path.display()))?;
     let is_svg = || String::from_utf8_lossy(&start).contains("<svg");
@@ -54,14 +54,11 @@ pub fn check_output(path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The first bytes of every PNG.
 const PNG_SIGNATURE: &[u8] = b"\x89PNG\r\n\x1a\n";
-/// The first bytes of every PDF.
 const PDF_SIGNATURE: &[u8] = b"%PDF-";
-/// The root element of an SVG begins within this many bytes, after declarations and comments.
-const START: u64 = 4096;
+/// Bytes read to recognise a file. Declarations and comments may precede an SVG's root element.
+const SNIFF_BYTES: u64 = 4096;
 
-/// The format of a plot's file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Format {
     Svg,
@@ -70,8 +67,7 @@ enum Format {
 }
 
 impl Format {
-    /// The format of the file's extension.
-    fn of(path: &Path) -> Result<Format, UsageError> {
+    fn from_path(path: &Path) -> Result<Format, UsageError> {
         let extension = path.extension().map(|extension| extension.to_ascii_lowercase());
         match extension.as_ref().and_then(|extension| extension.to_str()) {
             Some("svg") => Ok(Format::Svg),
@@ -82,18 +78,18 @@ impl Format {
     }
 }
 
-/// Pixels of the PNG for each of the SVG's, of which there are 96 in an inch.
-const PIXELS: f32 = 2.0;
-/// The same for a drawing whose size is one on paper: 600 in an inch.
-const PIXELS_IN_PRINT: f32 = 600.0 / 96.0;
+/// PNG pixels per SVG pixel in a plot for a screen.
+const SCREEN_SCALE: f32 = 2.0;
+/// PNG pixels per SVG pixel in a plot for a paper: 600 dpi, where SVG has 96.
+const PRINT_SCALE: f32 = 600.0 / 96.0;
 
-/// The plot as PNG.
+/// Rasterises the plot, at print resolution if its size is in millimetres.
 fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
-    let tree = tree(svg)?;
+    let tree = parse(svg)?;
     let scale = if svg.split('>').next().is_some_and(|root| root.contains("mm\"")) {
-        PIXELS_IN_PRINT
+        PRINT_SCALE
     } else {
-        PIXELS
+        SCREEN_SCALE
     };
     let scaled = |length: f32| (length * scale).ceil() as u32;
     let mut pixels = Pixmap::new(scaled(tree.size().width()), scaled(tree.size().height()))
@@ -103,14 +99,14 @@ fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
     pixels.encode_png().context("the plot cannot be written as PNG")
 }
 
-/// Reads an SVG without its notes, with the bundled font and no other.
-fn tree(svg: &str) -> anyhow::Result<Tree> {
+/// Parses an SVG without its tooltips.
+fn parse(svg: &str) -> anyhow::Result<Tree> {
     let fontdb = Arc::clone(&FONTS);
     let options = Options { font_family: FAMILY.to_owned(), fontdb, ..Options::default() };
     Tree::from_str(&without_notes(svg), &options).context("the plot cannot be rendered")
 }
 
-/// The bundled font.
+/// Only the bundled font, so that output does not depend on the system's fonts.
 static FONTS: LazyLock<Arc<Database>> = LazyLock::new(|| {
     let mut fonts = Database::new();
     for font in [REGULAR, BOLD] {
@@ -120,13 +116,13 @@ static FONTS: LazyLock<Arc<Database>> = LazyLock::new(|| {
     Arc::new(fonts)
 });
 
-/// Points for each of the SVG's pixels, of which there are 96 in an inch.
-const POINTS: f32 = 72.0 / 96.0;
+/// An inch has 72 points and 96 SVG pixels.
+const POINTS_PER_PIXEL: f32 = 72.0 / 96.0;
 
-/// The plot as a document of one page of the same size. Text stays text, which can be searched and scaled.
+/// Converts the plot to a one-page PDF of the same size, with searchable text.
 fn pdf(svg: &str) -> anyhow::Result<Vec<u8>> {
-    let tree = tree(svg)?;
-    let size = Size::from_wh(tree.size().width() * POINTS, tree.size().height() * POINTS);
+    let tree = parse(svg)?;
+    let size = Size::from_wh(tree.size().width() * POINTS_PER_PIXEL, tree.size().height() * POINTS_PER_PIXEL);
     let size = size.context("the plot has no size")?;
     let mut document = Document::new();
     let mut page = document.start_page_with(PageSettings::new(size));

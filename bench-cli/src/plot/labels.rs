@@ -1,4 +1,4 @@
-//! Labels next to points that cover neither each other nor the points.
+//! Places labels next to points so that they cover no point, line or other label.
 
 use super::axes::Axes;
 use super::canvas::{Canvas, Position, regular, text_width};
@@ -28,56 +28,53 @@ impl Rect {
             && self.top + self.height <= other.top + other.height
     }
 
-    /// The point of the rectangle that is nearest to `(x, y)`.
+    /// Returns the point of the rectangle nearest to `(x, y)`.
     fn nearest(&self, (x, y): Position) -> Position {
         (x.clamp(self.left, self.left + self.width), y.clamp(self.top, self.top + self.height))
     }
 }
 
-/// Places labels in a chart.
+/// The bounds of a chart, and the obstacles that its labels must avoid.
 #[derive(Debug, Default)]
 pub struct Labels {
     bounds: Rect,
     labels: Vec<Rect>,
     points: Vec<Rect>,
-    /// Pieces of lines.
+    /// Small squares along each line.
     lines: Vec<Rect>,
 }
 
 impl Labels {
-    /// For a chart at these pixels: left, top, width, height.
     fn new((left, top, width, height): (i32, i32, i32, i32)) -> Labels {
         let [left, top, width, height] = [left, top, width, height].map(f64::from);
         Labels { bounds: Rect { left, top, width, height }, ..Labels::default() }
     }
 
-    /// For the chart within some axes.
     pub fn from_axes(axes: &Axes) -> Labels {
         Labels::new((axes.left, axes.top, axes.width, axes.height))
     }
 
-    /// Keeps labels off the surroundings of a point.
+    /// Keeps later labels at least `radius` pixels from a point.
     pub fn avoid(&mut self, (x, y): Position, radius: f64) {
         let size = 2.0 * radius;
         self.points.push(Rect { left: x - radius, top: y - radius, width: size, height: size });
     }
 
-    /// Keeps labels off a line of corners.
+    /// Keeps later labels off a polyline.
     pub fn avoid_line(&mut self, corners: &[Position]) {
-        self.lines.extend(corners.windows(2).flat_map(|pair| pieces(pair[0], pair[1])));
+        self.lines.extend(corners.windows(2).flat_map(|pair| line_boxes(pair[0], pair[1])));
     }
 
-    /// Writes a label that ends at this corner, its upper right one.
+    /// Writes a label just inside the top right corner of an area.
     pub fn write_in_corner(&mut self, canvas: &mut Canvas, (right, top): Position, label: &str) {
         const INSET: f64 = 6.0;
         let (width, height) = size(label, 13);
         let place = Rect { left: right - INSET - width, top: top + INSET, width, height };
-        self.put(canvas, place, label, 13, MUTED);
+        self.draw_label(canvas, place, label, 13, MUTED);
     }
 
-    /// Writes a label as near to a point as possible, but no farther from it than `reach` pixels. A thin line
-    /// joins the two if they are not next to each other. Without room there is no label, and the answer is
-    /// `false`.
+    /// Writes a label as near to `point` as possible, at most `reach` pixels away, with a leader line unless
+    /// it is adjacent. Returns `false` and writes nothing if there is no free space.
     pub fn write(
         &mut self,
         canvas: &mut Canvas,
@@ -90,14 +87,14 @@ impl Labels {
         let Some(place) = self.place(point, width, height, reach) else { return false };
         if let Some(end) = leader(point, &place) {
             canvas.line(&[point, end], MUTED, 0.6);
-            self.lines.extend(pieces(point, end));
+            self.lines.extend(line_boxes(point, end));
         }
-        self.put(canvas, place, label, font, colour);
+        self.draw_label(canvas, place, label, font, colour);
         true
     }
 
-    /// Writes a label on a pale ground, which keeps it legible where it cannot avoid a line.
-    fn put(&mut self, canvas: &mut Canvas, place: Rect, label: &str, font: i32, colour: Colour) {
+    /// Writes a label on a translucent white background, which keeps it legible over lines.
+    fn draw_label(&mut self, canvas: &mut Canvas, place: Rect, label: &str, font: i32, colour: Colour) {
         let Rect { left, top, width, height } = place;
         canvas.shade([(left - 2.0, top), (left + width + 2.0, top + height)], WHITE, 0.6);
         canvas.write(
@@ -109,12 +106,12 @@ impl Labels {
         self.labels.push(place);
     }
 
-    /// The free place of this size that is nearest to a point, and no farther from it than `reach`.
+    /// Finds the best free rectangle of `width` × `height` within `reach` pixels of a point.
     fn place(&self, (x, y): Position, width: f64, height: f64, reach: f64) -> Option<Rect> {
         const DISTANCES: [f64; 11] = [7.0, 12.0, 18.0, 26.0, 36.0, 48.0, 62.0, 80.0, 100.0, 125.0, 150.0];
-        /// What is as near to the point as this may be the point itself.
-        const OWN: f64 = 7.0;
-        // Right first, as one reads, then left, above, below and the corners.
+        /// Within this distance, a leader line may overlap the labelled point's own marker.
+        const OWN_RADIUS: f64 = 7.0;
+        // In order of preference: right, left, above, below, then the diagonals.
         const SIDES: [Position; 8] = [
             (1.0, 0.0),
             (-1.0, 0.0),
@@ -126,7 +123,7 @@ impl Labels {
             (-0.8, 0.8),
         ];
         let near = DISTANCES.into_iter().filter(|distance| *distance <= reach);
-        let places =
+        let candidates =
             near.flat_map(|distance| SIDES.map(|side| (distance, side))).map(|(distance, (dx, dy))| {
                 let middle_x = x + dx * (distance + width / 2.0 * f64::from(u8::from(dx != 0.0)));
                 let middle_y = y + dy * (distance + height / 2.0);
@@ -135,29 +132,29 @@ impl Labels {
         let taken = || self.labels.iter().chain(&self.points).chain(&self.lines);
         let is_free =
             |place: &Rect| place.is_inside(&self.bounds) && !taken().any(|taken| taken.overlaps(place));
-        // A line that joins a label to its point crosses no other label. That it crosses points, or other
-        // lines, is as bad as so many pixels more.
-        const POINTS: f64 = 60.0;
-        const LINES: f64 = 25.0;
-        let crosses = |place: &Rect, things: &[Rect]| {
+        // A leader line must not cross another label. Crossing a point or a line costs as much as this many
+        // pixels of extra distance.
+        const POINT_PENALTY: f64 = 60.0;
+        const LINE_PENALTY: f64 = 25.0;
+        let crosses = |place: &Rect, obstacles: &[Rect]| {
             let end = leader((x, y), place);
-            let pieces = end.map(|end| pieces((x, y), end)).unwrap_or_default();
-            let others = || things.iter().filter(|thing| thing.nearest((x, y)) != (x, y));
-            let beyond = |piece: &&Rect| (piece.left + 2.0 - x).hypot(piece.top + 2.0 - y) > OWN;
-            pieces.iter().filter(beyond).any(|piece| others().any(|thing| thing.overlaps(piece)))
+            let line_boxes = end.map(|end| line_boxes((x, y), end)).unwrap_or_default();
+            let others = || obstacles.iter().filter(|obstacle| obstacle.nearest((x, y)) != (x, y));
+            let beyond = |square: &&Rect| (square.left + 2.0 - x).hypot(square.top + 2.0 - y) > OWN_RADIUS;
+            line_boxes.iter().filter(beyond).any(|square| others().any(|obstacle| obstacle.overlaps(square)))
         };
         let mut best: Option<(f64, Rect)> = None;
-        for (distance, place) in places {
-            // No place costs less than its distance, and they come nearest first.
-            if best.is_some_and(|(least, _)| least <= distance) {
+        for (distance, place) in candidates {
+            // Candidates are sorted by distance, which is a lower bound on their cost.
+            if best.is_some_and(|(min_cost, _)| min_cost <= distance) {
                 break;
             }
             if !is_free(&place) || crosses(&place, &self.labels) {
                 continue;
             }
-            let extra = |things, pixels| if crosses(&place, things) { pixels } else { 0.0 };
-            let cost = distance + extra(&self.points, POINTS) + extra(&self.lines, LINES);
-            if best.is_none_or(|(least, _)| cost < least) {
+            let extra = |obstacles, pixels| if crosses(&place, obstacles) { pixels } else { 0.0 };
+            let cost = distance + extra(&self.points, POINT_PENALTY) + extra(&self.lines, LINE_PENALTY);
+            if best.is_none_or(|(min_cost, _)| cost < min_cost) {
                 best = Some((cost, place));
             }
         }
@@ -165,25 +162,25 @@ impl Labels {
     }
 }
 
-/// Where the line that joins a point to its label ends; `None` if the label is so near that it needs none.
+/// Returns the end of the leader line from a point to its label, or `None` if the label is adjacent.
 fn leader(point: Position, label: &Rect) -> Option<Position> {
     let end = label.nearest(point);
     ((end.0 - point.0).hypot(end.1 - point.1) > 10.0).then_some(end)
 }
 
-/// Squares along a line.
-fn pieces(from: Position, to: Position) -> Vec<Rect> {
+/// Approximates a line segment by small squares, for overlap tests.
+fn line_boxes(from: Position, to: Position) -> Vec<Rect> {
     const STEP: f64 = 5.0;
     let steps = ((to.0 - from.0).hypot(to.1 - from.1) / STEP).ceil().max(1.0);
-    let piece = |step: u32| {
+    let square = |step: u32| {
         let share = f64::from(step) / steps;
         let at = (from.0 + (to.0 - from.0) * share, from.1 + (to.1 - from.1) * share);
         Rect { left: at.0 - 2.0, top: at.1 - 2.0, width: 4.0, height: 4.0 }
     };
-    (0..=steps as u32).map(piece).collect()
+    (0..=steps as u32).map(square).collect()
 }
 
-/// The width and the height of a label.
+/// Returns a label's width and height in pixels.
 fn size(label: &str, font: i32) -> Position {
     (text_width(label, regular(font)), f64::from(font) * 1.05)
 }
@@ -219,7 +216,7 @@ mod tests {
     #[test]
     fn a_joining_line_crosses_no_other_label() {
         let mut labels = Labels::new((0, 0, 300, 200));
-        // Something just right of the point leaves room behind it only.
+        // Only the space beyond a line just right of the point is free.
         labels.avoid_line(&[(112.0, 90.0), (112.0, 110.0)]);
         for (left, top, width) in [(0.0, 0.0, 300.0), (0.0, 112.0, 300.0), (0.0, 80.0, 90.0)] {
             labels.labels.push(Rect { left, top, width, height: 88.0 });

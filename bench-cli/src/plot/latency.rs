@@ -1,4 +1,5 @@
-//! Latency against the batch timeout: every run a point, and for each quantile a line and its band.
+//! Latency against the x parameter (usually the batch timeout): a point per run, and a fitted line with its
+//! confidence band per quantile.
 
 use std::ops::Range;
 
@@ -20,14 +21,13 @@ use crate::spec::durations::milliseconds;
 use crate::stats::least_squares::Line;
 use crate::terminal::count;
 
-/// The quantiles drawn, highest first, as the curves are ordered in the plot. The 99th percentile is in the
-/// tables only: it is so close to the maximum that the two would hide each other.
-const DRAWN: [Quantile; 3] = [Quantile::Max, Quantile::P95, Quantile::P50];
-/// Panels in one row of the plot.
-const COLUMNS: usize = 3;
-/// Sizes in pixels.
+/// Highest first, matching the order of the curves. The 99th percentile is omitted because it would overlap
+/// the maximum.
+const QUANTILES: [Quantile; 3] = [Quantile::Max, Quantile::P95, Quantile::P50];
+const MAX_COLUMNS: usize = 3;
+/// Heights in pixels.
 const LEGEND_ROW: i32 = 22;
-const LEGEND: i32 = 40 + (DRAWN.len() as i32 + 1) * LEGEND_ROW;
+const LEGEND: i32 = 40 + (QUANTILES.len() as i32 + 1) * LEGEND_ROW;
 const SHORT_LEGEND: i32 = 56;
 const CHART_HEIGHT: i32 = 382;
 /// A single panel is wider than each of several.
@@ -38,16 +38,16 @@ const CHART_RIGHT: i32 = 10;
 /// Pixels between two rows of panels.
 const ROW_GAP: i32 = 18;
 
-/// Draws the plot, one panel for each series, all on the same axes.
+/// Draws the plot as SVG, with a panel per series, all on the same axes.
 ///
 /// # Errors
 /// If no run is ok.
 pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
-    let panels: Vec<LatencyPanel<'_>> = series.iter().map(LatencyPanel::of).collect();
+    let panels: Vec<LatencyPanel<'_>> = series.iter().map(LatencyPanel::new).collect();
     if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
         bail!(nothing_to_draw(series));
     }
-    // There is a run, so there is a series.
+    // The check above found a run, so `series` is not empty.
     let (words, x_title) = (series[0].axis.words(), series[0].axis_title());
     let latency = Series::latency_name(series);
     let title = format!("Latency against {words}");
@@ -58,26 +58,26 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
         "" => "linear".to_owned(),
         unit => format!("linear ({unit})"),
     };
-    let room = runs::room(panels.len() * DRAWN.len());
+    let max_points = runs::points_per_group(panels.len() * QUANTILES.len());
     let layout = Layout {
         page,
         title: &title,
         subtitle: &[
             &line,
             "Dashed: where the linear fit does not hold (lack-of-fit test on repetitions).",
-            runs::summarised(
+            runs::thinning_notice(
                 panels.iter().flat_map(|panel| &panel.curves).map(|curve| curve.runs.len()),
-                room,
+                max_points,
             ),
         ],
         footer: layout::settings(series),
     };
-    let in_row = if page.width().is_some() { 1 } else { COLUMNS };
-    let columns = panels.len().min(in_row) as i32;
-    let rows = panels.len().div_ceil(in_row) as i32;
+    let per_row = if page.width().is_some() { 1 } else { MAX_COLUMNS };
+    let columns = panels.len().min(per_row) as i32;
+    let rows = panels.len().div_ceil(per_row) as i32;
     let width = layout::width(page, if columns == 1 { WIDE_PANEL } else { NARROW_PANEL });
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
-    // A column has no room for a table of fits; its caption has them.
+    // A paper's column is too narrow for the table of fits, which belongs in the figure's caption.
     let fits = if page.width().is_some() { SHORT_LEGEND } else { LEGEND };
     let legend = fits + Recommended::entry(recommended, series).map_or(0, |_| LEGEND_ROW);
     let height = legend + chart_height + axes::BELOW;
@@ -85,8 +85,8 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     ensure!(size.1 < 20_000, "{} series are too many for one plot", panels.len());
     let (x, y) = axes_around(&panels);
     Ok(layout.draw(size, |canvas, top| {
-        for (place, panel) in panels.iter().enumerate() {
-            let (column, row) = ((place % in_row) as i32, (place / in_row) as i32);
+        for (index, panel) in panels.iter().enumerate() {
+            let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
             let (left, top) = (MARGIN + column * (width + MARGIN), top + row * (height + ROW_GAP));
             // The panels of a row share a vertical axis, so one title is enough.
             let y = if column == 0 { y.clone().titled(format!("{latency} (ms)")) } else { y.clone() };
@@ -105,17 +105,17 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
                 y,
             };
             let mut chart = Chart::new(canvas, axes);
-            panel.draw_chart(&mut chart, room);
+            panel.draw_chart(&mut chart, max_points);
             let curves = || panel.curves.iter().map(|curve| &*curve.runs);
             curves().for_each(|runs| chart.avoid_line(&runs::medians(runs)));
-            // The first curve is the maximum, which limits are about.
+            // Stars go on the first curve, the maximum, because the limits apply to it.
             let runs: Vec<_> = curves().map(|runs| (panel.series, runs)).collect();
             recommended::mark(&mut chart, recommended, &runs);
         }
     }))
 }
 
-/// The two axes that hold every run, both from 0, in milliseconds.
+/// Returns x and y axes from 0 that cover every run.
 fn axes_around(panels: &[LatencyPanel<'_>]) -> (Axis, Axis) {
     let runs = || panels.iter().flat_map(|panel| &panel.curves).flat_map(|curve| &curve.runs);
     let x = runs().map(|run| run.at.0).fold(0.0, f64::max);
@@ -123,7 +123,7 @@ fn axes_around(panels: &[LatencyPanel<'_>]) -> (Axis, Axis) {
     (Axis::linear(x), Axis::linear(y))
 }
 
-/// One series.
+/// The curves of one series.
 struct LatencyPanel<'a> {
     title: String,
     series: &'a Series<'a>,
@@ -138,31 +138,31 @@ struct FittedCurve<'a> {
 }
 
 impl<'a> LatencyPanel<'a> {
-    fn of(series: &'a Series<'_>) -> LatencyPanel<'a> {
+    fn new(series: &'a Series<'_>) -> LatencyPanel<'a> {
         let ok = series.records.iter().filter(|record| record.is_ok()).count();
         let runs = match series.records.len() {
             all if all == ok => count(all, "run"),
             all => format!("{ok} of {} ok", count(all, "run")),
         };
-        let curves = DRAWN.into_iter().map(|quantile| FittedCurve::of(series, quantile)).collect();
+        let curves = QUANTILES.into_iter().map(|quantile| FittedCurve::new(series, quantile)).collect();
         LatencyPanel { title: format!("{} ({runs})", series.name), series, curves }
     }
 
-    fn draw_chart(&self, chart: &mut Chart<'_>, room: usize) {
+    fn draw_chart(&self, chart: &mut Chart<'_>, max_points: usize) {
         for curve in &self.curves {
             curve.draw_band(chart);
         }
         for curve in &self.curves {
             curve.draw_line(chart);
         }
-        // The maximum last: limits are about it, and the 95th percentile is close below it.
+        // Draw the maximum last, so that the nearby 95th percentile does not cover it.
         for curve in self.curves.iter().rev() {
             let note = |record: &RunRecord| note(self.series, record);
-            runs::draw(chart, (curve.look(), RADIUS, room), &curve.runs, note);
+            runs::draw(chart, (curve.look(), RADIUS, max_points), &curve.runs, note);
         }
     }
 
-    /// The series and the quantiles' names above the chart.
+    /// Draws the series' name and a key to the quantiles above the chart.
     fn draw_short_legend(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
         canvas.write((x, y + 10), &self.title, bold(14), INK);
         let mut at = x;
@@ -173,7 +173,7 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    /// A small table above the chart, where it cannot cover a point.
+    /// Draws the table of fits above the chart, where it cannot cover a point.
     fn draw_legend(&self, canvas: &mut Canvas, (x, y): (i32, i32), range: &str) {
         let [sample_x, name, k, b, r, linear] = [0, 54, 104, 214, 332, 396].map(|offset| x + offset);
         canvas.write((x, y + 14), &self.title, bold(17), INK);
@@ -192,7 +192,7 @@ impl<'a> LatencyPanel<'a> {
                     canvas.write((k, middle), &slope, regular(14), INK);
                     canvas.write((b, middle), &intercept, regular(14), INK);
                     canvas.write((r, middle), &format!("{:.4}", fit.r_squared), regular(14), INK);
-                    canvas.write((linear, middle), &curve.linear(), regular(14), INK);
+                    canvas.write((linear, middle), &curve.linear_range_text(), regular(14), INK);
                 }
                 Err(error) => canvas.write((k, middle), &error.to_string(), regular(13), MUTED),
             }
@@ -201,7 +201,7 @@ impl<'a> LatencyPanel<'a> {
 }
 
 impl<'a> FittedCurve<'a> {
-    fn of(series: &'a Series<'_>, quantile: Quantile) -> FittedCurve<'a> {
+    fn new(series: &'a Series<'_>, quantile: Quantile) -> FittedCurve<'a> {
         let runs = series.runs(|record| record.latency(quantile).map(milliseconds));
         let runs = runs.map(|(at, record)| RunPoint { at, record }).collect();
         FittedCurve { quantile, runs, fit: Fit::of(series, quantile) }
@@ -211,14 +211,14 @@ impl<'a> FittedCurve<'a> {
         style::of(self.quantile)
     }
 
-    /// The timeouts between which there are runs; the line is not drawn beyond them.
+    /// Returns the x range of the runs. The fitted line is not extrapolated beyond it.
     fn range(&self) -> Range<f64> {
         let xs = || self.runs.iter().map(|run| run.at.0);
         xs().fold(f64::INFINITY, f64::min)..xs().fold(0.0, f64::max)
     }
 
-    /// The timeouts between which the latency is linear: all of them if the repetitions cannot tell.
-    fn straight(&self) -> Range<f64> {
+    /// Returns the x range in which the fit is linear. Without a lack-of-fit test, that is the whole range.
+    fn linear_range(&self) -> Range<f64> {
         let Ok(fit) = &self.fit else { return self.range() };
         match &fit.linear {
             _ if fit.lack_of_fit.is_none_or(|test| test.accepts()) => self.range(),
@@ -227,10 +227,10 @@ impl<'a> FittedCurve<'a> {
         }
     }
 
-    /// The same in words.
-    fn linear(&self) -> String {
+    /// Formats the linear range for the table of fits.
+    fn linear_range_text(&self) -> String {
         let tested = self.fit.as_ref().is_ok_and(|fit| fit.lack_of_fit.is_some());
-        match self.straight() {
+        match self.linear_range() {
             _ if !tested => "–".to_owned(),
             Range { start, end } if start < end => format!("{start:.0}–{end:.0}"),
             _ => "nowhere".to_owned(),
@@ -250,25 +250,27 @@ impl<'a> FittedCurve<'a> {
     fn draw_line(&self, chart: &mut Chart<'_>) {
         const DASHED: Option<(i32, i32)> = Some((5, 4));
         let Ok(Fit { line: fit, .. }) = &self.fit else { return };
-        let (all, straight) = (visible(self.range(), fit, &chart.axes), self.straight());
+        let (all, linear_range) = (visible(self.range(), fit, &chart.axes), self.linear_range());
         let look = self.look();
         let dashed = Look { dash: DASHED, ..look };
-        let pieces = if straight.start < straight.end {
+        let segments = if linear_range.start < linear_range.end {
             vec![
-                (all.start..straight.start.min(all.end), dashed),
-                (straight.start.max(all.start)..straight.end.min(all.end), look),
-                (straight.end.max(all.start)..all.end, dashed),
+                (all.start..linear_range.start.min(all.end), dashed),
+                (linear_range.start.max(all.start)..linear_range.end.min(all.end), look),
+                (linear_range.end.max(all.start)..all.end, dashed),
             ]
         } else {
             vec![(all, dashed)]
         };
-        for (Range { start, end }, look) in pieces.into_iter().filter(|(piece, _)| piece.start < piece.end) {
+        for (Range { start, end }, look) in
+            segments.into_iter().filter(|(segment, _)| segment.start < segment.end)
+        {
             chart.line(&[start, end].map(|x| (x, fit.at(x))), look, 2.0);
         }
     }
 }
 
-/// The part of `range` in which a line is on the chart.
+/// Returns the part of the x `range` in which the line is within the y axis.
 fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
     if line.slope == 0.0 {
         return range;
@@ -299,7 +301,7 @@ mod tests {
         }
     }
 
-    /// Two runs at each timeout whose maximum grows as `latency` says.
+    /// Two runs per timeout, with a maximum latency of about `latency(timeout)`.
     fn swept(latency: impl Fn(u64) -> u64) -> Vec<RunRecord> {
         let run =
             |timeout, repetition| with_max(timeout, repetition, latency(timeout) + u64::from(repetition));
@@ -310,8 +312,8 @@ mod tests {
     fn a_line_is_solid_where_it_fits_alone() {
         let max = |records: &[RunRecord]| {
             let series = Series::group(records);
-            let panel = LatencyPanel::of(&series[0]);
-            (panel.curves[0].straight(), panel.curves[0].linear())
+            let panel = LatencyPanel::new(&series[0]);
+            (panel.curves[0].linear_range(), panel.curves[0].linear_range_text())
         };
         assert_eq!(max(&swept(|timeout| timeout + 100)), (200.0..1000.0, "200–1000".to_owned()));
         let bent = swept(|timeout| if timeout < 800 { timeout + 100 } else { 3 * timeout });

@@ -1,4 +1,4 @@
-//! What every plot has around its charts: a title, a few lines on how to read it, and a footer.
+//! The title, subtitle and footer around a plot's charts.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::wrap;
 
 /// Pixels between the plot's edges and its contents, and between charts side by side.
 pub const MARGIN: i32 = 28;
-/// On a screen, a usual footer fits into a line of so many pixels.
+/// The width in pixels at which a typical footer fits on one line.
 pub const FOOTER_WIDTH: i32 = 800;
 /// Pixels for the title of one of several charts.
 pub const CHART_TITLE: i32 = 30;
@@ -27,31 +27,29 @@ const SUBTITLE: i32 = 20;
 /// The text around a plot's charts.
 #[derive(Clone, Debug)]
 pub struct Layout<'a> {
-    /// What the plot is drawn for.
+    /// The output size, and whether to show the text at all.
     pub page: Page,
-    /// The title.
     pub title: &'a str,
-    /// How to read the plot, line by line. A line that is too long is broken, and an empty one left out.
+    /// Lines that explain how to read the plot. Long lines are wrapped and empty ones skipped.
     pub subtitle: &'a [&'a str],
-    /// What holds for everything in the plot.
+    /// The settings that all runs share.
     pub footer: String,
 }
 
 impl Layout<'_> {
-    /// Draws contents of this width and height (pixels), the text around them, and returns the SVG. The
-    /// contents begin at [`MARGIN`] from the left edge. They are told where they begin from the upper one,
-    /// since texts that are wider than the contents take further lines.
+    /// Draws the text around contents of `width` × `height` pixels, and returns the SVG. `contents` starts at
+    /// x = [`MARGIN`] and at the y it is passed, which depends on how the subtitle wraps.
     pub fn draw(&self, (width, height): (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
-        let all_width = width + 2 * MARGIN;
+        let total_width = width + 2 * MARGIN;
         if !self.page.is_titled {
             let top = MARGIN / 4;
-            return Canvas::draw(self.page, (all_width, top + height), |canvas| contents(canvas, top));
+            return Canvas::draw(self.page, (total_width, top + height), |canvas| contents(canvas, top));
         }
-        let subtitle = broken(self.subtitle, regular(15), width);
-        let footer = broken(&[&self.footer], regular(12), width);
+        let subtitle = wrap_lines(self.subtitle, regular(15), width);
+        let footer = wrap_lines(&[&self.footer], regular(12), width);
         let top = TITLE + SUBTITLE * subtitle.len() as i32;
         let below = top + height + FOOTER_GAP;
-        Canvas::draw(self.page, (all_width, below + FOOTER_LINE * footer.len() as i32), |canvas| {
+        Canvas::draw(self.page, (total_width, below + FOOTER_LINE * footer.len() as i32), |canvas| {
             canvas.write((MARGIN, 34), self.title, bold(24), INK);
             for (line, words) in (0..).zip(&subtitle) {
                 canvas.write((MARGIN, TITLE + 4 + line * SUBTITLE), words, regular(15), MUTED);
@@ -64,28 +62,28 @@ impl Layout<'_> {
     }
 }
 
-/// Breaks lines at spaces so that none is wider than this, in pixels. A single word may be.
-fn broken(texts: &[&str], font: Font, width: i32) -> Vec<String> {
+/// Wraps lines at spaces to `width` pixels. A single word may be wider.
+fn wrap_lines(texts: &[&str], font: Font, width: i32) -> Vec<String> {
     let fits = |_, line: &str| text_width(line, font) <= f64::from(width);
     texts.iter().filter(|text| !text.is_empty()).flat_map(|text| wrap::lines(text, fits)).collect()
 }
 
-/// The pixels for contents between the margins of a page, or `screen` of them.
+/// Returns the width of the contents in pixels: `screen` on a screen, the column's width on paper.
 pub fn width(page: Page, screen: i32) -> i32 {
     page.width().map_or(screen, |width| width - 2 * MARGIN)
 }
 
-/// The height of a chart of this width: as on the screen, or of a page's proportions.
+/// Returns a chart's height in pixels: `screen` on a screen, 3/4 of `width` on paper.
 pub fn height(page: Page, width: i32, screen: i32) -> i32 {
     if page.width().is_none() { screen } else { width * 3 / 4 }
 }
 
-/// Writes the title of one of several charts, whose upper left corner is at these pixels.
+/// Writes a title above the chart whose top left corner is at `(left, top)`.
 pub fn chart_title(canvas: &mut Canvas, (left, top): (i32, i32), title: &str) {
     canvas.write((left, top - 14), title, bold(16), INK);
 }
 
-/// The settings and engines of all runs, as a footer.
+/// Formats the settings and engines of the runs as a footer.
 pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
     let records: Vec<&RunRecord> =
         series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
@@ -103,7 +101,7 @@ mod tests {
     #[test]
     fn long_lines_break_at_spaces() {
         let texts = ["one two three four five six seven", "short", "much-too-long-to-be-broken"];
-        let lines = broken(&texts, regular(15), 120);
+        let lines = wrap_lines(&texts, regular(15), 120);
         assert!(lines.len() > texts.len());
         assert_eq!(lines.join(" "), texts.join(" "));
         for line in lines.iter().filter(|line| line.contains(' ')) {

@@ -1,4 +1,4 @@
-//! The legend of a plot: which symbol means what.
+//! The legend of a plot.
 
 use super::canvas::{Canvas, Font, RADIUS, bold, regular, text_width};
 use super::style::{Colour, INK, Look, MUTED};
@@ -9,19 +9,19 @@ const LINE: i32 = 24;
 const BELOW: i32 = 12;
 /// Pixels between entries on one line.
 const GAP: i32 = 28;
-/// The length of a sample of a line in pixels.
+/// The length in pixels of the line segment that represents a curve.
 const SAMPLE: i32 = 44;
 
-/// What an entry explains.
+/// The symbol of a legend entry.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Symbol {
     /// A measured series: a line with a marker.
     Series(Look),
-    /// A model's curve above the band of messages that it may overstate.
+    /// A model's curve above its uncertainty band.
     Model {
-        /// The curve.
+        /// The style of the curve.
         look: Look,
-        /// How opaque the band is, from 0 to 1.
+        /// The band's opacity, from 0 to 1.
         band: f64,
     },
     /// Points without a line.
@@ -32,14 +32,14 @@ pub enum Symbol {
     Front,
     /// Recommended configurations.
     Recommended,
-    /// Others' results.
+    /// Published results.
     Others,
-    /// An area.
+    /// A shaded area.
     Area(Colour),
 }
 
 impl Symbol {
-    /// The width of the symbol and the gap after it, in pixels.
+    /// Returns the width of the symbol and the gap after it, in pixels.
     const fn width(self) -> i32 {
         match self {
             Symbol::Series(_) | Symbol::Model { .. } | Symbol::Line(_) | Symbol::Area(_) => SAMPLE + 8,
@@ -49,7 +49,7 @@ impl Symbol {
         }
     }
 
-    /// The font of the name: readers look for series first.
+    /// Returns the font of the entry's name. Series are bold because readers look for them first.
     const fn font(self) -> Font {
         match self {
             Symbol::Series(_) | Symbol::Points(_) => bold(14),
@@ -57,7 +57,7 @@ impl Symbol {
         }
     }
 
-    /// Draws the symbol with its left end and its middle height at `(x, y)`.
+    /// Draws the symbol starting at `x`, vertically centred on `y`.
     fn draw(self, canvas: &mut Canvas, (x, y): (i32, i32)) {
         let (left, middle) = (f64::from(x), f64::from(y));
         let (right, centre) = (left + f64::from(SAMPLE), (left + 6.0, middle));
@@ -77,21 +77,20 @@ impl Symbol {
     }
 }
 
-/// Draws a line with a marker, [`SAMPLE`] pixels long, with its left end and its middle height at `(x, y)`.
+/// Draws a line of [`SAMPLE`] pixels with a marker, starting at `(x, y)`.
 pub fn sample(canvas: &mut Canvas, (x, y): (i32, i32), look: Look) {
     let (left, right, y) = (f64::from(x), f64::from(x + SAMPLE), f64::from(y));
     canvas.path(&[(left, y), (right, y)], look, 2.0);
     canvas.marker((f64::midpoint(left, right), y), look, RADIUS);
 }
 
-/// One entry.
+/// A symbol and its explanation.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// The symbol that the entry explains.
     pub symbol: Symbol,
-    /// Its name.
+    /// The text after the symbol.
     pub name: String,
-    /// More on it; may be empty.
+    /// Grey text after the name; may be empty.
     pub remark: String,
 }
 
@@ -99,17 +98,16 @@ impl Entry {
     /// Pixels between the name and the remark.
     const BEFORE_REMARK: i32 = 14;
 
-    /// An entry without a remark.
+    /// Creates an entry without a remark.
     pub fn new(symbol: Symbol, name: impl Into<String>) -> Entry {
         Entry { symbol, name: name.into(), remark: String::new() }
     }
 
-    /// Pixels from the left end to the end of the name.
+    /// Returns the width of the symbol and the name, in pixels.
     fn name_end(&self) -> i32 {
         self.symbol.width() + text_width(&self.name, self.symbol.font()).ceil() as i32
     }
 
-    /// The width in pixels.
     fn width(&self) -> i32 {
         match text_width(&self.remark, regular(14)).ceil() as i32 {
             0 => self.name_end(),
@@ -124,42 +122,42 @@ impl Entry {
     }
 }
 
-/// Entries with their places.
+/// Entries laid out in lines.
 #[derive(Clone, Debug)]
 pub struct Legend {
-    /// Each with its left end in pixels, and its line.
+    /// Each entry with its x offset in pixels and its line number.
     entries: Vec<(Entry, (i32, i32))>,
     lines: i32,
 }
 
 impl Legend {
-    /// One entry on each line.
+    /// Lays out one entry per line.
     pub fn column(entries: impl IntoIterator<Item = Entry>) -> Legend {
         let entries: Vec<_> = entries.into_iter().zip(0..).map(|(entry, line)| (entry, (0, line))).collect();
         Legend { lines: entries.len() as i32, entries }
     }
 
-    /// Entries side by side, with a new line before one that would reach beyond `width` pixels.
+    /// Lays out entries side by side, wrapping at `width` pixels.
     pub fn row(entries: impl IntoIterator<Item = Entry>, width: i32) -> Legend {
         let (mut x, mut line) = (0, 0);
         let mut placed = Vec::new();
         for entry in entries {
-            let long = entry.width();
-            if x > 0 && x + long > width {
+            let entry_width = entry.width();
+            if x > 0 && x + entry_width > width {
                 (x, line) = (0, line + 1);
             }
             placed.push((entry, (x, line)));
-            x += long + GAP;
+            x += entry_width + GAP;
         }
         Legend { entries: placed, lines: line + 1 }
     }
 
-    /// The height of all lines in pixels.
+    /// Returns the height in pixels, including the gap below.
     pub fn height(&self) -> i32 {
         self.lines * LINE + BELOW
     }
 
-    /// Draws the legend with its upper left corner at these pixels.
+    /// Draws the legend with its top left corner at `(left, top)`.
     pub fn draw(&self, canvas: &mut Canvas, (left, top): (i32, i32)) {
         for (entry, (x, line)) in &self.entries {
             entry.draw(canvas, (left + x, top + line * LINE + LINE / 2));

@@ -20,10 +20,10 @@ use crate::record::RunRecord;
 
 /// The size of the chart in pixels.
 const CHART: (i32, i32) = (760, 440);
-/// Into how many pieces a model's curve is cut.
+/// Line segments per model curve.
 const STEPS: u32 = 200;
 
-/// Draws the plot.
+/// Draws the plot as SVG.
 ///
 /// # Errors
 /// If no run is ok.
@@ -32,8 +32,8 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let all = || panels.iter().flatten();
     ensure!(all().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
     let has_models = all().any(|curve| curve.model.is_some());
-    let room = runs::room(all().count());
-    let summarised = runs::summarised(all().map(|curve| curve.runs.len()), room);
+    let max_points = runs::points_per_group(all().count());
+    let summarised = runs::thinning_notice(all().map(|curve| curve.runs.len()), max_points);
     let subtitle: &[&str] = if has_models {
         &[
             "Points are runs. Curves are models for clients that take turns, not fits.",
@@ -51,18 +51,18 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
         Legend::column(curves.chain(Recommended::entry(recommended, panel.iter().map(|curve| curve.series))))
     };
     let legends: Vec<Legend> = panels.iter().map(entries).collect();
-    let all_width = layout::width(page, axes::LEFT + CHART.0);
-    let (left, width) = (MARGIN + axes::LEFT, all_width - axes::LEFT);
+    let total_width = layout::width(page, axes::LEFT + CHART.0);
+    let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
     let height = layout::height(page, width, CHART.1);
-    let all_height = legends.iter().map(|legend| legend.height() + height + axes::BELOW).sum();
-    ensure!(all_height < 20_000, "{} series are too many for one plot", series.len());
-    Ok(layout.draw((all_width, all_height), |canvas, mut top| {
+    let total_height = legends.iter().map(|legend| legend.height() + height + axes::BELOW).sum();
+    ensure!(total_height < 20_000, "{} series are too many for one plot", series.len());
+    Ok(layout.draw((total_width, total_height), |canvas, mut top| {
         for (panel, legend) in panels.iter().zip(&legends) {
             legend.draw(canvas, (MARGIN, top));
             top += legend.height();
             let axes = Axes { left, top, width, height, x: x.clone(), y: y.clone() };
             let mut chart = Chart::new(canvas, axes);
-            panel.iter().for_each(|curve| curve.draw(&mut chart, room));
+            panel.iter().for_each(|curve| curve.draw(&mut chart, max_points));
             let runs: Vec<_> = panel.iter().map(|curve| (curve.series, &*curve.runs)).collect();
             recommended::mark(&mut chart, recommended, &runs);
             top += height + axes::BELOW;
@@ -70,22 +70,25 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     }))
 }
 
-/// The curves of one panel.
 fn curves<'a>(series: &'a [Series<'_>]) -> Vec<MessageCurve<'a>> {
-    series.iter().zip(style::of_series(series)).map(|(series, look)| MessageCurve::of(series, look)).collect()
+    series
+        .iter()
+        .zip(style::of_series(series))
+        .map(|(series, look)| MessageCurve::new(series, look))
+        .collect()
 }
 
-/// The axes that hold every run, and the models at the longest timeout.
+/// Returns axes that cover every run, and each model's prediction at the longest timeout.
 fn axes_around(curves: &[&MessageCurve<'_>], title: String) -> (Axis, Axis) {
     let runs = || curves.iter().flat_map(|curve| &curve.runs).map(|run| run.at);
     let longest = runs().map(|at| at.0).fold(0.0, f64::max);
-    let models = curves.iter().filter_map(|curve| Some(at_ms(curve.model.as_ref()?, longest)));
+    let models = curves.iter().filter_map(|curve| Some(predict(curve.model.as_ref()?, longest)));
     let messages = Axis::logarithmic(runs().map(|at| at.1).chain(models));
     (Axis::linear(longest).titled(title), messages.titled(axes::MESSAGES))
 }
 
-/// Messages per operation that a model predicts for this batch timeout in milliseconds.
-fn at_ms(model: &MessageModel, timeout: f64) -> f64 {
+/// Returns the model's messages per operation at a batch timeout in milliseconds.
+fn predict(model: &MessageModel, timeout: f64) -> f64 {
     model.msgs_per_op(Duration::from_secs_f64(timeout / 1e3))
 }
 
@@ -98,23 +101,23 @@ struct MessageCurve<'a> {
 }
 
 impl<'a> MessageCurve<'a> {
-    fn of(series: &'a Series<'_>, look: Look) -> MessageCurve<'a> {
+    fn new(series: &'a Series<'_>, look: Look) -> MessageCurve<'a> {
         let runs = RunPoint::all(series, Figure::MsgsPerOp);
         MessageCurve { series, look, runs, model: series.message_model() }
     }
 
-    /// Its entry in the legend, which says so if it has no model but others have.
+    /// Returns the legend entry, which says "no model" if only other series have one.
     fn entry(&self, has_models: bool) -> Entry {
         let none = if has_models { "no model" } else { "" };
         let model = self.model.as_ref().map_or(none, |model| model.name);
         Entry { symbol: Symbol::Series(self.look), name: self.series.name.clone(), remark: model.to_owned() }
     }
 
-    /// Draws the runs, and the line of the model or else of medians, which is returned.
-    fn draw(&self, chart: &mut Chart<'_>, room: usize) {
+    /// Draws the runs and the model's curve. Without a model, a line joins the medians instead.
+    fn draw(&self, chart: &mut Chart<'_>, max_points: usize) {
         let (line, width) = match &self.model {
             Some(model) => {
-                let points = chart.axes.x.steps(STEPS).map(|x| (x, at_ms(model, x)));
+                let points = chart.axes.x.steps(STEPS).map(|x| (x, predict(model, x)));
                 (points.filter(|&(x, y)| chart.axes.contains(x, y)).collect(), 1.6)
             }
             None => (runs::medians(&self.runs), 1.2),
@@ -122,7 +125,7 @@ impl<'a> MessageCurve<'a> {
         chart.line(&line, self.look, width);
         chart.avoid_line(&line);
         let note = |record: &RunRecord| note(self.series, record);
-        runs::draw(chart, (self.look, RADIUS - 0.7, room), &self.runs, note);
+        runs::draw(chart, (self.look, RADIUS - 0.7, max_points), &self.runs, note);
     }
 }
 

@@ -1,26 +1,29 @@
-//! Plots of a sweep, drawn from its runs alone.
+//! Plots of a sweep, drawn by plotters from the recorded runs.
 //!
-//! [`latency`], [`messages`], [`frontier`], [`distribution`] and [`effects`] are the plots of a sweep,
-//! [`overlay`] is that of several. All of them have the same parts:
+//! [`latency`], [`messages`], [`frontier`], [`distribution`] and [`effects`] plot one sweep, [`overlay`]
+//! compares several, and [`store`] plots a single run. They are built from these parts:
 //!
 //! | module | part |
 //! |---|---|
 //! | [`layout`] | title, subtitle and footer |
-//! | [`legend`] | which symbol means what |
-//! | [`axes`] | axes, their grid, labels and titles |
-//! | [`labels`] | finds room for labels next to points |
-//! | [`multiples`] | many series in several panels |
-//! | [`runs`] | runs as points, with a note on each |
-//! | [`recommended`] | the configurations that a sweep recommends, as stars |
-//! | [`style`] | colours and markers |
-//! | [`canvas`] | the SVG: text, markers, lines and areas |
-//! | [`page`] | a screen, or a column of a paper |
+//! | [`legend`] | the legend |
+//! | [`chart`] | one chart: lines, bands, markers, tooltips and labels in data coordinates |
+//! | [`axes`] | plotters coordinates, grid, tick labels and axis titles |
+//! | [`shapes`] | lines, areas and markers as plotters elements |
+//! | [`labels`] | label placement without overlaps |
+//! | [`multiples`] | splits many series into panels |
+//! | [`runs`] | runs as points with tooltips |
+//! | [`recommended`] | recommended configurations as stars |
+//! | [`style`] | colours, markers and fonts |
+//! | [`canvas`] | the SVG document, in pixels |
+//! | [`backend`] | the plotters backend that writes SVG elements |
+//! | [`page`] | the output size: a screen, or a column of a paper |
 //! | [`mod@file`] | writes an SVG, PNG or PDF |
 //!
-//! [`store`] draws the plots of a run.
+//! To add a plot, call [`layout::Layout::draw`], create a [`chart::Chart`] for each panel, and list the plot in
+//! [`PICTURES`]. [`chart::Chart::draw`] accepts any plotters element. [`overlay`] is a short example.
 //!
-//! Nothing here depends on the machine: the font is part of the program, so the same runs give the same bytes
-//! everywhere.
+//! The font is bundled, so the same runs give the same bytes on every machine.
 
 pub mod axes;
 mod backend;
@@ -50,33 +53,33 @@ pub use self::recommended::Recommended;
 use crate::analysis::Series;
 use crate::spec::Limits;
 
-/// What a plot is drawn of.
+/// The input of a plot.
 #[derive(Clone, Copy, Debug)]
 pub struct Content<'a> {
-    /// The runs.
+    /// The runs, grouped into series.
     pub series: &'a [Series<'a>],
-    /// What they should stay below.
+    /// The limits on messages and latency to show.
     pub limits: &'a [Limits],
     /// The configurations to mark.
     pub recommended: &'a [Recommended],
-    /// What the plot is drawn for.
+    /// The output size.
     pub page: Page,
 }
 
 impl<'a> Content<'a> {
-    /// Runs on a screen, with nothing to stay below and nothing recommended.
+    /// Creates content for a screen, without limits or recommendations.
     pub const fn of(series: &'a [Series<'a>]) -> Content<'a> {
         Content { series, limits: &[], recommended: &[], page: Page::SCREEN }
     }
 }
 
-/// A plot: its file name without the extension, what it shows, and the function that draws it.
+/// A plot's file name without the extension, its caption, and the function that draws it.
 pub type PlotKind = (&'static str, &'static str, fn(Content<'_>) -> anyhow::Result<String>);
 
-/// The name of the plot of effects, which needs two parameters.
+/// The file name of the effects plot, which needs two varying parameters.
 pub const EFFECTS: &str = "effects";
 
-/// The name of the plot that needs stable latencies.
+/// The file name of the distribution plot, which needs the stable latencies in `latencies.csv`.
 pub const DISTRIBUTION: &str = "latency-distribution";
 
 /// Every plot of a sweep.

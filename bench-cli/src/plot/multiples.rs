@@ -1,28 +1,29 @@
-//! Small multiples: many series in several panels on the same axes, each with few enough to be distinguished.
+//! Small multiples: splits many series into panels with shared axes, so that each panel stays readable.
 
 use crate::analysis::Series;
 
-/// The most series that one panel shows.
-const MOST: usize = 6;
+/// Series per panel.
+const MAX_SERIES: usize = 6;
 
-/// The series of each panel, in their order. Those that share the first parts of their names (their first
-/// parameters) are together; if that gives many panels or large ones, each has as many as it can show.
+/// Splits the series into panels, keeping their order. Groups series whose names share a prefix (their first
+/// parameters). If that gives too many or too large panels, fills each panel in turn instead.
 pub fn multiples<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>]> {
-    if series.len() <= MOST {
+    if series.len() <= MAX_SERIES {
         return vec![series];
     }
     let parts = |series: &Series<'_>| series.name.split(", ").count();
     let longest = series.iter().map(parts).max().unwrap_or(1);
     let by_parts =
-        |count| series.chunk_by(move |a, b| first(&a.name, count) == first(&b.name, count)).collect();
-    let few = series.len().div_ceil(MOST) * 2;
-    let fits =
-        |panels: &Vec<&[Series<'a>]>| panels.len() <= few && panels.iter().all(|panel| panel.len() <= MOST);
-    (1..=longest).map(by_parts).find(fits).unwrap_or_else(|| series.chunks(MOST).collect())
+        |count| series.chunk_by(move |a, b| prefix(&a.name, count) == prefix(&b.name, count)).collect();
+    let max_panels = series.len().div_ceil(MAX_SERIES) * 2;
+    let fits = |panels: &Vec<&[Series<'a>]>| {
+        panels.len() <= max_panels && panels.iter().all(|panel| panel.len() <= MAX_SERIES)
+    };
+    (1..=longest).map(by_parts).find(fits).unwrap_or_else(|| series.chunks(MAX_SERIES).collect())
 }
 
-/// The first parts of a name.
-fn first(name: &str, count: usize) -> Vec<&str> {
+/// Returns the first `count` comma-separated parts of a name.
+fn prefix(name: &str, count: usize) -> Vec<&str> {
     name.split(", ").take(count).collect()
 }
 

@@ -17,10 +17,10 @@ use crate::terminal::count;
 
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (420, 420);
-/// The figures, a chart each.
+/// The metric of each chart.
 const FIGURES: [Figure; 3] = [Figure::P50, Figure::Max, Figure::MsgsPerOp];
 
-/// Draws sweeps, each with its name.
+/// Draws the named sweeps as SVG.
 ///
 /// # Errors
 /// If no run is ok.
@@ -31,17 +31,17 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
     });
     let curves: Vec<SweepCurve<'_>> = series
         .zip(style::of_series(all()))
-        .map(|((name, series), look)| SweepCurve::of(name, series, look))
+        .map(|((name, series), look)| SweepCurve::new(name, series, look))
         .collect();
     if curves.iter().all(|curve| curve.charts.iter().all(Vec::is_empty)) {
         bail!("there is nothing to draw: no run of these sweeps is ok");
     }
-    let room = runs::room(curves.len() * FIGURES.len());
+    let max_points = runs::points_per_group(curves.len() * FIGURES.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
     let layout = Layout {
         page: Page::SCREEN,
         title: "Sweeps compared",
-        subtitle: &["Points are runs; lines join the medians.", runs::summarised(sizes, room)],
+        subtitle: &["Points are runs; lines join the medians.", runs::thinning_notice(sizes, max_points)],
         footer: layout::settings(all()),
     };
     let legend = Legend::column(curves.iter().map(SweepCurve::entry));
@@ -54,32 +54,31 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
         legend.draw(canvas, (MARGIN, top));
         let top = top + legend.height() + CHART_TITLE;
         let charts = charts(&curves, top, &x_title);
-        for (place, (title, axes)) in charts.into_iter().enumerate() {
+        for (index, (title, axes)) in charts.into_iter().enumerate() {
             layout::chart_title(canvas, (axes.left, top), &title);
             let mut chart = Chart::new(canvas, axes);
             for curve in &curves {
-                curve.draw(&mut chart, (place, room));
+                curve.draw(&mut chart, (index, max_points));
             }
         }
     }))
 }
 
-/// The title and the axes of each chart. Both latencies share an axis, so that they can be compared. The
-/// vertical axes are logarithmic: equal distances are equal ratios, and a slow series leaves room for the
-/// others.
+/// Returns the title and axes of each chart. The two latency charts share a y range, so that they can be
+/// compared. The y axes are logarithmic, so that one slow series does not flatten the others.
 fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes); FIGURES.len()] {
     let values = |figures: &[Figure]| -> Vec<(f64, f64)> {
-        let places = (0..FIGURES.len()).filter(|&place| figures.contains(&FIGURES[place]));
-        places
-            .flat_map(|place| curves.iter().flat_map(move |curve| &curve.charts[place]))
+        let indices = (0..FIGURES.len()).filter(|&index| figures.contains(&FIGURES[index]));
+        indices
+            .flat_map(|index| curves.iter().flat_map(move |curve| &curve.charts[index]))
             .map(|run| run.at)
             .collect()
     };
     let longest = values(&FIGURES).iter().map(|at| at.0).fold(0.0, f64::max);
     let y = |figures: &[Figure]| Axis::logarithmic(values(figures).into_iter().map(|at| at.1));
     let name = Series::latency_name(std::slice::from_ref(curves[0].series));
-    std::array::from_fn(|place| {
-        let (title, y) = match FIGURES[place] {
+    std::array::from_fn(|index| {
+        let (title, y) = match FIGURES[index] {
             figure @ Figure::MsgsPerOp => {
                 ("messages per operation".to_owned(), y(&[figure]).titled(axes::MESSAGES))
             }
@@ -88,7 +87,7 @@ fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes)
                 y(&[Figure::P50, Figure::Max]).titled(format!("{name} (ms)")),
             ),
         };
-        let left = MARGIN + axes::LEFT + place as i32 * (MARGIN + axes::LEFT + CHART.0);
+        let left = MARGIN + axes::LEFT + index as i32 * (MARGIN + axes::LEFT + CHART.0);
         let x = Axis::linear(longest).titled(x_title);
         (title, Axes { left, top, width: CHART.0, height: CHART.1, x, y })
     })
@@ -99,12 +98,12 @@ struct SweepCurve<'a> {
     name: String,
     series: &'a Series<'a>,
     look: Look,
-    /// The runs as each chart shows them.
+    /// The points of each chart.
     charts: [Vec<RunPoint<'a>>; FIGURES.len()],
 }
 
 impl<'a> SweepCurve<'a> {
-    fn of(name: String, series: &'a Series<'_>, look: Look) -> SweepCurve<'a> {
+    fn new(name: String, series: &'a Series<'_>, look: Look) -> SweepCurve<'a> {
         let charts = FIGURES.map(|figure| RunPoint::all(series, figure));
         SweepCurve { name, series, look, charts }
     }
@@ -114,13 +113,13 @@ impl<'a> SweepCurve<'a> {
         Entry { symbol: Symbol::Series(self.look), name: self.name.clone(), remark }
     }
 
-    fn draw(&self, chart: &mut Chart<'_>, (place, room): (usize, usize)) {
-        let runs = &self.charts[place];
+    fn draw(&self, chart: &mut Chart<'_>, (index, max_points): (usize, usize)) {
+        let runs = &self.charts[index];
         chart.line(&runs::medians(runs), self.look, 1.6);
-        // Runs of several sweeps have the same settings, so the note says which sweep it is.
+        // Runs of different sweeps can have the same settings, so the tooltip names the sweep.
         let text = |record: &RunRecord| format!("{}\n{}", self.name, note(self.series, record).text);
         let note = |record: &RunRecord| Note { run: None, text: text(record) };
-        runs::draw(chart, (self.look, RADIUS - 1.0, room), runs, note);
+        runs::draw(chart, (self.look, RADIUS - 1.0, max_points), runs, note);
     }
 }
 

@@ -1,29 +1,29 @@
-//! What a plot is drawn for: a screen, or a column of a paper.
+//! The output size of a plot: a screen, or a column of a paper.
 
 use super::style::LINE;
 
-/// The size of most texts of a plot, in pixels.
+/// The font size of most text, in pixels.
 const TEXT: f64 = 14.0 / LINE;
-/// The size of the smallest ones.
+/// The smallest font size, in pixels.
 const SMALLEST_TEXT: f64 = 11.0 / LINE;
-/// Pixels on either side that a screen has and paper does not: a page has margins of its own.
+/// Pixels cropped from the left and right of a figure for a paper, which has margins of its own.
 const CROP: i32 = 24;
-/// No text of a paper is smaller than this, in points.
-const LEGIBLE: f64 = 6.0;
+/// The smallest legible font size on paper, in points.
+const MIN_FONT_SIZE: f64 = 6.0;
 /// The default size of most text in points.
 const DEFAULT_FONT_SIZE: f64 = 8.0;
 const POINTS_PER_MM: f64 = 72.0 / 25.4;
 
-/// What a plot is drawn for. Everything is placed in pixels; on paper a pixel is as large as the font asks
-/// for.
+/// The output size of a plot. Layout is always in pixels; on paper, the font size determines a pixel's
+/// physical size.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Page {
     paper: Option<Paper>,
-    /// Whether there are a title, how to read the plot, and the settings around it.
+    /// Whether to draw the title, subtitle and footer.
     pub is_titled: bool,
 }
 
-/// A width on paper, and how large a pixel is there.
+/// A column's width, and the physical size of a pixel in it.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Paper {
     width_mm: f64,
@@ -31,50 +31,50 @@ struct Paper {
 }
 
 impl Page {
-    /// A screen, with everything around the plot.
+    /// A screen, with title, subtitle and footer.
     pub const SCREEN: Page = Page::screen(true);
 
-    /// A page for a screen.
+    /// Creates a page for a screen, where each plot chooses its own width.
     pub const fn screen(is_titled: bool) -> Page {
         Page { paper: None, is_titled }
     }
 
-    /// A column of this width, with texts of about `font_size` points.
+    /// Creates a column of `width_mm` in which most text has `font_size` points (default 8).
     ///
     /// # Errors
     /// If some text would be smaller than 6 points, or the width is too small for the font.
     pub fn paper(width_mm: f64, font_size: Option<f64>, is_titled: bool) -> Result<Page, String> {
-        /// Axes, their labels and a chart that still shows something.
-        const LEAST_PIXELS: f64 = 250.0;
+        /// The narrowest plot that fits the axis labels and a readable chart.
+        const MIN_PIXELS: f64 = 250.0;
         let font_size = font_size.unwrap_or(DEFAULT_FONT_SIZE);
         let points_per_pixel = font_size / TEXT;
         let smallest = SMALLEST_TEXT * points_per_pixel;
-        if smallest < LEGIBLE {
-            // Rounded up, so that this width is enough.
-            let least = (LEGIBLE * TEXT / SMALLEST_TEXT * 10.0).ceil() / 10.0;
+        if smallest < MIN_FONT_SIZE {
+            // Round up, so that the suggested font size is accepted.
+            let min_size = (MIN_FONT_SIZE * TEXT / SMALLEST_TEXT * 10.0).ceil() / 10.0;
             return Err(format!(
-                "with a font size of {font_size} pt the smallest text would have {smallest:.1} pt; use at least {least:.1}"
+                "with a font size of {font_size} pt the smallest text would have {smallest:.1} pt; use at least {min_size:.1}"
             ));
         }
         let page = Page { paper: Some(Paper { width_mm, points_per_pixel }), is_titled };
-        if page.width().is_some_and(|pixels| f64::from(pixels) < LEAST_PIXELS) {
+        if page.width().is_some_and(|pixels| f64::from(pixels) < MIN_PIXELS) {
             return Err(format!("{width_mm:.1} mm is too narrow for a font size of {font_size} pt"));
         }
         Ok(page)
     }
 
-    /// The plot's width in pixels, with the margins of a screen; `None` if it is as wide as suits it.
+    /// Returns the plot's width in pixels before cropping, or `None` on a screen.
     pub fn width(self) -> Option<i32> {
         let paper = self.paper?;
         Some((paper.width_mm * POINTS_PER_MM / paper.points_per_pixel).round() as i32 + 2 * CROP)
     }
 
-    /// The pixels that are cut off on either side.
+    /// Returns the pixels cropped from each side.
     pub(super) const fn crop(self) -> i32 {
         if self.paper.is_some() { CROP } else { 0 }
     }
 
-    /// A number of pixels as the SVG says it.
+    /// Formats pixels as an SVG length: unitless on a screen, in millimetres on paper.
     pub(super) fn length(self, pixels: i32) -> String {
         match self.paper {
             None => pixels.to_string(),
@@ -85,12 +85,12 @@ impl Page {
     }
 }
 
-/// A width on paper in mm, from `84mm`, `8.4cm`, `3.3in` or `240pt`.
+/// Parses a width such as `84mm`, `8.4cm`, `3.3in` or `240pt` into millimetres.
 ///
 /// # Errors
-/// If it is none, or no column has that width.
+/// If the text is malformed, or the width is not between 1 and 2000 mm.
 pub fn width(text: &str) -> Result<f64, String> {
-    let wrong = || format!("{text:?} is not a width; write 84mm, 8.4cm, 3.3in or 240pt");
+    let invalid = || format!("{text:?} is not a width; write 84mm, 8.4cm, 3.3in or 240pt");
     let digits = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
     let mm_per_unit = match unit.trim() {
@@ -98,11 +98,11 @@ pub fn width(text: &str) -> Result<f64, String> {
         "cm" => 10.0,
         "in" => 25.4,
         "pt" => 1.0 / POINTS_PER_MM,
-        _ => return Err(wrong()),
+        _ => return Err(invalid()),
     };
-    let number: f64 = number.parse().map_err(|_| wrong())?;
+    let number: f64 = number.parse().map_err(|_| invalid())?;
     let mm = number * mm_per_unit;
-    if (1.0..=2000.0).contains(&mm) { Ok(mm) } else { Err(wrong()) }
+    if (1.0..=2000.0).contains(&mm) { Ok(mm) } else { Err(invalid()) }
 }
 
 #[cfg(test)]
@@ -127,8 +127,8 @@ mod tests {
     fn widths_have_units() {
         assert_eq!(width("8.4cm").unwrap(), width("84mm").unwrap());
         assert!((width("3in").unwrap() - 76.2).abs() < 1e-9 && (width("72pt").unwrap() - 25.4).abs() < 1e-9);
-        for wrong in ["84", "mm", "84px", "-3mm", "0mm", "1e9mm"] {
-            assert!(width(wrong).is_err(), "{wrong}");
+        for invalid in ["84", "mm", "84px", "-3mm", "0mm", "1e9mm"] {
+            assert!(width(invalid).is_err(), "{invalid}");
         }
     }
 }

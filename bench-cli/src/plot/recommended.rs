@@ -10,20 +10,19 @@ use super::style::INK;
 use crate::analysis::{Advice, Figure, Series};
 use crate::spec::Limits;
 
-/// The configuration with the fewest messages of those that pass.
+/// The configuration with the fewest messages among those that meet the limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Recommended {
-    /// The name of its series.
+    /// The name of the configuration's series.
     series: String,
-    /// Its place on the horizontal axis.
+    /// The configuration's x value.
     x: f64,
-    /// The value there, and the challenges for which it is recommended, such as `300 ms for 3d`.
+    /// The x value and the challenges that it is recommended for, such as `300 ms for 3d`.
     label: String,
 }
 
 impl Recommended {
-    /// The recommendations for each of some limits, as the report has them. Of each combination of settings
-    /// there is one.
+    /// Returns the same recommendations as the report: one per set of limits and combination of settings.
     pub fn all(series: &[Series<'_>], limits: &[Limits]) -> Vec<Recommended> {
         let mut all: Vec<Recommended> = Vec::new();
         for series in Series::by_settings(series) {
@@ -35,7 +34,7 @@ impl Recommended {
                     (Some(_), "") => {}
                     (Some(same), name) => same.label += &format!(", {name}"),
                     (None, name) => {
-                        // Limits of the user's own have no short name.
+                        // Custom limits have no name.
                         let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
                         let label = format!("{}{name}", best.label);
                         all.push(Recommended { series: best.series.clone(), x: best.x, label });
@@ -46,18 +45,18 @@ impl Recommended {
         all
     }
 
-    /// The entry of the legend, if any of these series has a recommended configuration.
+    /// Returns the legend entry, if any of `series` has a recommended configuration.
     pub fn entry<'a>(all: &[Recommended], series: impl IntoIterator<Item = &'a Series<'a>>) -> Option<Entry> {
         let has_any = series.into_iter().any(|series| all.iter().any(|one| one.series == series.name));
         has_any.then(|| Entry::new(Symbol::Recommended, "recommended: passes with fewest messages"))
     }
 
-    /// The recommendation for this place on the series' horizontal axis, if there is one.
+    /// Finds the recommendation for a series at an x value.
     pub fn at<'a>(all: &'a [Recommended], series: &Series<'_>, x: Option<f64>) -> Option<&'a Recommended> {
         all.iter().find(|one| one.series == series.name && Some(one.x) == x)
     }
 
-    /// Marks the configuration at a point, and names it where there is room.
+    /// Draws a star at a position, and a label if there is free space.
     pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Position) {
         labels.avoid(at, 9.0);
         labels.write(canvas, (at, f64::INFINITY), &self.label, 13, INK);
@@ -96,7 +95,7 @@ mod tests {
     use crate::plot::{Content, EFFECTS, PICTURES};
     use crate::record::{Distribution, RunRecord};
 
-    /// Two runs at each timeout, of which a longer one costs fewer messages.
+    /// Two runs per timeout; longer timeouts cost fewer messages.
     fn swept(timeouts: &[u64]) -> Vec<RunRecord> {
         let run = |timeout, repetition| {
             with_max(timeout, repetition, timeout + 100).with(|record| {

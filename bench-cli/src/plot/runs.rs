@@ -1,4 +1,4 @@
-//! Runs as points with a note that says which run it is.
+//! Runs as points with tooltips.
 
 use super::canvas::Note;
 use super::chart::Chart;
@@ -10,34 +10,32 @@ use crate::spec::names::run_name;
 use crate::stats::groups::{Group, Groups};
 use crate::stats::median::Spread;
 
-/// A plot has at most about so many points. More take a browser seconds, and cover each other anyway.
-const MOST: usize = 1500;
+/// The approximate limit per plot. More points take a browser seconds to render, and overlap anyway.
+const MAX_POINTS: usize = 1500;
 
-/// A run as a point.
 #[derive(Clone, Copy, Debug)]
 pub struct RunPoint<'a> {
-    /// Its place on the axes.
+    /// The run's data coordinates.
     pub at: Point,
-    /// The run.
     pub record: &'a RunRecord,
 }
 
 impl<'a> RunPoint<'a> {
-    /// The runs of a series that have this value, for a logarithmic axis, which has no 0.
+    /// Returns the runs of a series whose `figure` is positive, as a logarithmic axis requires.
     pub fn all(series: &'a Series<'_>, figure: Figure) -> Vec<RunPoint<'a>> {
         let runs = series.runs(|record| figure.of(record).filter(|&value| value > 0.0));
         runs.map(|(at, record)| RunPoint { at, record }).collect()
     }
 }
 
-/// How many points each of several groups of them may have.
-pub fn room(groups: usize) -> usize {
-    (MOST / groups.max(1)).max(10)
+/// Divides [`MAX_POINTS`] among `groups` groups of points.
+pub fn points_per_group(groups: usize) -> usize {
+    (MAX_POINTS / groups.max(1)).max(10)
 }
 
-/// What the text above a plot says if a group of points is larger than its room; else empty.
-pub fn summarised(groups: impl IntoIterator<Item = usize>, room: usize) -> &'static str {
-    if groups.into_iter().any(|points| points > room) {
+/// Returns a subtitle line if any of the group sizes exceeds `max_points`, otherwise an empty string.
+pub fn thinning_notice(groups: impl IntoIterator<Item = usize>, max_points: usize) -> &'static str {
+    if groups.into_iter().any(|points| points > max_points) {
         "There are too many runs for a point each: of runs that are close together, one is drawn."
     } else {
         ""
@@ -68,7 +66,7 @@ pub fn draw(
     shown
 }
 
-/// The note on a run.
+/// Returns the tooltip of a run.
 pub fn note(series: &Series<'_>, record: &RunRecord) -> Note {
     let Series { axis, subject, settings, .. } = series;
     Note {
@@ -77,7 +75,7 @@ pub fn note(series: &Series<'_>, record: &RunRecord) -> Note {
     }
 }
 
-/// Why there is no plot.
+/// Returns the error message for series without any drawable run.
 pub fn nothing_to_draw<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
     let records: Vec<&RunRecord> =
         series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
@@ -95,6 +93,8 @@ mod tests {
 
     #[test]
     fn the_subtitle_mentions_thinning_only_if_it_happens() {
-        assert!(summarised([10, 51], 50).contains("too many") && summarised([10, 50], 50).is_empty());
+        assert!(
+            thinning_notice([10, 51], 50).contains("too many") && thinning_notice([10, 50], 50).is_empty()
+        );
     }
 }

@@ -29,11 +29,11 @@ impl fmt::Display for Colour {
     }
 }
 
-/// The ground.
+/// The background.
 pub const WHITE: Colour = Colour(0xff, 0xff, 0xff);
 /// The colour of text.
 pub const INK: Colour = Colour(0x22, 0x22, 0x22);
-/// Text of less weight, and axes.
+/// Secondary text, and axis lines.
 pub const MUTED: Colour = Colour(0x59, 0x59, 0x59);
 /// Points in the background.
 pub const PALE: Colour = Colour(0xa8, 0xa8, 0xa8);
@@ -43,22 +43,19 @@ pub const GRID: Colour = Colour(0xe3, 0xe3, 0xe3);
 /// The shape of a point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Marker {
-    /// A disc.
     Circle,
-    /// A square.
     Square,
-    /// A square on its tip.
+    /// A square rotated by 45°.
     Diamond,
-    /// A triangle on its base.
+    /// A triangle pointing up.
     Triangle,
 }
 
-/// How a curve is drawn. The first few curves of a plot differ in colour, in marker and in dashes. Each of
-/// these is enough to distinguish them.
+/// The style of a curve. The first few curves of a plot differ in colour, marker and dash pattern, so any one
+/// of the three distinguishes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Look {
-    /// For series mostly from the Okabe–Ito palette, whose colours people with any colour vision can tell
-    /// apart.
+    /// Series mostly use the colour-blind-safe Okabe–Ito palette.
     pub colour: Colour,
     /// The points' shape.
     pub marker: Marker,
@@ -80,8 +77,8 @@ const ORANGE: Colour = Colour(0xe6, 0x9f, 0x00);
 const SKY: Colour = Colour(0x56, 0xb4, 0xe9);
 const BROWN: Colour = Colour(0x7f, 0x4f, 0x24);
 
-/// The look of a quantile: the higher, the darker, in a hue that no series has. Lines are solid, since dashes
-/// say that a line does not fit.
+/// Returns the look of a quantile: darker for higher quantiles, in a hue that no series uses. Lines are solid
+/// because dashes mark a poor fit.
 pub const fn of(quantile: Quantile) -> Look {
     let (colour, marker) = match quantile {
         Quantile::P50 => (Colour(0xc0, 0x92, 0xd6), Marker::Circle),
@@ -92,8 +89,8 @@ pub const fn of(quantile: Quantile) -> Look {
     Look { colour, marker, dash: None }
 }
 
-/// The looks of series that share a plot. A strategy has the same look in every plot. A second series of a
-/// strategy, and the series of other nodes, have looks by their place among such series.
+/// Assigns looks to the series of one plot. The first series of a strategy gets that strategy's look, which
+/// is the same in every plot. All other series cycle through a second palette.
 pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Look> {
     let mut taken = BTreeSet::new();
     let mut others = 0;
@@ -107,7 +104,7 @@ pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Lo
     series.into_iter().map(look).collect()
 }
 
-/// The look of a strategy; `None` for one that has no look of its own.
+/// Returns the fixed look of a strategy, if it has one.
 pub const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
     let (colour, marker, dash) = match strategy {
         StrategyKind::Tree => (VERMILION, Marker::Triangle, Some((12, 4))),
@@ -118,26 +115,26 @@ pub const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
     Some(Look { colour, marker, dash })
 }
 
-fn of_other(place: usize) -> Look {
+fn of_other(index: usize) -> Look {
     const COLOURS: [Colour; 3] = [ORANGE, SKY, BROWN];
     const MARKERS: [Marker; 4] = [Marker::Diamond, Marker::Triangle, Marker::Square, Marker::Circle];
     const DASHES: [Option<(i32, i32)>; 4] = [Some((2, 3)), Some((12, 4)), Some((5, 4)), None];
-    let of_four = place % MARKERS.len();
-    Look { colour: COLOURS[place % COLOURS.len()], marker: MARKERS[of_four], dash: DASHES[of_four] }
+    let of_four = index % MARKERS.len();
+    Look { colour: COLOURS[index % COLOURS.len()], marker: MARKERS[of_four], dash: DASHES[of_four] }
 }
 
-/// The ends of a scale of colours.
+/// The light end of the sequential colour scale.
 pub const LIGHT: Colour = Colour(0x8f, 0xb8, 0xde);
-/// The dark end of that scale.
+/// The dark end of the sequential colour scale.
 pub const DARK: Colour = Colour(0x12, 0x2a, 0x54);
 
-/// The colour at a share of the way from one to another.
+/// Interpolates linearly between two colours; `share` runs from 0 to 1.
 pub fn between(Colour(r, g, b): Colour, Colour(red, green, blue): Colour, share: f64) -> Colour {
     let mix = |from: u8, to: u8| (f64::from(from) + (f64::from(to) - f64::from(from)) * share).round() as u8;
     Colour(mix(r, red), mix(g, green), mix(b, blue))
 }
 
-/// A colour dark enough for small text on white.
+/// Darkens a colour enough for small text on white.
 pub fn darker(Colour(red, green, blue): Colour) -> Colour {
     let [red, green, blue] = [red, green, blue].map(|part| (f64::from(part) * 0.72) as u8);
     Colour(red, green, blue)

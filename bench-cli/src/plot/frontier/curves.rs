@@ -1,5 +1,5 @@
-//! The measured runs: every run a small point, the median of each configuration a large one. Lines join the
-//! medians in the order of the horizontal axis's parameter, and a few of them are labelled.
+//! The measured runs: a small point per run, a large one for the median of each configuration. Lines join the
+//! medians in order of the sweep's x parameter, and a few medians are labelled.
 
 use super::FrontierPanel;
 use crate::analysis::pareto::{FrontLatency, Fronts, Standing};
@@ -13,27 +13,26 @@ use crate::record::RunRecord;
 use crate::stats::median::Spread;
 use crate::stats::spacing::evenly_spaced;
 
-/// The radius of single runs, which are drawn below their timeout's median.
+/// The radius of a single run's marker.
 const RUN_RADIUS: f64 = 1.8;
-/// How many points of a curve are labelled: more would hide the curve.
-const MOST_LABELS: usize = 5;
+/// Labels per curve. More would hide the curve.
+const MAX_LABELS: usize = 5;
 
-/// A series to draw.
+/// The runs of one series.
 pub(super) struct FrontierCurve<'a> {
     pub(super) series: &'a Series<'a>,
     pub(super) look: Look,
-    /// The ok runs with messages, by their place on the horizontal axis.
+    /// The ok runs that sent messages, sorted by the sweep's x parameter.
     pub(super) runs: Vec<&'a RunRecord>,
-    /// The fronts that each configuration is on, by its place on the horizontal axis; empty if they are not
-    /// drawn.
+    /// Each configuration's x value and the Pareto fronts that it is on. Empty if fronts are not drawn.
     pub(super) fronts: Vec<(f64, Fronts)>,
 }
 
 impl<'a> FrontierCurve<'a> {
-    pub(super) fn of(series: &'a Series<'_>, look: Look, standings: &[Standing<'_>]) -> FrontierCurve<'a> {
+    pub(super) fn new(series: &'a Series<'_>, look: Look, standings: &[Standing<'_>]) -> FrontierCurve<'a> {
         let is_drawn = |record: &&RunRecord| {
             let has_latencies = FrontLatency::ALL.iter().all(|latency| latency.figure().of(record).is_some());
-            // No messages have no place on a logarithmic axis.
+            // A logarithmic axis cannot show 0 messages.
             let has_messages = Figure::MsgsPerOp.of(record).is_some_and(|messages| messages > 0.0);
             has_latencies && has_messages && series.x(record).is_some()
         };
@@ -43,14 +42,14 @@ impl<'a> FrontierCurve<'a> {
         FrontierCurve { series, look, runs, fronts }
     }
 
-    /// Whether a run has a latency of 0.
+    /// Returns whether any run has a latency below 1 ms.
     pub(super) fn has_zero(&self) -> bool {
         let is_zero =
             |latency: FrontLatency| self.runs.iter().any(|run| latency.figure().of(run) < Some(1.0));
         FrontLatency::ALL.into_iter().any(is_zero)
     }
 
-    /// The medians of the configurations on the front of messages and this latency.
+    /// Returns the medians of the configurations on the Pareto front of messages and the latency `which`.
     fn front(&self, which: FrontLatency) -> impl Iterator<Item = Point> {
         let is_on = move |run: &RunRecord| {
             let x = self.series.x(run);
@@ -59,8 +58,8 @@ impl<'a> FrontierCurve<'a> {
         self.medians(which).into_iter().filter(move |(run, _)| is_on(run)).map(|(_, at)| at)
     }
 
-    /// The median latency and messages of each configuration, in the order of the horizontal axis, each with
-    /// its first run.
+    /// Returns each configuration's first run and its median `(latency, messages)`, in order of the sweep's x
+    /// parameter.
     fn medians(&self, which: FrontLatency) -> Vec<(&'a RunRecord, Point)> {
         let median = |values: Vec<f64>| Spread::of(values).map(|one| one.median);
         let configuration = |runs: &[&'a RunRecord]| {
@@ -75,14 +74,13 @@ impl<'a> FrontierCurve<'a> {
     }
 }
 
-/// Draws the configurations of other panels in the background.
+/// Draws the medians of other panels' series in grey, as background.
 pub(super) fn draw_pale(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
     let medians: Vec<Point> = curves.iter().flat_map(|curve| curve.median_points(panel.which)).collect();
-    let medians = panel.chart.thin(&medians, panel.room);
+    let medians = panel.chart.thin(&medians, panel.max_points);
     panel.chart.markers(medians, Look::solid(style::PALE), RUN_RADIUS);
 }
 
-/// Marks the recommended configurations.
 pub(super) fn recommend(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], all: &[Recommended]) {
     for curve in curves {
         for (record, at) in curve.medians(panel.which) {
@@ -93,24 +91,25 @@ pub(super) fn recommend(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'
     }
 }
 
-/// Writes a few timeouts next to each curve, where there is room. Recommended ones have a label already.
+/// Labels a few medians of each curve with their x parameter. Skips recommended configurations, which already
+/// have a label.
 pub(super) fn label(
     panel: &mut FrontierPanel<'_>,
     curves: &[FrontierCurve<'_>],
     recommended: &[Recommended],
 ) {
-    /// So far (pixels) from their points: the ends need a label most.
+    /// The maximum label distance in pixels for a curve's end points, which matter most, and for the others.
     const REACH: [f64; 2] = [48.0, 26.0];
     for curve in curves {
         let medians = curve.medians(panel.which);
         let colour = style::darker(curve.look.colour);
-        for place in evenly_spaced(medians.len(), MOST_LABELS) {
-            let (record, at) = medians[place];
+        for index in evenly_spaced(medians.len(), MAX_LABELS) {
+            let (record, at) = medians[index];
             if Recommended::at(recommended, curve.series, curve.series.x(record)).is_some() {
                 continue;
             }
             let label = &curve.series.axis.label(&record.run);
-            let reach = REACH[usize::from(place > 0 && place + 1 < medians.len())];
+            let reach = REACH[usize::from(index > 0 && index + 1 < medians.len())];
             panel.chart.label(at, reach, label, 11, colour);
         }
     }
@@ -118,7 +117,7 @@ pub(super) fn label(
 
 /// Draws every curve, and keeps labels off them.
 pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
-    let (chart, which, room) = (&mut panel.chart, panel.which, panel.room);
+    let (chart, which, max_points) = (&mut panel.chart, panel.which, panel.max_points);
     for curve in curves {
         let line = curve.median_points(which);
         chart.line(&line, curve.look, 1.4);
@@ -127,15 +126,17 @@ pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) 
     for curve in curves {
         let points: Vec<_> =
             curve.runs.iter().map(|&record| RunPoint { at: which.at(record), record }).collect();
-        for at in runs::draw(chart, (curve.look, RUN_RADIUS, room), &points, |run| note(curve.series, run)) {
+        for at in
+            runs::draw(chart, (curve.look, RUN_RADIUS, max_points), &points, |run| note(curve.series, run))
+        {
             chart.avoid(at, 3.0);
         }
     }
     for curve in curves {
-        let medians = chart.thin(&curve.median_points(which), room);
+        let medians = chart.thin(&curve.median_points(which), max_points);
         chart.markers(medians.iter().copied(), curve.look, RADIUS);
         medians.into_iter().for_each(|at| chart.avoid(at, 6.0));
-        let front = chart.thin(&curve.front(which).collect::<Vec<_>>(), room);
+        let front = chart.thin(&curve.front(which).collect::<Vec<_>>(), max_points);
         chart.draw(front.iter().copied().map(shapes::ring));
         front.into_iter().for_each(|at| chart.avoid(at, 8.0));
     }
@@ -153,7 +154,7 @@ mod tests {
         let records = [run(1.0, 300), run(2.0, 310), run(9.0, 900)];
         let series = Series::group(&records);
         let look = style::of_series(&series)[0];
-        let medians = FrontierCurve::of(&series[0], look, &[]).medians(FrontLatency::Max);
+        let medians = FrontierCurve::new(&series[0], look, &[]).medians(FrontLatency::Max);
         assert_eq!(medians.into_iter().map(|(_, at)| at).collect::<Vec<_>>(), [(310.0, 2.0)]);
     }
 }

@@ -30,22 +30,22 @@ use crate::spec::limits::Limits;
 
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (540, 520);
-/// From this width on, in pixels, a chart has room for the names of others' results.
-const ROOM_FOR_NAMES: i32 = 400;
+/// In a chart narrower than this many pixels, published results are not labelled.
+const MIN_WIDTH_FOR_NAMES: i32 = 400;
 
-/// Draws the plot, with an area for each of the limits in which configurations meet them.
+/// Draws the plot as SVG, shading the region that meets each set of limits.
 ///
 /// # Errors
 /// If no run is ok.
 pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
-    let scene = Scene::of(content)?;
+    let scene = Scene::new(content)?;
     let latency = Series::latency_name(series);
-    // Each curve has runs and medians in two charts, and others' medians behind them.
-    let room = runs::room(4 * scene.curves.len() + 2 * scene.rows.len());
+    // Two charts, each with a group of runs and of medians per curve, and of grey medians per row.
+    let max_points = runs::points_per_group(4 * scene.curves.len() + 2 * scene.rows.len());
     let subtitle = scene.subtitle(series);
     let mut subtitle: Vec<&str> = subtitle.iter().map(String::as_str).collect();
-    subtitle.push(runs::summarised(scene.curves.iter().map(|curve| curve.runs.len()), room));
+    subtitle.push(runs::thinning_notice(scene.curves.iter().map(|curve| curve.runs.len()), max_points));
     let layout = Layout {
         page,
         title: "Messages against latency",
@@ -66,23 +66,21 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
         for (series, legend) in scene.rows.iter().zip(&legends) {
             legend.draw(canvas, (MARGIN, top));
             top += legend.height();
-            for (place, which) in (0..).zip(FrontLatency::ALL) {
-                let (column, row) = (place % columns, place / columns);
+            for (index, which) in (0..).zip(FrontLatency::ALL) {
+                let (column, row) = (index % columns, index / columns);
                 let left = MARGIN + axes::LEFT + column * (axes::LEFT + chart.0 + MARGIN);
                 let top = top + CHART_TITLE + row * panel_height;
                 layout::chart_title(canvas, (left, top), &format!("{} {latency}", which.title()));
                 let chart = Chart::new(canvas, scene.axes(which, (left, top), chart));
-                scene.draw_panel(&mut FrontierPanel { chart, which, room }, series.clone());
+                scene.draw_panel(&mut FrontierPanel { chart, which, max_points }, series.clone());
             }
             top += rows * panel_height;
         }
     }))
 }
 
-/// What a panel shows of each latency.
 impl FrontLatency {
-    /// The latency and the messages of a run on logarithmic axes: a latency of 0, which is less than half a
-    /// millisecond, is at 1 ms.
+    /// Returns a run's `(latency, messages)`. A latency of 0 becomes 1 ms, because the axis is logarithmic.
     fn at(self, run: &RunRecord) -> (f64, f64) {
         let value = |figure: Figure| figure.of(run).unwrap_or_default();
         (value(self.figure()).max(1.0), value(Figure::MsgsPerOp))
@@ -107,49 +105,48 @@ impl FrontLatency {
     }
 }
 
-/// One of the two charts while it is drawn.
+/// The chart of the median or of the maximum latency.
 struct FrontierPanel<'a> {
     chart: Chart<'a>,
     which: FrontLatency,
-    /// How many points each group of them may have.
-    room: usize,
+    /// The limit for each group of points; larger groups are thinned.
+    max_points: usize,
 }
 
 /// The contents of the plot.
 struct Scene<'a> {
     curves: Vec<FrontierCurve<'a>>,
-    /// The curves of each row of panels.
+    /// For each row of panels, its range of indices in `curves`.
     rows: Vec<Range<usize>>,
     /// The cluster whose models are drawn, if they apply and all runs had the same cluster.
     cluster: Option<Cluster>,
-    /// What runs should stay below.
     limits: &'a [Limits],
     recommended: &'a [Recommended],
-    /// Others' results in the challenges, one of each node.
+    /// The best published result of each node; empty unless the sweep matches a challenge.
     published: Vec<Published>,
-    /// What the rings around points mean.
+    /// The legend text for the rings of the Pareto front.
     front: &'static str,
 }
 
 impl<'a> Scene<'a> {
-    fn of(Content { series, limits, recommended, .. }: Content<'a>) -> anyhow::Result<Scene<'a>> {
+    fn new(Content { series, limits, recommended, .. }: Content<'a>) -> anyhow::Result<Scene<'a>> {
         let mut standings = pareto::standings(series);
-        let is_beaten = |fronts: Fronts| !fronts.median || !fronts.max;
-        // Rings around every point would tell nothing apart.
-        let tells = standings.iter().filter_map(|standing| standing.fronts).any(is_beaten);
-        standings.retain(|_| tells);
+        let is_dominated = |fronts: Fronts| !fronts.median || !fronts.max;
+        // If every configuration is on the front, rings add no information.
+        let is_informative = standings.iter().filter_map(|standing| standing.fronts).any(is_dominated);
+        standings.retain(|_| is_informative);
         let mut curves: Vec<FrontierCurve<'a>> = Vec::new();
         let mut rows = Vec::new();
         for row in multiples(series) {
             let looks = row.iter().zip(style::of_series(row));
             let start = curves.len();
-            curves.extend(looks.map(|(series, look)| FrontierCurve::of(series, look, &standings)));
+            curves.extend(looks.map(|(series, look)| FrontierCurve::new(series, look, &standings)));
             rows.push(start..curves.len());
         }
         ensure!(curves.iter().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
         let first = series.first().and_then(Series::cluster);
         let same = |series: &Series<'_>| series.cluster() == first;
-        // They are those of the bundled node's strategies, and say little about others.
+        // The models describe the bundled node's strategies and do not apply to other nodes.
         let has_models = series.iter().any(|series| series.strategy().is_some()) && series.iter().all(same);
         let cluster = first.filter(|_| has_models);
         let published = if Series::challenges(series).is_empty() { Vec::new() } else { best_known() };
@@ -162,7 +159,7 @@ impl<'a> Scene<'a> {
         Ok(Scene { curves, rows, cluster, limits, recommended, published, front })
     }
 
-    /// How to read it, a line each.
+    /// Returns the lines that explain how to read the plot.
     fn subtitle(&self, series: &[Series<'_>]) -> Vec<String> {
         let words = series.first().map_or_else(String::new, |series| series.axis.words());
         let mut lines = vec![format!(
@@ -184,7 +181,7 @@ impl<'a> Scene<'a> {
         lines
     }
 
-    /// The entries of the legend of a row of panels.
+    /// Returns the legend entries for a row of panels.
     fn legend(&self, row: Range<usize>) -> Vec<Entry> {
         let curves =
             self.curves[row].iter().map(|curve| Entry::new(Symbol::Series(curve.look), &curve.series.name));
@@ -196,14 +193,14 @@ impl<'a> Scene<'a> {
         curves.chain(recommended).chain(front).chain(models).chain(others).collect()
     }
 
-    /// The axes that hold every point.
+    /// Returns axes that cover every run, published result and latency limit.
     fn axes(&self, which: FrontLatency, (left, top): (i32, i32), (width, height): (i32, i32)) -> Axes {
         let runs = || self.curves.iter().flat_map(|curve| &curve.runs);
         let latencies = runs()
             .map(|run| which.at(run).0)
             .chain(self.published.iter().map(|one| which.published(one)))
             .chain(self.limits.iter().filter_map(|limits| which.limit(limits)));
-        // Both panels have the same vertical axis, so it must not depend on which.
+        // Message counts do not depend on `which`, so both panels get the same y axis.
         let messages = runs().map(|run| which.at(run).1);
         let messages = messages.chain(self.published.iter().map(|one| one.msgs_per_op));
         Axes {
@@ -218,8 +215,8 @@ impl<'a> Scene<'a> {
 
     fn draw_panel(&self, panel: &mut FrontierPanel<'_>, row: Range<usize>) {
         let own = &self.curves[row.clone()];
-        // All that labels have to avoid comes before any label.
-        let models = self.cluster.map(|cluster| models::of(&cluster, panel)).unwrap_or_default();
+        // Draw every obstacle before placing labels.
+        let models = self.cluster.map(|cluster| models::curves(&cluster, panel)).unwrap_or_default();
         for model in &models {
             model.draw(panel);
         }
@@ -229,7 +226,7 @@ impl<'a> Scene<'a> {
         curves::draw(panel, own);
         draw_published(panel, &self.published);
         curves::recommend(panel, own, self.recommended);
-        if panel.chart.axes.width >= ROOM_FOR_NAMES {
+        if panel.chart.axes.width >= MIN_WIDTH_FOR_NAMES {
             label_published(panel, &self.published);
         }
         curves::label(panel, own, self.recommended);
@@ -239,8 +236,7 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Outlines and fills the area in which configurations meet the limits, and names it at its upper right
-/// corner.
+/// Outlines and shades the region that meets the limits, and labels its top right corner.
 fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
     let axes = &panel.chart.axes;
     let latency = panel.which.limit(limits);
@@ -259,7 +255,7 @@ fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
     chart.labels.write_in_corner(chart.canvas, corner, &format!("{} passes", limits.short()));
 }
 
-/// Draws a cross for each result, and keeps labels off them.
+/// Draws a cross with a tooltip for each published result, and keeps labels off it.
 fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     for one in published {
         let at = (panel.which.published(one), one.msgs_per_op);
@@ -276,7 +272,7 @@ fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     }
 }
 
-/// Writes the name of every result where there is room.
+/// Labels each published result for which there is free space.
 fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     for one in published {
         let at = (panel.which.published(one), one.msgs_per_op);
@@ -293,7 +289,7 @@ mod tests {
     use crate::record::{RunRecord, Status};
     use crate::spec::settings::LatencyDistribution;
 
-    /// The plot as it is drawn without limits of the user's own.
+    /// Draws the plot with the default limits, those of the challenges.
     fn draw(series: &[Series<'_>], page: Page) -> anyhow::Result<String> {
         let limits: Vec<Limits> = Series::challenges(series).to_vec();
         super::draw(Content { limits: &limits, page, ..Content::of(series) })
@@ -305,7 +301,7 @@ mod tests {
         let limits = Limits { max: Some(std::time::Duration::from_millis(150)), ..Limits::default() };
         let svg =
             super::draw(Content { limits: &[limits], ..Content::of(&Series::group(&records)) }).unwrap();
-        // In the chart of the maximum alone.
+        // Only the chart of the maximum latency shows this limit.
         assert_eq!(svg.matches("max &lt; 150 ms passes").count(), 1, "{svg}");
     }
 

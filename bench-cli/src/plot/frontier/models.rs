@@ -1,4 +1,4 @@
-//! The messages that the models of one hop and of two hops cost at a latency.
+//! Messages per operation against latency, as the one-hop and two-hop models predict.
 
 use std::time::Duration;
 
@@ -10,42 +10,42 @@ use crate::plot::shapes::Point;
 use crate::plot::style::{INK, Look, MUTED, Marker};
 use crate::spec::durations::milliseconds;
 
-/// How finely a curve is drawn.
+/// Line segments per curve.
 const STEPS: u32 = 240;
 
-/// The curve of a model, and the band of latencies that reads may hide.
+/// A model's curve, with a band for the latency that reads may hide (up to one hop).
 pub(super) struct ModelCurve {
     name: &'static str,
     /// From left to right.
     line: Vec<Point>,
+    /// The band's other edge: `line` with one hop less latency.
     hidden: Vec<Point>,
 }
 
-/// How opaque a band is.
-const BAND: f64 = 0.13;
+const BAND_OPACITY: f64 = 0.13;
 
 const LOOK: Look = Look { colour: INK, marker: Marker::Circle, dash: Some((7, 4)) };
-/// A model in the legend.
-pub(super) const SYMBOL: Symbol = Symbol::Model { look: LOOK, band: BAND };
+/// The legend symbol of a model.
+pub(super) const SYMBOL: Symbol = Symbol::Model { look: LOOK, band: BAND_OPACITY };
 
 impl ModelCurve {
     /// Draws the curve, and keeps labels off it.
     pub(super) fn draw(&self, panel: &mut FrontierPanel<'_>) {
-        panel.chart.band([&self.line, &self.hidden], MUTED, BAND);
+        panel.chart.band([&self.line, &self.hidden], MUTED, BAND_OPACITY);
         panel.chart.line(&self.line, LOOK, 1.3);
         panel.chart.avoid_line(&self.line);
     }
 
     pub(super) fn label(&self, panel: &mut FrontierPanel<'_>) {
-        // From three quarters of the curve on, where both are apart, then towards its middle.
+        // Try positions in percent of the curve, starting near 75, where the two models are far apart.
         let shares = [75, 80, 70, 85, 65, 90, 60, 95, 55, 50, 45, 40, 35, 30, 25, 20, 15, 10];
         let mut points = shares.iter().filter_map(|share| self.line.get(self.line.len() * share / 100));
         points.any(|&at| panel.chart.label(at, 26.0, self.name, 13, MUTED));
     }
 }
 
-/// The messages for a latency, with one hop and with two.
-pub(super) fn of(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelCurve> {
+/// Computes the visible parts of the one-hop and two-hop curves.
+pub(super) fn curves(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelCurve> {
     type Model<'a> = (&'static str, &'a dyn Fn(Duration) -> f64, &'a dyn Fn(Duration) -> Duration);
     let (which, axes) = (panel.which, &panel.chart.axes);
     let hop = cluster.latency;
@@ -55,7 +55,8 @@ pub(super) fn of(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelCurve
         FrontLatency::Max => hop + window,
     };
     let two_hops = |window| match which {
-        // The median of windows that first values open is not that of a period.
+        // The median latency is modelled for a fixed period, not for windows that start with their first
+        // value, so use the message count of the periodic model too.
         FrontLatency::Median => cluster.two_hops_on_a_period(window),
         FrontLatency::Max => cluster.two_hops(window),
     };
@@ -68,9 +69,9 @@ pub(super) fn of(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelCurve
     let longest = Duration::from_secs_f64(axes.x.end * 2.0 / 1e3);
     let windows = || (0..=STEPS).map(|step| longest.mul_f64((f64::from(step) / f64::from(STEPS)).powi(2)));
     let curve = |(name, msgs, latency): Model<'_>| {
-        // Messages take far longer to compute than latencies.
-        let in_sight = |&window: &Duration| milliseconds(latency(window)) <= axes.x.end;
-        let points = windows().take_while(in_sight).map(|window| (latency(window), msgs(window)));
+        // Stop early by latency, because message counts are far more expensive to compute.
+        let is_visible = |&window: &Duration| milliseconds(latency(window)) <= axes.x.end;
+        let points = windows().take_while(is_visible).map(|window| (latency(window), msgs(window)));
         let shown: Vec<(Duration, f64)> =
             points.filter(|&(d, m)| axes.contains(milliseconds(d), m)).collect();
         ModelCurve {

@@ -10,20 +10,20 @@ use crate::plot::style::Look;
 
 /// The size of the chart in pixels.
 const CHART: (i32, i32) = (800, 340);
-/// The height of a row of shaded faults.
-const FAULTS: f64 = 26.0;
+/// In pixels.
+const FAULT_ROW_HEIGHT: f64 = 26.0;
 
-/// Points of one kind.
+/// A named time series.
 pub(super) struct TimeCurve {
     pub(super) name: String,
     pub(super) look: Look,
-    /// Seconds, each with a value.
+    /// `(seconds, value)` pairs.
     pub(super) points: Vec<(f64, f64)>,
-    /// Whether a line joins them.
+    /// Whether a line joins the points.
     pub(super) is_joined: bool,
 }
 
-/// Draws curves, and each kind of fault in a row of its own.
+/// Draws the curves as SVG, with a shaded row for each kind of fault.
 pub(super) fn draw(title: &str, y: Axis, curves: &[TimeCurve], operations: &Timeline) -> String {
     let faults = operations.faults.iter();
     let faults = faults.map(|fault| Entry::new(Symbol::Area(fault.colour), fault.name));
@@ -41,10 +41,10 @@ pub(super) fn draw(title: &str, y: Axis, curves: &[TimeCurve], operations: &Time
         let axes = Axes { left, top, width: CHART.0, height: CHART.1, x, y };
         let mut chart = Chart::new(canvas, axes);
         for (row, fault) in (0..).zip(&operations.faults) {
-            let top = f64::from(top) + FAULTS * f64::from(row);
+            let top = f64::from(top) + FAULT_ROW_HEIGHT * f64::from(row);
             for &(from, to) in &fault.intervals {
                 let [from, to] = [from, to].map(|at| chart.position((at, 0.0)).0);
-                chart.canvas.shade([(from, top + 2.0), (to, top + FAULTS)], fault.colour, 0.6);
+                chart.canvas.shade([(from, top + 2.0), (to, top + FAULT_ROW_HEIGHT)], fault.colour, 0.6);
             }
         }
         for TimeCurve { look, points, is_joined, .. } in curves {

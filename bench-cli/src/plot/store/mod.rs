@@ -1,5 +1,5 @@
-//! The plots of one run, as jepsen leaves them in its store: `latency-raw.png`, `latency-quantiles.png` and
-//! `rate.png`.
+//! The plots of one run, with the file names that Jepsen uses in its store: `latency-raw.png`,
+//! `latency-quantiles.png` and `rate.png`.
 //!
 //! [`operations`] pairs the events of a history, [`chart`] draws axes, faults and a legend.
 
@@ -20,10 +20,10 @@ use crate::harness::checker::set_full::quantile;
 use crate::harness::history::{Function, History, Kind};
 use crate::record::Quantile;
 
-/// The least latency that a logarithmic axis can show, in ms.
-const LEAST_LATENCY: f64 = 0.001;
+/// Keeps the logarithmic axis above 0; in milliseconds.
+const MIN_LATENCY: f64 = 0.001;
 
-/// Times in seconds with a value each.
+/// `(seconds, value)` pairs.
 type Points = Vec<(f64, f64)>;
 
 /// Draws all plots of a run into its store.
@@ -31,9 +31,9 @@ type Points = Vec<(f64, f64)>;
 /// # Errors
 /// If a plot cannot be rendered or written.
 pub fn write(history: &History, title: &str, store: &Path) -> anyhow::Result<()> {
-    let operations = Timeline::of(history);
+    let operations = Timeline::from_history(history);
     let draw = |name: &str, svg: String| super::write(&svg, &store.join(name));
-    // In simulated time, drawing one after the other would take as long as the run.
+    // Render in parallel: in sequence, the plots would take as long as a run in simulated time.
     thread::scope(|scope| {
         let plots = [
             scope.spawn(|| draw("latency-raw.png", latency_raw(&operations, title))),
@@ -44,20 +44,19 @@ pub fn write(history: &History, title: &str, store: &Path) -> anyhow::Result<()>
     })
 }
 
-/// The axis for the latencies of these operations.
 fn latency_axis(operations: &Timeline) -> Axis {
-    let latencies = operations.completed().map(|(_, latency)| latency.max(LEAST_LATENCY));
+    let latencies = operations.completed().map(|(_, latency)| latency.max(MIN_LATENCY));
     Axis::logarithmic(latencies).titled("latency (ms)")
 }
 
-/// Each operation's latency over the time of its invocation.
+/// Plots each operation's latency against its invocation time.
 fn latency_raw(operations: &Timeline, title: &str) -> String {
     let point = |operation: &&TimedOperation| Some((operation.invoked, operation.latency()?));
     let curves = by_outcome(operations, false, |group| group.iter().filter_map(point).collect());
     chart::draw(&format!("{title} latency (raw)"), latency_axis(operations), &curves, operations)
 }
 
-/// Quantiles of latency in successive windows.
+/// Plots latency quantiles per time window.
 fn latency_quantiles(operations: &Timeline, title: &str) -> String {
     let mut by_function: BTreeMap<Function, Points> = BTreeMap::new();
     for (operation, latency) in operations.completed() {
@@ -76,7 +75,7 @@ fn latency_quantiles(operations: &Timeline, title: &str) -> String {
     chart::draw(&format!("{title} latency (quantiles)"), latency_axis(operations), &curves, operations)
 }
 
-/// Completed operations per second in successive windows.
+/// Plots completed operations per second for each time window.
 fn rate(operations: &Timeline, title: &str) -> String {
     let window = operations.window();
     let curves = by_outcome(operations, true, |group| {
@@ -89,7 +88,7 @@ fn rate(operations: &Timeline, title: &str) -> String {
     chart::draw(&format!("{title} rate"), y, &curves, operations)
 }
 
-/// A curve for each function and outcome of the clients' operations, in jepsen's colours.
+/// Builds a curve for each function and outcome of client operations, in Jepsen's colours.
 fn by_outcome(
     operations: &Timeline,
     is_joined: bool,
@@ -112,7 +111,8 @@ fn by_outcome(
     groups.into_iter().map(curve).collect()
 }
 
-/// The values of points in windows of this length, sorted, with the middle of each window that has any.
+/// Groups points into time windows of `length` seconds. Returns the midpoint and the sorted values of each
+/// non-empty window.
 fn windows(points: &[(f64, f64)], length: f64) -> Vec<(f64, Vec<f64>)> {
     let mut windows: BTreeMap<u64, Vec<f64>> = BTreeMap::new();
     for &(at, value) in points {

@@ -12,7 +12,7 @@ fn recorded(run: &str) -> History {
 
 #[test]
 fn faults_are_shaded_while_they_last() {
-    let operations = Timeline::of(&recorded("partition"));
+    let operations = Timeline::from_history(&recorded("partition"));
     let [fault] = operations.faults.as_slice() else { panic!("{:?}", operations.faults) };
     assert_eq!(fault.name, "partition");
     assert!(!fault.intervals.is_empty() && fault.intervals.iter().all(|(from, to)| from < to));
@@ -20,13 +20,13 @@ fn faults_are_shaded_while_they_last() {
     let svg = rate(&operations, "broadcast");
     assert_eq!(svg.matches("fill-opacity=\"0.6\"").count(), fault.intervals.len());
     assert!(svg.contains("#E9DCA0") && svg.contains(">partition</text>"));
-    assert!(Timeline::of(&recorded("pass")).faults.is_empty());
+    assert!(Timeline::from_history(&recorded("pass")).faults.is_empty());
 }
 
 #[test]
 fn each_outcome_has_its_points() {
     let history = recorded("error");
-    let operations = Timeline::of(&history);
+    let operations = Timeline::from_history(&history);
     let svg = latency_raw(&operations, "broadcast");
     for outcome in ["broadcast ok", "broadcast fail", "read ok"] {
         assert!(svg.contains(&format!(">{outcome}</text>")), "{outcome}");
