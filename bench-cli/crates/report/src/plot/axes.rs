@@ -1,14 +1,20 @@
-//! The axes of every plot: linear or logarithmic, with grid, labels and titles.
-//!
-//! plotters chooses even ticks. Its own charts draw on whole pixels only, which makes lines crooked, so the
-//! drawing is done in [`super::canvas`].
+//! Linear, logarithmic and categorical axes, as plotters coordinates and as a mesh with labels and titles.
 
-use plotters::coord::ranged1d::Ranged as _;
+use std::ops::Range;
+
+use plotters::chart::{ChartBuilder, ChartContext};
+use plotters::coord::cartesian::Cartesian2d;
+use plotters::coord::combinators::{IntoLogRange as _, LogCoord};
+use plotters::coord::ranged1d::{DefaultFormatting, KeyPointHint, Ranged};
 use plotters::coord::types::RangedCoordf64;
-use bench_sweep::stats::median::Spread;
+use plotters::style::TRANSPARENT;
+use plotters::style::text_anchor::{HPos, Pos, VPos};
 
-use super::canvas::{Canvas, Position, regular, text_width};
-use super::style::{GRID, INK, MUTED};
+use super::backend::{SvgBackend, to_pixels, to_units};
+use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, text_width};
+use super::shapes;
+use super::style::{GRID, INK, Look, MUTED};
+use bench_sweep::stats::median::Spread;
 
 /// The title of an axis of stable latencies.
 pub const STABLE_LATENCY: &str = "stable latency (ms)";
@@ -19,19 +25,24 @@ pub const MESSAGES: &str = "messages between nodes per operation";
 pub const LEFT: i32 = 64;
 /// Pixels below a chart for the labels and the title of its horizontal axis.
 pub const BELOW: i32 = 60;
-/// How far a label of the horizontal axis may reach beyond the chart's right edge, in pixels. A figure for a
-/// paper has no more room there.
-const PROTRUSION: i32 = 4;
-/// Pixels between two labels of the horizontal axis. A label that has less room is left out.
+/// Pixels that a tick label may extend past the chart's right edge. A figure for a paper is cropped there.
+const MAX_PROTRUSION: i32 = 4;
+/// Minimum pixels between labels of the horizontal axis. A label that would be closer is dropped.
 const LABEL_GAP: f64 = 6.0;
+/// Pixels between an axis and its tick labels.
+const LABEL_DISTANCE: f64 = 8.0;
+const LABEL_FONT: Font = regular(14);
+/// Pixels from the horizontal axis to the bottom of its title.
+const X_LABEL_AREA: f64 = 44.4;
+/// Pixels from the vertical axis to the left edge of its title.
+const Y_LABEL_AREA: f64 = 58.4;
 
-/// How values map to distances on paper.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scale {
     Linear,
     Logarithmic,
-    /// Words at equal distances. Each has a label, which is shortened if there is too little room.
-    Words,
+    /// Evenly spaced categories. Labels that do not fit are truncated, not dropped.
+    Categorical,
 }
 
 /// A value of an axis that has a grid line and a label.
@@ -41,69 +52,69 @@ struct Tick {
     label: String,
 }
 
-/// One axis.
+/// The range, scale, ticks and title of an axis.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Axis {
     scale: Scale,
-    /// The first value of the axis.
+    /// The lower end of the range.
     pub start: f64,
-    /// The last value of the axis.
+    /// The upper end of the range.
     pub end: f64,
     ticks: Vec<Tick>,
-    /// Empty if the axis needs none.
+    /// Empty for no title.
     title: String,
 }
 
 impl Axis {
-    /// From 0 to 5 % above `largest`, with up to about eight round ticks.
+    /// Creates a linear axis from 0 to 5 % above `largest`, with up to eight round ticks.
     pub fn linear(largest: f64) -> Axis {
         let end = if largest > 0.0 { largest * 1.05 } else { 1.0 };
         Axis::new(Scale::Linear, (0.0, end), even_ticks(0.0, end))
     }
 
-    /// Around `values`, which are above 0. Ticks are at 1, 2 and 5 times the powers of ten; if the axis holds
-    /// fewer than four of those, at even distances. Without a value the axis runs from 1 to 10.
+    /// Creates a logarithmic axis around the positive `values`, or around 1 to 10 if there are none. Ticks
+    /// are at 1, 2 and 5 times the powers of ten, or evenly spaced if that gives fewer than four.
     pub fn logarithmic(values: impl IntoIterator<Item = f64>) -> Axis {
-        const ROOM: f64 = 1.25;
-        const ENOUGH: usize = 4;
-        /// So many powers of ten leave no room for others.
-        const MANY: i32 = 5;
-        let (least, most) = Spread::of(values).map_or((1.0, 10.0), |values| (values.min, values.max));
-        let (start, end) = (least / ROOM, most * ROOM);
+        const PADDING: f64 = 1.25;
+        const MIN_TICKS: usize = 4;
+        /// An axis with more decades has ticks only at powers of ten.
+        const MAX_SUBDIVIDED_DECADES: i32 = 5;
+        let (min, max) = Spread::of(values).map_or((1.0, 10.0), |values| (values.min, values.max));
+        let (start, end) = (min / PADDING, max * PADDING);
         let (first, last) = (start.log10().floor() as i32, end.log10().ceil() as i32);
-        let digits: &[f64] = if last - first > MANY { &[1.0] } else { &[1.0, 2.0, 5.0] };
+        let digits: &[f64] = if last - first > MAX_SUBDIVIDED_DECADES { &[1.0] } else { &[1.0, 2.0, 5.0] };
         let powers = (first..=last).map(|power| 10_f64.powi(power));
         let ticks = powers.flat_map(|power| digits.iter().map(move |digit| digit * power));
         let ticks: Vec<f64> = ticks.filter(|tick| (start..=end).contains(tick)).collect();
-        let ticks = if ticks.len() < ENOUGH { even_ticks(start, end) } else { ticks };
+        let ticks = if ticks.len() < MIN_TICKS { even_ticks(start, end) } else { ticks };
         Axis::new(Scale::Logarithmic, (start, end), ticks)
     }
 
-    /// An axis of words at equal distances, the first one at 0.
+    /// Creates a categorical axis with the words at 0, 1, 2 and so on.
     pub fn words(words: impl IntoIterator<Item = String>) -> Axis {
-        let tick = |(place, label)| Tick { value: f64::from(place), label };
+        let tick = |(index, label)| Tick { value: f64::from(index), label };
         let ticks: Vec<Tick> = (0..).zip(words).map(tick).collect();
         let end = ticks.len() as f64 - 0.5;
-        Axis { scale: Scale::Words, start: -0.5, end, ticks, title: String::new() }
+        Axis { scale: Scale::Categorical, start: -0.5, end, ticks, title: String::new() }
     }
 
     fn new(scale: Scale, (start, end): (f64, f64), ticks: Vec<f64>) -> Axis {
-        let ticks = ticks.into_iter().map(|value| Tick { value, label: number(value) }).collect();
+        let ticks = ticks.into_iter().map(|value| Tick { value, label: format_tick(value) }).collect();
         Axis { scale, start, end, ticks, title: String::new() }
     }
 
-    /// The same axis with a title.
+    /// Sets the title.
     pub fn titled(self, title: impl Into<String>) -> Axis {
         Axis { title: title.into(), ..self }
     }
 
-    /// Values from the start to the end at equal distances on paper.
+    /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
     pub fn steps(&self, count: u32) -> impl Iterator<Item = f64> {
         let (from, to) = (self.position(self.start), self.position(self.end));
         (0..=count).map(move |step| {
             let position = from + (to - from) * f64::from(step) / f64::from(count);
             match self.scale {
-                Scale::Linear | Scale::Words => position,
+                Scale::Linear | Scale::Categorical => position,
                 Scale::Logarithmic => 10_f64.powf(position),
             }
         })
@@ -115,36 +126,57 @@ impl Axis {
 
     fn position(&self, value: f64) -> f64 {
         match self.scale {
-            Scale::Linear | Scale::Words => value,
+            Scale::Linear | Scale::Categorical => value,
             Scale::Logarithmic => value.log10(),
         }
     }
+}
 
-    /// Where a value is between the start (0) and the end (1).
-    fn share(&self, value: f64) -> f64 {
-        let [start, at, end] = [self.start, value, self.end].map(|value| self.position(value));
-        (at - start) / (end - start)
+/// An [`Axis`] as a plotters coordinate. One type for all scales lets a chart choose them at run time.
+pub(super) struct AxisCoord<'a>(&'a Axis);
+
+impl Ranged for AxisCoord<'_> {
+    type FormatOption = DefaultFormatting;
+    type ValueType = f64;
+
+    fn map(&self, value: &f64, limit: (i32, i32)) -> i32 {
+        let Axis { scale, start, end, .. } = *self.0;
+        // Clamp first: far outside the range, plotters overflows, and 0 has no logarithm.
+        let value = value.max(start.min(end)).min(start.max(end));
+        match scale {
+            Scale::Linear | Scale::Categorical => RangedCoordf64::from(start..end).map(&value, limit),
+            Scale::Logarithmic => LogCoord::from((start..end).log_scale()).map(&value, limit),
+        }
+    }
+
+    fn key_points<Hint: KeyPointHint>(&self, hint: Hint) -> Vec<f64> {
+        self.0.ticks.iter().map(|tick| tick.value).take(hint.max_num_points()).collect()
+    }
+
+    fn range(&self) -> Range<f64> {
+        self.0.start..self.0.end
     }
 }
 
-/// Up to eight multiples of a round step.
+type Context<'a> = ChartContext<'a, SvgBackend, Cartesian2d<AxisCoord<'a>, AxisCoord<'a>>>;
+
+/// Returns up to eight multiples of a round step.
 fn even_ticks(start: f64, end: f64) -> Vec<f64> {
     RangedCoordf64::from(start..end).key_points(8)
 }
 
-/// A number as people write it.
-fn number(value: f64) -> String {
-    // Sums and products of steps are off in the last places.
+fn format_tick(value: f64) -> String {
+    // Remove floating-point error, as in 0.30000000000000004.
     let value = (value * 1e6).round() / 1e6;
-    if value.fract() == 0.0 { thousands(value) } else { format!("{value}") }
+    if value.fract() == 0.0 { group_thousands(value) } else { format!("{value}") }
 }
 
-/// A whole number with narrow spaces between thousands, from five digits on.
-fn thousands(value: f64) -> String {
+/// Formats an integer, with thin spaces between thousands if it has five or more digits.
+fn group_thousands(value: f64) -> String {
     let digits = format!("{value:.0}");
     let mut grouped = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place) % 3 == 0 && digits.len() > 4 {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index) % 3 == 0 && digits.len() > 4 {
             grouped.push('\u{2009}');
         }
         grouped.push(digit);
@@ -152,16 +184,16 @@ fn thousands(value: f64) -> String {
     grouped
 }
 
-/// A chart's place in the plot, in pixels, and its two axes.
+/// A chart's plotting area in pixels, and its two axes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Axes {
-    /// The left edge of the chart; labels are further left.
+    /// The left edge, excluding tick labels.
     pub left: i32,
-    /// The upper edge.
+    /// The top edge.
     pub top: i32,
-    /// The width.
+    /// The width, excluding tick labels.
     pub width: i32,
-    /// The height; labels are below.
+    /// The height, excluding tick labels.
     pub height: i32,
     /// The horizontal axis.
     pub x: Axis,
@@ -170,15 +202,14 @@ pub struct Axes {
 }
 
 impl Axes {
-    /// Where a point is; one beyond the axes is moved to the chart's edge.
+    /// Converts data values to pixels. A point outside the axes is clamped to the edge.
     pub fn at(&self, x: f64, y: f64) -> Position {
-        let place = |start: i32, length: i32, share: f64| {
-            f64::from(start) + f64::from(length) * share.clamp(0.0, 1.0)
-        };
-        (place(self.left, self.width, self.x.share(x)), place(self.top, self.height, 1.0 - self.y.share(y)))
+        let x = AxisCoord(&self.x).map(&x, (to_units(self.left), to_units(self.left + self.width)));
+        let y = AxisCoord(&self.y).map(&y, (to_units(self.top + self.height), to_units(self.top)));
+        (to_pixels(x), to_pixels(y))
     }
 
-    /// Whether a point is on the chart.
+    /// Returns whether both values are within the ranges of their axes.
     pub fn contains(&self, x: f64, y: f64) -> bool {
         self.x.contains(x) && self.y.contains(y)
     }
@@ -186,53 +217,82 @@ impl Axes {
     /// Draws the grid, the axes, their labels and their titles.
     pub fn draw(&self, canvas: &mut Canvas) {
         let (x, y) = (&self.x, &self.y);
+        let (x_labels, shifted) = self.x_labels();
+        let label = |ticks: &[Tick], value: f64| {
+            ticks.iter().find(|tick| tick.value == value).map(|tick| tick.label.clone()).unwrap_or_default()
+        };
+        canvas.with_root(|root| {
+            let mut context = self.context(root)?;
+            context
+                .configure_mesh()
+                .x_labels(x.ticks.len())
+                .y_labels(y.ticks.len())
+                .max_light_lines(0)
+                .bold_line_style(shapes::stroke(GRID, 1.0))
+                // plotters puts labels two tick lengths from the axis. The grid makes tick marks redundant,
+                // and they share their style with the axis lines, so both are hidden here.
+                .set_all_tick_mark_size(to_units(LABEL_DISTANCE / 2.0))
+                .axis_style(TRANSPARENT)
+                .label_style(LABEL_FONT.style(INK))
+                .x_label_formatter(&|&value| label(&x_labels, value))
+                .y_label_formatter(&|&value| label(&y.ticks, value))
+                .axis_desc_style(regular(15).style(INK))
+                .x_desc(&x.title)
+                .y_desc(&y.title)
+                .draw()?;
+            let axis_lines = [(x.start, y.end), (x.start, y.start), (x.end, y.start)];
+            context.draw_series(shapes::line(&axis_lines, Look::solid(MUTED), 1.0)).map(|_| ())
+        });
+        if let Some((centre, label)) = shifted {
+            let at = (centre, f64::from(self.top + self.height) + LABEL_DISTANCE);
+            canvas.text(at, Pos::new(HPos::Center, VPos::Top), &label, LABEL_FONT, INK);
+        }
+    }
+
+    /// Builds the plotters chart whose plotting area is this rectangle.
+    pub(super) fn context(&self, root: Root) -> Result<Context<'_>, DrawError> {
+        let (left, below) = (to_units(Y_LABEL_AREA), to_units(X_LABEL_AREA));
+        // plotters maps the end of an axis to the last unit inside the area, hence the extra unit.
+        let size = (left + to_units(self.width) + 1, to_units(self.height) + 1 + below);
+        ChartBuilder::on(&root.shrink((to_units(self.left) - left, to_units(self.top)), size))
+            .y_label_area_size(left)
+            .x_label_area_size(below)
+            .build_cartesian_2d(AxisCoord(&self.x), AxisCoord(&self.y))
+    }
+
+    /// Chooses the labels of the horizontal axis that do not overlap. Returns those centred on their ticks,
+    /// and the last label with its centre in pixels if it must shift left to stay on the page.
+    fn x_labels(&self) -> (Vec<Tick>, Option<(f64, String)>) {
+        let mut centred = Vec::new();
         let mut occupied = f64::MIN;
-        for Tick { value, label } in &x.ticks {
-            let (at, bottom) = self.at(*value, y.start);
-            canvas.line(&[(at, bottom), self.at(*value, y.end)], GRID, 1.0);
-            let label = match x.scale {
-                Scale::Words => &shortened(label, f64::from(self.width / x.ticks.len() as i32) - LABEL_GAP),
-                Scale::Linear | Scale::Logarithmic => label,
+        for Tick { value, label } in &self.x.ticks {
+            let label = match self.x.scale {
+                Scale::Categorical => {
+                    truncate(label, f64::from(self.width / self.x.ticks.len() as i32) - LABEL_GAP)
+                }
+                Scale::Linear | Scale::Logarithmic => label.clone(),
             };
-            let half = text_width(label, regular(14)) / 2.0;
-            let middle = at.min(f64::from(self.left + self.width + PROTRUSION) - half);
-            if middle - half > occupied {
-                let place = format_args!(
-                    "x=\"{middle:.1}\" y=\"{}\" dy=\"0.76em\" text-anchor=\"middle\"",
-                    bottom + 8.0
-                );
-                canvas.text(label, regular(14), INK, place);
-                occupied = middle + half + LABEL_GAP;
+            let half = text_width(&label, LABEL_FONT) / 2.0;
+            let (tick, _) = self.at(*value, self.y.start);
+            let centre = tick.min(f64::from(self.left + self.width + MAX_PROTRUSION) - half);
+            if centre - half <= occupied {
+                continue;
             }
+            if centre < tick {
+                return (centred, Some((centre, label)));
+            }
+            centred.push(Tick { value: *value, label });
+            occupied = centre + half + LABEL_GAP;
         }
-        for Tick { value, label } in &y.ticks {
-            let (left, at) = self.at(x.start, *value);
-            canvas.line(&[(left, at), self.at(x.end, *value)], GRID, 1.0);
-            let place = format_args!("x=\"{}\" y=\"{at:.1}\" dy=\"0.5ex\" text-anchor=\"end\"", left - 8.0);
-            canvas.text(label, regular(14), INK, place);
-        }
-        canvas.line(
-            &[self.at(x.start, y.end), self.at(x.start, y.start), self.at(x.end, y.start)],
-            MUTED,
-            1.0,
-        );
-        let (middle, below) = (self.left + self.width / 2, self.top + self.height + 32);
-        let place = format_args!("x=\"{middle}\" y=\"{below}\" dy=\"0.76em\" text-anchor=\"middle\"");
-        canvas.text(&x.title, regular(15), INK, place);
-        let (left, middle) = (self.left - 46, self.top + self.height / 2);
-        let place = format_args!(
-            "transform=\"translate({left} {middle}) rotate(270)\" dy=\"-0.5ex\" text-anchor=\"middle\""
-        );
-        canvas.text(&y.title, regular(15), INK, place);
+        (centred, None)
     }
 }
 
-/// A label with at most this width (pixels); an ellipsis stands for what is left out, but for the first
-/// character.
-fn shortened(label: &str, width: f64) -> String {
+/// Truncates a label to `width` pixels with an ellipsis. Keeps at least the first character.
+fn truncate(label: &str, width: f64) -> String {
     let mut shown = label.to_owned();
     let mut kept: Vec<char> = label.chars().collect();
-    while text_width(&shown, regular(14)) > width && kept.len() > 1 {
+    while text_width(&shown, LABEL_FONT) > width && kept.len() > 1 {
         kept.pop();
         shown = kept.iter().collect::<String>() + "…";
     }
@@ -241,7 +301,7 @@ fn shortened(label: &str, width: f64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::plot::page::Page;
+    use super::super::page::Page;
     use super::*;
 
     fn labels(axis: &Axis) -> Vec<&str> {
@@ -311,7 +371,7 @@ mod tests {
 
     #[test]
     fn thousands_are_grouped_from_five_digits_on() {
-        let shown: Vec<String> = [0.0, 999.0, 4000.0, 12_000.0].into_iter().map(thousands).collect();
+        let shown: Vec<String> = [0.0, 999.0, 4000.0, 12_000.0].into_iter().map(group_thousands).collect();
         assert_eq!(shown, ["0", "999", "4000", "12\u{2009}000"]);
     }
 }

@@ -1,30 +1,28 @@
 //! The configurations that a sweep recommends, each marked by a star.
 
+use super::canvas::{Canvas, Position};
+use super::chart::Chart;
+use super::labels::Labels;
+use super::legend::{Entry, Symbol};
+use super::runs::{self, RunPoint};
+use super::shapes::Point;
+use super::style::INK;
 use bench_sweep::analysis::{Advice, Figure, Series};
 use bench_sweep::spec::Limits;
 
-use super::axes::Axes;
-use super::canvas::{Canvas, Position};
-use super::labels::Labels;
-use super::legend::{Entry, Symbol};
-use super::runs;
-use super::runs::RunPoint;
-use super::style::INK;
-
-/// The configuration with the fewest messages of those that pass.
+/// The configuration with the fewest messages among those that meet the limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Recommended {
-    /// The name of its series.
+    /// The name of the configuration's series.
     series: String,
-    /// Its place on the horizontal axis.
+    /// The configuration's x value.
     x: f64,
-    /// The value there, and the challenges for which it is recommended, such as `300 ms for 3d`.
+    /// The x value and the challenges that it is recommended for, such as `300 ms for 3d`.
     label: String,
 }
 
 impl Recommended {
-    /// The recommendations for each of some limits, as the report has them. Of each combination of settings
-    /// there is one.
+    /// Returns the same recommendations as the report: one per set of limits and combination of settings.
     pub fn all(series: &[Series<'_>], limits: &[Limits]) -> Vec<Recommended> {
         let mut all: Vec<Recommended> = Vec::new();
         for series in Series::by_settings(series) {
@@ -36,7 +34,7 @@ impl Recommended {
                     (Some(_), "") => {}
                     (Some(same), name) => same.label += &format!(", {name}"),
                     (None, name) => {
-                        // Limits of the user's own have no short name.
+                        // Custom limits have no name.
                         let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
                         let label = format!("{}{name}", best.label);
                         all.push(Recommended { series: best.series.clone(), x: best.x, label });
@@ -47,57 +45,57 @@ impl Recommended {
         all
     }
 
-    /// The entry of the legend, if any of these series has a recommended configuration.
+    /// Returns the legend entry, if any of `series` has a recommended configuration.
     pub fn entry<'a>(all: &[Recommended], series: impl IntoIterator<Item = &'a Series<'a>>) -> Option<Entry> {
         let has_any = series.into_iter().any(|series| all.iter().any(|one| one.series == series.name));
         has_any.then(|| Entry::new(Symbol::Recommended, "recommended: passes with fewest messages"))
     }
 
-    /// The recommendation for this place on the series' horizontal axis, if there is one.
+    /// Finds the recommendation for a series at an x value.
     pub fn at<'a>(all: &'a [Recommended], series: &Series<'_>, x: Option<f64>) -> Option<&'a Recommended> {
         all.iter().find(|one| one.series == series.name && Some(one.x) == x)
     }
 
-    /// Marks the configuration at a point, and names it where there is room.
+    /// Draws a star at a position, and a label if there is free space.
     pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Position) {
         labels.avoid(at, 9.0);
         labels.write(canvas, (at, f64::INFINITY), &self.label, 13, INK);
         canvas.star(at);
     }
+
+    /// Like [`Recommended::draw`], at a data point of a chart.
+    pub(super) fn mark(&self, chart: &mut Chart<'_>, at: Point) {
+        let at = chart.position(at);
+        self.draw(chart.canvas, &mut chart.labels, at);
+    }
 }
 
-/// Marks the recommended configurations in a chart, each at the median of its series' first group of runs.
-/// Their labels avoid all runs, and what `labels` avoids.
-pub fn mark(
-    canvas: &mut Canvas,
-    axes: &Axes,
-    mut labels: Labels,
-    all: &[Recommended],
-    groups: &[(&Series<'_>, &[RunPoint<'_>])],
-) {
-    /// Of so many points, some are enough to keep labels off all of them.
-    const MANY: usize = 500;
-    let points = groups.iter().flat_map(|(_, runs)| *runs).map(|run| axes.at(run.at.0, run.at.1));
-    let points: Vec<Position> = points.collect();
-    runs::apart(&points, MANY).into_iter().for_each(|place| labels.avoid(points[place], 4.0));
+/// Marks each recommended configuration at the median of the first entry of `groups` that has its series.
+/// The labels avoid all runs.
+pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, &[RunPoint<'_>])]) {
+    /// A thinned set of this size covers the same area as all runs, and keeps label placement fast.
+    const MAX_OBSTACLES: usize = 500;
+    let points: Vec<Point> = groups.iter().flat_map(|(_, runs)| *runs).map(|run| run.at).collect();
+    for at in chart.thin(&points, MAX_OBSTACLES) {
+        chart.avoid(at, 4.0);
+    }
     for one in all {
         let Some((_, runs)) = groups.iter().find(|(series, _)| series.name == one.series) else { continue };
         let own: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == one.x).copied().collect();
-        if let Some(&at) = runs::medians(axes, &own).first() {
-            one.draw(canvas, &mut labels, at);
+        if let Some(&at) = runs::medians(&own).first() {
+            one.mark(chart, at);
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::*;
     use bench_sweep::examples::{with_max, with_nodes};
+    use crate::plot::{Content, EFFECTS, PICTURES};
     use bench_sweep::record::{Distribution, RunRecord};
 
-    use super::*;
-    use crate::plot::{Content, EFFECTS, PICTURES};
-
-    /// Two runs at each timeout, of which a longer one costs fewer messages.
+    /// Two runs per timeout; longer timeouts cost fewer messages.
     fn swept(timeouts: &[u64]) -> Vec<RunRecord> {
         let run = |timeout, repetition| {
             with_max(timeout, repetition, timeout + 100).with(|record| {

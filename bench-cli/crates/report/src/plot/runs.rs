@@ -1,88 +1,72 @@
-//! Runs as points with a note that says which run it is.
+//! Runs as points with tooltips.
 
-use std::collections::HashSet;
-
+use super::canvas::Note;
+use super::chart::Chart;
+use super::shapes::Point;
+use super::style::Look;
 use bench_sweep::analysis::{Figure, Series, names};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::run_name;
 use bench_sweep::stats::groups::{Group, Groups};
 use bench_sweep::stats::median::Spread;
 
-use super::axes::Axes;
-use super::canvas::{Canvas, Note, Position};
-use super::style::Look;
+/// The approximate limit per plot. More points take a browser seconds to render, and overlap anyway.
+const MAX_POINTS: usize = 1500;
 
-/// A plot has at most about so many points. More take a browser seconds, and cover each other anyway.
-const MOST: usize = 1500;
-
-/// A run as a point.
 #[derive(Clone, Copy, Debug)]
 pub struct RunPoint<'a> {
-    /// Its place on the axes.
-    pub at: (f64, f64),
-    /// The run.
+    /// The run's data coordinates.
+    pub at: Point,
     pub record: &'a RunRecord,
 }
 
 impl<'a> RunPoint<'a> {
-    /// The runs of a series that have this value, for a logarithmic axis, which has no 0.
+    /// Returns the runs of a series whose `figure` is positive, as a logarithmic axis requires.
     pub fn all(series: &'a Series<'_>, figure: Figure) -> Vec<RunPoint<'a>> {
         let runs = series.runs(|record| figure.of(record).filter(|&value| value > 0.0));
         runs.map(|(at, record)| RunPoint { at, record }).collect()
     }
 }
 
-/// How many points each of several groups of them may have.
-pub fn room(groups: usize) -> usize {
-    (MOST / groups.max(1)).max(10)
+/// Divides [`MAX_POINTS`] among `groups` groups of points.
+pub fn points_per_group(groups: usize) -> usize {
+    (MAX_POINTS / groups.max(1)).max(10)
 }
 
-/// What the text above a plot says if a group of points is larger than its room; else empty.
-pub fn summarised(groups: impl IntoIterator<Item = usize>, room: usize) -> &'static str {
-    if groups.into_iter().any(|points| points > room) {
+/// Returns a subtitle line if any of the group sizes exceeds `max_points`, otherwise an empty string.
+pub fn thinning_notice(groups: impl IntoIterator<Item = usize>, max_points: usize) -> &'static str {
+    if groups.into_iter().any(|points| points > max_points) {
         "There are too many runs for a point each: of runs that are close together, one is drawn."
     } else {
         ""
     }
 }
 
-/// The places of the points to draw: all if there is room for them, else one in each cell of a grid, so that
-/// the outline of all of them stays.
-pub fn apart(points: &[Position], room: usize) -> Vec<usize> {
-    let mut kept: Vec<usize> = (0..points.len()).collect();
-    let mut cell = 1.0;
-    while kept.len() > room {
-        let mut taken = HashSet::new();
-        let cell_of = |(x, y): Position| ((x / cell) as i32, (y / cell) as i32);
-        kept.retain(|&place| taken.insert(cell_of(points[place])));
-        cell *= 2.0;
-    }
-    kept
-}
-
-/// The medians of runs at each place on the horizontal axis.
-pub fn medians(axes: &Axes, runs: &[RunPoint<'_>]) -> Vec<Position> {
-    let points: Vec<(f64, f64)> = runs.iter().map(|run| run.at).collect();
-    let median = |group: &Group| Some(axes.at(group.x, Spread::of(group.ys.iter().copied())?.median));
+/// Returns the median of the runs at each x value.
+pub fn medians(runs: &[RunPoint<'_>]) -> Vec<Point> {
+    let points: Vec<Point> = runs.iter().map(|run| run.at).collect();
+    let median = |group: &Group| Some((group.x, Spread::of(group.ys.iter().copied())?.median));
     Groups::of(&points).as_slice().iter().filter_map(median).collect()
 }
 
-/// Draws a marker of this radius (pixels) for each run, as far as there is `room`.
+/// Draws a marker with a tooltip for each run, thinned to `max_points`. Returns the points drawn.
 pub fn draw(
-    canvas: &mut Canvas,
-    axes: &Axes,
-    (look, radius, room): (Look, f64, usize),
+    chart: &mut Chart<'_>,
+    (look, radius, max_points): (Look, f64, usize),
     runs: &[RunPoint<'_>],
     note: impl Fn(&RunRecord) -> Note,
-) {
-    let points: Vec<Position> = runs.iter().map(|run| axes.at(run.at.0, run.at.1)).collect();
-    for place in apart(&points, room) {
-        canvas.marker(points[place], look, radius);
-        canvas.note(points[place], &note(runs[place].record));
+) -> Vec<Point> {
+    let points: Vec<Point> = runs.iter().map(|run| run.at).collect();
+    let mut shown = Vec::new();
+    for index in chart.thin_indices(&points, max_points) {
+        chart.tooltip(points[index], &note(runs[index].record));
+        shown.push(points[index]);
     }
+    chart.markers(shown.iter().copied(), look, radius);
+    shown
 }
 
-/// The note on a run.
+/// Returns the tooltip of a run.
 pub fn note(series: &Series<'_>, record: &RunRecord) -> Note {
     let Series { axis, subject, settings, .. } = series;
     Note {
@@ -91,7 +75,7 @@ pub fn note(series: &Series<'_>, record: &RunRecord) -> Note {
     }
 }
 
-/// Why there is no plot.
+/// Returns the error message for series without any drawable run.
 pub fn nothing_to_draw<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
     let records: Vec<&RunRecord> =
         series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
@@ -108,13 +92,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_points_that_cover_each_other_one_stays_and_so_do_those_far_away() {
-        let mut points: Vec<Position> =
-            (0..10_000).map(|place| (f64::from(place % 100), f64::from(place / 100))).collect();
-        points.push((40_000.0, 90_000.0));
-        let kept = apart(&points, 50);
-        assert!(kept.len() <= 50 && kept.contains(&10_000), "{kept:?}");
-        assert_eq!(apart(&points[..50], 50).len(), 50);
-        assert!(summarised([10, 51], 50).contains("too many") && summarised([10, 50], 50).is_empty());
+    fn the_subtitle_mentions_thinning_only_if_it_happens() {
+        assert!(
+            thinning_notice([10, 51], 50).contains("too many") && thinning_notice([10, 50], 50).is_empty()
+        );
     }
 }

@@ -1,7 +1,9 @@
 //! A chart over time, with the faults of a run shaded.
 
 use super::operations::Timeline;
-use crate::plot::axes::{self, Axes, Axis};
+use crate::plot::axes;
+use crate::plot::axes::{Axes, Axis};
+use crate::plot::chart::Chart;
 use crate::plot::layout::{Layout, MARGIN};
 use crate::plot::legend::{Entry, Legend, Symbol};
 use crate::plot::page::Page;
@@ -9,20 +11,20 @@ use crate::plot::style::Look;
 
 /// The size of the chart in pixels.
 const CHART: (i32, i32) = (800, 340);
-/// The height of a row of shaded faults.
-const FAULTS: f64 = 26.0;
+/// In pixels.
+const FAULT_ROW_HEIGHT: f64 = 26.0;
 
-/// Points of one kind.
+/// A named time series.
 pub(super) struct TimeCurve {
     pub(super) name: String,
     pub(super) look: Look,
-    /// Seconds, each with a value.
+    /// `(seconds, value)` pairs.
     pub(super) points: Vec<(f64, f64)>,
-    /// Whether a line joins them.
+    /// Whether a line joins the points.
     pub(super) is_joined: bool,
 }
 
-/// Draws curves, and each kind of fault in a row of its own.
+/// Draws the curves as SVG, with a shaded row for each kind of fault.
 pub(super) fn draw(title: &str, y: Axis, curves: &[TimeCurve], operations: &Timeline) -> String {
     let faults = operations.faults.iter();
     let faults = faults.map(|fault| Entry::new(Symbol::Area(fault.colour), fault.name));
@@ -38,20 +40,19 @@ pub(super) fn draw(title: &str, y: Axis, curves: &[TimeCurve], operations: &Time
         let (left, top) = (MARGIN + axes::LEFT, top + legend.height());
         let x = Axis::linear(operations.end).titled("time (s)");
         let axes = Axes { left, top, width: CHART.0, height: CHART.1, x, y };
-        axes.draw(canvas);
+        let mut chart = Chart::new(canvas, axes);
         for (row, fault) in (0..).zip(&operations.faults) {
-            let top = f64::from(top) + FAULTS * f64::from(row);
+            let top = f64::from(top) + FAULT_ROW_HEIGHT * f64::from(row);
             for &(from, to) in &fault.intervals {
-                let [from, to] = [from, to].map(|at| axes.at(at, axes.y.start).0);
-                canvas.shade([(from, top + 2.0), (to, top + FAULTS)], fault.colour, 0.6);
+                let [from, to] = [from, to].map(|at| chart.position((at, 0.0)).0);
+                chart.canvas.shade([(from, top + 2.0), (to, top + FAULT_ROW_HEIGHT)], fault.colour, 0.6);
             }
         }
         for TimeCurve { look, points, is_joined, .. } in curves {
-            let points: Vec<_> = points.iter().map(|&(at, value)| axes.at(at, value)).collect();
             if *is_joined {
-                canvas.path(&points, *look, 1.5);
+                chart.line(points, *look, 1.5);
             }
-            points.into_iter().for_each(|at| canvas.marker(at, *look, 2.0));
+            chart.markers(points.iter().copied(), *look, 2.0);
         }
     })
 }

@@ -2,9 +2,8 @@
 
 use std::fs;
 
-use bench_harness::history::file::read_edn;
-
 use super::*;
+use bench_harness::history::file::read_edn;
 
 fn recorded(run: &str) -> History {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/maelstrom").join(run);
@@ -13,7 +12,7 @@ fn recorded(run: &str) -> History {
 
 #[test]
 fn faults_are_shaded_while_they_last() {
-    let operations = Timeline::of(&recorded("partition"));
+    let operations = Timeline::from_history(&recorded("partition"));
     let [fault] = operations.faults.as_slice() else { panic!("{:?}", operations.faults) };
     assert_eq!(fault.name, "partition");
     assert!(!fault.intervals.is_empty() && fault.intervals.iter().all(|(from, to)| from < to));
@@ -21,19 +20,19 @@ fn faults_are_shaded_while_they_last() {
     let svg = rate(&operations, "broadcast");
     assert_eq!(svg.matches("fill-opacity=\"0.6\"").count(), fault.intervals.len());
     assert!(svg.contains("#E9DCA0") && svg.contains(">partition</text>"));
-    assert!(Timeline::of(&recorded("pass")).faults.is_empty());
+    assert!(Timeline::from_history(&recorded("pass")).faults.is_empty());
 }
 
 #[test]
 fn each_outcome_has_its_points() {
     let history = recorded("error");
-    let operations = Timeline::of(&history);
+    let operations = Timeline::from_history(&history);
     let svg = latency_raw(&operations, "broadcast");
     for outcome in ["broadcast ok", "broadcast fail", "read ok"] {
         assert!(svg.contains(&format!(">{outcome}</text>")), "{outcome}");
     }
-    // A line of the legend for each of the three kinds has a mark, too. A square is drawn with its rim.
-    let marks = svg.matches("<circle").count() + svg.matches("<polygon").count() / 2;
+    // Each marker is two shapes, one of them its rim. The legend has three more markers.
+    let marks = (svg.matches("<circle").count() + svg.matches("<polygon").count()) / 2;
     assert_eq!(marks, operations.completed().count() + 3);
     let quantiles = latency_quantiles(&operations, "broadcast");
     assert!(quantiles.contains(">read 0.99</text>"));
