@@ -29,7 +29,7 @@ dist: build ## Pack the programs with manual pages and shell completions into ta
 	rm -rf $(DIST) && mkdir -p $(DIST)/$(DIST_NAME)/man $(DIST)/$(DIST_NAME)/completions
 	cp $(addprefix $(or $(CARGO_TARGET_DIR),target)/release/,bench-cli glomers-node) README.md LICENSE-* $(DIST)/$(DIST_NAME)
 	cd $(DIST)/$(DIST_NAME) && ./bench-cli man > man/bench-cli.1 \
-		&& for command in test sweep tune plot compare serve confirm merge check doctor; do ./bench-cli man $$command > man/bench-cli-$$command.1; done \
+		&& for command in test soak sweep tune plot compare serve confirm merge check doctor; do ./bench-cli man $$command > man/bench-cli-$$command.1; done \
 		&& for shell in bash zsh fish; do ./bench-cli completions $$shell > completions/bench-cli.$$shell; done
 	tar -czf $(DIST)/$(DIST_NAME).tar.gz -C $(DIST) $(DIST_NAME)
 
@@ -99,18 +99,22 @@ tuned: build ## Tune for 3d in simulated time, then confirm with 30 embedded run
 .PHONY: tables
 tables: ## Interrupt sweeps and run misbehaving nodes, for the two tables in results
 	INTERRUPTION_TABLE=$(CURDIR)/results/interruptions.md MISBEHAVIOUR_TABLE=$(CURDIR)/results/parity/misbehaviour.md \
-		$(CARGO) test --locked --workspace --test it --test real_time -- --include-ignored interruption_table misbehaviour
+		$(CARGO) test --locked --workspace --test it -- --include-ignored sweep::interruption_table:: test::misbehaviour::
 
 # On an idle machine this takes 40 minutes, without the runs of real Maelstrom.
 .PHONY: results
 results: reference records parity kills kafka tuned tables ## Measure everything in results again
 
 .PHONY: test
-test: ## Run every test
+test: ## Run all tests but the slow statistical ones
 	$(CARGO) test --locked --workspace --no-run
 	$(CARGO) test --locked --workspace --lib --examples --test it -- --test-threads=4
 	$(CARGO) test --locked --workspace --test kernel --test waits --test real_time
 	$(CARGO) test --locked --workspace --doc
+
+.PHONY: statistical
+statistical: ## Run the slow tests: error rates of compare and tune, and a report of 20,000 runs
+	$(CARGO) test --release --locked -p bench-cli --test it -- --ignored statistical:: sweep::large::
 
 # A factor on the number of cases of `make test`.
 PROPS_CASES_FACTOR ?= 20
@@ -176,7 +180,7 @@ deny: ## Check the dependencies' licences and sources (needs cargo-deny)
 .PHONY: soak-embedded
 soak-embedded: build ## Check that SOAK_RUNS (40) short runs in a row leave memory, files and processes flat
 	$(CARGO) build --locked
-	$(CARGO) test --locked -p bench-cli --test real_time soak_embedded -- --ignored --nocapture
+	$(CARGO) test --locked -p bench-cli --test real_time sweep_leaks:: -- --ignored --nocapture
 
 .PHONY: clean
 clean: ## Remove all build products

@@ -20,16 +20,19 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup update --no-self-update stable
-      # The tests' private Slurm needs root.
+      # The tests need root for their private Slurm, and for mount and PID namespaces.
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run
 
   # Tests that need Linux (/proc, Slurm) are left out by cfg(target_os = "linux"). The tests in real_time measure
-  # timers, for which shared macOS machines are too busy.
+  # timers, for which shared macOS machines are too busy. They are also too busy for the skipped modules, which start
+  # dozens of nodes at once: macOS has no simulated time.
   macos:
     runs-on: macos-latest
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - run: rustup update --no-self-update stable
-      - run: cargo test --locked --workspace --lib --bins --test it
+      - run: >-
+          cargo test --locked --workspace --lib --bins --test it --
+          --skip test::misbehaviour:: --skip test::protocol:: --skip test::workloads:: --skip docs::examples::
       - run: cargo test --locked --workspace --doc

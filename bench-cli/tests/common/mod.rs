@@ -1,10 +1,13 @@
 //! What tests of the binaries share.
 
+pub mod browser;
+pub mod tool;
+
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use bench_cli::record::parameter_columns::ParameterColumns;
@@ -13,6 +16,21 @@ use tempfile::TempDir;
 
 pub fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
+}
+
+/// The path of a node in `tests/fixtures/nodes`.
+pub fn fixture_node(name: &str) -> PathBuf {
+    fixtures().join("nodes").join(name)
+}
+
+/// The path of a node in `examples/nodes`.
+pub fn example_node(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/nodes").join(name)
+}
+
+/// The root of the workspace.
+pub fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
 /// The folders of recorded runs of real Maelstrom.
@@ -46,6 +64,11 @@ pub fn bench_cli() -> Command {
     Command::new(assert_cmd::cargo::cargo_bin!("bench-cli"))
 }
 
+/// Like [`bench_cli`], with the assertions of `assert_cmd`.
+pub fn assert_cli() -> assert_cmd::Command {
+    bench_cli().into()
+}
+
 /// The records of the sweep in `folder`.
 pub fn records(folder: &Path) -> Vec<RunRecord> {
     csv_file::read(&folder.join("sweep.csv")).unwrap().records
@@ -72,48 +95,6 @@ pub fn write_csv(path: &Path, records: &[RunRecord]) {
 /// The node that was built along with bench-cli.
 pub fn built_node() -> PathBuf {
     assert_cmd::cargo::cargo_bin!("bench-cli").with_file_name("glomers-node")
-}
-
-/// Whether nodes that are written in Python can run. A test that is skipped for lack of it says so.
-pub fn has_python() -> bool {
-    let found = Command::new("python3").arg("--version").output().is_ok_and(|output| output.status.success());
-    if !found {
-        eprintln!("skipped: python3 is not installed");
-    }
-    found
-}
-
-/// Whether Python has pandas. A test that is skipped for lack of it says so; with CI_PANDAS=1 it fails.
-pub fn has_pandas() -> bool {
-    let found = Command::new("python3").args(["-c", "import pandas"]).output();
-    let found = found.is_ok_and(|output| output.status.success());
-    if !found {
-        assert!(
-            std::env::var_os("CI_PANDAS").is_none(),
-            "CI_PANDAS is set, but python3 cannot import pandas"
-        );
-        eprintln!("skipped: python3 cannot import pandas (pip install pandas)");
-    }
-    found
-}
-
-/// The environment variable that says that the tools of a cluster are installed, so that no test may be
-/// skipped for lack of them.
-pub const CI_SLURM: &str = "CI_SLURM";
-
-/// Whether a tool of a cluster, which was `found` or not, can be used. A test that is skipped says so.
-///
-/// # Panics
-/// If the tool must be there.
-pub fn has_cluster_tool(name: &str, found: bool) -> bool {
-    assert!(
-        found || std::env::var_os(CI_SLURM).is_none(),
-        "{name} is not installed, though {CI_SLURM} is set"
-    );
-    if !found {
-        eprintln!("skipped: {name} is not installed");
-    }
-    found
 }
 
 /// Runs the tool in `folder` to its end, with arguments that have no spaces in them.
@@ -191,4 +172,74 @@ pub fn program(path: &Path, text: &str) {
     fs::write(&draft, text).unwrap();
     fs::set_permissions(&draft, fs::Permissions::from_mode(0o755)).unwrap();
     copy_program(draft.path(), path);
+}
+
+pub fn cli_with(args: &[&str]) -> Command {
+    let mut command = bench_cli();
+    command.args(args).env_remove("MAELSTROM").stdin(Stdio::null());
+    command
+}
+
+/// A sweep of this repository's node in simulated time, which is over at once.
+pub fn small_sweep(place: &Place, out: &str, flags: &[&str]) -> std::process::Output {
+    let sweep = ["sweep", "--engine", "simulated", "--seed", "1", "--time-limit", "2s", "--node-count", "5"];
+    let points = ["--batch-timeouts", "50,400", "--repetitions", "2", "-q", "--out", out];
+    place.bench(&[&sweep[..], &points, flags].concat()).output().unwrap()
+}
+
+/// The same, with a second run of another kind.
+pub fn start_stuck_sweep(place: &Place, kind: &str, args: &[&str]) -> (Child, String) {
+    let started = place.path("started");
+    assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
+    let sweep = place
+        .sweep(&["--batch-timeouts", "50,100,200", "--repetitions", "1"])
+        .args(args)
+        .env("FAKE_100", kind)
+        .env("FAKE_STARTED", &started)
+        .stderr(Stdio::piped())
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    // Opening the pipe waits for the stand-in to write to it.
+    let node = fs::read_to_string(&started).unwrap().trim().to_owned();
+    assert!(is_running(&node), "{node}");
+    (sweep, node)
+}
+
+/// Sends a signal.
+pub fn kill(signal: &str, pid: &str) {
+    assert!(Command::new("kill").args([&format!("-{signal}"), pid]).status().unwrap().success());
+}
+
+/// A command that runs in a folder of its own.
+pub struct Started {
+    folder: TempDir,
+    child: Child,
+}
+
+pub fn start(args: &[&str]) -> Started {
+    let folder = tempfile::tempdir().expect("a folder");
+    let child = bench_cli()
+        .args(args)
+        .current_dir(folder.path())
+        .env_remove("MAELSTROM")
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("a started command");
+    Started { folder, child }
+}
+
+impl Started {
+    pub fn finish(self) -> (Output, TempDir) {
+        (self.child.wait_with_output().expect("a finished command"), self.folder)
+    }
+}
+
+pub fn start_test(bin: &Path, flags: &[&str]) -> Started {
+    let bin = bin.display().to_string();
+    let common: Vec<&str> =
+        "test -w broadcast --rate 10 --latency 5 --recovery 1 --seed 1 --bin".split(' ').collect();
+    start(&[&common[..], &[&bin], flags].concat())
 }

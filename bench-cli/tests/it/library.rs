@@ -9,7 +9,8 @@ use bench_cli::campaign::sweep::{self, Options};
 use bench_cli::spec::{EngineKind, SweepSpec};
 use node::StrategyKind;
 
-use crate::common::{Place, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, example_node, fixture_node, fixtures, program, stderr, stdout};
 
 #[test]
 fn a_project_outside_the_workspace_finds_the_documented_dependencies() {
@@ -34,4 +35,57 @@ fn a_program_that_cannot_be_a_node_is_not_started_as_one() {
     let spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &[Duration::ZERO]);
     let error = sweep::run(&spec, &Options::new(place.path("out")).unwrap(), &mut ()).unwrap_err();
     assert!(error.to_string().contains("begin main with: if let Some(status)"), "{error}");
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[test]
+fn the_library_executes_every_run_of_a_test() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let (bin, mark) = (folder.path().join("once"), folder.path().join("started"));
+    let echo = fixture_node("workloads/echo.py");
+    program(&bin, &format!("#!/bin/sh\nmkdir {mark:?} && exec {echo:?}\n"));
+    let flags = "-w echo --node-count 1 --time-limit 1 --seed 7 --test-count 2";
+    let failure = bench_cli::test_node(&bin, flags).expect_err("a second start, which fails").to_string();
+    let (failure, files) = failure.rsplit_once("\nThe files of the run: ").expect("a folder");
+    fs::remove_dir_all(files).expect("a removed folder");
+    assert!(failure.ends_with("--seed 8"), "{failure}");
+}
+
+/// As a Rust project's own tests do.
+#[test]
+fn a_node_is_tested_from_rust() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let node = fixtures().join("nodes/workloads/echo.py");
+    bench_cli::test_node(&node, "--challenge 1 --time-limit 1").expect("a right node");
+    let failure = bench_cli::test_node(&node, "-w echo --node-count 1 --time-limit 1 --rate 50 -- changed");
+    let failure = failure.expect_err("a node that changes texts").to_string();
+    assert!(failure.starts_with("Changed text: n0 was sent \"Please echo"), "{failure}");
+    let (_, folder) = failure.rsplit_once("The files of the run: ").expect("a folder");
+    assert!(Path::new(folder).join("store/latest/history.edn").exists(), "{failure}");
+    fs::remove_dir_all(folder).expect("a removed folder");
+    let unknown = bench_cli::test_node(&node, "--challenge 9").expect_err("no such challenge");
+    assert!(unknown.to_string().contains("there is no challenge"), "{unknown}");
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[test]
+fn a_test_names_the_seed_that_fails() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let node = example_node("log.py");
+    bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --runs 3 -- cas").unwrap();
+    let failure =
+        bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --for 4s")
+            .unwrap_err()
+            .to_string();
+    assert!(
+        failure.contains("To repeat it: bench-cli test --bin ") && failure.contains("--seed "),
+        "{failure}"
+    );
 }

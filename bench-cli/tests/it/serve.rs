@@ -8,8 +8,8 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
+use crate::common::browser::{chromium, opened};
 use crate::common::{Place, bench_cli, stderr};
-use crate::report::{chromium, opened};
 
 /// A server, ended when it goes out of scope.
 struct Server {

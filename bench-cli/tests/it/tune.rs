@@ -1,13 +1,14 @@
 //! `bench-cli tune` as a user runs it.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Output;
+use std::time::Duration;
+
+use bench_cli::record::Quantile;
+use node::StrategyKind;
 
 use crate::common::{self, bench, bench_cli, stdout};
-use bench_cli::record::{Quantile, RunRecord};
-use node::StrategyKind;
 
 fn tune(directory: &Path, args: &[&str]) -> Output {
     bench_cli()
@@ -158,105 +159,6 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
     assert!(String::from_utf8_lossy(&refused.stderr).contains("at least 1 run"));
 }
 
-/// A node that costs little over two parameters, with short runs.
-fn tune_relay(place: &Path, args: &[&str]) -> Command {
-    let mut tune = bench_cli();
-    tune.current_dir(place).args(["tune", "-w", "echo", "--engine", "embedded", "--out", "out", "--bin"]);
-    tune.arg(common::fixtures().join("nodes/workloads/relay.py"));
-    tune.args([
-        "--param",
-        "hops=1..=3",
-        "--param",
-        "pause=20ms,100ms,300ms",
-        "--node-args",
-        "{hops} {pause_ms}",
-    ]);
-    tune.args("--node-count 2 --rate 10 --time-limit 1s --latency 10ms --seed 1".split_whitespace());
-    tune.args(["--max-latency", "2s", "--repetitions", "2", "--keep", "failed"]).args(args);
-    tune
-}
-
-/// Whether a search recommended nothing because the other tests kept the machine busy, as it must then.
-fn was_disturbed(output: &Output) -> bool {
-    let said = stdout(output);
-    let is_disturbed = !output.status.success() && said.contains("this machine was too busy");
-    if is_disturbed {
-        eprintln!("skipped: the machine was too busy for runs in real time");
-    }
-    is_disturbed
-}
-
-#[test]
-fn a_budget_of_time_is_kept() {
-    if !common::has_python() {
-        return;
-    }
-    let place = tempfile::tempdir().unwrap();
-    let begun = Instant::now();
-    let output = tune_relay(place.path(), &["--budget", "10s", "--quiet"]).output().unwrap();
-    let took = begun.elapsed();
-    assert!(output.status.code().is_some_and(|code| code < 2), "{}", common::stderr(&output));
-    // A run that has begun may end late on a busy machine, and then there are plots to draw.
-    assert!(took < Duration::from_secs(16), "{took:?}");
-    assert!(stdout(&output).contains("ended: the budget is used up"), "{}", stdout(&output));
-}
-
-#[test]
-fn a_node_is_tuned_over_two_parameters_of_its_own() {
-    if !common::has_python() {
-        return;
-    }
-    let place = tempfile::tempdir().unwrap();
-    let output = tune_relay(place.path(), &["--budget", "30", "--jobs", "8"]).output().unwrap();
-    if was_disturbed(&output) {
-        return;
-    }
-    let said = stdout(&output);
-    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
-    let rows = common::records(&place.path().join("out"));
-    let checked = common::records(&place.path().join("out/check-1"));
-    assert!(rows.len() + checked.len() <= 30 && checked.len() == 2, "{} {}", rows.len(), checked.len());
-    let settings =
-        |rows: &[RunRecord]| -> BTreeSet<_> { rows.iter().map(|row| row.run.args.clone()).collect() };
-    assert!(settings(&rows).len() >= 9);
-    let chosen = checked[0].run.args_shown();
-    let (hops, pause) = chosen.split_once(' ').unwrap();
-    assert!(said.contains(&format!(" with hops={hops}, pause={pause}ms\n")), "{chosen}: {said}");
-    assert!(said.contains("--param hops=") && said.contains("tried "), "{said}");
-    assert!(place.path().join("out/report.html").is_file());
-}
-
-/// Rows are on disk before the next run starts, so that the same command resumes.
-#[test]
-fn an_interrupted_search_is_resumed_by_the_same_command() {
-    if !common::has_python() {
-        return;
-    }
-    let place = tempfile::tempdir().unwrap();
-    let csv = place.path().join("out/sweep.csv");
-    let rows = || std::fs::read_to_string(&csv).map_or(0, |text| text.lines().count().saturating_sub(1));
-    let args = ["--budget", "14", "--jobs", "2", "--quiet"];
-    let mut interrupted = tune_relay(place.path(), &args).stderr(Stdio::piped()).spawn().unwrap();
-    while rows() < 2 && interrupted.try_wait().unwrap().is_none() {
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    let pid = interrupted.id().to_string();
-    let killed = Command::new("kill").args(["-INT", &pid]).status().unwrap();
-    let output = interrupted.wait_with_output().unwrap();
-    assert!(killed.success(), "{}", common::stderr(&output));
-    assert_eq!(output.status.code(), Some(130));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("to resume:\n  "));
-    let before = common::records(&place.path().join("out"));
-    assert!(!place.path().join("out/check-1").exists());
-    let output = tune_relay(place.path(), &args).output().unwrap();
-    let is_done = output.status.success() || was_disturbed(&output);
-    assert!(is_done, "{}{}", stdout(&output), String::from_utf8_lossy(&output.stderr));
-    let after = common::records(&place.path().join("out"));
-    assert!(before.len() >= 2 && before.len() < after.len() && after.starts_with(&before));
-    let distinct: HashSet<_> = after.iter().map(|row| row.run.identity()).collect();
-    assert_eq!(distinct.len(), after.len());
-}
-
 /// What would fail after the search fails before it.
 #[test]
 fn an_engine_that_is_not_there_ends_it_at_once() {
@@ -283,135 +185,6 @@ fn limits_that_cannot_be_met_are_reported() {
     assert!(stdout(&output).contains("no configuration reliably meets max < 1 ms"), "{}", stdout(&output));
     let two = tune(place.path(), &["--limit", "3d,3e"]);
     assert!(String::from_utf8_lossy(&two.stderr).contains("the limits of one challenge"));
-}
-
-#[test]
-fn recommended_settings_are_run_again() {
-    let place = tempfile::tempdir().unwrap();
-    let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
-                 --batch-timeouts 0,100,400 --repetitions 5 --seed 1 --out out -q";
-    assert!(bench(place.path(), sweep).status.success());
-    let confirm = "confirm out/sweep.csv --max-latency 300ms --repetitions 4";
-    let output = bench(place.path(), confirm);
-    let said = stdout(&output);
-    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
-    let rows: Vec<&str> = said.lines().skip(2).take(3).map(str::trim_start).collect();
-    for (row, start) in rows.iter().zip(["max < 300 ms, fewest messages:", "hub at 100 ms ", "4 of 4 runs"]) {
-        assert!(row.starts_with(start), "{said}");
-    }
-    assert!(said.lines().take(8).all(|line| line.chars().count() <= 80), "{said}");
-    assert!(said.ends_with("confirmed\n"), "{said}");
-    let table = std::fs::read_to_string(place.path().join("out/confirm/confirm.md")).unwrap();
-    assert!(table.contains("| max \\< 300 ms, lowest latency: | msgs/op |"), "{table}");
-    assert!(table.contains("| direct at 0 ms | median |"), "{table}");
-    assert!(table.contains(&format!("bench-cli {confirm} --out out/confirm\n")), "{table}");
-    // On the terminal a command begins as the program was called.
-    let none = bench(place.path(), "confirm out/sweep.csv --max-latency 1ms");
-    let plot = format!("reliably meets the limits; {} plot out/sweep.csv says", common::called());
-    assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));
-    let advice = stdout(&bench(place.path(), "plot out -v --max-latency 200ms"));
-    let next = format!("\n    {} sweep --spec out --out out ", common::called());
-    assert!(advice.contains(&next), "{advice}");
-    let report = std::fs::read_to_string(place.path().join("out/report.html")).unwrap();
-    // On a page it works wherever it is pasted.
-    let folder = std::path::absolute(place.path().join("out")).unwrap().display().to_string();
-    assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder}</code>")));
-    assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder} --out {folder} ")));
-    assert!(!report.contains(&common::called()));
-    // Runs of their own, with what was recommended and nothing else.
-    let rows = common::records(&place.path().join("out/confirm"));
-    assert_eq!(rows.len(), 2 * 2 * 4);
-    assert!(
-        rows.iter()
-            .all(|row| row.settings().node_count == 5 && [0, 100].contains(&row.batch_timeout_ms().unwrap()))
-    );
-
-    // A network that is worse than the one that was asked about makes the advice wrong, and the exit status
-    // says so.
-    let worse = std::fs::read_to_string(place.path().join("out/sweep.csv"))
-        .unwrap()
-        .replace(",20,constant,", ",250,constant,");
-    std::fs::write(place.path().join("worse.csv"), worse).unwrap();
-    let output = bench(place.path(), "confirm worse.csv --max-latency 300ms --repetitions 2 --out worse");
-    assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
-    assert!(stdout(&output).contains("0 of 2 runs"), "{}", stdout(&output));
-}
-
-#[test]
-fn a_suggested_sweep_extends_the_folder_that_is_there() {
-    let place = tempfile::tempdir().unwrap();
-    let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
-                 --batch-timeouts 100,400 --repetitions 3 --seed 1 --max-latency 300ms --out out -q";
-    assert!(bench(place.path(), sweep).status.success());
-    let said = stdout(&bench(place.path(), "plot out -v"));
-    let command = said.split(&format!("{} ", common::called())).nth(1).unwrap().lines().next().unwrap();
-    assert!(command.starts_with("sweep --spec out --out out --strategy "), "{command}");
-    let again = bench(place.path(), command);
-    assert!(again.status.success(), "{}", String::from_utf8_lossy(&again.stderr));
-    let rows = common::records(&place.path().join("out"));
-    assert!(rows.len() > 12 && rows[..12].iter().all(|row| row.run.repetition <= 3), "{}", rows.len());
-    // The limits are still known, and the seeds are the sweep's own.
-    assert!(stdout(&again).contains("max < 300 ms"), "{}", stdout(&again));
-    let seeds: std::collections::BTreeSet<_> = rows.iter().map(|row| row.run.seed).collect();
-    assert_eq!(seeds.len(), rows.len());
-}
-
-/// Neither a sweep's own runs nor those that were made to confirm an earlier one confirm it.
-#[test]
-fn a_sweep_is_confirmed_by_newer_runs_alone() {
-    let place = tempfile::tempdir().unwrap();
-    let sweep = "sweep --engine simulated --strategy hub --node-count 5 --time-limit 5s --latency 20ms \
-                 --batch-timeouts 0,100,400 --repetitions 5 --seed 1 --out out -q";
-    assert!(bench(place.path(), sweep).status.success());
-    let said = |args: &str| {
-        let output = bench(place.path(), &format!("confirm out --max-latency 300ms --repetitions 2 {args}"));
-        (output.status.success(), String::from_utf8_lossy(&output.stderr).into_owned())
-    };
-    for same in ["out", "./out", "out/../out"] {
-        let (success, refused) = said(&format!("--out {same}"));
-        assert!(!success && refused.contains("cannot confirm itself"), "{refused}");
-    }
-    assert!(said("").0 && said("").0, "a search resumes its own runs");
-    assert_eq!(said("--quiet --keep none --run-timeout 1min"), (true, String::new()));
-
-    // The sweep is redone, so the runs that confirmed it are older.
-    let csv = place.path().join("out/sweep.csv");
-    let redone = std::fs::read_to_string(&csv).unwrap();
-    let started = common::records(&place.path().join("out"))[0].measured.started_at.unwrap();
-    let year = format!("{}-", started.strftime("%Y"));
-    std::fs::write(&csv, redone.replace(&format!(",{year}"), ",9999-")).unwrap();
-    let (success, refused) = said("");
-    assert!(!success && refused.contains("4 runs in out/confirm/sweep.csv are older"), "{refused}");
-    // Replaced runs would not be newer than that year either; a folder of their own is none of the question.
-    assert!(said("--force").0 && said("--out other").0);
-}
-
-/// A program in another language, in real time. Nothing else is to be tuned, so it is its batch timeout.
-#[test]
-fn a_batch_timeout_of_any_node_is_tuned() {
-    let place = tempfile::tempdir().unwrap();
-    let node = common::fixtures().join("nodes/workloads/relay.py");
-    let output = bench_cli()
-        .current_dir(place.path())
-        .args(["tune", "-w", "echo", "--engine", "embedded", "--out", "out", "--repetitions", "2"])
-        .args(["--node-count", "2", "--rate", "20", "--time-limit", "2s", "--max-latency", "3s"])
-        .args(["--jobs", "8", "--keep", "failed", "--minimize", "max", "--budget", "20", "--bin"])
-        .arg(&node)
-        .output()
-        .unwrap();
-    let said = stdout(&output);
-    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
-    assert!(said.contains(&format!("recommended: {} with a batch timeout of ", node.display())), "{said}");
-    assert!(said.contains("  embedded: relay at "), "{said}");
-    let again = format!("to repeat it: {} sweep --engine embedded --bin ", common::called());
-    assert!(said.contains(&again), "{said}");
-    let searched = common::records(&place.path().join("out"));
-    let ms: u64 =
-        said.split("with a batch timeout of ").nth(1).unwrap().split(' ').next().unwrap().parse().unwrap();
-    let recommended = searched.iter().filter(|row| row.batch_timeout_ms() == Some(ms));
-    assert!(recommended.count() >= 2);
-    let kept = std::fs::read_dir(place.path().join("out/runs")).unwrap().count();
-    assert_eq!(kept, searched.iter().filter(|row| !row.is_ok()).count());
 }
 
 /// 10¹² settings, of which a search tries some and a sample measures some.

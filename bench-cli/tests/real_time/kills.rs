@@ -7,7 +7,8 @@ use std::process::{Child, Output, Stdio};
 use bench_cli::harness::history_file;
 use tempfile::TempDir;
 
-use crate::common::{bench_cli, built_node, copy_program, fixtures, has_python};
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, built_node, copy_program, fixtures};
 
 /// A run of five nodes with faults every second. In the run of this seed all nodes are killed at once, too.
 fn start(directory: &TempDir, bin: &Path, faults: &str, args: &[&str]) -> Child {
@@ -39,7 +40,7 @@ fn status(output: &Output) -> i32 {
 
 #[test]
 fn a_node_with_a_log_loses_nothing_and_any_other_is_found_out() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let folder = || tempfile::tempdir().expect("a directory");

@@ -1,20 +1,19 @@
-//! Tests whose assertions are about real time: how late a runner's timers are, how long a run takes, how soon
-//! a killed run's processes are gone.
+//! Tests that depend on wall-clock time: timer precision, the duration of a run, and how soon the processes of
+//! a killed run exit.
 //!
-//! They are a binary of their own because cargo runs one test binary after the other. Next to the simulations
-//! of `it`, which use every core, they would measure the load and not the runner.
+//! They are a separate binary because cargo runs test binaries one after the other. Next to the simulations
+//! of `it`, which use every core, they would measure the load instead of the runner.
 
 // A test that cannot continue should panic.
 #![allow(clippy::unwrap_used)]
 
-// These tests use a part of it.
+// These tests use only some of the helpers.
 #[allow(dead_code)]
 #[path = "../common/mod.rs"]
 mod common;
 
-mod embedded;
-mod field;
 mod kills;
-mod misbehaviour;
-mod soak_embedded;
-mod workloads;
+mod sweep;
+mod sweep_leaks;
+mod test;
+mod tune;

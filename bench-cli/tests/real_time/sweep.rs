@@ -5,13 +5,17 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Output, Stdio};
+use std::io::{BufRead as _, BufReader};
+use std::path::Path;
+use std::time::{Duration, Instant};
 
-use bench_cli::edn::{self, Value};
 use tempfile::TempDir;
 
-use crate::common::{bench_cli, fixtures, has_python, program, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{
+    Place, Started, bench_cli, fixture_node, fixtures, is_gone_soon, kill, program, start, start_stuck_sweep,
+    start_test, stderr, stdout,
+};
 
 /// The nodes among the fixtures: the exit status of `test`, and what is said of a node that cannot be set up.
 const NODES: [(&str, i32, Option<&str>); 16] = [
@@ -34,43 +38,6 @@ const NODES: [(&str, i32, Option<&str>); 16] = [
     ("stubborn.py", 255, Some("error (code 10)")),
 ];
 
-fn node(name: &str) -> PathBuf {
-    fixtures().join("nodes").join(name)
-}
-
-/// A command that runs in a folder of its own.
-struct Started {
-    folder: TempDir,
-    child: Child,
-}
-
-fn start(args: &[&str]) -> Started {
-    let folder = tempfile::tempdir().expect("a folder");
-    let child = bench_cli()
-        .args(args)
-        .current_dir(folder.path())
-        .env_remove("MAELSTROM")
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("a started command");
-    Started { folder, child }
-}
-
-impl Started {
-    fn finish(self) -> (Output, TempDir) {
-        (self.child.wait_with_output().expect("a finished command"), self.folder)
-    }
-}
-
-fn start_test(bin: &Path, flags: &[&str]) -> Started {
-    let bin = bin.display().to_string();
-    let common: Vec<&str> =
-        "test -w broadcast --rate 10 --latency 5 --recovery 1 --seed 1 --bin".split(' ').collect();
-    start(&[&common[..], &[&bin], flags].concat())
-}
-
 fn start_sweep(bin: &Path) -> Started {
     let bin = bin.display().to_string();
     // With other seeds, one run in a thousand has no broadcast among its ten operations.
@@ -88,14 +55,9 @@ fn row(folder: &TempDir) -> BTreeMap<String, String> {
     row
 }
 
-fn results(folder: &TempDir) -> Value {
-    let text = fs::read_to_string(folder.path().join("store/latest/results.edn")).expect("results");
-    edn::parse(&text).expect("readable results")
-}
-
 #[test]
 fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let folder = fs::read_dir(fixtures().join("nodes")).expect("the nodes");
@@ -108,7 +70,7 @@ fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
     assert_eq!(there, NODES.map(|(name, ..)| name));
 
     let started = NODES.map(|(name, ..)| {
-        let bin = node(name);
+        let bin = fixture_node(name);
         let doctor = start(&["doctor", "--bin", &bin.display().to_string()]);
         (start_test(&bin, &["--node-count", "1", "--time-limit", "1"]), start_sweep(&bin), doctor)
     });
@@ -145,41 +107,6 @@ fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
     assert!(different.is_empty(), "{}", different.join("\n\n"));
 }
 
-/// Their messages have the network's latency and count as messages between servers. Partitions do not reach
-/// them.
-#[test]
-fn services_answer_real_nodes_also_through_partitions() {
-    if !has_python() {
-        return;
-    }
-    let polls = start_test(&node("polls_service.py"), &["--node-count", "1", "--time-limit", "4"]);
-    let flags =
-        ["--node-count", "3", "--time-limit", "6", "--nemesis", "partition", "--nemesis-interval", "1"];
-    let stores = start_test(&node("kv_store.py"), &flags);
-
-    let (output, folder) = polls.finish();
-    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
-    let polled = results(&folder);
-    let count = |path: &[&str]| polled.at(path).and_then(Value::as_int).expect("a count");
-    assert!(count(&[":stats", ":ok-count"]) > 30, "{polled}");
-    assert_eq!(count(&[":stats", ":count"]), count(&[":stats", ":ok-count"]));
-    // Five polls a second in 4 s of operations and 1 s of recovery, each a message to the service and its
-    // answer.
-    let sent = count(&[":net", ":servers", ":send-count"]);
-    assert!((30..=60).contains(&sent) && count(&[":net", ":servers", ":recv-count"]) >= sent - 2, "{sent}");
-
-    let (output, folder) = stores.finish();
-    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
-    let stored = results(&folder);
-    assert_eq!(stored.at(&[":workload", ":lost-count"]), Some(&Value::Int(0)), "{stored}");
-    assert_eq!(stored.at(&[":stats", ":ok-count"]), stored.at(&[":stats", ":count"]));
-    let history = fs::read_to_string(folder.path().join("store/latest/history.edn")).expect("a history");
-    assert!(history.contains(":start-partition"));
-    for plot in ["latency-raw.png", "latency-quantiles.png", "rate.png", "timeline.html"] {
-        assert!(folder.path().join("store/latest").join(plot).exists(), "{plot}");
-    }
-}
-
 #[test]
 fn files_that_are_not_programs_are_explained_with_the_fix() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -196,7 +123,8 @@ fn files_that_are_not_programs_are_explained_with_the_fix() {
 fn a_run_that_the_runner_cuts_short_has_its_own_status() {
     let folder = tempfile::tempdir().expect("a folder");
     let bin = folder.path().join("endless");
-    let mut text = fs::read_to_string(node("cat")).expect("a node").replace("exec cat >/dev/null", "");
+    let mut text =
+        fs::read_to_string(fixture_node("cat")).expect("a node").replace("exec cat >/dev/null", "");
     // One line of 140 MB; the longest that is read has 128 MiB.
     text.push_str("head -c 140000000 /dev/zero | tr '\\0' x\nexec cat >/dev/null\n");
     program(&bin, &text);
@@ -215,7 +143,7 @@ fn a_run_that_the_runner_cuts_short_has_its_own_status() {
 /// Nodes that keep their cores busy would bend each other's latencies; cheap ones need no such care.
 #[test]
 fn the_first_run_decides_how_many_run_in_parallel() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let batching = fixtures().join("nodes/batching.py");
@@ -242,60 +170,25 @@ fn the_first_run_decides_how_many_run_in_parallel() {
     }
 }
 
-/// A node for `echo` that writes strangely. Its argument selects how.
-const STRANGE: &str = r#"#!/usr/bin/env python3
-import json, sys
-manner = sys.argv[1]
-for line in sys.stdin:
-    request = json.loads(line)
-    body = request["body"]
-    answer = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
-    is_echo = body["type"] == "echo"
-    if is_echo:
-        answer["echo"] = "x" * 5000000 if manner == "huge" else body["echo"]
-        answer["in_reply_to"] += 1000 if manner == "wrong-id" else 0
-    if is_echo and manner == "logs":
-        print("got an echo")
-    text = json.dumps({"src": request["dest"], "dest": request["src"], "body": answer})
-    if is_echo and manner == "half":
-        text = text[:30]
-    is_whole = manner != "no-newline-at-all" and not (is_echo and manner == "no-newline")
-    if manner != "unflushed":
-        print(text, end="\n" if is_whole else "", flush=True)
-"#;
-
 #[test]
-fn nodes_that_write_strangely_are_told_how_to_write() {
-    if !has_python() {
-        return;
-    }
-    let place = tempfile::tempdir().unwrap();
-    let bin = place.path().join("strange");
-    program(&bin, STRANGE);
-    let bin = bin.display().to_string();
-    let started = [
-        ("no-newline-at-all", 255, r#"it wrote a message without a newline at its end: {"src": "n0", "#),
-        ("unflushed", 255, "If not, does it flush its output after each message?"),
-        ("no-newline", 1, r#"n0 wrote a message without a newline at its end: {"src": "n0", "#),
-        ("half", 1, "The line ends before its message does."),
-        ("logs", 1, "got an echo\nPrint only messages to STDOUT"),
-        ("wrong-id", 1, r#"a right answer to this echo has "in_reply_to": 1, the msg_id of the request"#),
-        ("huge", 1, "… (5000000 bytes, hash "),
-    ]
-    .map(|(manner, status, said)| {
-        let flags = "test -w echo --node-count 1 --rate 5 --time-limit 1 --seed 1 --bin";
-        let flags: Vec<&str> = flags.split(' ').chain([&*bin, "--", manner]).collect();
-        (manner, status, said, start(&flags))
-    });
-    for (manner, status, said, run) in started {
-        let (output, folder) = run.finish();
-        let shown = stdout(&output);
-        assert!(shown.len() < 20_000, "{manner} fills the terminal with {} bytes", shown.len());
-        assert_eq!(output.status.code(), Some(status), "{manner}: {shown}");
-        assert!(shown.contains(said), "{manner}: {shown}");
-        for file in fs::read_dir(folder.path().join("store/current/")).unwrap().map(Result::unwrap) {
-            let bytes = file.metadata().unwrap().len();
-            assert!(bytes < 200_000, "{manner}: {} has {bytes} bytes", file.path().display());
+fn a_second_signal_stops_nodes_that_do_not_end_at_the_first() {
+    for (first, second) in [("INT", "INT"), ("TERM", "HUP")] {
+        let place = Place::new();
+        let (mut sweep, node) = start_stuck_sweep(&place, "stubborn", &[]);
+        let pid = sweep.id().to_string();
+        kill(first, &pid);
+        let mut said = BufReader::new(sweep.stderr.take().unwrap());
+        let mut line = String::new();
+        while !line.contains("press Ctrl-C again to quit now") {
+            line.clear();
+            assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
         }
+        // It has five seconds to end by itself, and does not.
+        let begin = Instant::now();
+        kill(second, &pid);
+        assert_eq!(sweep.wait().unwrap().code(), Some(130), "{first} {second}");
+        assert!(begin.elapsed() < Duration::from_secs(4), "it took {:?}", begin.elapsed());
+        assert!(is_gone_soon(&node), "{first} {second}");
+        assert_eq!(place.records().len(), 1);
     }
 }

@@ -14,7 +14,8 @@ use bench_cli::edn::Value;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tempfile::TempDir;
 
-use crate::common::{bench_cli, built_node, copy_program, fixtures, has_python, program};
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, built_node, copy_program, fixtures, program};
 
 /// A run in a directory of its own, by a node that behaves as `manner` says.
 struct Started {
@@ -71,7 +72,7 @@ const MANNERS: &[(&str, &[&str], i32, &str, &str)] = &[
 
 #[test]
 fn nodes_end_as_they_do_under_maelstrom() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let common = ["--time-limit", "2", "--recovery", "1", "--rate", "20", "--seed", "1"];
@@ -108,7 +109,7 @@ fn nodes_end_as_they_do_under_maelstrom() {
 
 #[test]
 fn a_node_that_dies_ends_the_run_with_its_last_words() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let (output, directory) = start("crash", &["--time-limit", "60", "--rate", "100"]).finish();
@@ -178,31 +179,6 @@ fn a_runner_opens_as_many_files_as_it_may() {
     assert!(refused.contains("allow more files") && !refused.contains("--bin must name"), "{refused}");
 }
 
-#[test]
-fn bad_command_lines_have_maelstroms_status_and_name_the_flag() {
-    for (name, flag) in [
-        ("no-bin", "--bin"),
-        ("bad-flag", "--no-such-flag"),
-        ("bad-flag-value", "--node-count"),
-        ("bad-flag-rate", "--rate"),
-        ("bad-workload", "--workload"),
-    ] {
-        let recorded = fixtures().join("maelstrom").join(name);
-        let text = |file: &str| fs::read_to_string(recorded.join(file)).expect("a recorded file");
-        let command = text("command");
-        let directory = tempfile::tempdir().expect("a temporary directory");
-        let output = bench_cli()
-            .args(command.split_whitespace().skip(1))
-            .current_dir(directory.path())
-            .output()
-            .expect("a run");
-        let said = String::from_utf8_lossy(&output.stdout);
-        assert!(said.contains(flag), "{name}: {said}");
-        assert_eq!(output.status.code(), text("exit-status").trim().parse().ok(), "{name}");
-        assert!(!directory.path().join("store").exists(), "{name} must not leave a store");
-    }
-}
-
 /// The challenge's 25 nodes for a second. What is fixed of its time is one second of operations and ten of
 /// recovery.
 #[test]
@@ -243,7 +219,7 @@ exec python3 "$1"
 
 #[test]
 fn nodes_get_messages_sent_before_their_launch() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -278,7 +254,7 @@ exec python3 \"$1\"
 
 #[test]
 fn signals_end_a_run_and_leave_nothing_behind() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     for (signal, status) in [(Signal::INT, 130), (Signal::TERM, 143), (Signal::HUP, 129)] {
@@ -333,7 +309,7 @@ fn said_pids(directory: &TempDir) -> Vec<Pid> {
 
 #[test]
 fn a_run_that_is_killed_leaves_nothing_behind() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let run = start_with_children();
@@ -360,7 +336,7 @@ const HOSTILE: &[(&str, i32, &str)] = &[
 
 #[test]
 fn hostile_output_is_reported_within_bounded_memory() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let script = fixtures().join("nodes/node.py");

@@ -89,12 +89,12 @@ fn each_fault_is_told_by_the_operations_that_prove_it() {
 /// The documentation has a row for each name.
 #[test]
 fn the_names_of_faults_are_documented() {
-    let documented = include_str!("../../docs/failures.md");
+    let documented = include_str!("../../../docs/failures.md");
     for (run, expected) in FAULTS {
         let name = expected.split(':').next().unwrap_or_default();
         assert!(documented.lines().any(|line| line.starts_with('|') && line.contains(name)), "{run}: {name}");
     }
-    let words = include_str!("../../data/faults.txt");
+    let words = include_str!("../../../data/faults.txt");
     for headline in words.split("\n\n").filter_map(|words| words.lines().nth(1)) {
         let name = headline.split(':').next().unwrap_or_default();
         assert!(documented.contains(name), "{name}");

@@ -193,25 +193,6 @@ fn a_history_decides_the_exit_status() {
     }
 }
 
-/// `bench-cli COMMAND | true`: whoever does not read on has seen enough.
-#[test]
-fn a_closed_pipe_ends_any_command_quietly() {
-    let run = common::recorded().join("pass");
-    for command in [
-        format!("check {}", run.display()),
-        "man sweep".to_owned(),
-        "completions bash".to_owned(),
-        "doctor --help".to_owned(),
-        "--help".to_owned(),
-        "test --help".to_owned(),
-        "simulate --time-limit 1s".to_owned(),
-    ] {
-        let script = format!("'{}' {command} | true", common::called());
-        let output = std::process::Command::new("sh").args(["-c", &script]).output().expect("a shell");
-        assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{command}");
-    }
-}
-
 #[test]
 fn values_that_final_reads_missed_are_counted_from_the_history() {
     // The checker calls the values of `partition` stable although some nodes never got them.

@@ -3,7 +3,8 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
-use crate::common::{Place, has_python, program, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, program, stderr, stdout};
 
 /// What a terminal would obey: a new title, a cleared screen, red by a C1 character, delete.
 const COMMANDS: &str = r"\033]0;owned\007\033[2J\302\23331m\177";
@@ -118,7 +119,7 @@ fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String {
 #[test]
 fn bars_live_with_a_narrow_terminal_and_with_a_log() {
     // It makes the terminal.
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     for columns in [10, 200] {
@@ -147,7 +148,7 @@ fn bars_live_with_a_narrow_terminal_and_with_a_log() {
 /// A terminal breaks longer lines inside words. Only a command is left to it, so that it can be pasted.
 #[test]
 fn lines_fit_a_terminal_of_80_columns() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let place = Place::new();

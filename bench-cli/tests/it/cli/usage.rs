@@ -5,107 +5,23 @@ use std::fs;
 use std::io::Read as _;
 use std::process::{Command, Stdio};
 
-use crate::common::{bench_cli, called, program, stderr, stdout};
-
-fn bench(args: &[&str]) -> Command {
-    let mut command = bench_cli();
-    command.args(args).env_remove("MAELSTROM").stdin(Stdio::null());
-    command
-}
-
-/// A node that answers `init` and nothing else.
-const ANSWERS_INIT: &str = r#"#!/bin/sh
-read line
-echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
-"#;
-
-#[test]
-fn doctor_names_missing_tools_and_how_to_install_them() {
-    let place = tempfile::tempdir().unwrap();
-    let tools = place.path().join("tools");
-    fs::create_dir(&tools).unwrap();
-    program(&place.path().join("good node"), ANSWERS_INIT);
-    program(&place.path().join("bad node"), "#!/bin/sh\necho flag missing >&2\nexit 2\n");
-    program(&tools.join("git"), "#!/bin/sh\n");
-    program(&tools.join("java"), "#!/bin/sh\necho 'openjdk version \"1.8.0_292\"' >&2\n");
-    let old_java = "#!/bin/sh\necho 'a.B has been compiled by a more recent version of the Java Runtime (class file version \
-                    55.0), this version of the Java Runtime only recognizes class file versions up to 52.0' >&2\nexit 1\n";
-    let doctor = |args: &[&str]| {
-        bench(&["doctor"]).args(args).env("PATH", &tools).current_dir(place.path()).output().unwrap()
-    };
-    // Without Maelstrom nothing needs its tools.
-    let healthy = doctor(&["--bin", "good node"]);
-    let said = stdout(&healthy);
-    assert_eq!(healthy.status.code(), Some(0), "{said}");
-    assert!(said.contains("ok    node: ") && !said.contains("gnuplot"), "{said}");
-    assert!(said.ends_with("ready to sweep\n"), "{said}");
-    assert!(said.contains("to fix it: curl -LO https://github.com/jepsen-io/maelstrom/releases/"), "{said}");
-    assert!(said.contains("ok    timers: ") || said.contains("note  timers: "), "{said}");
-    assert!(said.contains("ok    clock: ") || said.contains("note  clock: "), "{said}");
-    program(&place.path().join("maelstrom"), old_java);
-    let ill = doctor(&["--bin", "bad node", "--maelstrom", "maelstrom"]);
-    let said = stdout(&ill);
-    assert_eq!(ill.status.code(), Some(1), "{said}");
-    assert!(said.contains("FAULT node: ") && said.contains("wrote to stderr: flag missing"), "{said}");
-    assert!(said.contains("Maelstrom needs Java 11 or newer, and this is Java 8"), "{said}");
-    assert!(said.contains("ok    git: "), "{said}");
-    assert!(said.contains("so its version is not known"), "{said}");
-    // Each problem comes with its fix.
-    for line in said.lines().filter(|line| line.starts_with("FAULT ") || line.starts_with("note ")) {
-        let next = said.lines().skip_while(|other| *other != line).nth(1).unwrap();
-        assert!(next.starts_with("      to fix it: "), "{line}: {next}");
-    }
-    let gnuplot = said.split("FAULT gnuplot").nth(1).unwrap().lines().nth(1).unwrap();
-    assert!(gnuplot.contains("to fix it: ") && gnuplot.contains("install gnuplot"), "{said}");
-    assert!(said.ends_with("4 to fix\n"), "{said}");
-}
-
-/// A node that needs arguments answers `init` as it would in the sweep, and flags that cannot be used
-/// together are refused.
-#[test]
-fn doctor_starts_the_node_as_a_sweep_does() {
-    let place = tempfile::tempdir().unwrap();
-    let needs_arguments = "#!/bin/sh\ntest \"$1 $2 $MODE\" = '--flush 50 quick' || exit 2\n";
-    program(&place.path().join("node"), &ANSWERS_INIT.replacen("#!/bin/sh\n", needs_arguments, 1));
-    let doctor = |args: &str| {
-        let args = shlex::split(args).unwrap();
-        let args: Vec<&str> = ["doctor"].into_iter().chain(args.iter().map(String::as_str)).collect();
-        bench(&args).env("PATH", "/nowhere:/bin:/usr/bin").current_dir(place.path()).output().unwrap()
-    };
-    let node = "--bin ./node --node-env MODE=quick --node-args '--flush {batch_timeout_ms}'";
-    let healthy = doctor(&format!("{node} --engine embedded"));
-    let said = stdout(&healthy);
-    assert_eq!(healthy.status.code(), Some(0), "{said}{}", stderr(&healthy));
-    assert!(said.contains("ok    node: ") && !said.contains("maelstrom"), "{said}");
-    let parameter = doctor("--bin ./node --node-env MODE={mode} --param mode=quick --node-args '--flush 50'");
-    assert!(stdout(&parameter).contains("ok    node: "), "{}", stdout(&parameter));
-    assert!(stdout(&doctor("--bin ./node")).contains("FAULT node: "));
-    let real = doctor(&format!("{node} --engine maelstrom"));
-    assert_eq!(real.status.code(), Some(1), "{}", stdout(&real));
-    assert!(stdout(&real).contains("FAULT maelstrom: not found"), "{}", stdout(&real));
-    for (args, reason) in [
-        ("--engine embedded --maelstrom maelstrom", "--maelstrom has no effect"),
-        ("--bin ./node --node-args {fanout}", "--param NAME=LIST adds one"),
-    ] {
-        let refused = doctor(args);
-        assert_eq!(refused.status.code(), Some(2), "{args}");
-        assert!(stderr(&refused).contains(reason), "{args}: {}", stderr(&refused));
-    }
-}
+use crate::common::tool::{Tool, has};
+use crate::common::{self, called, cli_with, stderr, stdout};
 
 #[test]
 fn completions_and_manual_pages_are_readable() {
     for shell in ["bash", "zsh", "fish"] {
-        let said = stdout(&bench(&["completions", shell]).output().unwrap());
+        let said = stdout(&cli_with(&["completions", shell]).output().unwrap());
         assert!(said.contains("batch-timeout") && said.contains("retry-failed"), "{shell}");
         assert!(said.contains("log-net-send"), "{shell}: the flags of test");
-        // A shell that is here reads it without complaint.
+        if !has(Tool::Shell(shell)) {
+            continue;
+        }
         let place = tempfile::tempdir().unwrap();
         fs::write(place.path().join("completions"), said).unwrap();
-        let read = Command::new(shell).args(["-n", "completions"]).current_dir(place.path()).output();
-        if let Ok(output) = read {
-            assert!(output.status.success(), "{shell}: {}", String::from_utf8_lossy(&output.stderr));
-        }
+        let output =
+            Command::new(shell).args(["-n", "completions"]).current_dir(place.path()).output().unwrap();
+        assert!(output.status.success(), "{shell}: {}", String::from_utf8_lossy(&output.stderr));
     }
     for (typed, offered) in
         [("bench-cli test --no-p", "--no-plots"), ("bench-cli sweep --retry", "--retry-failed")]
@@ -116,19 +32,19 @@ fn completions_and_manual_pages_are_readable() {
         let output = shell.args(["-c", complete, &called(), typed]).output().unwrap();
         assert_eq!(stdout(&output).trim(), offered, "{typed}");
     }
-    let page = stdout(&bench(&["man", "sweep"]).output().unwrap());
+    let page = stdout(&cli_with(&["man", "sweep"]).output().unwrap());
     assert!(page.contains(".TH bench-cli-sweep 1") && page.contains("batch\\-timeout"), "{page}");
-    let overview = stdout(&bench(&["man"]).output().unwrap());
+    let overview = stdout(&cli_with(&["man"]).output().unwrap());
     assert!(
         overview.contains(".TH bench-cli 1") && overview.contains("\nbench\\-cli man sweep\n"),
         "{overview}"
     );
-    assert!(!bench(&["man", "nothing"]).status().unwrap().success());
+    assert!(!cli_with(&["man", "nothing"]).status().unwrap().success());
 }
 
 /// The names of all commands.
 fn commands() -> Vec<String> {
-    let all = stdout(&bench(&["help"]).output().unwrap());
+    let all = stdout(&cli_with(&["help"]).output().unwrap());
     let commands = all.split_once("Commands:\n").unwrap().1.lines().take_while(|line| !line.is_empty());
     let commands = commands.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
     commands.filter_map(|line| line.split_whitespace().next().map(str::to_owned)).collect()
@@ -137,23 +53,23 @@ fn commands() -> Vec<String> {
 #[test]
 fn the_first_help_fits_a_screen() {
     for args in [&["--help"][..], &["test", "-h"], &["sweep", "-h"], &["tune", "-h"]] {
-        let help = stdout(&bench(args).env("COLUMNS", "80").output().unwrap());
+        let help = stdout(&cli_with(args).env("COLUMNS", "80").output().unwrap());
         assert!(help.lines().count() <= 40 && help.lines().all(|line| line.chars().count() <= 80), "{help}");
     }
 }
 
 #[test]
 fn the_overview_names_all_commands_and_describes_the_main_ones() {
-    let overview = stdout(&bench(&["--help"]).env("COLUMNS", "80").output().unwrap());
+    let overview = stdout(&cli_with(&["--help"]).env("COLUMNS", "80").output().unwrap());
     let (_, list) = overview.split_once("Commands:\n").unwrap();
     let main: Vec<&str> = list.lines().map_while(|line| line.split_whitespace().next()).collect();
     assert_eq!(main, ["test", "check", "doctor", "sweep", "tune", "compare", "plot"]);
     for command in commands() {
         assert!(overview.contains(&command), "{command}");
-        let help = stdout(&bench(&["help", &command]).output().unwrap());
+        let help = stdout(&cli_with(&["help", &command]).output().unwrap());
         assert!(help.contains(&format!("Usage: bench-cli {command}")), "{help}");
     }
-    assert_eq!(bench(&["help", "nothing"]).status().unwrap().code(), Some(2));
+    assert_eq!(cli_with(&["help", "nothing"]).status().unwrap().code(), Some(2));
 }
 
 #[test]
@@ -162,7 +78,8 @@ fn examples_in_help_can_be_typed() {
     let commands = commands();
     assert!(commands.len() >= 16, "{commands:?}");
     for command in commands.iter().filter(|command| !["help", "test"].contains(&command.as_str())) {
-        let help = ["-h", "--help"].map(|flag| stdout(&bench(&[command, flag]).output().unwrap())).concat();
+        let help =
+            ["-h", "--help"].map(|flag| stdout(&cli_with(&[command, flag]).output().unwrap())).concat();
         // A command that was wrapped could not be typed; one with a backslash continues in the next line.
         let help = help.replace("\\\n", "");
         for line in help.lines().filter_map(|line| line.trim().strip_prefix("bench-cli ")) {
@@ -171,7 +88,7 @@ fn examples_in_help_can_be_typed() {
             let words = shlex::split(line).unwrap();
             // With --help at the end the flags before it are read, and nothing is done.
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
-            let output = bench(&words).arg("--help").output().unwrap();
+            let output = cli_with(&words).arg("--help").output().unwrap();
             assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
             examples += 1;
         }
@@ -182,7 +99,7 @@ fn examples_in_help_can_be_typed() {
 #[test]
 fn help_groups_have_no_flags_of_others() {
     let group = |command: &str, heading: &str| {
-        let help = stdout(&bench(&[command, "--help"]).output().unwrap());
+        let help = stdout(&cli_with(&[command, "--help"]).output().unwrap());
         let group = help.split_once(&format!("\n{heading}:\n")).unwrap().1;
         let group = group.split("\n\n\n").next().unwrap();
         // The next heading, or the text below the flags, begins at the left edge.
@@ -201,7 +118,7 @@ fn a_command_as_a_node_is_answered_with_flags_that_work() {
     fs::write(&script, "").unwrap();
     for (command, flag) in [("test", "--"), ("sweep", "--node-args"), ("doctor", "--node-args")] {
         let output =
-            bench(&[command, "--bin", "sh", "node.sh", "-w", "echo"]).current_dir(place.path()).output();
+            cli_with(&[command, "--bin", "sh", "node.sh", "-w", "echo"]).current_dir(place.path()).output();
         let said = output.map(|output| stdout(&output) + &stderr(&output)).unwrap();
         assert!(said.contains(&format!("/sh {flag} {}", script.display())), "{command}: {said}");
     }
@@ -226,7 +143,7 @@ fn a_reader_that_goes_away_is_no_crash() {
         (&["man", "sweep"], 0),
         (&["doctor", "--bin", "/bin/false"], 1),
     ] {
-        let mut command = bench(args);
+        let mut command = cli_with(args);
         command.current_dir(place.path()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().unwrap();
         drop(child.stdout.take());
@@ -247,7 +164,7 @@ fn no_home_and_no_terminal_are_needed() {
     let folder = place.path().join("où ça 测试");
     fs::create_dir(&folder).unwrap();
     let args = ["sweep", "--engine", "simulated", "--repetitions", "1", "--batch-timeouts", "100,200,300"];
-    let output = bench(&args)
+    let output = cli_with(&args)
         .args(["--out", "out put"])
         .env_remove("HOME")
         .env("NO_COLOR", "1")
@@ -297,7 +214,7 @@ fn wrong_flags_end_with_2_in_every_command() {
         "no-such-command",
     ] {
         let words: Vec<&str> = args.split_whitespace().collect();
-        let output = bench(&words).current_dir(place.path()).output().unwrap();
+        let output = cli_with(&words).current_dir(place.path()).output().unwrap();
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(2), "{args}: {said}");
     }
@@ -309,7 +226,8 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
     let plan = |args: &str| {
         let common = ["sweep", "--engine", "simulated", "--dry-run", "--seed", "1"];
         let words: Vec<&str> = args.split_whitespace().collect();
-        let output = bench(&[&common, words.as_slice()].concat()).current_dir(place.path()).output().unwrap();
+        let output =
+            cli_with(&[&common, words.as_slice()].concat()).current_dir(place.path()).output().unwrap();
         assert!(output.status.success(), "{args}: {}", String::from_utf8_lossy(&output.stderr));
         stdout(&output)
     };
@@ -324,16 +242,35 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
     // Those that are meant to be repeated add up.
     let both = ["--engine", "embedded", "--bin", "/bin/cat", "--node-env", "A={a}", "--node-env", "B={b}"];
     let params = ["sweep", "--dry-run", "--param", "a=1,2", "--param", "b=3", "--repetitions", "1"];
-    let output = bench(&[&params[..], &both].concat()).current_dir(place.path()).output().unwrap();
+    let output = cli_with(&[&params[..], &both].concat()).current_dir(place.path()).output().unwrap();
     assert_eq!(stdout(&output).lines().count(), 2, "{output:?}");
     assert_eq!(
         plan("--batch-timeout 50,100 --nodes 5 --duration 2s --runs 2 --strategy tree --parallel 1"),
         plain
     );
-    let spaced = bench(&["sweep", "--batch-timeouts", "5", "min"]).output().unwrap();
+    let spaced = cli_with(&["sweep", "--batch-timeouts", "5", "min"]).output().unwrap();
     let said = String::from_utf8_lossy(&spaced.stderr).into_owned();
     assert!(said.contains("tip: lists and durations have no spaces, such as 50,100 or 5min"), "{said}");
-    let ranged = bench(&["sweep", "--batch-timeouts", "50-200"]).output().unwrap();
+    let ranged = cli_with(&["sweep", "--batch-timeouts", "50-200"]).output().unwrap();
     let said = String::from_utf8_lossy(&ranged.stderr).into_owned();
     assert!(said.contains("the range \"50-200\" should be written as 50..=200:STEP, such as :50"), "{said}");
+}
+
+/// `bench-cli COMMAND | true`: whoever does not read on has seen enough.
+#[test]
+fn a_closed_pipe_ends_any_command_quietly() {
+    let run = common::recorded().join("pass");
+    for command in [
+        format!("check {}", run.display()),
+        "man sweep".to_owned(),
+        "completions bash".to_owned(),
+        "doctor --help".to_owned(),
+        "--help".to_owned(),
+        "test --help".to_owned(),
+        "simulate --time-limit 1s".to_owned(),
+    ] {
+        let script = format!("'{}' {command} | true", common::called());
+        let output = std::process::Command::new("sh").args(["-c", &script]).output().expect("a shell");
+        assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{command}");
+    }
 }

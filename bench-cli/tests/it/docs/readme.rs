@@ -7,29 +7,19 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::common::{Place, called, has_python, program, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, called, program, repository, stderr, stdout};
 
 /// Commands that the test leaves out, by how they begin, and why.
-const NOT_RUN: [(&str, &str); 4] = [
+const NOT_RUN: [(&str, &str); 5] = [
+    ("maelstrom test", "it needs Maelstrom and Java"),
     ("bench-cli soak -w kafka", "it takes long, and the tests of soak run the same search"),
     ("make sweep", "it builds; a test below runs it with the built program"),
     ("make test", "this test is part of it"),
     ("cargo install", "it builds and installs; the test has the built program on its PATH"),
 ];
-
-/// Files of the repository that the commands need.
-const NEEDED: [&str; 3] = [
-    "bench-cli/tests/fixtures/nodes/batching.py",
-    "bench-cli/tests/fixtures/nodes/workloads/echo.py",
-    "bench-cli/tests/fixtures/nodes/workloads/mael.py",
-];
-
-fn repository() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
-}
 
 fn readme() -> String {
     fs::read_to_string(repository().join("README.md")).unwrap()
@@ -58,6 +48,7 @@ fn examples(markdown: &str) -> Vec<Example> {
                 let commands = &mut examples.last_mut().unwrap().commands;
                 match commands.last_mut().filter(|command| command.ends_with('\\')) {
                     Some(command) => *command += &format!("\n{line}"),
+                    None if line.is_empty() || line.starts_with('#') => {}
                     None => commands.push(line.to_owned()),
                 }
             }
@@ -80,18 +71,15 @@ fn first_difference<'a>(shown: &'a [String], printed: &str) -> Option<&'a str> {
 
 #[test]
 fn commands_run_as_they_are_and_print_the_shown_output() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
     let programs = folder.path().join(".programs");
     fs::create_dir(&programs).unwrap();
     symlink(assert_cmd::cargo::cargo_bin!("bench-cli"), programs.join("bench-cli")).unwrap();
-    for file in NEEDED {
-        let copy = folder.path().join(file);
-        fs::create_dir_all(copy.parent().unwrap()).unwrap();
-        fs::copy(repository().join(file), copy).unwrap();
-    }
+    fs::create_dir(folder.path().join("bench-cli")).unwrap();
+    symlink(repository().join("bench-cli/examples"), folder.path().join("bench-cli/examples")).unwrap();
     let path = std::env::var_os("PATH").unwrap_or_default();
     let path = std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).unwrap();
     for Example { commands, shown } in examples(&readme()) {
@@ -117,6 +105,9 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
 /// With a stand-in for cargo, which starts the program that is built already.
 #[test]
 fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
+    if !has(Tool::Make) {
+        return;
+    }
     let place = Place::new();
     let cargo = format!(
         "#!/bin/sh\n[ $1 = run ] || exit 0\nwhile [ \"$1\" != -- ]; do shift; done\nshift\nexec '{}' \"$@\"\n",
@@ -150,12 +141,6 @@ fn every_command_that_is_not_run_is_there() {
 }
 
 #[test]
-fn it_is_short() {
-    let lines = readme().lines().count();
-    assert!(lines <= 140, "README.md has {lines} lines");
-}
-
-#[test]
 fn examples_are_read_with_their_output() {
     let markdown =
         "a\n```sh\none \\\n  two\nthree # exit status 3\n```\n```text\nx\ny…\n```\n```python\nz\n```\n";
@@ -164,4 +149,16 @@ fn examples_are_read_with_their_output() {
     assert_eq!(first_difference(&shown, "w\nx \nz\nyes\n"), None);
     assert_eq!(first_difference(&shown, "yes\nx\n"), Some("y…"));
     assert_eq!(examples(markdown), [Example { commands, shown }]);
+}
+
+/// cargo may build anywhere: `CARGO_TARGET_DIR`, or `build.target-dir` in its configuration.
+#[test]
+fn make_leaves_it_to_cargo_where_programs_are() {
+    if !has(Tool::Make) {
+        return;
+    }
+    for target in ["sweep", "bench"] {
+        let output = Command::new("make").args(["-n", target]).current_dir(repository()).output().unwrap();
+        assert!(output.status.success() && !stdout(&output).contains("target/"), "{}", stdout(&output));
+    }
 }

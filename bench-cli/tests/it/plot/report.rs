@@ -2,14 +2,15 @@
 //! formats.
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::path::Path;
+use std::process::Output;
 
 use bench_cli::analysis::names::describe;
 use bench_cli::record::{Status, columns};
 use bench_cli::spec::{Parameter, names};
 use resvg::tiny_skia::Pixmap;
 
+use crate::common::browser::{chromium, opened, opened_with};
 use crate::common::{self, bench_cli};
 
 fn bench(args: &[&str], folder: &Path) -> Output {
@@ -83,57 +84,6 @@ fn a_plot_from_within_the_folder_writes_the_report_there() {
     fs::remove_file(out.join("report.html")).unwrap();
     bench(&["plot", "sweep.csv"], &out);
     assert_eq!(fs::read_to_string(out.join("report.html")).unwrap(), first);
-}
-
-/// Chromium, if this machine has one.
-pub fn chromium() -> Option<PathBuf> {
-    let path = std::env::var_os("PATH")?;
-    let names = ["chromium", "chromium-browser", "google-chrome"];
-    let found = std::env::split_paths(&path)
-        .flat_map(|folder| names.map(|name| folder.join(name)))
-        .find(|file| file.is_file());
-    if found.is_none() {
-        assert!(
-            std::env::var_os("CI_BROWSER").is_none(),
-            "CI_BROWSER is set, but there is no Chromium on PATH"
-        );
-        eprintln!("skipped: there is no Chromium on PATH");
-    }
-    found
-}
-
-/// Opens a page in a headless browser; returns the resulting document and the lines of the console.
-pub fn opened(chromium: &Path, url: &str) -> (String, Vec<String>) {
-    opened_with(chromium, url, &[])
-}
-
-/// The same with more flags.
-pub fn opened_with(chromium: &Path, url: &str, more: &[&str]) -> (String, Vec<String>) {
-    let start = || {
-        let profile = tempfile::tempdir().unwrap();
-        Command::new(chromium)
-            .args(["--headless", "--disable-gpu", "--disable-quic", "--no-first-run"])
-            .args(["--disable-background-networking", "--disable-component-update", "--disable-sync"])
-            .args(["--enable-logging=stderr", "--dump-dom"])
-            // Chromium refuses to start as root with it.
-            .args(rustix::process::geteuid().is_root().then_some("--no-sandbox"))
-            .args(more)
-            .arg(format!("--user-data-dir={}", profile.path().display()))
-            .arg(url)
-            .output()
-            .unwrap()
-    };
-    // On a busy machine it sometimes ends before it has opened anything.
-    let mut output = start();
-    for _ in 0..2 {
-        if !output.status.success() {
-            output = start();
-        }
-    }
-    assert!(output.status.success(), "{}: {}", output.status, String::from_utf8_lossy(&output.stderr));
-    let said = String::from_utf8_lossy(&output.stderr);
-    let console = said.lines().filter(|line| line.contains("CONSOLE")).map(String::from).collect();
-    (String::from_utf8(output.stdout).unwrap(), console)
 }
 
 /// Does what a reader does, and leaves in the document what the reader sees.

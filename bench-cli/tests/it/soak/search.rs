@@ -2,9 +2,9 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 use std::path::Path;
-use std::time::{Duration, Instant};
 
-use crate::common::{bench_cli, fixtures};
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, example_node, fixture_node};
 
 /// Runs a command in an empty folder. Returns what it printed, and its exit status.
 fn run(words: &[&str], folder: &Path) -> (String, i32) {
@@ -14,8 +14,8 @@ fn run(words: &[&str], folder: &Path) -> (String, i32) {
 }
 
 /// Searches runs of a node. Returns what that printed, and its exit status.
-fn soak(node: &str, flags: &str, folder: &Path) -> (String, i32) {
-    let node = fixtures().join("nodes/workloads").join(node).display().to_string();
+fn soak(node: &Path, flags: &str, folder: &Path) -> (String, i32) {
+    let node = node.display().to_string();
     run(&[&["soak", "--bin", &node], &*flags.split(' ').collect::<Vec<_>>()].concat(), folder)
 }
 
@@ -36,8 +36,11 @@ fn number_of(word: &str, text: &str) -> usize {
 
 #[test]
 fn an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
+    if !has(Tool::Python) {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
-    let (text, status) = soak("log.py", "-w kafka --for 60s", folder.path());
+    let (text, status) = soak(&example_node("log.py"), "-w kafka --for 60s", folder.path());
     assert_eq!(status, 1, "{text}");
     assert!(text.contains("offset"), "{text}");
     assert!(number_of("operation", &text) < 20 && number_of("fault", &text) == 0, "{text}");
@@ -50,12 +53,14 @@ fn an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
 
 #[test]
 fn a_node_that_stores_after_its_answer_is_killed_between_the_two() {
+    if !has(Tool::Python) {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let flags = "-w g-set --node-count 1 --rate 20 --time-limit 1 --nemesis kill";
-    let began = Instant::now();
-    let (text, status) = soak("stored.py", &format!("{flags} --for 30s"), folder.path());
+    let (text, status) =
+        soak(&fixture_node("workloads/stored.py"), &format!("{flags} --for 30s"), folder.path());
     assert_eq!(status, 1, "{text}");
-    assert!(began.elapsed() < Duration::from_secs(45), "{text}");
     assert!(text.contains("n0 killed") && text.contains(" when it was killed."), "{text}");
     assert!(text.contains("--kill-after-output n0:"), "{text}");
     let page = std::fs::read_to_string(folder.path().join("store/latest/run.html")).unwrap();
@@ -64,31 +69,22 @@ fn a_node_that_stores_after_its_answer_is_killed_between_the_two() {
     assert!(number_of("operation", &text) < 20 && number_of("fault", &text) == 1, "{text}");
     let (again, status) = repeat(&text, folder.path());
     assert_eq!(status, 1, "{again}");
-    let (text, status) = soak("stored.py", &format!("{flags} --runs 20 -- first"), folder.path());
+    let (text, status) =
+        soak(&fixture_node("workloads/stored.py"), &format!("{flags} --runs 20 -- first"), folder.path());
     assert_eq!(status, 0, "{text}");
 }
 
 #[test]
 fn a_search_without_a_fault_says_what_was_tried() {
+    if !has(Tool::Python) {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
-    let (text, status) = soak("log.py", "-w kafka --rate 20 --time-limit 1 --runs 12 -- cas", folder.path());
+    let (text, status) =
+        soak(&example_node("log.py"), "-w kafka --rate 20 --time-limit 1 --runs 12 -- cas", folder.path());
     assert_eq!(status, 0, "{text}");
     assert!(text.contains("12 runs passed in ") && text.contains("with no faults; --nemesis"), "{text}");
     assert!(!folder.path().join("store").exists());
-}
-
-#[test]
-fn a_test_names_the_seed_that_fails() {
-    let node = fixtures().join("nodes/workloads/log.py");
-    bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --runs 3 -- cas").unwrap();
-    let failure =
-        bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --for 4s")
-            .unwrap_err()
-            .to_string();
-    assert!(
-        failure.contains("To repeat it: bench-cli test --bin ") && failure.contains("--seed "),
-        "{failure}"
-    );
 }
 
 #[test]
@@ -116,13 +112,24 @@ fn flags_that_do_not_fit_are_refused() {
 /// Maelstrom's checker leaves the failed reads of such a node out, so its verdict is "valid".
 #[test]
 fn a_key_that_a_kill_wipes_out_is_found_though_the_run_is_valid() {
+    if !has(Tool::Python) {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let flags = "-w lin-kv --node-count 1 --concurrency 2n --rate 50 --time-limit 2 --seed 3";
-    let (text, status) = soak("registers.py", &format!("{flags} --nemesis kill --for 15s"), folder.path());
+    let (text, status) = soak(
+        &fixture_node("workloads/registers.py"),
+        &format!("{flags} --nemesis kill --for 15s"),
+        folder.path(),
+    );
     assert!(status == 1 && text.contains(" vanished, "), "{text}");
     for (said, _) in [repeat(&text, folder.path()), run(&["check", "store/latest"], folder.path())] {
         assert!(said.contains(":workload {:valid? true") && said.contains("WARN Key "), "{said}");
     }
-    let (text, status) = soak("registers.py", &format!("{flags} --nemesis pause --runs 4"), folder.path());
+    let (text, status) = soak(
+        &fixture_node("workloads/registers.py"),
+        &format!("{flags} --nemesis pause --runs 4"),
+        folder.path(),
+    );
     assert_eq!(status, 0, "{text}");
 }

@@ -79,6 +79,7 @@ fn within_three_percent(grid: &SweepSpec, limits: &Limits) {
 
 /// A small cluster, so that 20 grids take seconds.
 #[test]
+#[ignore = "slow: make statistical"]
 fn a_quarter_of_the_runs_finds_the_best_setting() {
     let mut grid = grid((50..=400).step_by(50), &["line", "tree2", "total"]);
     for (name, value) in [("node_count", "5"), ("rate", "50"), ("time_limit", "3s"), ("latency", "20ms")] {
@@ -90,7 +91,7 @@ fn a_quarter_of_the_runs_finds_the_best_setting() {
 
 /// The same for the challenge's cluster.
 #[test]
-#[ignore = "takes minutes: cargo test --release --test it -- --ignored --nocapture a_quarter"]
+#[ignore = "slow: make statistical"]
 fn a_quarter_of_the_runs_finds_the_best_setting_of_the_challenge() {
     let grid = grid((50..=1600).step_by(50), &["grid", "line", "tree2", "tree4"]);
     within_three_percent(&grid, &"3d".parse().unwrap());

@@ -4,8 +4,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use crate::common::{self, Place, stderr, tools};
 use bench_cli::record::csv_file;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{self, Place, stderr, tools};
 
 #[test]
 fn files_are_kept_as_asked() {
@@ -68,17 +70,9 @@ fn a_full_disk_ends_a_sweep_with_its_rows_safe() {
     assert_eq!(place.records().len(), 4);
 }
 
-/// Whether this user may mount a file system of its own.
-fn may_mount() -> bool {
-    let mount = "mount -t tmpfs -o size=64k none /mnt";
-    let tried = Command::new("unshare").args(["-rm", "sh", "-c", mount]).output();
-    tried.is_ok_and(|output| output.status.success())
-}
-
 #[test]
 fn a_disk_that_is_really_full_is_named_and_written_rows_are_whole() {
-    if !may_mount() {
-        eprintln!("skipped: this system lets no user mount a small disk");
+    if !has(Tool::Mount) {
         return;
     }
     let place = Place::new();
@@ -113,8 +107,7 @@ fn a_disk_that_is_really_full_is_named_and_written_rows_are_whole() {
 /// The node is not to blame for a run that finds no space, so the run has no record.
 #[test]
 fn runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
-    if !may_mount() {
-        eprintln!("skipped: this system lets no user mount a small disk");
+    if !has(Tool::Mount) {
         return;
     }
     let place = Place::new();

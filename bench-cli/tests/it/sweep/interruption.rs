@@ -6,31 +6,13 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::common::{self, Place, is_gone_soon, is_running, stderr};
 use bench_cli::record::Status;
+
+use crate::common::{self, Place, is_gone_soon, is_running, kill, start_stuck_sweep, stderr};
 
 /// Starts a sweep whose second run hangs, and returns it with the id of that run's node once that is running.
 fn hanging(place: &Place, args: &[&str]) -> (Child, String) {
-    started(place, "hang", args)
-}
-
-/// The same, with a second run of another kind.
-fn started(place: &Place, kind: &str, args: &[&str]) -> (Child, String) {
-    let started = place.path("started");
-    assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
-    let sweep = place
-        .sweep(&["--batch-timeouts", "50,100,200", "--repetitions", "1"])
-        .args(args)
-        .env("FAKE_100", kind)
-        .env("FAKE_STARTED", &started)
-        .stderr(Stdio::piped())
-        .stdout(Stdio::null())
-        .spawn()
-        .unwrap();
-    // Opening the pipe waits for the stand-in to write to it.
-    let node = fs::read_to_string(&started).unwrap().trim().to_owned();
-    assert!(is_running(&node), "{node}");
-    (sweep, node)
+    start_stuck_sweep(place, "hang", args)
 }
 
 #[test]
@@ -112,38 +94,10 @@ fn a_sweep_that_is_killed_leaves_no_process() {
     assert_eq!(place.records().len(), 1);
 }
 
-/// Sends a signal.
-fn kill(signal: &str, pid: &str) {
-    assert!(Command::new("kill").args([&format!("-{signal}"), pid]).status().unwrap().success());
-}
-
-#[test]
-fn a_second_signal_stops_nodes_that_do_not_end_at_the_first() {
-    for (first, second) in [("INT", "INT"), ("TERM", "HUP")] {
-        let place = Place::new();
-        let (mut sweep, node) = started(&place, "stubborn", &[]);
-        let pid = sweep.id().to_string();
-        kill(first, &pid);
-        let mut said = BufReader::new(sweep.stderr.take().unwrap());
-        let mut line = String::new();
-        while !line.contains("press Ctrl-C again to quit now") {
-            line.clear();
-            assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
-        }
-        // It has five seconds to end by itself, and does not.
-        let begin = Instant::now();
-        kill(second, &pid);
-        assert_eq!(sweep.wait().unwrap().code(), Some(130), "{first} {second}");
-        assert!(begin.elapsed() < Duration::from_secs(4), "it took {:?}", begin.elapsed());
-        assert!(is_gone_soon(&node), "{first} {second}");
-        assert_eq!(place.records().len(), 1);
-    }
-}
-
 #[test]
 fn nodes_that_do_not_end_at_the_first_signal_are_killed_later() {
     let place = Place::new();
-    let (mut sweep, node) = started(&place, "stubborn", &[]);
+    let (mut sweep, node) = start_stuck_sweep(&place, "stubborn", &[]);
     kill("INT", &sweep.id().to_string());
     assert_eq!(sweep.wait().unwrap().code(), Some(130));
     assert!(is_gone_soon(&node));

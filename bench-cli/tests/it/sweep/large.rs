@@ -52,6 +52,7 @@ fn a_dry_run_lists_the_first_of_many_runs() {
 }
 
 #[test]
+#[ignore = "slow: make statistical"]
 fn a_page_of_20000_runs_stays_small() {
     let place = tempfile::tempdir().unwrap();
     let small =

@@ -5,7 +5,8 @@ use std::process::Command;
 
 use bench_cli::spec::value::Value;
 
-use crate::common::{Place, fixtures, has_pandas, has_python, program, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, fixtures, program, stderr, stdout};
 
 /// A sweep of short runs of the gossip node. With other seeds, one run in a thousand has no broadcast among
 /// its ten operations.
@@ -20,7 +21,7 @@ fn gossip(place: &Place, args: &[&str]) -> Command {
 
 #[test]
 fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let place = Place::new();
@@ -97,7 +98,7 @@ fn placeholders_and_parameters_need_each_other() {
 /// The commonest slip with a node of one's own: it sleeps for so many seconds.
 #[test]
 fn a_timeout_that_is_taken_for_seconds_is_suspected() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let place = Place::new();
@@ -130,7 +131,7 @@ fn a_timeout_that_is_taken_for_seconds_is_suspected() {
 /// and a batch timeout.
 #[test]
 fn pandas_reads_every_type_and_groups_the_rows_of_a_foreign_node() {
-    if !has_pandas() {
+    if !has(Tool::Pandas) {
         return;
     }
     let place = Place::new();
@@ -139,7 +140,7 @@ fn pandas_reads_every_type_and_groups_the_rows_of_a_foreign_node() {
     sweep.args(["--node-args", "{fanout} {period_ms} 500", "--node-env", "MODE={mode}"]);
     let output = sweep.output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
-    let readme = fixtures().join("../../../results/README.md");
+    let readme = fixtures().join("../../docs/files.md");
     let readme = fs::read_to_string(readme).unwrap();
     let documented = readme.split("```python\n").nth(1).unwrap().split("```").next().unwrap();
     let types = "
@@ -174,7 +175,7 @@ fn durations_next_to_words_are_words_and_a_note_says_so() {
 
 #[test]
 fn values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let place = Place::new();

@@ -71,25 +71,3 @@ fn a_sweep_ends_if_its_script_changes_and_resumes_when_it_is_restored() {
     assert!(sweep(&place, "false", &[]).status.success());
     assert_eq!(runs(&place), [(50, false, 1), (100, false, 1), (200, false, 1)]);
 }
-
-#[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
-fn a_sweep_is_confirmed_where_its_node_is_and_says_if_that_has_changed() {
-    let place = Place::new();
-    let script = format!("#!/bin/sh\nexec '{}' node\n", common::called());
-    common::program(&place.path("node"), &script);
-    let sweep =
-        "sweep --engine simulated --bin ./node --node-count 2 --time-limit 1s --batch-timeout 50 --out out";
-    assert!(common::bench(place.0.path(), sweep).status.success());
-    for command in ["sweep --spec . --out again", "confirm . --max-latency 5s"] {
-        let said = stderr(&common::bench(&place.path("out"), command));
-        assert!(said.contains("./node is in ") && said.contains("run this command there"), "{said}");
-    }
-    let warns = || {
-        let output = common::bench(place.0.path(), "confirm out --max-latency 5s --repetitions 2 --force");
-        (common::stdout(&output) + &stderr(&output)).contains("the node has changed since the sweep")
-    };
-    assert!(!warns());
-    common::program(&place.path("node"), &format!("{script}# changed\n"));
-    assert!(warns());
-}

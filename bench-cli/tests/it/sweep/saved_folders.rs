@@ -6,7 +6,8 @@ use std::process::Output;
 
 use bench_cli::record::csv_file;
 
-use crate::common::{Place, bench, bench_cli, fixtures, has_python, recorded, records, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, bench, bench_cli, fixtures, recorded, records, stderr, stdout};
 
 /// A copy of a folder of fixtures.
 fn copied(folder: &Path, to: &Path) {
@@ -105,7 +106,7 @@ fn shards_of_an_earlier_version_are_merged() {
 /// Its node was copied after the runs, so only the digest in `origin.toml` says that it is the same.
 #[test]
 fn a_sweep_of_the_first_release_opens_and_resumes() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let place = sweep_of("59-columns");
@@ -254,11 +255,4 @@ fn force_removes_only_what_a_sweep_wrote() {
     write("out/notes.txt");
     done(&sweep());
     assert!(!place.path("out/runs").exists() && place.path("out/notes.txt").exists());
-}
-
-#[test]
-fn the_earlier_name_of_check_still_works() {
-    let place = Place::new();
-    done(&bench(place.0.path(), "simulate --time-limit 1s --judge"));
-    assert!(!stdout(&bench(place.0.path(), "simulate --help")).contains("--judge"));
 }

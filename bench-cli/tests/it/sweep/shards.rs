@@ -10,9 +10,10 @@ use std::time::{Duration, SystemTime};
 use bench_cli::record::RunRecord;
 use bench_cli::record::csv_file::CsvFile;
 use bench_cli::record::parameter_columns::ParameterColumns;
-
-use crate::common::{bench, bench_cli, called, program, records, stderr, stdout, timeless};
 use tempfile::TempDir;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{bench, bench_cli, called, program, records, stderr, stdout, timeless};
 
 /// Two points, three repetitions.
 const SWEEP: &str = "sweep --engine simulated --strategy hub --batch-timeouts 100,200 --repetitions 3 \
@@ -349,8 +350,8 @@ fn gnu_parallel_executes_the_documented_line() {
         "parallel -j1 bench-cli sweep --name mine --shard {}/4 ::: 1 2 3 4; bench-cli merge results/mine";
     const SHORT: &str =
         "sweep --engine simulated --batch-timeouts 50,100 --repetitions 2 --node-count 3 --time-limit 1s -q";
-    assert!(include_str!("../../docs/clusters.md").contains(LINE));
-    if !has_parallel() {
+    assert!(include_str!("../../../docs/clusters.md").contains(LINE));
+    if !has(Tool::GnuParallel) {
         return;
     }
     let place = tempfile::tempdir().unwrap();
@@ -359,15 +360,6 @@ fn gnu_parallel_executes_the_documented_line() {
     assert!(output.status.success(), "{}", stderr(&output));
     assert!(stdout(&output).contains("merged 4 shards: 4 of 4 runs"), "{}", stdout(&output));
     assert_eq!(timeless(&place.path().join("results/mine")).len(), 4);
-}
-
-/// Whether GNU parallel can run; where [`crate::common::CI_SLURM`] says that it is installed, it must.
-fn has_parallel() -> bool {
-    let is_gnu = |output: Output| stdout(&output).starts_with("GNU parallel");
-    crate::common::has_cluster_tool(
-        "GNU parallel",
-        Command::new("parallel").arg("--version").output().is_ok_and(is_gnu),
-    )
 }
 
 #[test]

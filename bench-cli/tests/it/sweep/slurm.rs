@@ -14,7 +14,8 @@ use std::time::{Duration, Instant};
 use bench_cli::record::{Quantile, RunRecord};
 use tempfile::TempDir;
 
-use crate::common::{bench_cli, fixtures, has_cluster_tool, program, records, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, fixtures, program, records, stderr, stdout};
 
 /// Two points, two repetitions. Other workloads wait for ten seconds before their last reads.
 fn sweep(flags: &str) -> Vec<String> {
@@ -43,13 +44,6 @@ cat >/dev/null
 while pids=$(grep -lsF "$1" /proc/[0-9]*/environ | cut -d / -f 3 | grep .); do kill -KILL $pids; done
 rm -rf "$1"
 "#;
-
-/// Whether Slurm can be used here; where it must be, it can.
-fn has_slurm() -> bool {
-    // Without a cluster's configuration some of them fail even at that.
-    let has = |tool: &str| Command::new(tool).arg("-V").output().is_ok();
-    has_cluster_tool("Slurm", ["slurmctld", "slurmd", "sbatch", "munged"].into_iter().all(has))
-}
 
 fn free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
@@ -214,7 +208,7 @@ fn rest(mut said: BufReader<ChildStderr>) -> String {
 
 #[test]
 fn two_nodes_execute_a_sweep_while_the_controller_restarts() {
-    if !has_slurm() {
+    if !has(Tool::Slurm) {
         return;
     }
     let mut cluster = Cluster::start();
@@ -242,7 +236,7 @@ fn two_nodes_execute_a_sweep_while_the_controller_restarts() {
 
 #[test]
 fn a_node_that_dies_costs_no_run_and_doubles_none() {
-    if !has_slurm() {
+    if !has(Tool::Slurm) {
         return;
     }
     let mut cluster = Cluster::start();
@@ -273,7 +267,7 @@ fn a_node_that_dies_costs_no_run_and_doubles_none() {
 
 #[test]
 fn ctrl_c_detaches_and_the_same_command_attaches_or_submits_the_rest() {
-    if !has_slurm() {
+    if !has(Tool::Slurm) {
         return;
     }
     let cluster = Cluster::start();

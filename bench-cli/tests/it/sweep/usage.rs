@@ -1,9 +1,8 @@
 //! The first sweep of somebody's own node, and what people type on the way there.
 
-use std::path::Path;
-use std::process::Command;
+use bench_cli::record::Status;
 
-use crate::common::{Place, built_node, cat, stderr, stdout};
+use crate::common::{Place, built_node, cat, program, stderr, stdout};
 
 /// The commands of a sweep of a program with these flags.
 fn planned(flags: &[&str]) -> String {
@@ -83,14 +82,22 @@ fn a_sweep_without_a_verdict_says_why() {
     assert!(output.status.success() && !stdout(&output).contains("were not checked"), "{}", stdout(&output));
 }
 
-/// cargo may build anywhere: `CARGO_TARGET_DIR`, or `build.target-dir` in its configuration.
 #[test]
-fn make_leaves_it_to_cargo_where_programs_are() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    for target in ["sweep", "bench"] {
-        let Ok(output) = Command::new("make").args(["-n", target]).current_dir(root).output() else {
-            return eprintln!("skipped: make is not installed");
-        };
-        assert!(output.status.success() && !stdout(&output).contains("target/"), "{}", stdout(&output));
-    }
+fn a_sweep_can_start_without_looking_first() {
+    let place = Place::new();
+    let bin = place.path("mute");
+    program(&bin, "#!/bin/sh\nexit 0\n");
+    let sweep = |flags: &[&str]| {
+        let args =
+            ["sweep", "--out", "out", "--engine", "embedded", "--batch-timeouts", "50", "--repetitions", "1"];
+        let mut command = place.bench(&[&args[..], &["--node-count", "2", "--bin"]].concat());
+        command.arg(&bin).args(flags).output().unwrap()
+    };
+    let looked = sweep(&[]);
+    assert_eq!(looked.status.code(), Some(1));
+    assert!(stderr(&looked).contains("every run would fail") && stderr(&looked).contains("--skip-preflight"));
+    assert!(!place.path("out").exists());
+    let started = sweep(&["--skip-preflight"]);
+    assert_eq!(started.status.code(), Some(1));
+    assert_eq!(place.records()[0].measured.status, Status::Crashed, "{}", stderr(&started));
 }

@@ -4,6 +4,7 @@
 use std::fs;
 use std::process::Command;
 
+use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, program, stderr, stdout, tools};
 
 /// A node that answers `init`. At its first request, n1 executes `flood`; other nodes read nothing more.
@@ -47,8 +48,8 @@ fn a_flood_ends_the_run_with_the_name_of_its_node() {
 #[test]
 fn neither_nodes_nor_maelstrom_have_the_capability_to_set_the_clock() {
     const CAP_SYS_TIME: u64 = 1 << 25;
-    if !rustix::process::geteuid().is_root() {
-        return eprintln!("skipped: only root has the capability");
+    if !has(Tool::Root) {
+        return;
     }
     let place = Place::new();
     let seen = place.path("capabilities");

@@ -9,11 +9,12 @@ use bench_cli::spec::ClockKind;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
-use crate::common::{Place, called, has_python, program, stderr, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, called, program, stderr, stdout};
 
 /// An echo node whose last instance executes `on_echo` before each reply.
 fn place_with_node(on_echo: &str) -> Option<Place> {
-    let place = has_python().then(Place::new)?;
+    let place = has(Tool::Python).then(Place::new)?;
     let text = format!(
         "#!/usr/bin/env python3
 import json, os, sys
@@ -107,7 +108,7 @@ fn a_failure_of_a_node_that_polls_is_decided_in_real_time() {
 
 #[test]
 fn nodes_that_share_a_locked_file_stay_simulated_and_repeat() {
-    let Some(place) = has_python().then(Place::new) else { return };
+    let Some(place) = has(Tool::Python).then(Place::new) else { return };
     let text = "#!/usr/bin/env python3
 import fcntl, json, os, sys, time
 for line in map(json.loads, sys.stdin):

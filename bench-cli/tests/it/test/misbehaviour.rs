@@ -11,7 +11,8 @@ use std::process::{Child, Stdio};
 use bench_cli::edn::{self, Value};
 use tempfile::TempDir;
 
-use crate::common::{bench_cli, copy_program, fixtures, has_python};
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, copy_program, fixtures};
 
 /// A recorded run, and what bench-cli must say on the terminal.
 const CASES: &[(&str, &str)] = &[
@@ -99,7 +100,7 @@ fn class_of(directory: &Path) -> String {
 
 #[test]
 fn recorded_misbehaviour_is_repeated() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let runs: Vec<_> = CASES.iter().map(|(case, said)| (case, said, start(case))).collect();
@@ -133,4 +134,29 @@ fn recorded_misbehaviour_is_repeated() {
         fs::write(workspace.join(path), table).expect("a written table");
     }
     assert!(different.is_empty(), "{}", different.join("\n\n"));
+}
+
+#[test]
+fn bad_command_lines_have_maelstroms_status_and_name_the_flag() {
+    for (name, flag) in [
+        ("no-bin", "--bin"),
+        ("bad-flag", "--no-such-flag"),
+        ("bad-flag-value", "--node-count"),
+        ("bad-flag-rate", "--rate"),
+        ("bad-workload", "--workload"),
+    ] {
+        let recorded = fixtures().join("maelstrom").join(name);
+        let text = |file: &str| fs::read_to_string(recorded.join(file)).expect("a recorded file");
+        let command = text("command");
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let output = bench_cli()
+            .args(command.split_whitespace().skip(1))
+            .current_dir(directory.path())
+            .output()
+            .expect("a run");
+        let said = String::from_utf8_lossy(&output.stdout);
+        assert!(said.contains(flag), "{name}: {said}");
+        assert_eq!(output.status.code(), text("exit-status").trim().parse().ok(), "{name}");
+        assert!(!directory.path().join("store").exists(), "{name} must not leave a store");
+    }
 }

@@ -13,8 +13,9 @@ use bench_cli::runner::Journal;
 use node::Time;
 use serde_json::{Value as Json, json};
 
+use crate::common::browser::{chromium, opened_with};
+use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixtures};
-use crate::report::{chromium, opened_with};
 
 /// Opens a page at 1,000 pixels, lets somebody use it, and returns what they have seen. `deeds` is the body
 /// of an asynchronous function that fills `seen`.
@@ -142,6 +143,9 @@ fn a_run_is_read_by_clicks_search_and_play() {
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]
 fn a_small_run_is_shown_whole() {
+    if !has(Tool::Python) {
+        return;
+    }
     let place = Place::new();
     let node = fixtures().join("nodes/workloads/relay.py").display().to_string();
     let run =

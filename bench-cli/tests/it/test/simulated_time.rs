@@ -1,20 +1,12 @@
 //! Programs of other people in simulated time, as `bench-cli test` and `sweep` run them.
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
-use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Output};
 
-use rustix::thread::CpuSet;
-
-use crate::common::{
-    bench_cli, built_node, called, copy_program, fixtures, has_python, program, stderr, stdout, timeless,
-};
-
-fn node(name: &str) -> PathBuf {
-    fixtures().join("nodes").join(name)
-}
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, built_node, called, copy_program, fixture_node, program, stdout};
 
 fn test(folder: &Path, bin: &Path, flags: &str) -> Output {
     let mut command = bench_cli();
@@ -40,7 +32,7 @@ fn a_node_that_resumes_finds_its_messages_and_a_later_clock() {
 /// Threads, timers, services, random numbers and all faults: the same again, to the nanosecond.
 #[test]
 fn a_seed_repeats_a_run() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let folder = tempfile::tempdir().expect("a folder");
@@ -52,7 +44,7 @@ fn a_seed_repeats_a_run() {
     ] {
         let run = |seed: &str| {
             let flags = format!("{flags} --time-limit 5 --recovery 2 --nemesis-interval 1 --seed {seed}");
-            let output = test(folder.path(), &node(name), &flags);
+            let output = test(folder.path(), &fixture_node(name), &flags);
             assert!(stdout(&output).starts_with("Nodes run in simulated time"), "{}", stdout(&output));
             history(folder.path())
         };
@@ -65,12 +57,12 @@ fn a_seed_repeats_a_run() {
 
 #[test]
 fn a_failed_test_prints_the_command_that_repeats_it() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let folder = tempfile::tempdir().expect("a folder");
     let flags = "-w g-set --node-count 2 --rate 30 --time-limit 2 --recovery 1 -- lost";
-    let output = test(folder.path(), &node("workloads/gset.py"), flags);
+    let output = test(folder.path(), &fixture_node("workloads/gset.py"), flags);
     assert_eq!(output.status.code(), Some(1));
     let first = history(folder.path());
     let printed = stdout(&output);
@@ -84,7 +76,7 @@ fn a_failed_test_prints_the_command_that_repeats_it() {
 /// A node that looks at the clock or at its input all the time never waits.
 #[test]
 fn a_node_that_polls_runs_in_simulated_time() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     let folder = tempfile::tempdir().expect("a folder");
@@ -112,53 +104,15 @@ while True:
     assert!(printed.starts_with("Nodes run in simulated time"), "{printed}");
 }
 
-/// `taskset` and Slurm give a process some of the cores.
 #[test]
-fn nodes_keep_to_the_allowed_cores_and_parallel_runs_to_different_ones() {
-    let allowed = rustix::thread::sched_getaffinity(None).expect("cores");
-    let allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|&core| allowed.is_set(core)).collect();
-    let folder = tempfile::tempdir().expect("a folder");
-    let (bin, seen) = (folder.path().join("node"), folder.path().join("cores"));
-    let script = format!("grep Cpus_allowed_list /proc/self/status >> '{}'", seen.display());
-    program(&bin, &format!("#!/bin/sh\n{script}\nexec '{}' node\n", called()));
-    // The last ones, since the first are those that a count from 0 would reach.
-    for count in 1..=allowed.len().min(2) {
-        let given: BTreeSet<String> = allowed.iter().rev().take(count).map(usize::to_string).collect();
-        let mut command = Command::new("taskset");
-        command.args(["-c", &Vec::from_iter(given.clone()).join(","), &called(), "soak", "--bin"]).arg(&bin);
-        command
-            .args("-w broadcast --node-count 1 --time-limit 1 --nemesis none --runs 4 --jobs 2".split(' '));
-        let output = command.current_dir(&folder).output().expect("a finished search");
-        assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
-        let used = fs::read_to_string(&seen).expect("cores");
-        let used = used.lines().filter_map(|line| Some(line.rsplit_once('\t')?.1.to_owned()));
-        assert_eq!(used.collect::<BTreeSet<_>>(), given);
-        fs::remove_file(&seen).expect("a file");
-    }
-}
-
-#[test]
-fn the_library_executes_every_run_of_a_test() {
-    if !has_python() {
+fn the_format_does_not_change_the_exit_status() {
+    if !has(Tool::Python) {
         return;
     }
     let folder = tempfile::tempdir().expect("a folder");
-    let (bin, mark) = (folder.path().join("once"), folder.path().join("started"));
-    let echo = node("workloads/echo.py");
-    program(&bin, &format!("#!/bin/sh\nmkdir {mark:?} && exec {echo:?}\n"));
-    let flags = "-w echo --node-count 1 --time-limit 1 --seed 7 --test-count 2";
-    let failure = bench_cli::test_node(&bin, flags).expect_err("a second start, which fails").to_string();
-    let (failure, files) = failure.rsplit_once("\nThe files of the run: ").expect("a folder");
-    fs::remove_dir_all(files).expect("a removed folder");
-    assert!(failure.ends_with("--seed 8"), "{failure}");
-}
-
-#[test]
-fn the_format_does_not_change_the_exit_status() {
-    let folder = tempfile::tempdir().expect("a folder");
     for format in ["text", "json", "junit"] {
         let flags = format!("-w echo --time-limit 1 --latency-dist uniform --format {format}");
-        let output = test(folder.path(), &node("workloads/echo.py"), &flags);
+        let output = test(folder.path(), &fixture_node("workloads/echo.py"), &flags);
         assert_eq!(output.status.code(), Some(255), "{format}");
     }
 }
@@ -166,15 +120,15 @@ fn the_format_does_not_change_the_exit_status() {
 /// Neither root nor any capability is needed.
 #[test]
 fn an_ordinary_user_can_simulate() {
-    if !has_python() || !rustix::process::geteuid().is_root() {
+    if !has(Tool::Python) || !has(Tool::Root) {
         return;
     }
     let folder = tempfile::Builder::new().prefix("user").tempdir_in("/tmp").expect("a folder");
     let own = folder.path().join("bench-cli");
     copy_program(Path::new(env!("CARGO_BIN_EXE_bench-cli")), &own);
     let bin = folder.path().join("node.py");
-    let text = fs::read_to_string(node("workloads/echo.py")).expect("a node");
-    let library = fs::read_to_string(node("workloads/mael.py")).expect("its library");
+    let text = fs::read_to_string(fixture_node("workloads/echo.py")).expect("a node");
+    let library = fs::read_to_string(fixture_node("workloads/mael.py")).expect("its library");
     program(&bin, &text);
     fs::write(folder.path().join("mael.py"), library).expect("a written file");
     let flags =
@@ -226,38 +180,6 @@ fn a_hundred_runs_leave_no_process_behind() {
     }
 }
 
-/// Any workload and parameter, with the same figures for the same seed.
-#[test]
-fn sweeps_run_any_node_in_simulated_time() {
-    if !has_python() {
-        return;
-    }
-    let folder = tempfile::tempdir().expect("a folder");
-    let sweep = |out: &str| {
-        let mut command = bench_cli();
-        let flags = "sweep --engine simulated -w pn-counter --node-count 2 --rate 20 --time-limit 2s --recovery 1s \
-                     --param step=1,2 --node-args none --node-env STEP={step} --repetitions 2 --seed 3 --out";
-        command.args(flags.split_whitespace()).arg(out).arg("--bin").arg(node("workloads/counter.py"));
-        let output = command.current_dir(&folder).output().expect("a finished sweep");
-        assert!(output.status.success(), "{}", stderr(&output));
-        timeless(&folder.path().join(out))
-    };
-    let first = sweep("one");
-    assert_eq!(first.iter().filter(|record| record.is_ok()).count(), 4);
-    assert_eq!(first, sweep("two"));
-}
-
-#[test]
-fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let flags = "sweep --engine simulated -w g-set --node-count 1 --rate 20 --time-limit 20s --latency 0ms \
-                 --nemesis kill --batch-timeout 50 --node-args first --repetitions 1 --seed 3 --out out --bin";
-    let mut command = bench_cli();
-    command.args(flags.split_whitespace()).arg(node("workloads/stored.py"));
-    let output = command.current_dir(&folder).output().expect("a finished sweep");
-    assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
-}
-
 #[test]
 fn every_run_of_a_challenge_must_meet_its_limits() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -274,9 +196,15 @@ fn every_run_of_a_challenge_must_meet_its_limits() {
 
 #[test]
 fn a_run_that_broke_has_its_folder_in_json_and_a_page() {
+    if !has(Tool::Python) {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder");
     let bin = folder.path().join("short-lived");
-    program(&bin, &format!("#!/bin/sh\nsed -u 5q | '{}'\nexit 1\n", node("workloads/echo.py").display()));
+    program(
+        &bin,
+        &format!("#!/bin/sh\nsed -u 5q | '{}'\nexit 1\n", fixture_node("workloads/echo.py").display()),
+    );
     let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 20 --time-limit 1 --format json");
     assert_eq!(output.status.code(), Some(255), "{}", stdout(&output));
     let json: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("JSON");
@@ -289,11 +217,14 @@ fn a_run_that_broke_has_its_folder_in_json_and_a_page() {
 
 #[test]
 fn a_kill_that_never_came_is_reported() {
+    if !has(Tool::Python) {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder");
     for (outputs, is_reported) in [(1000, true), (3, false)] {
         let flags =
             format!("-w echo --node-count 1 --rate 20 --time-limit 1 --kill-after-output n0:{outputs}");
-        let said = stdout(&test(folder.path(), &node("workloads/echo.py"), &flags));
+        let said = stdout(&test(folder.path(), &fixture_node("workloads/echo.py"), &flags));
         assert_eq!(said.contains("WARN n0 was not killed"), is_reported, "{said}");
     }
 }

@@ -1,12 +1,11 @@
 //! A run of each small workload with a right and a faulty node, side by side.
 
-use std::fs;
-use std::path::Path;
 use std::process::{Child, Stdio};
 
 use tempfile::TempDir;
 
-use crate::common::{bench_cli, fixtures, has_python, stdout};
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, fixtures, stdout};
 
 /// Workload, node, the node's fault, more flags, the exit status, and a text that the run prints.
 type Case = (&'static str, &'static str, &'static str, &'static str, i32, &'static str);
@@ -57,7 +56,7 @@ fn start((workload, node, fault, flags, ..): Case) -> (Child, TempDir) {
 
 #[test]
 fn each_workload_has_maelstroms_verdict_and_files() {
-    if !has_python() {
+    if !has(Tool::Python) {
         return;
     }
     // Few at a time, because a machine that is too busy starts no node in time.
@@ -75,39 +74,4 @@ fn each_workload_has_maelstroms_verdict_and_files() {
             }
         }
     }
-}
-
-#[test]
-fn doctor_names_the_request_that_a_node_does_not_answer() {
-    if !has_python() {
-        return;
-    }
-    for (node, workload, text) in [
-        ("counter", "g-counter", "answers those of g-counter"),
-        ("echo", "unique-ids", "generate: it did not answer"),
-    ] {
-        let bin = fixtures().join("nodes/workloads").join(format!("{node}.py"));
-        let output =
-            bench_cli().args(["doctor", "--engine", "embedded", "-w", workload, "--bin"]).arg(bin).output();
-        let printed = stdout(&output.expect("an ended command"));
-        assert!(printed.contains(text), "{node} {workload}: {printed}");
-    }
-}
-
-/// As a Rust project's own tests do.
-#[test]
-fn a_node_is_tested_from_rust() {
-    if !has_python() {
-        return;
-    }
-    let node = fixtures().join("nodes/workloads/echo.py");
-    bench_cli::test_node(&node, "--challenge 1 --time-limit 1").expect("a right node");
-    let failure = bench_cli::test_node(&node, "-w echo --node-count 1 --time-limit 1 --rate 50 -- changed");
-    let failure = failure.expect_err("a node that changes texts").to_string();
-    assert!(failure.starts_with("Changed text: n0 was sent \"Please echo"), "{failure}");
-    let (_, folder) = failure.rsplit_once("The files of the run: ").expect("a folder");
-    assert!(Path::new(folder).join("store/latest/history.edn").exists(), "{failure}");
-    fs::remove_dir_all(folder).expect("a removed folder");
-    let unknown = bench_cli::test_node(&node, "--challenge 9").expect_err("no such challenge");
-    assert!(unknown.to_string().contains("there is no challenge"), "{unknown}");
 }

@@ -1,0 +1,6 @@
+//! `bench-cli check`: verdicts and explanations for stored histories.
+
+mod explanations;
+mod maelstrom_results;
+mod stored_runs;
+mod transactions;

@@ -1,0 +1,128 @@
+//! `bench-cli compare`: output formats and exit statuses. `statistical::compare` tests its error rates.
+
+use std::fs;
+use std::path::Path;
+
+use bench_cli::record::Status;
+use predicates::prelude::*;
+
+use crate::common::{Place, assert_cli, bench, records, small_sweep, stderr, stdout, write_csv};
+
+#[test]
+fn each_sweep_is_compared_with_the_first() {
+    let place = tempfile::tempdir().unwrap();
+    let args = "--engine simulated --node-count 5 --time-limit 3s --batch-timeouts 50,100 --repetitions 2 -q";
+    for (seed, (name, strategy)) in (1..).zip([("a", "hub"), ("b", "hub"), ("c", "direct")]) {
+        let flags = format!("--strategy {strategy} --seed {seed} --out {name}");
+        let output = bench(place.path(), &format!("sweep {args} {flags}"));
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+    let output = bench(place.path(), "compare a/sweep.csv b c -o all.png");
+    let said = String::from_utf8(output.stdout).unwrap();
+    assert!(output.status.success(), "{said}");
+    for words in ["a → b\n", "a → c\n", "\nhub → direct\n", "  hub → direct: ", "drew all.png"] {
+        assert!(said.contains(words), "{words}: {said}");
+    }
+    assert_eq!(said.matches(" of 3 primary differences ").count(), 2);
+    assert!(place.path().join("all.png").is_file());
+    let other = bench(
+        place.path(),
+        &format!("sweep {args} --strategy hub --latency 50ms --batch-timeouts 200 --out d").replacen(
+            "--batch-timeouts 50,100 ",
+            "",
+            1,
+        ),
+    );
+    assert!(other.status.success(), "{}", String::from_utf8_lossy(&other.stderr));
+    let apart = bench(place.path(), "compare a d");
+    let said = String::from_utf8_lossy(&apart.stderr).into_owned();
+    assert_eq!(apart.status.code(), Some(1), "{said}");
+    assert!(
+        said.contains("\n  a: latency 100 ms; d: latency 50 ms\n  a: 50 ms, 100 ms; d: 200 ms"),
+        "{said}"
+    );
+    let lonely = bench(place.path(), "compare a/sweep.csv");
+    assert_eq!(lonely.status.code(), Some(2));
+}
+
+fn swept(folder: &Path, name: &str, seed: u64, latency: &str) -> std::path::PathBuf {
+    let out = folder.join(name);
+    assert_cli()
+        .args(["sweep", "--engine", "simulated", "--strategy", "direct", "--batch-timeouts", "100,200,400"])
+        .args(["--repetitions", "5", "--time-limit", "5s", "--latency", latency])
+        .args(["--seed", &seed.to_string(), "--out"])
+        .arg(&out)
+        .assert()
+        .success();
+    out.join("sweep.csv")
+}
+
+#[test]
+fn compare_finds_a_tenth_more_latency_and_is_silent_on_the_same_thing() {
+    let folder = tempfile::tempdir().unwrap();
+    let before = swept(folder.path(), "before", 1, "300ms");
+    let again = swept(folder.path(), "again", 1_000, "300ms");
+    let slower = swept(folder.path(), "slower", 2_000, "360ms");
+    let compare = |second: &Path| {
+        let mut command = assert_cli();
+        command.arg("compare").arg(&before).arg(second).arg("--fail-on-regression");
+        command
+    };
+    compare(&again).assert().success();
+    let picture = folder.path().join("both.svg");
+    compare(&slower).arg("-o").arg(&picture).assert().code(3).stdout(predicate::str::contains("worse"));
+    assert!(fs::read_to_string(picture).unwrap().contains("latency 360 ms (slower)"));
+}
+
+#[test]
+fn differences_are_written_for_other_programs_and_for_people() {
+    let place = Place::new();
+    for (out, flags) in [("one", &["--node-count", "5"][..]), ("two", &["--node-count", "5", "--seed", "2"])]
+    {
+        let args =
+            ["sweep", "--engine", "simulated", "--time-limit", "2s", "--batch-timeouts", "50,400", "-q"];
+        let output =
+            place.bench(&[&args[..], &["--repetitions", "3", "--out", out], flags].concat()).output();
+        assert!(output.unwrap().status.success());
+    }
+    let compare = |format: &str| {
+        let output =
+            place.bench(&["compare", "one", "two", "--format", format, "-o", "both.svg"]).output().unwrap();
+        assert!(output.status.success(), "{}", stderr(&output));
+        stdout(&output)
+    };
+    let json: serde_json::Value = serde_json::from_str(&compare("json")).expect("JSON and nothing else");
+    assert_eq!((&json[0]["first"], &json[0]["other"]), (&"one".into(), &"two".into()));
+    let differences = json[0]["differences"].as_array().expect("differences");
+    assert!(differences.iter().any(|one| one["x"] == 400.0 && one["figure"] == "max"), "{json}");
+    let markdown = compare("markdown");
+    assert!(markdown.starts_with("### one → two\n\n- hub: "), "{markdown}");
+    assert!(markdown.contains("\n\n| series | timeout |"), "{markdown}");
+    let rows = |flags: &[&str]| {
+        let output = place.bench(&[&["compare", "one", "two"], flags].concat()).output().unwrap();
+        assert!(output.status.success(), "{}", stderr(&output));
+        stdout(&output).lines().filter(|line| line.contains(" ± ")).count()
+    };
+    // Four figures, each at two timeouts and over both.
+    assert_eq!((rows(&["--threshold", "500%"]), rows(&["--all"])), (3, 4 * 3));
+    let wrong = place.bench(&["compare", "one", "two", "--threshold", "5"]).output().unwrap();
+    assert_eq!(wrong.status.code(), Some(2));
+    assert!(compare("text").contains("drew both.svg"));
+}
+
+/// The figures of the runs that are left may be as good as before.
+#[test]
+fn a_configuration_that_newly_fails_is_a_regression() {
+    let place = Place::new();
+    assert!(small_sweep(&place, "before", &[]).status.success());
+    let mut rows = records(&place.path("before"));
+    rows.iter_mut().find(|row| row.batch_timeout_ms() == Some(400)).unwrap().measured.status =
+        Status::Invalid;
+    write_csv(&place.path("after.csv"), &rows);
+    let compare = |sweeps: &str| bench(place.0.path(), &format!("compare {sweeps} --fail-on-regression"));
+    let output = compare("before after.csv");
+    let said = stdout(&output);
+    assert_eq!(output.status.code(), Some(3), "{said}");
+    assert!(said.contains("hub at 400 ms: worse, since 1 of 2 runs failed, and none before"), "{said}");
+    assert_eq!(compare("after.csv before").status.code(), Some(0));
+}

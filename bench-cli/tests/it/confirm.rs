@@ -1,0 +1,107 @@
+//! `bench-cli confirm`: repeats the configurations that a sweep recommends.
+
+use crate::common::{self, Place, bench, stderr, stdout};
+
+#[test]
+fn recommended_settings_are_run_again() {
+    let place = tempfile::tempdir().unwrap();
+    let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
+                 --batch-timeouts 0,100,400 --repetitions 5 --seed 1 --out out -q";
+    assert!(bench(place.path(), sweep).status.success());
+    let confirm = "confirm out/sweep.csv --max-latency 300ms --repetitions 4";
+    let output = bench(place.path(), confirm);
+    let said = stdout(&output);
+    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
+    let rows: Vec<&str> = said.lines().skip(2).take(3).map(str::trim_start).collect();
+    for (row, start) in rows.iter().zip(["max < 300 ms, fewest messages:", "hub at 100 ms ", "4 of 4 runs"]) {
+        assert!(row.starts_with(start), "{said}");
+    }
+    assert!(said.lines().take(8).all(|line| line.chars().count() <= 80), "{said}");
+    assert!(said.ends_with("confirmed\n"), "{said}");
+    let table = std::fs::read_to_string(place.path().join("out/confirm/confirm.md")).unwrap();
+    assert!(table.contains("| max \\< 300 ms, lowest latency: | msgs/op |"), "{table}");
+    assert!(table.contains("| direct at 0 ms | median |"), "{table}");
+    assert!(table.contains(&format!("bench-cli {confirm} --out out/confirm\n")), "{table}");
+    // On the terminal a command begins as the program was called.
+    let none = bench(place.path(), "confirm out/sweep.csv --max-latency 1ms");
+    let plot = format!("reliably meets the limits; {} plot out/sweep.csv says", common::called());
+    assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));
+    let advice = stdout(&bench(place.path(), "plot out -v --max-latency 200ms"));
+    let next = format!("\n    {} sweep --spec out --out out ", common::called());
+    assert!(advice.contains(&next), "{advice}");
+    let report = std::fs::read_to_string(place.path().join("out/report.html")).unwrap();
+    // On a page it works wherever it is pasted.
+    let folder = std::path::absolute(place.path().join("out")).unwrap().display().to_string();
+    assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder}</code>")));
+    assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder} --out {folder} ")));
+    assert!(!report.contains(&common::called()));
+    // Runs of their own, with what was recommended and nothing else.
+    let rows = common::records(&place.path().join("out/confirm"));
+    assert_eq!(rows.len(), 2 * 2 * 4);
+    assert!(
+        rows.iter()
+            .all(|row| row.settings().node_count == 5 && [0, 100].contains(&row.batch_timeout_ms().unwrap()))
+    );
+
+    // A network that is worse than the one that was asked about makes the advice wrong, and the exit status
+    // says so.
+    let worse = std::fs::read_to_string(place.path().join("out/sweep.csv"))
+        .unwrap()
+        .replace(",20,constant,", ",250,constant,");
+    std::fs::write(place.path().join("worse.csv"), worse).unwrap();
+    let output = bench(place.path(), "confirm worse.csv --max-latency 300ms --repetitions 2 --out worse");
+    assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
+    assert!(stdout(&output).contains("0 of 2 runs"), "{}", stdout(&output));
+}
+
+/// Neither a sweep's own runs nor those that were made to confirm an earlier one confirm it.
+#[test]
+fn a_sweep_is_confirmed_by_newer_runs_alone() {
+    let place = tempfile::tempdir().unwrap();
+    let sweep = "sweep --engine simulated --strategy hub --node-count 5 --time-limit 5s --latency 20ms \
+                 --batch-timeouts 0,100,400 --repetitions 5 --seed 1 --out out -q";
+    assert!(bench(place.path(), sweep).status.success());
+    let said = |args: &str| {
+        let output = bench(place.path(), &format!("confirm out --max-latency 300ms --repetitions 2 {args}"));
+        (output.status.success(), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    for same in ["out", "./out", "out/../out"] {
+        let (success, refused) = said(&format!("--out {same}"));
+        assert!(!success && refused.contains("cannot confirm itself"), "{refused}");
+    }
+    assert!(said("").0 && said("").0, "a search resumes its own runs");
+    assert_eq!(said("--quiet --keep none --run-timeout 1min"), (true, String::new()));
+
+    // The sweep is redone, so the runs that confirmed it are older.
+    let csv = place.path().join("out/sweep.csv");
+    let redone = std::fs::read_to_string(&csv).unwrap();
+    let started = common::records(&place.path().join("out"))[0].measured.started_at.unwrap();
+    let year = format!("{}-", started.strftime("%Y"));
+    std::fs::write(&csv, redone.replace(&format!(",{year}"), ",9999-")).unwrap();
+    let (success, refused) = said("");
+    assert!(!success && refused.contains("4 runs in out/confirm/sweep.csv are older"), "{refused}");
+    // Replaced runs would not be newer than that year either; a folder of their own is none of the question.
+    assert!(said("--force").0 && said("--out other").0);
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+fn a_sweep_is_confirmed_where_its_node_is_and_says_if_that_has_changed() {
+    let place = Place::new();
+    let script = format!("#!/bin/sh\nexec '{}' node\n", common::called());
+    common::program(&place.path("node"), &script);
+    let sweep =
+        "sweep --engine simulated --bin ./node --node-count 2 --time-limit 1s --batch-timeout 50 --out out";
+    assert!(common::bench(place.0.path(), sweep).status.success());
+    for command in ["sweep --spec . --out again", "confirm . --max-latency 5s"] {
+        let said = stderr(&common::bench(&place.path("out"), command));
+        assert!(said.contains("./node is in ") && said.contains("run this command there"), "{said}");
+    }
+    let warns = || {
+        let output = common::bench(place.0.path(), "confirm out --max-latency 5s --repetitions 2 --force");
+        (common::stdout(&output) + &stderr(&output)).contains("the node has changed since the sweep")
+    };
+    assert!(!warns());
+    common::program(&place.path("node"), &format!("{script}# changed\n"));
+    assert!(warns());
+}

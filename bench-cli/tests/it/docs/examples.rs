@@ -1,0 +1,35 @@
+//! The nodes in `examples/nodes`. The tests of `soak` cover `log.py`, and `readme` runs the other scripts.
+
+use std::process::Command;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, example_node, stderr, stdout};
+
+#[test]
+fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_environment() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = Place::new();
+    let mut go = Command::new("go");
+    go.args(["build", "-o", "node"]).arg(example_node("broadcast.go")).env("GOCACHE", place.path("cache"));
+    let built = go.current_dir(&place.0).output().unwrap();
+    assert!(built.status.success(), "{}", stderr(&built));
+
+    // A batch timeout of 900 ms exceeds the latency limits of 3d.
+    for (flags, variable, status) in [
+        ("--challenge 3b", None, 0),
+        ("--challenge 3c", None, 0),
+        ("--challenge 3d --time-limit 3", None, 0),
+        ("--challenge 3e --time-limit 3", None, 0),
+        ("--challenge 3d --time-limit 3 --node-count 3", Some("900"), 1),
+        ("--challenge 3d --time-limit 3 --node-count 3 -- -batch-timeout 200ms", Some("900"), 0),
+    ] {
+        let mut test = place.bench(&["test", "--bin", "./node", "--seed", "1", "--no-plots"]);
+        test.args(flags.split(' ')).env_remove("BATCH_TIMEOUT_MS");
+        let output = test.envs(variable.map(|ms| ("BATCH_TIMEOUT_MS", ms))).output().unwrap();
+        let printed = stdout(&output);
+        assert_eq!(output.status.code(), Some(status), "{flags}, {variable:?}: {printed}");
+        assert!(printed.contains("Everything looks good!"), "{flags}, {variable:?}: {printed}");
+    }
+}

@@ -1,0 +1,5 @@
+//! The README, the manual and the example nodes.
+
+mod examples;
+mod links;
+mod readme;

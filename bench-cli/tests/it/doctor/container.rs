@@ -1,0 +1,27 @@
+//! bench-cli as process 1 of a container.
+
+use std::fs;
+use std::process::{Command, Stdio};
+
+use crate::common::tool::{Tool, has};
+use crate::common::{called, program, stderr, stdout};
+
+#[test]
+fn as_process_1_it_waits_for_children_that_others_left() {
+    if !has(Tool::PidNamespace) {
+        return;
+    }
+    let place = tempfile::tempdir().unwrap();
+    let states = place.path().join("states");
+    // The parent of `true` ends at once, so that it becomes a child of process 1. It ends, too.
+    let script = format!("(true & )\nsleep 0.3\ncat /proc/[0-9]*/stat >{}\nexit 3", states.display());
+    program(&place.path().join("node"), &format!("#!/bin/sh\n{script}\n"));
+    let mut unshare = Command::new("unshare");
+    unshare.args(["--pid", "--fork", "--mount-proc", "--", &called()]);
+    unshare.args(["doctor", "--engine", "embedded", "--bin", "./node"]);
+    let output = unshare.current_dir(place.path()).stdin(Stdio::null()).output().unwrap();
+    let states = fs::read_to_string(states).unwrap();
+    assert_eq!(output.status.code(), Some(1), "{}{}", stdout(&output), stderr(&output));
+    assert!(stdout(&output).contains("exit status 3"), "{}", stdout(&output));
+    assert!(states.contains("1 (bench-cli) S ") && !states.contains(") Z "), "{states}");
+}

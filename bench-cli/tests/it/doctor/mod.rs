@@ -1,0 +1,5 @@
+//! `bench-cli doctor`.
+
+mod checks;
+#[cfg(target_os = "linux")]
+mod container;

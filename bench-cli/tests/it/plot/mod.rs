@@ -1,0 +1,4 @@
+//! `bench-cli plot`: plots and the report of a sweep.
+
+mod files;
+mod report;

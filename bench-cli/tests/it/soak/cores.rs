@@ -1,0 +1,36 @@
+//! How `soak` assigns parallel runs to cores.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::process::Command;
+
+use rustix::thread::CpuSet;
+
+use crate::common::{called, program, stderr, stdout};
+
+/// `taskset` and Slurm give a process some of the cores.
+#[test]
+fn nodes_keep_to_the_allowed_cores_and_parallel_runs_to_different_ones() {
+    let allowed = rustix::thread::sched_getaffinity(None).expect("cores");
+    let allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|&core| allowed.is_set(core)).collect();
+    let folder = tempfile::tempdir().expect("a folder");
+    let (bin, seen) = (folder.path().join("node"), folder.path().join("cores"));
+    let script = format!("grep Cpus_allowed_list /proc/self/status >> '{}'", seen.display());
+    program(&bin, &format!("#!/bin/sh\n{script}\nexec '{}' node\n", called()));
+    // The last ones, since the first are those that a count from 0 would reach.
+    for count in 1..=allowed.len().min(2) {
+        let given: BTreeSet<String> = allowed.iter().rev().take(count).map(usize::to_string).collect();
+        let mut command = Command::new("taskset");
+        command.args(["-c", &Vec::from_iter(given.clone()).join(","), &called(), "soak", "--bin"]).arg(&bin);
+        command
+            .args("-w broadcast --node-count 1 --time-limit 1 --nemesis none --runs 4 --jobs 2".split(' '));
+        let output = command.current_dir(&folder).output().expect("a finished search");
+        assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
+        let used = fs::read_to_string(&seen).expect("cores");
+        let used = used.lines().filter_map(|line| Some(line.rsplit_once('\t')?.1.to_owned()));
+        assert_eq!(used.collect::<BTreeSet<_>>(), given);
+        fs::remove_file(&seen).expect("a file");
+    }
+}

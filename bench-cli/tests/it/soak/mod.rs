@@ -1,0 +1,5 @@
+//! `bench-cli soak`.
+
+mod bundled_node;
+mod cores;
+mod search;

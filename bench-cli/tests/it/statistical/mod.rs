@@ -1,0 +1,4 @@
+//! Error rates of `compare` and `tune` over hundreds of runs. Only `make statistical` runs these tests.
+
+mod compare;
+mod tune;

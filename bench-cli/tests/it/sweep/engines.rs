@@ -1,0 +1,76 @@
+//! `sweep --engine`: which engine is chosen, and which settings each one accepts.
+
+use std::fs;
+
+use predicates::prelude::*;
+
+use crate::common::{Place, assert_cli, program, stderr, stdout};
+
+#[test]
+fn a_sweep_in_simulated_time_leaves_rows_and_pictures_but_no_run_folders() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().join("sweep");
+    assert_cli()
+        .args(["sweep", "--engine", "simulated", "--strategy", "hub", "--batch-timeouts", "100,200,400"])
+        .args(["--repetitions", "3", "--seed", "1", "--time-limit", "5s", "--out"])
+        .arg(&out)
+        .assert()
+        .success();
+    let csv = fs::read_to_string(out.join("sweep.csv")).unwrap();
+    assert_eq!(csv.lines().count(), 10, "{csv}");
+    assert!(out.join("latency-fit.svg").exists() && out.join("latency-fit.png").exists());
+    assert!(!out.join("runs").exists());
+}
+
+#[test]
+fn settings_without_simulated_time_are_refused() {
+    for (args, reason) in [
+        (&["--engine", "simulated", "--node-args", "--x"][..], "in this process, which cannot be given"),
+        (&["--engine", "embedded", "--noise", "busy"], "use --engine simulated"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        assert_cli()
+            .arg("sweep")
+            .args(args)
+            .arg("--out")
+            .arg(folder.path().join("out"))
+            .assert()
+            .failure()
+            .stderr(predicate::str::contains(reason));
+    }
+}
+
+#[test]
+fn auto_chooses_an_engine_that_accepts_the_sweep() {
+    let place = Place::new();
+    let maelstrom = place.path("maelstrom");
+    program(&maelstrom, "#!/bin/sh\necho '  --nemesis FAULTS  Faults to inject: partition'");
+    for (flags, has_maelstrom, engine) in [
+        ("--node-env A=1", false, "embedded"),
+        ("--node-args=--strategy=hub", false, "embedded"),
+        ("--noise busy", true, "simulated"),
+        ("--loss 0.1 --node-env A=1", true, "embedded"),
+        ("--nemesis kill --node-env A=1", true, "embedded"),
+        ("--node-env A=1", true, "maelstrom"),
+    ] {
+        let mut command =
+            place.bench(&["sweep", "--dry-run", "--batch-timeout", "100", "--repetitions", "1"]);
+        command.args(flags.split(' ')).envs(has_maelstrom.then_some(("MAELSTROM", &maelstrom)));
+        let output = command.output().unwrap();
+        let plan = stdout(&output);
+        let chosen = match () {
+            () if plan.contains("--real-time") => "embedded",
+            () if plan.contains("maelstrom test") => "maelstrom",
+            () => "simulated",
+        };
+        assert!(output.status.success() && chosen == engine, "{flags}: {plan}{}", stderr(&output));
+    }
+}
+
+#[test]
+fn the_estimate_of_a_run_in_real_time_includes_its_recovery() {
+    for (workload, estimate) in [("kafka", "about 31s"), ("g-counter", "about 31s"), ("echo", "about 21s")] {
+        let flags = "sweep --engine embedded --bin /bin/cat --batch-timeout 1 --repetitions 1 --dry-run -w";
+        assert_cli().args(flags.split(' ')).arg(workload).assert().stderr(predicate::str::contains(estimate));
+    }
+}

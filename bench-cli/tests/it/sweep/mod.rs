@@ -1,0 +1,24 @@
+//! `bench-cli sweep` and `merge`.
+
+mod bundled_node;
+mod disk;
+mod engines;
+mod grid;
+mod interruption;
+#[cfg(target_os = "linux")]
+mod interruption_table;
+mod large;
+#[cfg(target_os = "linux")]
+mod no_locks;
+mod parameters;
+mod rebuilt_node;
+mod results_edn;
+mod resume;
+mod runs;
+mod saved_folders;
+mod shards;
+mod simulated_time;
+#[cfg(target_os = "linux")]
+mod slurm;
+mod thresholds;
+mod usage;

@@ -1,0 +1,220 @@
+//! Resuming, extending and replacing a sweep.
+
+use std::fs;
+use std::time::{Duration, SystemTime};
+
+use bench_cli::record::columns::to_the_second;
+use bench_cli::record::{RunRecord, Status};
+
+use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
+
+#[test]
+fn an_earlier_sweep_is_replaced_only_by_force() {
+    let place = Place::new();
+    let args = ["--batch-timeouts", "50", "--repetitions", "3"];
+    assert!(place.sweep(&args).status().unwrap().success());
+    let before = fs::read(place.path("out/sweep.csv")).unwrap();
+    let again = place.sweep(&args).output().unwrap();
+    assert!(again.status.success());
+    assert!(stderr(&again).contains("all 3 runs are done already"), "{}", stderr(&again));
+    let refused = place.sweep(&args).args(["--rate", "50"]).output().unwrap();
+    assert_eq!(refused.status.code(), Some(1));
+    assert!(stderr(&refused).contains("rate: 100 there, 50 now"), "{}", stderr(&refused));
+    assert_eq!(fs::read(place.path("out/sweep.csv")).unwrap(), before);
+    assert!(
+        place
+            .sweep(&["--batch-timeouts", "100", "--repetitions", "1", "--force"])
+            .status()
+            .unwrap()
+            .success()
+    );
+    assert_eq!(place.records().len(), 1);
+    assert!(!place.path("out/runs/cat-50ms-r1").exists());
+}
+
+#[test]
+fn a_stopped_sweep_is_resumed() {
+    let place = Place::new();
+    let args = ["--batch-timeouts", "50,200", "--repetitions", "2"];
+    let failed = place.sweep(&args).env("FAKE_200", "crash").output().unwrap();
+    assert_eq!(failed.status.code(), Some(1), "{}", stderr(&failed));
+    // A power cut in the middle of the third row.
+    let csv = place.path("out/sweep.csv");
+    let text = fs::read_to_string(&csv).unwrap();
+    let third = text.match_indices('\n').nth(3).unwrap().0;
+    fs::write(&csv, &text[..third - 20]).unwrap();
+    let output = place.sweep(&args).output().unwrap();
+    // Nothing failed this time, but not every row is ok.
+    assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
+    let said = stderr(&output);
+    assert!(said.contains("line 4 of out/sweep.csv was cut off"), "{said}");
+    assert!(said.contains("2 of 4 runs are done already"), "{said}");
+    let ended = |place: &Place| {
+        let rows = place.records();
+        rows.iter()
+            .map(|row| {
+                (
+                    row.batch_timeout_ms().unwrap(),
+                    row.run.repetition,
+                    row.measured.status,
+                    row.measured.attempts,
+                )
+            })
+            .collect::<Vec<_>>()
+    };
+    let (ok, crashed) = (Status::Ok, Status::Crashed);
+    assert_eq!(ended(&place), [(50, 1, ok, 1), (200, 1, crashed, 1), (50, 2, ok, 1), (200, 2, ok, 1)]);
+    assert!(place.sweep(&args).arg("--retry-failed").status().unwrap().success());
+    assert_eq!(ended(&place), [(50, 1, ok, 1), (50, 2, ok, 1), (200, 2, ok, 1), (200, 1, ok, 2)]);
+}
+
+#[test]
+fn runs_of_two_builds_are_not_one_sweep() {
+    let place = Place::new();
+    let node = place.path("node");
+    common::copy_program(cat().as_ref(), &node);
+    let sweep = |more: &[&str]| {
+        let mut command =
+            place.bench(&["sweep", "--out", "out", "--bin", "./node", "--batch-timeouts", "50,200"]);
+        command
+            .args(["--repetitions", "1", "--maelstrom"])
+            .arg(fake())
+            .args(more)
+            .env("PATH", common::tools());
+        command
+    };
+    let program = fs::read(&node).unwrap();
+    // Bytes behind a program change nothing that it does.
+    let built = |more: &[u8]| {
+        let new = place.path("new");
+        common::copy_program(&node, &new);
+        fs::write(&new, [&program, more].concat()).unwrap();
+        let later = SystemTime::now() + Duration::from_secs(3600);
+        fs::File::options().write(true).open(&new).unwrap().set_modified(later).unwrap();
+        common::copy_program(&new, &node);
+    };
+    assert_eq!(sweep(&[]).env("FAKE_200", "crash").status().unwrap().code(), Some(1));
+    let before = fs::read(place.path("out/sweep.csv")).unwrap();
+    built(b"other");
+    for more in [&[][..], &["--retry-failed"]] {
+        let refused = sweep(more).output().unwrap();
+        let said = stderr(&refused);
+        assert_eq!(refused.status.code(), Some(1), "{said}");
+        assert!(said.contains("node was modified at") && said.contains("--force to start over"), "{said}");
+        // The command that does so can be pasted.
+        let restart = said.trim_end().lines().last().unwrap().trim_start();
+        assert!(
+            restart.starts_with(&format!("{} sweep --out out --bin ./node ", common::called())),
+            "{said}"
+        );
+        assert!(restart.ends_with(" --force") && !restart.contains("--retry-failed"), "{said}");
+    }
+    assert_eq!(fs::read(place.path("out/sweep.csv")).unwrap(), before);
+    built(b"");
+    let same = sweep(&[]).output().unwrap();
+    assert!(stderr(&same).contains("all 2 runs are done already"), "{}", stderr(&same));
+    built(b"other");
+    assert!(sweep(&["--force"]).status().unwrap().success());
+    assert!(place.records().iter().all(RunRecord::is_ok));
+}
+
+#[test]
+fn a_newer_bench_cli_warns_that_the_runs_are_of_another() {
+    let place = Place::new();
+    let args =
+        ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--batch-timeouts", "50"];
+    let sweep = || place.bench(&args).args(["--repetitions", "1"]).output().unwrap();
+    assert!(sweep().status.success());
+    assert!(stderr(&sweep()).contains("the only run is done already"));
+    let csv = place.path("out/sweep.csv");
+    let text = fs::read_to_string(&csv)
+        .unwrap()
+        .replace(&to_the_second(place.records()[0].measured.started_at.unwrap()), "2001-02-03T04:05:06Z");
+    fs::write(&csv, text).unwrap();
+    let warned = sweep();
+    assert_eq!(warned.status.code(), Some(0), "{}", stderr(&warned));
+    assert!(stderr(&warned).contains("the runs there began at 2001-02-03T04:05:06Z"), "{}", stderr(&warned));
+}
+
+/// What a run measured and what it was, less the time that it took.
+fn timeless(place: &Place) -> Vec<RunRecord> {
+    common::timeless(&place.path("out"))
+}
+
+#[test]
+fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
+    let grid = ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--repetitions", "2"];
+    let settings =
+        ["--batch-timeouts", "50,200", "--node-count", "3,5", "--latency", "10,100", "--rate", "20,40"];
+    let whole = Place::new();
+    let sweep = |place: &Place, args: &[&str]| place.bench(&grid).args(settings).args(args).output().unwrap();
+    assert!(sweep(&whole, &["--seed", "7"]).status.success());
+    let rows = timeless(&whole);
+    assert_eq!(rows.len(), 32);
+    let place = Place::new();
+    assert!(sweep(&place, &["--seed", "7"]).status.success());
+    // Every third row is missing, and the last one is torn.
+    let csv = place.path("out/sweep.csv");
+    let text = fs::read_to_string(&csv).unwrap();
+    let kept = text.lines().enumerate().filter(|(number, _)| number % 3 != 2);
+    let kept: String = kept.map(|(_, line)| format!("{line}\n")).collect();
+    fs::write(&csv, &kept[..kept.len() - 9]).unwrap();
+    let done = kept.lines().count() - 2;
+    let output = sweep(&place, &[]);
+    assert!(output.status.success(), "{}", stderr(&output));
+    assert!(stderr(&output).contains(&format!("{done} of 32 runs are done already")), "{}", stderr(&output));
+    assert_eq!(timeless(&place), rows);
+    // A smaller grid is not what was measured; a larger one extends it.
+    let refused = place.bench(&grid).args(&settings[..2]).args(["--node-count", "3,4"]).output().unwrap();
+    assert_eq!(refused.status.code(), Some(1));
+    let said = stderr(&refused);
+    for difference in
+        ["node_count: 3, 5 there, 3, 4 now", "latency: 10ms, 100ms there, 100ms now", "rate: 20, 40 there"]
+    {
+        assert!(said.contains(difference), "{difference}: {said}");
+    }
+    let larger = ["--node-count", "3,4,5"];
+    let larger = place.bench(&grid).args(&settings[..2]).args(larger).args(&settings[4..]).output().unwrap();
+    assert!(larger.status.success(), "{}", stderr(&larger));
+    let rows = timeless(&place);
+    assert_eq!(rows.len(), 48);
+    let seeds: std::collections::BTreeSet<_> = rows.iter().map(|row| row.run.seed).collect();
+    assert_eq!(seeds.len(), 48, "a seed comes twice");
+}
+
+#[test]
+fn a_refused_resume_leaves_the_folder_as_it_was() {
+    let place = Place::new();
+    let sweep = "sweep --engine simulated --batch-timeouts 50 --node-count 3 --time-limit 1s --repetitions 1 --out out";
+    assert!(bench(place.0.path(), &format!("{sweep} --seed 1")).status.success());
+    // Only the description is left.
+    let spec = fs::read(place.path("out/sweep.toml")).unwrap();
+    fs::remove_dir_all(place.path("out")).unwrap();
+    fs::create_dir(place.path("out")).unwrap();
+    fs::write(place.path("out/sweep.toml"), &spec).unwrap();
+    let refused = bench(place.0.path(), &format!("{sweep} --seed 2"));
+    assert!(stderr(&refused).contains("seed: 1 there, 2 now"), "{}", stderr(&refused));
+    let files: Vec<_> =
+        fs::read_dir(place.path("out")).unwrap().map(|file| file.unwrap().file_name()).collect();
+    assert_eq!(files, ["sweep.toml"]);
+    assert_eq!(fs::read(place.path("out/sweep.toml")).unwrap(), spec);
+}
+
+#[test]
+fn a_suggested_sweep_extends_the_folder_that_is_there() {
+    let place = tempfile::tempdir().unwrap();
+    let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
+                 --batch-timeouts 100,400 --repetitions 3 --seed 1 --max-latency 300ms --out out -q";
+    assert!(bench(place.path(), sweep).status.success());
+    let said = stdout(&bench(place.path(), "plot out -v"));
+    let command = said.split(&format!("{} ", common::called())).nth(1).unwrap().lines().next().unwrap();
+    assert!(command.starts_with("sweep --spec out --out out --strategy "), "{command}");
+    let again = bench(place.path(), command);
+    assert!(again.status.success(), "{}", String::from_utf8_lossy(&again.stderr));
+    let rows = common::records(&place.path().join("out"));
+    assert!(rows.len() > 12 && rows[..12].iter().all(|row| row.run.repetition <= 3), "{}", rows.len());
+    // The limits are still known, and the seeds are the sweep's own.
+    assert!(stdout(&again).contains("max < 300 ms"), "{}", stdout(&again));
+    let seeds: std::collections::BTreeSet<_> = rows.iter().map(|row| row.run.seed).collect();
+    assert_eq!(seeds.len(), rows.len());
+}

@@ -1,0 +1,45 @@
+//! `sweep --engine simulated --bin`: sweeps of any program in simulated time.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, fixture_node, stderr, stdout, timeless};
+
+/// Any workload and parameter, with the same figures for the same seed.
+#[test]
+fn sweeps_run_any_node_in_simulated_time() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let sweep = |out: &str| {
+        let mut command = bench_cli();
+        let flags = "sweep --engine simulated -w pn-counter --node-count 2 --rate 20 --time-limit 2s --recovery 1s \
+                     --param step=1,2 --node-args none --node-env STEP={step} --repetitions 2 --seed 3 --out";
+        command
+            .args(flags.split_whitespace())
+            .arg(out)
+            .arg("--bin")
+            .arg(fixture_node("workloads/counter.py"));
+        let output = command.current_dir(&folder).output().expect("a finished sweep");
+        assert!(output.status.success(), "{}", stderr(&output));
+        timeless(&folder.path().join(out))
+    };
+    let first = sweep("one");
+    assert_eq!(first.iter().filter(|record| record.is_ok()).count(), 4);
+    assert_eq!(first, sweep("two"));
+}
+
+#[test]
+fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let flags = "sweep --engine simulated -w g-set --node-count 1 --rate 20 --time-limit 20s --latency 0ms \
+                 --nemesis kill --batch-timeout 50 --node-args first --repetitions 1 --seed 3 --out out --bin";
+    let mut command = bench_cli();
+    command.args(flags.split_whitespace()).arg(fixture_node("workloads/stored.py"));
+    let output = command.current_dir(&folder).output().expect("a finished sweep");
+    assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
+}
