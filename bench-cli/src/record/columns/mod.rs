@@ -1,5 +1,5 @@
 //! The columns of `sweep.csv`: their names, and how a record has them. Nothing else knows them.
-//! `results/README.md` says what they mean.
+//! `docs/files.md` says what they mean.
 //!
 //! Names are stable: a column keeps its name, its meaning and its place. New ones come after the others.
 
@@ -185,7 +185,7 @@ mod tests {
     fn every_column_is_documented_in_the_files_order() {
         let expected: Vec<String> =
             all().iter().map(|Column { name, unit, .. }| format!("| `{name}` | {unit} | ")).collect();
-        let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results/README.md");
+        let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/files.md");
         let readme = std::fs::read_to_string(readme).unwrap();
         let table = readme.split_once("| column | unit | meaning |\n|---|---|---|\n").unwrap().1;
         let table: Vec<&str> = table.lines().take_while(|line| line.starts_with('|')).collect();
@@ -193,7 +193,7 @@ mod tests {
             |(row, start): (&&str, &String)| row.starts_with(start) && row.len() > start.len() + 10;
         assert!(
             table.len() == expected.len() && table.iter().zip(&expected).all(is_documented),
-            "the table of columns in results/README.md should have these rows, each with a meaning:\n{}",
+            "the table of columns in docs/files.md should have these rows, each with a meaning:\n{}",
             expected.join("\n")
         );
     }
