@@ -1,13 +1,12 @@
-//! What simulated runs cost: instructions and wall time per run, and the wall time of whole sweeps.
+//! The cost of simulated runs: instructions and wall time per run, and the wall time of whole sweeps.
 //!
-//! Every figure comes from running a program as a process. So another build can be measured next to this one:
-//! with `BASELINE=path/to/bench-cli`, each row also gives the baseline's figure and the ratio. The
-//! two programs take turns, because the speed of a machine changes over minutes. A row shows medians.
+//! Every measurement runs bench-cli as a process. With `BASELINE=path/to/bench-cli`, each row also has the
+//! value of that build and the ratio. The two builds alternate, because the speed of a machine drifts over
+//! minutes. Rows show medians.
 //!
-//! - **Instructions**, and the time of a **first run**: those of a process with the challenge run, less those
-//!   of a process with almost no run. So neither the start of the program nor what it prints counts. A first
-//!   run gets all its memory from the system, and nothing is in the processor's caches.
-//! - The time of **sweeps** is that of the whole process, plots included.
+//! **Instructions** and **first run** are the difference between a process that simulates the challenge and
+//! one that simulates almost nothing, which cancels start-up and output. A first run has cold caches and gets
+//! all its memory from the kernel. **Sweeps** are timed as whole processes, plots included.
 
 use std::error::Error;
 use std::ffi::OsStr;
@@ -21,10 +20,9 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
 /// Flags of `simulate` for a run with hardly any work.
 const ALMOST_NO_RUN: [&str; 4] = ["--node-count=1", "--time-limit=1s", "--rate=10", "--seed=1"];
-/// How many seeds the instructions of a run are counted for, and its wall time is measured with.
+/// The number of seeds for counting instructions, and for measuring wall time.
 const COUNTED_SEEDS: u64 = 3;
 const TIMED_SEEDS: u64 = 40;
-/// How often each sweep is repeated.
 const REPETITIONS: u64 = 3;
 
 fn main() -> Result<()> {
@@ -52,7 +50,7 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-/// A row: this build's figure, and if there is a baseline, that one's and the ratio.
+/// Prints this build's value, followed by the baseline's value and the ratio if there is a baseline.
 fn print_row(name: &str, figures: &[f64]) {
     print!("{name:45} {:10.2}", figures[0]);
     if let [current, baseline] = figures {
@@ -61,7 +59,7 @@ fn print_row(name: &str, figures: &[f64]) {
     println!();
 }
 
-/// Measures each program `rounds` times, in turns. Returns each one's median.
+/// Measures each program `rounds` times, alternating between them, and returns the median of each.
 fn medians(
     programs: &[&OsStr],
     rounds: impl IntoIterator<Item = u64>,
@@ -79,12 +77,12 @@ fn medians(
     Ok(samples.iter().map(|samples| samples[samples.len() / 2]).collect())
 }
 
-/// The flags of `simulate` for the challenge run.
+/// Returns the flags of `simulate` for a run with the settings of challenge 3d.
 fn challenge(strategy: StrategyKind, seed: u64) -> [String; 3] {
     [format!("--strategy={}", strategy.name()), "--batch-timeout=200ms".to_owned(), format!("--seed={seed}")]
 }
 
-/// Millions of instructions per run. `None` without valgrind.
+/// Measures millions of instructions per run. Returns `None` without valgrind.
 fn instructions(programs: &[&OsStr], strategy: StrategyKind) -> Result<Option<Vec<f64>>> {
     if let Err(error) = Command::new("valgrind").arg("--version").output()
         && error.kind() == io::ErrorKind::NotFound
@@ -98,7 +96,7 @@ fn instructions(programs: &[&OsStr], strategy: StrategyKind) -> Result<Option<Ve
     Ok(Some(figures))
 }
 
-/// The instructions of one process of `simulate`.
+/// Counts the instructions of one `simulate` process with valgrind.
 fn count_instructions(program: &OsStr, flags: &[impl AsRef<OsStr>]) -> Result<f64> {
     let output = Command::new("valgrind")
         .args(["--tool=callgrind", "--callgrind-out-file=/dev/null"])
@@ -112,7 +110,7 @@ fn count_instructions(program: &OsStr, flags: &[impl AsRef<OsStr>]) -> Result<f6
     Ok(number.trim().parse()?)
 }
 
-/// Milliseconds for the first run of a process.
+/// Measures the first run of a process, in milliseconds.
 fn first_run_times(programs: &[&OsStr], strategy: StrategyKind) -> Result<Vec<f64>> {
     let simulate = |program: &OsStr, flags: &[String]| {
         time(Command::new(program).arg("simulate").args(flags)).map(|time| time.as_secs_f64() * 1e3)
@@ -124,7 +122,7 @@ fn first_run_times(programs: &[&OsStr], strategy: StrategyKind) -> Result<Vec<f6
     Ok(runs.iter().zip(&starts).map(|(run, start)| run - start).collect())
 }
 
-/// Seconds per sweep.
+/// Measures whole sweeps, in seconds.
 fn sweep_times(programs: &[&OsStr], flags: &[&str]) -> Result<Vec<f64>> {
     medians(programs, 0..REPETITIONS, |program, _| {
         let folder = tempfile::tempdir()?;
@@ -134,7 +132,6 @@ fn sweep_times(programs: &[&OsStr], flags: &[&str]) -> Result<Vec<f64>> {
     })
 }
 
-/// How long a command takes.
 fn time(command: &mut Command) -> Result<Duration> {
     let began = Instant::now();
     let output = command.stdin(Stdio::null()).output()?;

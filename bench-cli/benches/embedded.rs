@@ -1,13 +1,13 @@
-//! What a run on the embedded runner costs: its own processor time a message, and how precisely it keeps
-//! time.
+//! The embedded runner's CPU time per message, and the precision of its timers.
 //!
-//! The first line is the floor under the others: a process that only sleeps, writes a line to another process
-//! and reads the answer. What Linux takes for that, no runner can save.
+//! The first line is a lower bound: a process that only sleeps, writes a line to another process and reads
+//! the reply. No runner can avoid that cost of the kernel.
 //!
-//! Each row is one whole run with real processes: this program itself, running this repository's node. Two
-//! more runs have one other node each, whose reads come to list thousands of values. The nodes' own processor
-//! time is not counted. A run takes as long as it takes, so these are few, and there is nothing to repeat but
-//! the whole: `cargo bench -p bench-cli --bench embedded`, on an idle machine.
+//! Each row is one run in real time. This program re-executes itself as the nodes: usually the bundled node,
+//! and in two runs a single node whose reads grow to thousands of values. The nodes' own CPU time is not
+//! counted. Runs are not repeated, since they take real time.
+//!
+//! Run `cargo bench -p bench-cli --bench embedded` on an idle machine.
 
 use std::collections::VecDeque;
 use std::error::Error;
@@ -21,24 +21,24 @@ use node::{Config, StrategyKind};
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value as Json, json};
 
-/// By this argument, the first one, this program becomes a node.
+/// The first argument that makes this program run the bundled node.
 const AS_NODE: &str = "as-node";
-/// By these arguments it becomes a node that knows no other, and whose reads list values in this order. A
-/// list that begins with the previous one is cheaper to parse.
+/// The arguments that make this program a single node whose reads list values in the named order. A list that
+/// extends the previous one is cheaper to parse.
 const AS_OLDEST_FIRST: &str = "as-oldest-first";
 const AS_NEWEST_FIRST: &str = "as-newest-first";
-/// By this argument it becomes a process that answers each line with the same line.
+/// The argument that makes this program echo each line of stdin.
 const AS_ECHO: &str = "as-echo";
 /// How long clients send operations; the runs end 10 s later.
 const TIME_LIMIT_S: u64 = 10;
 
-/// Nodes, operations a second, strategy, batch timeout in ms.
+/// Node count, operations per second, strategy, and batch timeout in ms.
 const RUNS: [(usize, u64, StrategyKind, u64); 5] = [
     // The challenge, with few messages and with many.
     (25, 100, StrategyKind::Hub, 498),
     (25, 100, StrategyKind::Tree, 200),
     (25, 100, StrategyKind::Direct, 0),
-    // What 2 cores should carry. Reads come to list thousands of values.
+    // The load that 2 cores should sustain. Reads grow to thousands of values.
     (100, 1_000, StrategyKind::Hub, 200),
     (100, 1_000, StrategyKind::Tree, 200),
 ];
@@ -93,8 +93,8 @@ fn be_echo() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// The processor time, in µs, of a message to another process that sleeps until then, or from it. A round is
-/// as long as the time between two messages of a run with few.
+/// Measures the minimum CPU time of one message to or from a sleeping process, in µs. Round trips are spaced
+/// like the messages of a run with little traffic.
 fn floor() -> Result<f64, Box<dyn Error>> {
     const ROUNDS: u32 = 1_000;
     const LINE: &str = r#"{"src":"n1","dest":"n2","body":{"type":"broadcast_internal_ok","in_reply_to":1}}"#;
@@ -119,7 +119,6 @@ fn floor() -> Result<f64, Box<dyn Error>> {
     Ok(cpu.as_secs_f64() * 1e6 / f64::from(2 * ROUNDS))
 }
 
-/// The processor time that this process has used.
 fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec.unsigned_abs() as u32)

@@ -5,12 +5,12 @@ use std::process::Command;
 
 use super::tool::require;
 
-/// Opens a page in a headless browser; returns the resulting document and the lines of the console.
+/// Opens a page, and returns the DOM after its scripts have run, and the console messages.
 pub fn opened(chromium: &Path, url: &str) -> (String, Vec<String>) {
     opened_with(chromium, url, &[])
 }
 
-/// The same with more flags.
+/// Like [`opened`], with `more` flags for Chromium.
 pub fn opened_with(chromium: &Path, url: &str, more: &[&str]) -> (String, Vec<String>) {
     let start = || {
         let profile = tempfile::tempdir().unwrap();
@@ -18,7 +18,7 @@ pub fn opened_with(chromium: &Path, url: &str, more: &[&str]) -> (String, Vec<St
             .args(["--headless", "--disable-gpu", "--disable-quic", "--no-first-run"])
             .args(["--disable-background-networking", "--disable-component-update", "--disable-sync"])
             .args(["--enable-logging=stderr", "--dump-dom"])
-            // Chromium refuses to start as root with it.
+            // Chromium's sandbox does not work as root.
             .args(rustix::process::geteuid().is_root().then_some("--no-sandbox"))
             .args(more)
             .arg(format!("--user-data-dir={}", profile.path().display()))
@@ -26,7 +26,7 @@ pub fn opened_with(chromium: &Path, url: &str, more: &[&str]) -> (String, Vec<St
             .output()
             .unwrap()
     };
-    // On a busy machine it sometimes ends before it has opened anything.
+    // On a busy machine, Chromium sometimes exits before it has opened the page.
     let mut output = start();
     for _ in 0..2 {
         if !output.status.success() {

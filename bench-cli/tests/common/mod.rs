@@ -1,4 +1,4 @@
-//! What tests of the binaries share.
+//! Helpers for the test binaries `it` and `real_time`.
 
 pub mod browser;
 pub mod tool;
@@ -18,44 +18,42 @@ pub fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
 }
 
-/// The path of a node in `tests/fixtures/nodes`.
 pub fn fixture_node(name: &str) -> PathBuf {
     fixtures().join("nodes").join(name)
 }
 
-/// The path of a node in `examples/nodes`.
 pub fn example_node(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/nodes").join(name)
 }
 
-/// The root of the workspace.
+/// Returns the root of the workspace.
 pub fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// The folders of recorded runs of real Maelstrom.
+/// Returns the folder with the recorded runs of real Maelstrom.
 pub fn recorded() -> PathBuf {
     fixtures().join("maelstrom")
 }
 
-/// A stand-in for Maelstrom that leaves recorded results.
+/// Returns the path of a fake Maelstrom, which copies recorded results into its store.
 pub fn fake() -> PathBuf {
     fixtures().join("fake-maelstrom")
 }
 
-/// A node that answers `init`, which is all that a stand-in for Maelstrom needs of it.
+/// Returns the path of a node that answers only `init`, which is enough for the fake Maelstrom.
 pub fn cat() -> PathBuf {
     fixtures().join("nodes/cat")
 }
 
-/// `PATH` with stand-ins for what Maelstrom calls before all else.
+/// Returns a `PATH` that begins with fakes of Maelstrom's dependencies: java, git, dot and gnuplot.
 pub fn tools() -> OsString {
     let tools = fixtures().join("tools");
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::join_paths(std::iter::once(tools).chain(std::env::split_paths(&path))).unwrap()
 }
 
-/// The program as tests call it.
+/// Returns the path of bench-cli as it appears in the commands that it prints.
 pub fn called() -> String {
     assert_cmd::cargo::cargo_bin!("bench-cli").display().to_string()
 }
@@ -69,12 +67,13 @@ pub fn assert_cli() -> assert_cmd::Command {
     bench_cli().into()
 }
 
-/// The records of the sweep in `folder`.
+/// Reads `sweep.csv` in `folder`.
 pub fn records(folder: &Path) -> Vec<RunRecord> {
     csv_file::read(&folder.join("sweep.csv")).unwrap().records
 }
 
-/// The same without what the clock says, by seed.
+/// Like [`records`], but sorted by seed and without start times and durations, so that sweeps can be
+/// compared.
 pub fn timeless(folder: &Path) -> Vec<RunRecord> {
     let mut records = records(folder);
     for record in &mut records {
@@ -84,7 +83,7 @@ pub fn timeless(folder: &Path) -> Vec<RunRecord> {
     records
 }
 
-/// Writes records as a sweep does.
+/// Writes records in the format of `sweep.csv`.
 pub fn write_csv(path: &Path, records: &[RunRecord]) {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
     let lines = records.iter().flat_map(|record| columns::line(record, &parameters));
@@ -92,17 +91,17 @@ pub fn write_csv(path: &Path, records: &[RunRecord]) {
     fs::write(path, text).unwrap();
 }
 
-/// The node that was built along with bench-cli.
+/// Returns the path of `glomers-node`, which is built next to bench-cli.
 pub fn built_node() -> PathBuf {
     assert_cmd::cargo::cargo_bin!("bench-cli").with_file_name("glomers-node")
 }
 
-/// Runs the tool in `folder` to its end, with arguments that have no spaces in them.
+/// Runs bench-cli in `folder` and waits for it. `args` is split at white space.
 pub fn bench(folder: &Path, args: &str) -> Output {
     bench_cli().args(args.split_whitespace()).current_dir(folder).output().unwrap()
 }
 
-/// A folder to work in, with a program that stands in for a node.
+/// A temporary working directory for bench-cli.
 pub struct Place(pub TempDir);
 
 impl Place {
@@ -141,14 +140,14 @@ pub fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).unwrap()
 }
 
-/// Whether a process is running (a dead one that nobody has waited for is not).
+/// Checks that a process exists and is not a zombie.
 pub fn is_running(pid: &str) -> bool {
     let output = Command::new("ps").args(["-o", "stat=", "-p", pid]).output().unwrap();
     let state = stdout(&output);
     !state.trim().is_empty() && !state.trim().starts_with('Z')
 }
 
-/// Waits until a process has gone, for some seconds at most.
+/// Waits up to 5 s for a process to exit.
 pub fn is_gone_soon(pid: &str) -> bool {
     let begin = Instant::now();
     while begin.elapsed() < Duration::from_secs(5) {
@@ -160,8 +159,8 @@ pub fn is_gone_soon(pid: &str) -> bool {
     false
 }
 
-/// Copies a program by a process of its own. What other tests start at that moment may inherit files that
-/// this process writes, and nobody can execute a file that somebody may still write.
+/// Copies a program with `cp`. If this process wrote the copy, a child that another test forks meanwhile
+/// could inherit the file descriptor, and executing the copy would fail with `ETXTBSY`.
 pub fn copy_program(from: &Path, to: &Path) {
     assert!(Command::new("cp").arg("-p").args([from, to]).status().unwrap().success(), "{}", to.display());
 }
@@ -180,14 +179,15 @@ pub fn cli_with(args: &[&str]) -> Command {
     command
 }
 
-/// A sweep of this repository's node in simulated time, which is over at once.
+/// Runs a sweep of the bundled node in simulated time: two batch timeouts, two repetitions.
 pub fn small_sweep(place: &Place, out: &str, flags: &[&str]) -> std::process::Output {
     let sweep = ["sweep", "--engine", "simulated", "--seed", "1", "--time-limit", "2s", "--node-count", "5"];
     let points = ["--batch-timeouts", "50,400", "--repetitions", "2", "-q", "--out", out];
     place.bench(&[&sweep[..], &points, flags].concat()).output().unwrap()
 }
 
-/// The same, with a second run of another kind.
+/// Starts a sweep whose second run never ends; `kind` is a case of `fake-maelstrom`. Returns the sweep and
+/// the process id of that run's node, once the node is running.
 pub fn start_stuck_sweep(place: &Place, kind: &str, args: &[&str]) -> (Child, String) {
     let started = place.path("started");
     assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
@@ -200,18 +200,17 @@ pub fn start_stuck_sweep(place: &Place, kind: &str, args: &[&str]) -> (Child, St
         .stdout(Stdio::null())
         .spawn()
         .unwrap();
-    // Opening the pipe waits for the stand-in to write to it.
+    // Reading the FIFO blocks until the fake Maelstrom writes the process id.
     let node = fs::read_to_string(&started).unwrap().trim().to_owned();
     assert!(is_running(&node), "{node}");
     (sweep, node)
 }
 
-/// Sends a signal.
 pub fn kill(signal: &str, pid: &str) {
     assert!(Command::new("kill").args([&format!("-{signal}"), pid]).status().unwrap().success());
 }
 
-/// A command that runs in a folder of its own.
+/// A running bench-cli and its temporary working directory.
 pub struct Started {
     folder: TempDir,
     child: Child,

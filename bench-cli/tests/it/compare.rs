@@ -58,7 +58,7 @@ fn swept(folder: &Path, name: &str, seed: u64, latency: &str) -> std::path::Path
 }
 
 #[test]
-fn compare_finds_a_tenth_more_latency_and_is_silent_on_the_same_thing() {
+fn a_higher_latency_is_a_regression_and_another_seed_is_not() {
     let folder = tempfile::tempdir().unwrap();
     let before = swept(folder.path(), "before", 1, "300ms");
     let again = swept(folder.path(), "again", 1_000, "300ms");
@@ -75,7 +75,7 @@ fn compare_finds_a_tenth_more_latency_and_is_silent_on_the_same_thing() {
 }
 
 #[test]
-fn differences_are_written_for_other_programs_and_for_people() {
+fn differences_are_printed_as_json_markdown_and_text() {
     let place = Place::new();
     for (out, flags) in [("one", &["--node-count", "5"][..]), ("two", &["--node-count", "5", "--seed", "2"])]
     {
@@ -103,14 +103,14 @@ fn differences_are_written_for_other_programs_and_for_people() {
         assert!(output.status.success(), "{}", stderr(&output));
         stdout(&output).lines().filter(|line| line.contains(" ± ")).count()
     };
-    // Four figures, each at two timeouts and over both.
+    // Four metrics, each at two batch timeouts and over both.
     assert_eq!((rows(&["--threshold", "500%"]), rows(&["--all"])), (3, 4 * 3));
     let wrong = place.bench(&["compare", "one", "two", "--threshold", "5"]).output().unwrap();
     assert_eq!(wrong.status.code(), Some(2));
     assert!(compare("text").contains("drew both.svg"));
 }
 
-/// The figures of the runs that are left may be as good as before.
+/// The metrics of the remaining runs may be as good as before, so they do not show it.
 #[test]
 fn a_configuration_that_newly_fails_is_a_regression() {
     let place = Place::new();

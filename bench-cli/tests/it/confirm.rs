@@ -3,7 +3,7 @@
 use crate::common::{self, Place, bench, stderr, stdout};
 
 #[test]
-fn recommended_settings_are_run_again() {
+fn recommended_configurations_are_run_again() {
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
                  --batch-timeouts 0,100,400 --repetitions 5 --seed 1 --out out -q";
@@ -22,7 +22,7 @@ fn recommended_settings_are_run_again() {
     assert!(table.contains("| max \\< 300 ms, lowest latency: | msgs/op |"), "{table}");
     assert!(table.contains("| direct at 0 ms | median |"), "{table}");
     assert!(table.contains(&format!("bench-cli {confirm} --out out/confirm\n")), "{table}");
-    // On the terminal a command begins as the program was called.
+    // Commands on the terminal begin with the path by which bench-cli was called.
     let none = bench(place.path(), "confirm out/sweep.csv --max-latency 1ms");
     let plot = format!("reliably meets the limits; {} plot out/sweep.csv says", common::called());
     assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));
@@ -30,12 +30,12 @@ fn recommended_settings_are_run_again() {
     let next = format!("\n    {} sweep --spec out --out out ", common::called());
     assert!(advice.contains(&next), "{advice}");
     let report = std::fs::read_to_string(place.path().join("out/report.html")).unwrap();
-    // On a page it works wherever it is pasted.
+    // Commands in the report have absolute paths, so they work in any directory.
     let folder = std::path::absolute(place.path().join("out")).unwrap().display().to_string();
     assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder}</code>")));
     assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder} --out {folder} ")));
     assert!(!report.contains(&common::called()));
-    // Runs of their own, with what was recommended and nothing else.
+    // The confirmation has only the recommended configurations.
     let rows = common::records(&place.path().join("out/confirm"));
     assert_eq!(rows.len(), 2 * 2 * 4);
     assert!(
@@ -43,8 +43,7 @@ fn recommended_settings_are_run_again() {
             .all(|row| row.settings().node_count == 5 && [0, 100].contains(&row.batch_timeout_ms().unwrap()))
     );
 
-    // A network that is worse than the one that was asked about makes the advice wrong, and the exit status
-    // says so.
+    // With a slower network, the recommendation no longer holds, and the exit status is 1.
     let worse = std::fs::read_to_string(place.path().join("out/sweep.csv"))
         .unwrap()
         .replace(",20,constant,", ",250,constant,");
@@ -54,7 +53,7 @@ fn recommended_settings_are_run_again() {
     assert!(stdout(&output).contains("0 of 2 runs"), "{}", stdout(&output));
 }
 
-/// Neither a sweep's own runs nor those that were made to confirm an earlier one confirm it.
+/// Neither the sweep's own runs nor the confirmation of an earlier sweep count as a confirmation.
 #[test]
 fn a_sweep_is_confirmed_by_newer_runs_alone() {
     let place = tempfile::tempdir().unwrap();
@@ -72,7 +71,7 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
     assert!(said("").0 && said("").0, "a search resumes its own runs");
     assert_eq!(said("--quiet --keep none --run-timeout 1min"), (true, String::new()));
 
-    // The sweep is redone, so the runs that confirmed it are older.
+    // Pretend that the sweep was repeated after its confirmation.
     let csv = place.path().join("out/sweep.csv");
     let redone = std::fs::read_to_string(&csv).unwrap();
     let started = common::records(&place.path().join("out"))[0].measured.started_at.unwrap();
@@ -80,13 +79,13 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
     std::fs::write(&csv, redone.replace(&format!(",{year}"), ",9999-")).unwrap();
     let (success, refused) = said("");
     assert!(!success && refused.contains("4 runs in out/confirm/sweep.csv are older"), "{refused}");
-    // Replaced runs would not be newer than that year either; a folder of their own is none of the question.
+    // --force and a new folder both start a confirmation without old runs, so no dates are compared.
     assert!(said("--force").0 && said("--out other").0);
 }
 
 #[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
-fn a_sweep_is_confirmed_where_its_node_is_and_says_if_that_has_changed() {
+fn confirm_needs_the_directory_of_the_node_and_warns_if_the_node_changed() {
     let place = Place::new();
     let script = format!("#!/bin/sh\nexec '{}' node\n", common::called());
     common::program(&place.path("node"), &script);

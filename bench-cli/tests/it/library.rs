@@ -1,4 +1,4 @@
-//! The library in other people's projects. The tests of its documentation run its examples as programs.
+//! The library as other Rust projects use it. Its doctests cover the documented examples.
 
 use std::fs;
 use std::path::Path;
@@ -28,9 +28,9 @@ fn a_project_outside_the_workspace_finds_the_documented_dependencies() {
     assert!(tree.contains("bench-cli v") && tree.contains("glomers-node v"), "{tree}{}", stderr(&output));
 }
 
-/// It would start itself as a node, which would start itself, without end.
+/// Without `run_as_child`, the program would start itself as a node recursively.
 #[test]
-fn a_program_that_cannot_be_a_node_is_not_started_as_one() {
+fn a_program_without_run_as_child_is_not_started_as_a_node() {
     let place = Place::new();
     let spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &[Duration::ZERO]);
     let error = sweep::run(&spec, &Options::new(place.path("out")).unwrap(), &mut ()).unwrap_err();
@@ -39,7 +39,7 @@ fn a_program_that_cannot_be_a_node_is_not_started_as_one() {
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #[test]
-fn the_library_executes_every_run_of_a_test() {
+fn test_node_executes_every_run_of_test_count() {
     if !has(Tool::Python) {
         return;
     }
@@ -54,9 +54,8 @@ fn the_library_executes_every_run_of_a_test() {
     assert!(failure.ends_with("--seed 8"), "{failure}");
 }
 
-/// As a Rust project's own tests do.
 #[test]
-fn a_node_is_tested_from_rust() {
+fn test_node_passes_a_correct_node_and_explains_a_faulty_one() {
     if !has(Tool::Python) {
         return;
     }
@@ -74,7 +73,7 @@ fn a_node_is_tested_from_rust() {
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #[test]
-fn a_test_names_the_seed_that_fails() {
+fn search_node_names_the_seed_that_fails() {
     if !has(Tool::Python) {
         return;
     }

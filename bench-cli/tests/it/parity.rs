@@ -41,7 +41,7 @@ fn parity_compares_every_strategy_of_two_sweeps() {
     assert_eq!(table.lines().filter(|line| line.contains(",hub,")).count(), 8, "{table}");
 }
 
-/// Neither the sweep that is compared with nor an earlier one in the same place is lost.
+/// Neither the reference sweep nor an earlier sweep in `--out` may be overwritten.
 #[test]
 fn parity_replaces_a_sweep_only_by_force() {
     let place = tempfile::tempdir().unwrap();
@@ -53,7 +53,7 @@ fn parity_replaces_a_sweep_only_by_force() {
     run(&format!("{sweep} one")).success();
     let rows = |name: &str| fs::read(place.path().join(name).join("sweep.csv")).unwrap();
     let before = rows("one");
-    // Folders stand for the CSVs in them.
+    // A folder is accepted in place of its `sweep.csv`.
     let parity = "parity --engine simulated --recorded one --out";
     for same in ["one --force", "one/../one"] {
         run(&format!("{parity} {same}")).failure().stderr(predicate::str::contains(

@@ -1,4 +1,4 @@
-//! No text, however broken, makes a parser panic or answer nonsense. `bench-cli/fuzz` looks further.
+//! Property tests: no input makes a parser panic. `bench-cli/fuzz` has fuzz targets for the same parsers.
 
 use std::path::Path;
 use std::time::Duration;
@@ -20,7 +20,7 @@ fn fixture(name: &str) -> String {
     std::fs::read_to_string(common::recorded().join(name)).expect("a recorded file")
 }
 
-/// A text with a few characters replaced, inserted or removed.
+/// Replaces or inserts a few characters of a text, or truncates it.
 fn damaged(text: String) -> impl Strategy<Value = String> {
     let edit = (any::<prop::sample::Index>(), 0..3_usize, any::<char>());
     prop::collection::vec(edit, 1..5).prop_map(move |edits| {
@@ -41,7 +41,7 @@ proptest! {
     #![proptest_config(props::config(256))]
 
     #[test]
-    fn damaged_results_are_a_value_or_an_error_with_its_place(text in damaged(fixture("fail-somelost/results.edn"))) {
+    fn damaged_results_are_parsed_or_refused_with_a_position(text in damaged(fixture("fail-somelost/results.edn"))) {
         if let Err(error) = edn::parse(&text) {
             prop_assert!(error.line >= 1 && error.column >= 1);
         }
@@ -56,12 +56,12 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_edn_or_not(text in "[\\[\\](){}#\"\\\\:;a1.\\-+ \n\t_^é]{0,60}") {
+    fn the_edn_parser_never_panics(text in "[\\[\\](){}#\"\\\\:;a1.\\-+ \n\t_^é]{0,60}") {
         let _ = edn::parse(&text);
     }
 
     #[test]
-    fn any_text_is_rows_or_not(text in "(batch_timeout_ms|status|stable_p50_ms|[a-z0-9,\"\n.é-]){0,80}") {
+    fn the_csv_parser_and_the_summary_never_panic(text in "(batch_timeout_ms|status|stable_p50_ms|[a-z0-9,\"\n.é-]){0,80}") {
         if let Ok(read) = csv_file::parse(&text) {
             let sweep = Sweep { records: &read.records, spec: None, axis: None, limits: &[] };
             bench_cli::report::summary::text(sweep, Path::new(""), 80);
@@ -69,7 +69,7 @@ proptest! {
     }
 
     #[test]
-    fn typed_text_is_understood_or_refused(text in "([0-9]{1,22}|[.,=: ]|ms|s|min|µs|h|\\{|\\}|'|.){0,20}") {
+    fn durations_lists_and_templates_are_parsed_or_refused(text in "([0-9]{1,22}|[.,=: ]|ms|s|min|µs|h|\\{|\\}|'|.){0,20}") {
         for unit in [DefaultUnit::Milliseconds, DefaultUnit::Seconds] {
             if let Ok(duration) = parse_duration(&text, unit) {
                 prop_assert_eq!(duration.subsec_nanos() % 1_000_000, 0);
@@ -85,14 +85,14 @@ proptest! {
     }
 
     #[test]
-    fn a_name_never_leaves_its_folder(text in any::<String>()) {
+    fn a_plain_name_is_short_and_has_no_path_separator(text in any::<String>()) {
         let name = plain_name(&text);
         prop_assert!(name.chars().count() <= 60);
         prop_assert!(!name.contains(['/', '\\', '\0', '\n']));
     }
 
     #[test]
-    fn a_node_reads_any_lines(lines in prop::collection::vec(any_line(), 0..20)) {
+    fn the_node_parses_or_skips_any_line(lines in prop::collection::vec(any_line(), 0..20)) {
         let mut wire = node::wire::Wire::default();
         for line in lines {
             if let Err(skipped) = wire.parse(&line) {
@@ -102,7 +102,7 @@ proptest! {
     }
 }
 
-/// A line that is nearly a message, or anything.
+/// Generates lines that resemble messages, and random bytes.
 fn any_line() -> impl Strategy<Value = Vec<u8>> {
     let field = "(\"(type|msg_id|in_reply_to|message|node_id|node_ids|values|seq|ack|messages)\":\
                  (null|-?[0-9]{1,20}(\\.5)?|\"(init|read|broadcast|topology|n0|é)\"|\\[\\]|\\[\"n0\",\"n1\"\\]|\\{\\}),?){0,5}";

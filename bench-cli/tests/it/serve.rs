@@ -1,5 +1,4 @@
-//! `bench-cli serve`: all sweeps of a folder over HTTP, read-only, nothing outside the folder, and in a real
-//! browser.
+//! `bench-cli serve`: read-only HTTP access to the sweeps in a folder, and to nothing outside it.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -11,7 +10,7 @@ use std::time::{Duration, Instant};
 use crate::common::browser::{chromium, opened};
 use crate::common::{Place, bench_cli, stderr};
 
-/// A server, ended when it goes out of scope.
+/// A `bench-cli serve` process, which is killed on drop.
 struct Server {
     process: Child,
     port: u16,
@@ -28,7 +27,7 @@ impl Server {
         Server { port: port.parse().unwrap(), process }
     }
 
-    /// Sends a request as it is, and gives the answer as it is.
+    /// Sends a raw HTTP request, and returns the raw response.
     fn raw(&self, request: &str) -> String {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
@@ -46,7 +45,7 @@ impl Server {
         self.request("GET", path, "localhost")
     }
 
-    /// Waits until a page has this text.
+    /// Polls `path` until the page contains `text`.
     fn wait_for(&self, path: &str, text: &str) -> String {
         let begin = Instant::now();
         loop {
@@ -71,7 +70,7 @@ fn status(answer: &str) -> u16 {
     answer.split(' ').nth(1).unwrap_or_default().parse().unwrap_or_default()
 }
 
-/// A folder with a sweep in simulated time and one of a stand-in for Maelstrom, whose runs have logs.
+/// Creates a folder with two sweeps: a simulated one, and one by the fake Maelstrom, whose runs have logs.
 fn served() -> Place {
     let place = Place::new();
     let simulated =
@@ -107,7 +106,7 @@ fn sweeps_are_served_read_only_and_nothing_else_is() {
     assert!(server.get("/virtual/report.html").contains("<h2 id=\"frontier\">"));
     assert!(server.get("/virtual/sweep.csv").contains("\r\n\r\nengine,strategy,"));
     assert!(server.get("/virtual/frontier.png").contains("content-type: image/png"));
-    // What the report links to: a run's log, and its store through a link that stays inside.
+    // The report links to each run's log, and to its store through a symlink within the folder.
     let report = server.get("/deep/real/report.html");
     assert!(report.contains("href=\"./runs/cat-50ms-r1/log.txt\""), "{report}");
     assert!(server.get("/deep/real/runs/cat-50ms-r1/log.txt").contains("This run is not ok (crashed): "));
@@ -127,9 +126,9 @@ fn sweeps_are_served_read_only_and_nothing_else_is() {
     }
     let head = server.request("HEAD", "/", "localhost");
     assert!(status(&head) == 200 && head.ends_with("\r\n\r\n"), "{head}");
-    // A page elsewhere that gives this machine a name of its own learns nothing.
+    // A foreign `Host` header is refused, which prevents DNS rebinding.
     assert_eq!(status(&server.request("GET", "/", "evil.example:80")), 403);
-    // Whatever is sent, the next request is answered.
+    // Malformed requests do not stop the server.
     for garbage in ["\r\n\r\n", "GET\r\n\r\n", "\0\0\0\0\r\n\r\n", "GET / HTTP/9.9\r\n\r\n"] {
         server.raw(garbage);
     }
@@ -176,7 +175,7 @@ fn an_address_or_folder_that_cannot_be_served_is_named() {
 }
 
 #[test]
-fn a_browser_shows_the_list_and_a_report_without_complaint() {
+fn the_index_and_a_report_open_in_a_browser_without_console_errors() {
     let Some(chromium) = chromium() else { return };
     let place = served();
     let server = Server::start(&place.path("all"));

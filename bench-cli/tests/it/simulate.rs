@@ -1,4 +1,4 @@
-//! The simulated engine as a user meets it: `simulate`, `soak` and `sweep --engine simulated`.
+//! `bench-cli simulate`: one run of the bundled node, in process.
 
 use std::fs;
 use std::path::Path;
@@ -45,25 +45,25 @@ fn a_seed_gives_the_same_history_byte_for_byte() {
     assert_ne!(first, other);
 }
 
-/// The fingerprint of one history. A change that is meant to change simulated runs changes it, too: the
-/// failing test says to what.
+/// The hash of one history. After an intended change to simulated runs, copy the new value from the failing
+/// test.
 const PINNED: u64 = 0x89d1_fc28_de83_0226;
 
-/// FNV-1a, which needs no library to stay the same.
+/// Hashes with FNV-1a, whose result does not depend on a library's version.
 fn fingerprint(text: &str) -> u64 {
     text.bytes()
         .fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
 #[test]
-fn a_seed_gives_the_history_that_other_builds_and_platforms_give() {
+fn a_seed_gives_the_same_history_in_every_build_and_on_every_platform() {
     let folder = tempfile::tempdir().unwrap();
     let found = fingerprint(&simulate(7, folder.path()));
     assert_eq!(found, PINNED, "the fingerprint is now {found:#018x}");
 }
 
-/// A recorded run of Maelstrom at this latency had a mean of 34.7 ms and a maximum of 99.8 ms, with a node
-/// that sends other messages than this one.
+/// For comparison, requests in a recorded run of Maelstrom at this latency waited 34.7 ms on average and at
+/// most 99.8 ms, with a different node.
 #[test]
 fn clients_requests_wait_behind_messages_between_nodes() {
     let config = node::Config { strategy: StrategyKind::Tree, batch_timeout: Duration::from_millis(200) };
@@ -90,7 +90,7 @@ fn check_agrees_with_simulate() {
 }
 
 #[test]
-fn a_simulation_is_summed_up_and_drawn() {
+fn simulate_prints_a_summary_and_writes_a_page() {
     let folder = tempfile::tempdir().unwrap();
     let simulate = |more: &[&str]| {
         let mut command = assert_cli();
@@ -133,10 +133,10 @@ fn an_earlier_run_or_a_sweep_is_replaced_only_by_force() {
     assert!(!sweep.join("history.edn").exists());
 }
 
-/// Its values come when the last reads are over, and the one read that the checker goes by has what it is
-/// asked for.
+/// The batch arrives after the final reads. Maelstrom's checker misses that, because it considers only the
+/// last read, which goes to the node that has the value.
 #[test]
-fn simulate_fails_where_the_soak_sees_a_fault_and_the_checker_none() {
+fn simulate_check_finds_a_missing_value_that_maelstroms_checker_accepts() {
     let simulate = |more: &[&str]| {
         let mut command = assert_cli();
         command.args(["simulate", "--strategy", "direct", "--batch-timeout", "30s", "--seed", "2"]);
@@ -148,7 +148,7 @@ fn simulate_fails_where_the_soak_sees_a_fault_and_the_checker_none() {
 }
 
 #[test]
-fn the_earlier_name_of_check_still_works() {
+fn judge_is_a_hidden_alias_of_check() {
     let place = Place::new();
     assert!(bench(place.0.path(), "simulate --time-limit 1s --judge").status.success());
     assert!(!stdout(&bench(place.0.path(), "simulate --help")).contains("--judge"));

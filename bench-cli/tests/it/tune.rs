@@ -1,4 +1,4 @@
-//! `bench-cli tune` as a user runs it.
+//! `bench-cli tune` in simulated time. Searches in real time are in `real_time::tune`.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -25,7 +25,7 @@ fn recommended_ms(said: &str) -> u64 {
 }
 
 #[test]
-fn it_ends_with_a_setting_and_its_evidence() {
+fn tune_recommends_a_configuration_whose_runs_met_the_limits() {
     let place = tempfile::tempdir().unwrap();
     let output = tune(place.path(), &["--max-latency", "500ms", "--quiet"]);
     assert_eq!(String::from_utf8_lossy(&output.stderr), "");
@@ -39,7 +39,7 @@ fn it_ends_with_a_setting_and_its_evidence() {
         )),
         "{said}"
     );
-    // It tried timeouts between the first coarse ones.
+    // The search refines the coarse grid of batch timeouts.
     let rows = common::records(&place.path().join("out"));
     let timeout = recommended_ms(&said);
     assert!((200..500).contains(&timeout), "{said}");
@@ -48,9 +48,8 @@ fn it_ends_with_a_setting_and_its_evidence() {
     assert!(recommended.clone().all(|row| row.latency(Quantile::Max).unwrap() < Duration::from_millis(500)));
 }
 
-/// Limits on latency say how long a timeout is worth a try.
 #[test]
-fn it_looks_as_far_as_the_limits_allow() {
+fn the_latency_limit_sets_the_range_of_batch_timeouts() {
     let place = tempfile::tempdir().unwrap();
     let output = tune(place.path(), &["--max-latency", "2s"]);
     let said = stdout(&output);
@@ -58,10 +57,10 @@ fn it_looks_as_far_as_the_limits_allow() {
     assert!(recommended_ms(&said) > 1600, "{said}");
 }
 
-/// The whole gap between what meets and what misses is searched, with the best strategy alone, and fresh runs
-/// check the answer.
+/// The search bisects the gap between passing and failing batch timeouts, mostly with the best strategy.
+/// Fresh runs then check the result.
 #[test]
-fn it_continues_until_nothing_is_left_to_learn() {
+fn the_search_ends_when_no_run_could_improve_the_result() {
     let place = tempfile::tempdir().unwrap();
     let output = bench(
         place.path(),
@@ -73,25 +72,24 @@ fn it_continues_until_nothing_is_left_to_learn() {
     assert!(said.contains("ended: no further run would find a better configuration"), "{said}");
     let rows = common::records(&place.path().join("out"));
     let fine = rows.iter().filter(|row| (401..580).contains(&row.batch_timeout_ms().unwrap()));
-    // The other strategy is tried next to the leaders alone, once each.
+    // The other strategy is tried only at the leading batch timeouts, once each.
     let others = fine.clone().filter(|row| row.strategy() != Some(StrategyKind::Hub)).count();
     assert!(4 * others < fine.clone().count(), "{others}");
     let timeouts: BTreeSet<_> = fine.map(|row| row.batch_timeout_ms()).collect();
     assert!(timeouts.len() >= 3, "{timeouts:?}");
-    // A check ends with the first run that misses a limit, and the next one takes a shorter timeout.
+    // A check stops at the first run that misses a limit, and the next check tries a shorter batch timeout.
     let checks = (1..).map(|number| place.path().join(format!("out/check-{number}")));
     let checks: Vec<_> =
         checks.take_while(|check| check.is_dir()).map(|check| common::records(&check)).collect();
     assert_eq!(checks.last().map(Vec::len), Some(19));
     assert!(checks.iter().flatten().all(|check| rows.iter().all(|row| row.run.seed != check.run.seed)));
-    // Plots and a report of all runs.
     for product in ["report.html", "frontier.png", "latency-fit.svg"] {
         assert!(place.path().join("out").join(product).is_file(), "{product}");
     }
     assert!(std::fs::read_to_string(place.path().join("out/sweep.toml")).unwrap().contains("tune chose"));
 }
 
-/// A larger budget resumes the search, and comes to the same answer as if it had been there from the start.
+/// The resumed search includes every run of a search without a budget.
 #[test]
 fn a_budget_ends_the_search_and_a_larger_one_resumes_it() {
     let place = tempfile::tempdir().unwrap();
@@ -114,7 +112,7 @@ fn a_budget_ends_the_search_and_a_larger_one_resumes_it() {
     assert!(whole.len() > first.len() && whole.iter().all(|record| resumed.contains(record)));
 }
 
-/// The new search has a seed and checks of its own, and nothing of the earlier one is left.
+/// After --force, no run or check of the earlier search remains.
 #[test]
 fn an_earlier_search_is_replaced_only_by_force() {
     let place = tempfile::tempdir().unwrap();
@@ -150,7 +148,7 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
         "{said}"
     );
     assert!(!place.path().join("out").exists());
-    // A preset's limits count as those of --limit do: timeouts up to them are worth a try.
+    // The limits of --preset set the range of batch timeouts, as those of --limit do.
     let grid = |args: &[&str]| stdout(&tune(place.path(), &[&["--dry-run"], args].concat()));
     assert_eq!(grid(&["--preset", "3d"]), grid(&["--limit", "3d"]));
     assert_ne!(grid(&["--preset", "3d"]), grid(&["--preset", "3e"]));
@@ -159,9 +157,8 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
     assert!(String::from_utf8_lossy(&refused.stderr).contains("at least 1 run"));
 }
 
-/// What would fail after the search fails before it.
 #[test]
-fn an_engine_that_is_not_there_ends_it_at_once() {
+fn invalid_flags_and_a_missing_maelstrom_fail_before_the_search() {
     let place = tempfile::tempdir().unwrap();
     let refused = |args: &str, code: i32, why: &str| {
         let output = bench(place.path(), args);
@@ -187,7 +184,7 @@ fn limits_that_cannot_be_met_are_reported() {
     assert!(String::from_utf8_lossy(&two.stderr).contains("the limits of one challenge"));
 }
 
-/// 10¹² settings, of which a search tries some and a sample measures some.
+/// The grid has 10¹² configurations.
 #[test]
 fn a_grid_too_large_for_memory_is_searched_and_sampled() {
     const GRID: &str = "--engine simulated --strategy hub --batch-timeouts 1..=100:1 --node-count 3..=102 --rate 1..=100 \
@@ -213,7 +210,7 @@ fn a_grid_too_large_for_memory_is_searched_and_sampled() {
 }
 
 #[test]
-fn a_budget_without_a_run_for_the_search_replaces_nothing() {
+fn a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
     let place = tempfile::tempdir().unwrap();
     let first = tune(place.path(), &["--max-latency", "500ms", "--quiet"]);
     assert!(first.status.success(), "{}", common::stderr(&first));

@@ -1,4 +1,5 @@
-//! Nodes that are killed and stopped: with a log nothing is lost, without one what is lost is reported.
+//! Kills and pauses in real time: the bundled node loses nothing with its log, and other nodes' losses are
+//! reported.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +11,7 @@ use tempfile::TempDir;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, built_node, copy_program, fixtures};
 
-/// A run of five nodes with faults every second. In the run of this seed all nodes are killed at once, too.
+/// Starts a run of five nodes with a fault every second. With this seed, one fault kills all nodes at once.
 fn start(directory: &TempDir, bin: &Path, faults: &str, args: &[&str]) -> Child {
     let flags =
         "--node-count 5 --time-limit 8 --recovery 3 --rate 50 --latency 10 --nemesis-interval 1 --seed 11";
@@ -21,7 +22,7 @@ fn start(directory: &TempDir, bin: &Path, faults: &str, args: &[&str]) -> Child 
         .arg(bin)
         .arg("--")
         .args(args)
-        // Nodes that batch for long have much to lose.
+        // With a long batch timeout, a kill loses many pending values.
         .env("BATCH_TIMEOUT_MS", "500")
         .current_dir(directory.path())
         .stdout(Stdio::piped())
@@ -39,7 +40,7 @@ fn status(output: &Output) -> i32 {
 }
 
 #[test]
-fn a_node_with_a_log_loses_nothing_and_any_other_is_found_out() {
+fn a_node_with_a_log_survives_kills_and_nodes_without_one_lose_values() {
     if !has(Tool::Python) {
         return;
     }
@@ -54,7 +55,7 @@ fn a_node_with_a_log_loses_nothing_and_any_other_is_found_out() {
             let directory = folder();
             let data = directory.path().join("data").display().to_string();
             let args = ["--strategy", strategy, "--data-dir", &data];
-            // Without a folder of its own, it finds one in DATA_DIR.
+            // Without --data-dir, the node uses DATA_DIR.
             let args = if strategy == "tree" { &args[..2] } else { &args[..] };
             let child = start(&directory, &ours, "partition,kill,pause", args);
             (directory, child)

@@ -1,7 +1,7 @@
-//! What people really feed to such a tool, with the verdict of real Maelstrom.
+//! `sweep --engine embedded`: verdicts on unusual nodes, the choice of parallelism, and a forced stop.
 //!
-//! Each node among the fixtures is looked at in three ways: by a run of `test`, by a sweep, and by `doctor`.
-//! All three must say the same. The runs of one test execute in parallel.
+//! `test`, `sweep` and `doctor` must agree on each node among the fixtures. The runs of one test execute in
+//! parallel.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,11 +17,11 @@ use crate::common::{
     start_test, stderr, stdout,
 };
 
-/// The nodes among the fixtures: the exit status of `test`, and what is said of a node that cannot be set up.
+/// Each node among the fixtures, the exit status of `test`, and the error if the node cannot be initialised.
 const NODES: [(&str, i32, Option<&str>); 16] = [
     ("batching.py", 0, None),
     ("carriage_return", 255, Some("carriage return")),
-    // It is set up, and then answers nothing.
+    // Answers `init`, and nothing after that.
     ("cat", 1, None),
     ("gossip.py", 0, None),
     ("hello_first.py", 0, None),
@@ -40,13 +40,13 @@ const NODES: [(&str, i32, Option<&str>); 16] = [
 
 fn start_sweep(bin: &Path) -> Started {
     let bin = bin.display().to_string();
-    // With other seeds, one run in a thousand has no broadcast among its ten operations.
+    // The seed is fixed because one run in a thousand has no broadcast among its ten operations.
     let flags = "--engine embedded --batch-timeouts 50 --repetitions 1 --node-count 1 --rate 10 --time-limit 1s \
                  --latency 5ms --recovery 1s --seed 1 --out out";
     start(&[&["sweep", "--bin", &bin][..], &flags.split_whitespace().collect::<Vec<_>>()].concat())
 }
 
-/// The cells of the sweep's only row, by column.
+/// Reads the sweep's only row, as a map from column to cell.
 fn row(folder: &TempDir) -> BTreeMap<String, String> {
     let mut reader = csv::Reader::from_path(folder.path().join("out/sweep.csv")).expect("a sweep");
     let mut rows = reader.deserialize();
@@ -118,14 +118,14 @@ fn files_that_are_not_programs_are_explained_with_the_fix() {
     assert!(stderr(&sweep).contains("is a directory"), "{}", stderr(&sweep));
 }
 
-/// What the runner cannot do is not put down to the node, and never counts as ok.
+/// Exceeding a limit of the runner counts neither as the node's failure nor as ok.
 #[test]
 fn a_run_that_the_runner_cuts_short_has_its_own_status() {
     let folder = tempfile::tempdir().expect("a folder");
     let bin = folder.path().join("endless");
     let mut text =
         fs::read_to_string(fixture_node("cat")).expect("a node").replace("exec cat >/dev/null", "");
-    // One line of 140 MB; the longest that is read has 128 MiB.
+    // One line of 140 MB; the limit is 128 MiB.
     text.push_str("head -c 140000000 /dev/zero | tr '\\0' x\nexec cat >/dev/null\n");
     program(&bin, &text);
     let (output, _) = start_test(&bin, &["--node-count", "1", "--time-limit", "5"]).finish();
@@ -140,7 +140,7 @@ fn a_run_that_the_runner_cuts_short_has_its_own_status() {
     assert!(row["reason"].contains("128 MiB"), "{row:?}");
 }
 
-/// Nodes that keep their cores busy would bend each other's latencies; cheap ones need no such care.
+/// CPU-bound nodes would inflate each other's latencies, so they run one at a time.
 #[test]
 fn the_first_run_decides_how_many_run_in_parallel() {
     if !has(Tool::Python) {
@@ -183,7 +183,7 @@ fn a_second_signal_stops_nodes_that_do_not_end_at_the_first() {
             line.clear();
             assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
         }
-        // It has five seconds to end by itself, and does not.
+        // Without the second signal, the sweep would wait 5 s for the node, which ignores SIGTERM.
         let begin = Instant::now();
         kill(second, &pid);
         assert_eq!(sweep.wait().unwrap().code(), Some(130), "{first} {second}");

@@ -10,11 +10,11 @@ use std::process::{Command, Stdio};
 
 use crate::common::built_node;
 
-/// What a process holds.
+/// The resident memory and the file descriptors of a process.
 #[derive(Clone, Copy, Debug)]
 struct Holding {
     rss_kb: u64,
-    /// Open files, where the system tells them.
+    /// `None` without `/proc`.
     files: Option<usize>,
 }
 
@@ -31,7 +31,7 @@ fn number(variable: &str, default: usize) -> usize {
     std::env::var(variable).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
 }
 
-/// The processes whose command line names `path`.
+/// Lists the processes whose command line contains `path`.
 fn processes(path: &Path) -> Vec<String> {
     let output = Command::new("ps").args(["-A", "-o", "pid=,command="]).output().expect("ps runs");
     let named = path.display().to_string();
@@ -46,7 +46,7 @@ fn many_runs_leave_nothing_behind() {
     let place = tempfile::tempdir().expect("a temporary directory");
     let temporary = place.path().join("tmp");
     fs::create_dir(&temporary).expect("a directory");
-    // A copy, so that its path tells these processes from all others.
+    // The path of the copy identifies this test's processes.
     let bench: PathBuf = place.path().join("bench-cli");
     fs::copy(assert_cmd::cargo::cargo_bin!("bench-cli"), &bench).expect("a copy");
     let node = built_node();
@@ -65,7 +65,7 @@ fn many_runs_leave_nothing_behind() {
     let lines = BufReader::new(sweep.stderr.take().expect("its stderr")).lines();
     let mut held = Vec::new();
     for line in lines.map_while(Result::ok).filter(|line| line.starts_with('[')) {
-        // While the last runs end, fewer execute than before.
+        // Ignore the last runs, during which fewer execute in parallel.
         if held.len() + jobs < runs {
             held.push(Holding::of(sweep.id()));
             println!("{:?} {line}", held[held.len() - 1]);

@@ -1,7 +1,7 @@
-//! `bench-cli test` with real processes: exit statuses, files, and nothing left behind.
+//! `bench-cli test --real-time`: exit statuses, files, timing, and cleanup of processes.
 //!
-//! The runs of one test execute in parallel. The nodes are a Python script that misbehaves by its name;
-//! without python3 these tests cannot be run and say so.
+//! The runs of one test execute in parallel. Most nodes are copies of `node.py`, whose file name selects its
+//! misbehaviour.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, built_node, copy_program, fixtures, program};
 
-/// A run in a directory of its own, by a node that behaves as `manner` says.
+/// A running test and its temporary working directory.
 struct Started {
     directory: TempDir,
     child: Child,
@@ -54,7 +54,7 @@ fn store(directory: &TempDir, name: &str) -> PathBuf {
     directory.path().join("store/latest").join(name)
 }
 
-/// How a node behaves, the flags, the exit status, what the terminal says, and what the results say.
+/// The node's behaviour, more flags, the exit status, a text on stdout, and a text in `results.edn`.
 const MANNERS: &[(&str, &[&str], i32, &str, &str)] = &[
     ("good", &[], 0, "Everything looks good!", ":msgs-per-op"),
     ("dup", &[], 0, "Everything looks good!", ":duplicated-count 0"),
@@ -108,7 +108,7 @@ fn nodes_end_as_they_do_under_maelstrom() {
 }
 
 #[test]
-fn a_node_that_dies_ends_the_run_with_its_last_words() {
+fn a_crash_ends_the_run_and_shows_the_last_output_of_the_node() {
     if !has(Tool::Python) {
         return;
     }
@@ -138,9 +138,9 @@ fn programs_that_cannot_be_run_are_named() {
     }
 }
 
-/// Maelstrom cannot draw from such a distribution, and ends so.
+/// Maelstrom also exits with status 255 for these distributions.
 #[test]
-fn distributions_without_a_mean_are_refused() {
+fn random_latencies_with_a_mean_of_zero_are_refused() {
     for distribution in ["uniform", "exponential"] {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let flags = ["--latency", "0", "--latency-dist", distribution];
@@ -152,9 +152,9 @@ fn distributions_without_a_mean_are_refused() {
     }
 }
 
-/// 25 nodes take more than a hundred open files.
+/// 25 nodes need more than a hundred file descriptors.
 #[test]
-fn a_runner_opens_as_many_files_as_it_may() {
+fn the_runner_raises_its_soft_limit_on_open_files() {
     let run = |limit: &str, status: i32| {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let bin = directory.path().join("node.sh");
@@ -173,14 +173,13 @@ fn a_runner_opens_as_many_files_as_it_may() {
     };
     let raised = run("-Sn", 255);
     assert!(raised.contains("crashed with exit status 3"), "{raised}");
-    // Too few files are this machine's fault, not the node's.
+    // A hard limit that is too low is the machine's fault, not the node's.
     let refused = run("-n", 253);
     assert!(refused.contains("Too many open files"), "{refused}");
     assert!(refused.contains("allow more files") && !refused.contains("--bin must name"), "{refused}");
 }
 
-/// The challenge's 25 nodes for a second. What is fixed of its time is one second of operations and ten of
-/// recovery.
+/// The run must take 1 s of operations and 10 s of recovery, and little more.
 #[test]
 fn a_run_starts_at_once_and_takes_no_longer_than_it_must() {
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -198,12 +197,11 @@ fn a_run_starts_at_once_and_takes_no_longer_than_it_must() {
         Duration::from_micros(u64::try_from(micros).expect("at least 0"))
     };
     let set_up = micros(&[":set-up-us"]);
-    // However late the machine's timers are, what a request waits for is one message at most, and that its
-    // delivery oversleeps by up to 10 ms.
+    // On any machine, a request waits behind at most one message, whose delivery is up to 10 ms late.
     let [mean, max] = [":mean", ":max"].map(|key| micros(&[":request-delay-us", key]));
     assert!(mean > Duration::from_millis(1) && mean < max, "{mean:?}, {max:?}");
     assert!((Duration::from_millis(50)..=Duration::from_millis(110)).contains(&max), "{max:?}");
-    // On an idle machine it takes 0.1 s; machines that run these tests are not.
+    // Set-up takes 0.1 s on an idle machine; the limit allows for a busy one.
     println!("set up in {set_up:?}; the run took {took:?}");
     assert!(set_up < Duration::from_secs(2), "set up in {set_up:?}");
     let eleven = Duration::from_secs(11);
@@ -211,7 +209,7 @@ fn a_run_starts_at_once_and_takes_no_longer_than_it_must() {
     assert!(took - set_up < eleven + Duration::from_secs(1), "{took:?}, of which {set_up:?} to set up");
 }
 
-/// A node that speaks to all others as soon as it runs.
+/// A node that sends to all nodes as soon as it starts.
 const EAGER_NODE: &str = r#"#!/bin/sh
 for i in $(seq 0 24); do echo "{\"src\":\"n0\",\"dest\":\"n$i\",\"body\":{\"type\":\"hello\"}}"; done
 exec python3 "$1"
@@ -245,7 +243,7 @@ fn nodes_get_messages_sent_before_their_launch() {
     assert_eq!(count(":recv-count"), count(":send-count"));
 }
 
-/// A node that has a child which ignores the end of its input, and says both their process ids.
+/// A node with a child process that outlives its input. It writes both process ids to stderr.
 const NODE_WITH_CHILD: &str = "#!/bin/sh
 sleep 1000 &
 echo $$ $! >&2
@@ -271,7 +269,8 @@ fn signals_end_a_run_and_leave_nothing_behind() {
     }
 }
 
-/// Whether a process ends within a second. A killed grandchild stays a zombie until whoever adopted it looks.
+/// Waits up to a second for a process to exit. A zombie counts as gone, since its new parent may reap it
+/// late.
 fn is_gone(pid: Pid) -> bool {
     let state = || fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).unwrap_or_default();
     let begin = Instant::now();
@@ -284,7 +283,7 @@ fn is_gone(pid: Pid) -> bool {
     false
 }
 
-/// Starts a node that has a child which ignores the end of its input, and waits until operations begin.
+/// Starts a run of [`NODE_WITH_CHILD`], and waits until operations begin.
 fn start_with_children() -> Started {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let bin = directory.path().join("node.sh");
@@ -298,7 +297,7 @@ fn start_with_children() -> Started {
     run
 }
 
-/// The processes that the nodes of such a run said they are.
+/// Reads the process ids that each [`NODE_WITH_CHILD`] wrote to its log.
 fn said_pids(directory: &TempDir) -> Vec<Pid> {
     let log = |node| fs::read_to_string(store(directory, &format!("node-logs/{node}.log"))).expect("a log");
     let first_line = |log: String| log.lines().next().expect("a line with process ids").to_owned();
@@ -314,7 +313,7 @@ fn a_run_that_is_killed_leaves_nothing_behind() {
     }
     let run = start_with_children();
     kill_process(Pid::from_child(&run.child), Signal::KILL).expect("a sent signal");
-    // Whoever holds the run's output open would make this wait.
+    // This would block if a surviving process held the run's stdout open.
     let (output, directory) = run.finish();
     assert_eq!(output.status.code(), None);
     let pids = said_pids(&directory);
@@ -324,7 +323,7 @@ fn a_run_that_is_killed_leaves_nothing_behind() {
     }
 }
 
-/// What a node does before it behaves, the exit status, and what the terminal says of it.
+/// A shell command that precedes a correct node, the exit status, and a text on stdout.
 const HOSTILE: &[(&str, i32, &str)] = &[
     ("head -c 30000000 /dev/zero >&2", 0, "Everything looks good!"),
     ("yes 'all work and no play' | head -c 5000000 >&2", 0, "Everything looks good!"),
@@ -345,8 +344,7 @@ fn hostile_output_is_reported_within_bounded_memory() {
         let directory = tempfile::Builder::new().prefix("où 测试 ").tempdir().expect("a directory");
         let bin = directory.path().join("my node.sh");
         program(&bin, &format!("#!/bin/sh\n{manner}\nexec python3 \"$1\"\n"));
-        // The limit, in kB, is on what a process may have mapped, not on what it uses; not every system has
-        // it.
+        // Limits the address space, in kB, on systems that support it.
         let child = Command::new("sh")
             .args(["-c", "ulimit -v 700000 2>/dev/null; exec \"$0\" \"$@\""])
             .arg(env!("CARGO_BIN_EXE_bench-cli"))

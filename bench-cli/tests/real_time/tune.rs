@@ -10,7 +10,7 @@ use bench_cli::record::RunRecord;
 use crate::common::tool::{Tool, has};
 use crate::common::{self, bench_cli, stdout};
 
-/// A node that costs little over two parameters, with short runs.
+/// Builds a search over two parameters of `relay.py`, with short runs.
 fn tune_relay(place: &Path, args: &[&str]) -> Command {
     let mut tune = bench_cli();
     tune.current_dir(place).args(["tune", "-w", "echo", "--engine", "embedded", "--out", "out", "--bin"]);
@@ -28,7 +28,8 @@ fn tune_relay(place: &Path, args: &[&str]) -> Command {
     tune
 }
 
-/// Whether a search recommended nothing because the other tests kept the machine busy, as it must then.
+/// Checks whether a search gave no recommendation because its runs were late, which is correct on a busy
+/// machine.
 fn was_disturbed(output: &Output) -> bool {
     let said = stdout(output);
     let is_disturbed = !output.status.success() && said.contains("this machine was too busy");
@@ -39,7 +40,7 @@ fn was_disturbed(output: &Output) -> bool {
 }
 
 #[test]
-fn a_budget_of_time_is_kept() {
+fn a_time_budget_is_kept() {
     if !has(Tool::Python) {
         return;
     }
@@ -48,7 +49,7 @@ fn a_budget_of_time_is_kept() {
     let output = tune_relay(place.path(), &["--budget", "10s", "--quiet"]).output().unwrap();
     let took = begun.elapsed();
     assert!(output.status.code().is_some_and(|code| code < 2), "{}", common::stderr(&output));
-    // A run that has begun may end late on a busy machine, and then there are plots to draw.
+    // The margin allows for a late last run and for drawing the plots.
     assert!(took < Duration::from_secs(16), "{took:?}");
     assert!(stdout(&output).contains("ended: the budget is used up"), "{}", stdout(&output));
 }
@@ -78,7 +79,6 @@ fn a_node_is_tuned_over_two_parameters_of_its_own() {
     assert!(place.path().join("out/report.html").is_file());
 }
 
-/// Rows are on disk before the next run starts, so that the same command resumes.
 #[test]
 fn an_interrupted_search_is_resumed_by_the_same_command() {
     if !has(Tool::Python) {
@@ -109,7 +109,7 @@ fn an_interrupted_search_is_resumed_by_the_same_command() {
     assert_eq!(distinct.len(), after.len());
 }
 
-/// A program in another language, in real time. Nothing else is to be tuned, so it is its batch timeout.
+/// Without --param, `tune` searches the batch timeout.
 #[test]
 fn a_batch_timeout_of_any_node_is_tuned() {
     if !has(Tool::Python) {

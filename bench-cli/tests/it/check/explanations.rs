@@ -1,4 +1,4 @@
-//! The explanations of faults, for all recorded runs of real Maelstrom that are not valid.
+//! Explanations of the anomalies in the invalid recorded runs of Maelstrom.
 
 use std::fs;
 use std::path::Path;
@@ -12,7 +12,7 @@ use bench_cli::report::run_page::RunPage;
 
 use crate::common;
 
-/// How the explanation of each run begins. Its name says what its node did wrong.
+/// Each recorded run, named after its node's defect, and the start of its explanation.
 const FAULTS: &[(&str, &str)] = &[
     (
         "fail-empty",
@@ -74,7 +74,7 @@ const FAULTS: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn each_fault_is_told_by_the_operations_that_prove_it() {
+fn each_anomaly_is_explained_with_the_operations_that_prove_it() {
     for &(run, expected) in FAULTS {
         let (told, page) = explained(&common::recorded().join(run));
         assert!(told.replace('\n', " ").starts_with(expected), "{run}: {told}");
@@ -86,9 +86,8 @@ fn each_fault_is_told_by_the_operations_that_prove_it() {
     }
 }
 
-/// The documentation has a row for each name.
 #[test]
-fn the_names_of_faults_are_documented() {
+fn the_manual_has_a_row_for_each_anomaly() {
     let documented = include_str!("../../../docs/failures.md");
     for (run, expected) in FAULTS {
         let name = expected.split(':').next().unwrap_or_default();
@@ -101,7 +100,7 @@ fn the_names_of_faults_are_documented() {
     }
 }
 
-/// What a terminal and a page say about a run, with Maelstrom's default settings.
+/// Checks a run with Maelstrom's default settings, and returns its explanation as text and as HTML.
 fn explained(run: &Path) -> (String, String) {
     let text = fs::read_to_string(run.join("history.edn")).expect("a history");
     let folder = run.parent().and_then(Path::file_name).expect("a folder").to_string_lossy().into_owned();
@@ -123,7 +122,7 @@ fn explained(run: &Path) -> (String, String) {
     (explanation::text(&history, &workload.stories, None), page.html())
 }
 
-/// Maelstrom itself writes no page, and its results do not say what happened.
+/// Maelstrom writes no explanation, so the sweep derives one from the history.
 #[test]
 fn failed_runs_of_maelstrom_in_a_sweep_are_explained() {
     let place = common::Place::new();

@@ -12,16 +12,16 @@ use clojure_reader::edn::Edn;
 
 use crate::common;
 
-/// The recorded runs that have both a history and results.
+/// Lists the recorded runs that have both a history and results.
 fn recorded() -> Vec<PathBuf> {
     let folders = |folder: &Path| {
         let entries = fs::read_dir(folder).expect("the fixtures");
         entries.map(|entry| entry.expect("an entry").path()).filter(|path| path.is_dir()).collect::<Vec<_>>()
     };
-    // Those of other workloads have a folder for each workload.
+    // Runs of workloads other than `broadcast` are one level deeper, in a folder for each workload.
     let runs = folders(&common::recorded()).into_iter().flat_map(|run| [folders(&run), vec![run]].concat());
     let is_compared = |run: &PathBuf| {
-        // The examples of these workloads depend on the order of a search.
+        // `transactions` covers these: their example anomalies depend on the order of Elle's search.
         let is_searched = run.components().any(|part| part.as_os_str().to_string_lossy().starts_with("txn-"));
         !is_searched && run.join("history.edn").exists() && run.join("results.edn").exists()
     };
@@ -34,7 +34,7 @@ fn name(run: &Path) -> String {
     run.file_name().expect("a name").to_string_lossy().into_owned()
 }
 
-/// What `bench-cli check` prints for a run, and what is recorded.
+/// Returns the results that `bench-cli check` prints for a run, and those that Maelstrom recorded.
 fn printed_and_recorded(run: &Path) -> (String, String) {
     let mut check = Command::cargo_bin("bench-cli").expect("the binary");
     check.arg("check").arg(run.join("history.edn"));
@@ -63,13 +63,13 @@ fn recorded_results_are_reproduced() {
     assert!(runs.len() >= 20, "only {} recorded runs were found", runs.len());
     for run in runs {
         let (printed, recorded) = printed_and_recorded(&run);
-        // A strict reader, that knows the types of keys and numbers.
+        // An independent, strict parser, which distinguishes the types of keys and numbers.
         let strict = |text| clojure_reader::edn::read_string(text).expect("EDN that Clojure would read");
         let (ours, theirs) = (strict(&printed), strict(&recorded));
-        // The reader that the rest of the tool uses.
+        // bench-cli's own parser.
         let (our_edn, their_edn) =
             (edn::parse(&printed).expect("readable EDN"), edn::parse(&recorded).expect("readable EDN"));
-        // Where Maelstrom's checker threw an exception, ours has a sentence.
+        // Where Maelstrom's checker threw an exception, bench-cli reports an error message instead.
         let differs = recorded.contains("ClassCastException") || is_of_database(&run);
         for key in COMPARED.into_iter().filter(|key| *key != "workload" || !differs) {
             let of = |results: &Edn<'_>| {
@@ -88,15 +88,14 @@ fn recorded_results_are_reproduced() {
     }
 }
 
-/// Whether it is a run of a workload whose results have examples that depend on the order of a search.
+/// Checks for `kafka` and `lin-kv`, whose example anomalies depend on the order of the checker's search.
 fn is_of_database(run: &Path) -> bool {
     let workload = run.parent().map(name).unwrap_or_default();
     ["kafka", "lin-kv"].contains(&&*workload)
 }
 
-/// The verdict, and the names of what is wrong.
 #[test]
-fn databases_get_the_recorded_verdicts() {
+fn kafka_and_lin_kv_get_the_recorded_verdicts_and_anomaly_types() {
     for run in recorded().into_iter().filter(|run| is_of_database(run)) {
         let (printed, recorded) = printed_and_recorded(&run);
         let verdict = |text: &str| {
@@ -104,7 +103,7 @@ fn databases_get_the_recorded_verdicts() {
             [":valid?", ":failures", ":error-types"].map(|key| {
                 let found = results.at(&[":workload", key])?;
                 let names = found.items().map(|items| items.iter().map(ToString::to_string));
-                // Elle adds a type that says only that it found no name for a cycle.
+                // Elle adds this type for a cycle that it cannot classify.
                 let names = names.map(|names| names.filter(|name| !name.ends_with("-cycle-exists")));
                 Some(names.map_or(found.to_string(), |names| names.collect::<Vec<_>>().join(" ")))
             })
@@ -113,7 +112,7 @@ fn databases_get_the_recorded_verdicts() {
     }
 }
 
-/// A section as text. Maelstrom lists the errors of `echo` in any order.
+/// Formats a section of the results with its `:errors` sorted. Maelstrom lists those of `echo` in any order.
 fn in_order(section: &Edn<'_>) -> String {
     let errors = if let Edn::Map(map) = section { map.get(&Edn::Key("errors".into())) } else { None };
     let Some(Edn::List(errors)) = errors else { return section.to_string() };
@@ -122,10 +121,10 @@ fn in_order(section: &Edn<'_>) -> String {
     errors.join(" ")
 }
 
-/// The text itself, too: same order of keys, same line breaks, same decimals. Sections of results are
-/// compared line by line, less their indentation, which depends on the text before them.
+/// Key order, line breaks and decimals must match. Lines are compared without their indentation, which
+/// depends on the preceding text.
 #[test]
-fn recorded_results_are_printed_alike() {
+fn results_are_formatted_as_maelstrom_formats_them() {
     for run in recorded() {
         let (printed, recorded) = printed_and_recorded(&run);
         if recorded.contains("ClassCastException") || is_of_database(&run) {
@@ -137,7 +136,7 @@ fn recorded_results_are_printed_alike() {
         let recorded = lines(&recorded);
         let strange: Vec<String> = lines(&printed)
             .into_iter()
-            // The first and the last section begin and end differently, as others stand around them.
+            // The first line differs, since Maelstrom's results begin with other sections.
             .filter(|line| !line.starts_with("{:stats") && !recorded.contains(line))
             .collect();
         assert!(strange.is_empty(), "{}: {strange:#?}", name(&run));
@@ -145,7 +144,7 @@ fn recorded_results_are_printed_alike() {
 }
 
 #[test]
-fn faults_of_a_history_are_named() {
+fn a_malformed_history_is_refused_with_the_reason() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let path = directory.path().join("history.edn");
     let cases = [
@@ -204,9 +203,9 @@ fn values_that_final_reads_missed_are_counted_from_the_history() {
     }
 }
 
-/// Maelstrom takes `nil` for an empty list.
+/// Maelstrom treats `nil` as an empty list.
 #[test]
-fn a_read_that_saw_nil_saw_nothing() {
+fn a_read_of_nil_counts_as_an_empty_read() {
     let text = "{:index 0, :time 1, :type :invoke, :process 0, :f :broadcast, :value 7}
 {:index 1, :time 2, :type :ok, :process 0, :f :broadcast, :value 7}
 {:index 2, :time 3, :type :invoke, :process 1, :f :read, :value nil, :final? true}

@@ -1,4 +1,5 @@
-//! `bench-cli check` on runs as people have them: of older versions, broken ones, and in folders.
+//! `bench-cli check` on the folders that users have: runs of older Maelstrom versions, aborted runs, whole
+//! stores.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +8,7 @@ use assert_cmd::Command;
 
 use crate::common;
 
-/// The lines of a `history.edn`: the type, process and rest of each event.
+/// Builds a `history.edn` from the type, process and remaining fields of each event.
 fn history(events: &[(&str, u32, &str)]) -> String {
     let line = |(index, (kind, process, rest)): (usize, &(&str, u32, &str))| {
         format!("{{:index {index}, :time {index}000000, :type :{kind}, :process {process}, {rest}}}\n")
@@ -15,7 +16,7 @@ fn history(events: &[(&str, u32, &str)]) -> String {
     events.iter().enumerate().map(line).collect()
 }
 
-/// Writes files of a run, and checks it: the exit status, the results and the explanation.
+/// Writes `files` into `folder` and runs `check` on it. Returns the exit status, stdout and stderr.
 fn check(folder: &Path, files: &[(&str, &str)], arguments: &[&str]) -> (i32, String, String) {
     fs::create_dir_all(folder).expect("a folder");
     for (name, text) in files {
@@ -57,7 +58,7 @@ fn last_polls_of_an_older_maelstrom_are_read_from_the_text() {
     assert_eq!(status, 0);
     let (status, _, explained) = check(folder.path(), &[("history.txt", &text(""))], &[]);
     assert!(status == 1 && explained.contains("Message never delivered"), "{explained}");
-    // A fault that does not depend on the polls is one without them, too.
+    // An anomaly that does not depend on the polls is found without `history.txt`, too.
     let twice = [
         ("invoke", 0, ":f :send, :value [[:send \"7\" 2]]"),
         ("ok", 0, ":f :send, :value [[:send \"7\" [0 2]]]"),
@@ -69,14 +70,14 @@ fn last_polls_of_an_older_maelstrom_are_read_from_the_text() {
 }
 
 #[test]
-fn a_run_that_broke_is_not_valid() {
+fn an_aborted_run_is_invalid() {
     let edn = history(&[("invoke", 0, ":f :generate, :value nil"), ("ok", 0, ":f :generate, :value \"a\"")]);
     let log = "INFO x\nWARN\t[jepsen test runner] jepsen.core: Test crashed!\nclojure.lang.ExceptionInfo: Node n0 \
                crashed with exit status 101. Before crashing, it wrote to STDOUT:\n\n{}\n\nAnd to STDERR:\n\nno such \
                key\n\n\nFull STDERR logs are available in n0.log\n\tat x\n";
     let broke =
         "{:broke {:reason \"Node n0 crashed with exit status 101. It wrote to stderr: no such key\"}}";
-    // Maelstrom's file, and that of this runner.
+    // Maelstrom reports the crash in `jepsen.log`, and bench-cli in `embedded.edn`.
     for (name, text) in [("jepsen.log", log), ("embedded.edn", broke)] {
         let folder = tempfile::tempdir().expect("a folder");
         let (status, results, explained) = check(folder.path(), &[("history.edn", &edn), (name, text)], &[]);
@@ -84,10 +85,10 @@ fn a_run_that_broke_is_not_valid() {
         let crash =
             "\nThe run broke: Node n0 crashed with exit status 101. It wrote to stderr: no such key\n";
         assert_eq!(explained, crash);
-        // Whoever has results has a verdict.
+        // A run that has `results.edn` was not aborted, whatever its log says.
         let (status, ..) = check(folder.path(), &[("results.edn", "{:valid? true}")], &[]);
         assert_eq!(status, 0);
-        // It may break before the first operation.
+        // A run can abort before its first operation, and then has no history.
         fs::remove_file(folder.path().join("results.edn")).expect("a removed file");
         fs::remove_file(folder.path().join("history.edn")).expect("a removed file");
         assert_eq!(check(folder.path(), &[], &[]).2, crash);
@@ -95,7 +96,7 @@ fn a_run_that_broke_is_not_valid() {
 }
 
 #[test]
-fn a_run_without_a_success_has_its_first_errors() {
+fn a_run_without_a_successful_operation_shows_each_error_once() {
     let folder = tempfile::tempdir().expect("a folder");
     let events = [
         ("invoke", 0, ":f :txn, :value [[:append 3 1]]"),
@@ -113,7 +114,7 @@ fn a_run_without_a_success_has_its_first_errors() {
     }
 }
 
-/// Adding and reading is done to sets and to counters, and only what reads return tells which.
+/// Sets and counters both have `add` and `read`. Only the result of a read tells them apart.
 #[test]
 fn a_counter_without_reads_is_known_by_its_folder_or_log() {
     let place = tempfile::tempdir().expect("a folder");
@@ -128,11 +129,10 @@ fn a_counter_without_reads_is_known_by_its_folder_or_log() {
     assert!(check(&run, &[("history.edn", &edn)], &[]).1.contains(":acceptable"));
 }
 
-/// What the run's own command demanded counts for its check.
 #[test]
-fn flags_of_a_recorded_run_count() {
+fn the_consistency_model_is_taken_from_the_recorded_command_line() {
     let folder = tempfile::tempdir().expect("a folder");
-    // A read of an old value.
+    // A stale read.
     let events = [
         ("invoke", 0, ":f :txn, :value [[:w 1 1]]"),
         ("ok", 0, ":f :txn, :value [[:w 1 1]]"),
@@ -146,7 +146,7 @@ fn flags_of_a_recorded_run_count() {
 }
 
 #[test]
-fn a_run_is_found_in_each_folder_above_it() {
+fn the_latest_run_is_found_from_any_parent_folder() {
     let place = tempfile::tempdir().expect("a folder");
     let store = place.path().join("store");
     for (run, id) in
@@ -157,7 +157,7 @@ fn a_run_is_found_in_each_folder_above_it() {
         check(&store.join(run), &[("history.edn", &edn)], &[]);
     }
     for folder in [place.path(), &store] {
-        // A copied store has no links.
+        // Without the link `latest`, as in a copied store, the newest run is checked.
         assert!(check(folder, &[], &[]).1.contains("\"new\""), "{}", folder.display());
     }
     std::os::unix::fs::symlink("unique-ids/20250101T100000.000+0000", store.join("latest")).expect("a link");
@@ -166,9 +166,9 @@ fn a_run_is_found_in_each_folder_above_it() {
     }
 }
 
-/// Maelstrom's checker of transactions stops at them, so that its verdict is unknown.
+/// Maelstrom's checker throws an exception on these replies, so its verdict is unknown.
 #[test]
-fn transactions_that_make_no_sense_to_maelstrom_are_unknown() {
+fn malformed_transactions_have_an_unknown_verdict() {
     let folder = tempfile::tempdir().expect("a folder");
     for (write, read, reason) in [
         ("[:w 1 1]", "[:r \"1\" 1]", "Number as text"),
@@ -196,7 +196,7 @@ fn transactions_that_make_no_sense_to_maelstrom_are_unknown() {
     }
 }
 
-/// Maelstrom 0.2.1 leaves out `nil`, and Clojure has names for more characters than JSON.
+/// Maelstrom 0.2.1 omits `nil` values, and Clojure has escapes and symbols that JSON lacks.
 #[test]
 fn all_forms_of_histories_are_read() {
     let folder = tempfile::tempdir().expect("a folder");

@@ -22,7 +22,7 @@ fn recorded() -> Vec<PathBuf> {
     folders.into_iter().flatten().map(|run| run.expect("a run").path()).collect()
 }
 
-/// The settings that the recorded command line has.
+/// Parses the settings from the recorded command line.
 fn settings(run: &Path) -> Settings {
     let command = fs::read_to_string(run.join("command")).expect("a command");
     let words = shlex::split(&command).expect("words");
@@ -39,7 +39,7 @@ fn settings(run: &Path) -> Settings {
     settings
 }
 
-/// The names in a collection of the workload's results.
+/// Returns the items of the collection at `key` in the `:workload` section.
 fn names(results: &Value, key: &str) -> BTreeSet<String> {
     match results.at(&[":workload", key]) {
         Some(Value::List(items) | Value::Vector(items) | Value::Set(items)) => {
@@ -63,7 +63,7 @@ fn verdicts_and_anomalies_are_those_of_maelstrom() {
         let theirs = edn::parse(&theirs).expect("results");
         let name = run.display();
         if run.ends_with("comma") {
-            // Maelstrom does not understand a comma without spaces, and says so after the run.
+            // Maelstrom rejects a list of models with a comma but no spaces; bench-cli accepts it.
             assert_eq!(ours.get(":valid?"), Some(&Value::Bool(true)), "{name}");
             continue;
         }

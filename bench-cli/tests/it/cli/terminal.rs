@@ -1,4 +1,4 @@
-//! What nodes write to harm a terminal or a disk, and terminals that are hardly any.
+//! Terminal output: escape sequences and floods from nodes, narrow terminals, and progress bars.
 
 use std::fs;
 use std::process::{Command, Stdio};
@@ -6,12 +6,12 @@ use std::process::{Command, Stdio};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, program, stderr, stdout};
 
-/// What a terminal would obey: a new title, a cleared screen, red by a C1 character, delete.
+/// Control sequences for `printf`: set the title, clear the screen, red text by a C1 character, and DEL.
 const COMMANDS: &str = r"\033]0;owned\007\033[2J\302\23331m\177";
-/// The same as it is shown.
+/// [`COMMANDS`] as bench-cli escapes them.
 const SHOWN: &str = r"\x1b]0;owned\x07\x1b[2J\u{9b}31m\x7f";
 
-/// Whether a terminal shows all of it and obeys none.
+/// Checks that a text has no control characters but newlines and tabs.
 fn is_plain(text: &str) -> bool {
     text.chars().all(|character| character == '\n' || character == '\t' || !character.is_control())
 }
@@ -43,19 +43,19 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
         let output = place.bench(args).env("RUST_LOG", "debug").output().unwrap();
         let (out, err) = (stdout(&output), stderr(&output));
         assert!(is_plain(&out) && is_plain(&err), "{args:?}: {out:?} {err:?}");
-        // Where a message quotes with `{:?}`, the escapes are Rust's.
+        // Messages that quote with `{:?}` have Rust's escapes.
         let said = format!("{out}{err}");
         let is_told = said.contains(SHOWN) || said.contains(r"\u{1b}]0;owned\u{7}\u{1b}[2J\u{9b}31m\u{7f}");
         assert!(is_told, "{args:?}: {said}");
     }
-    // The log of a node has the bytes.
+    // The node's log file keeps the raw bytes.
     let log = fs::read(place.path("store/latest/node-logs/n0.log")).unwrap();
     assert!(
         log.starts_with(b"\x1b]0;owned\x07\x1b[2J\xc2\x9b31m\x7f\n"),
         "{}",
         String::from_utf8_lossy(&log)
     );
-    // What real Maelstrom prints goes the same way.
+    // Maelstrom's output is escaped, too.
     let output = place
         .sweep(&["--batch-timeouts", "50", "--repetitions", "1", "--force"])
         .env("FAKE_50", "escapes")
@@ -78,7 +78,7 @@ fn a_flood_on_stderr_fills_neither_memory_nor_disk() {
                 echo the end >&2\nexit 4\n";
     program(&place.path("floods"), node);
     let output = Command::new("sh")
-        // In kB, of what it may have mapped.
+        // Limits the address space, in kB.
         .args(["-c", "ulimit -v 300000 2>/dev/null; exec \"$0\" \"$@\""])
         .arg(place.bench(&[]).get_program())
         .args(["test", "-w", "broadcast", "--node-count", "1", "--time-limit", "1", "--bin", "floods"])
@@ -96,7 +96,7 @@ fn a_flood_on_stderr_fills_neither_memory_nor_disk() {
     assert!(log.ends_with(note.as_bytes()));
 }
 
-/// Runs a command on a terminal that is `columns` wide, and returns what the terminal was sent.
+/// Runs bench-cli on a pseudo-terminal that is `columns` wide, and returns its output.
 fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String {
     let script = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
     let sized = format!("stty cols {columns} rows 10; exec \"$0\" \"$@\"");
@@ -117,8 +117,8 @@ fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String {
 }
 
 #[test]
-fn bars_live_with_a_narrow_terminal_and_with_a_log() {
-    // It makes the terminal.
+fn progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
+    // Python creates the pseudo-terminal.
     if !has(Tool::Python) {
         return;
     }
@@ -129,11 +129,11 @@ fn bars_live_with_a_narrow_terminal_and_with_a_log() {
         let said = on_terminal(&place, columns, &[&sweep[..], &["--batch-timeouts", "50,100,200"]].concat());
         assert!(!said.contains("panicked"), "{said}");
         assert!(said.contains("pass rate: 9 of 9 runs ok"), "{said}");
-        // Each record is on a line of its own, whatever the bars do.
+        // Progress bars must not share a line with a log record.
         let starts: Vec<&str> = said.lines().filter(|line| line.contains("scheduler: run ")).collect();
         assert_eq!(starts.len(), 18, "{said}");
         for line in starts {
-            // Behind the last escape sequence, which has cleared the line.
+            // The record follows the last escape sequence, which cleared the line.
             let record = match line.rsplit_once('\u{1b}') {
                 Some((_, sequence)) => sequence.split_once(char::is_alphabetic).unwrap().1,
                 None => line,
@@ -145,7 +145,7 @@ fn bars_live_with_a_narrow_terminal_and_with_a_log() {
     }
 }
 
-/// A terminal breaks longer lines inside words. Only a command is left to it, so that it can be pasted.
+/// A terminal would wrap longer lines inside words. Commands are exempt, so that they can be pasted.
 #[test]
 fn lines_fit_a_terminal_of_80_columns() {
     if !has(Tool::Python) {
@@ -171,7 +171,7 @@ fn lines_fit_a_terminal_of_80_columns() {
         said.push(on_terminal(&place, 80, &args.split(' ').collect::<Vec<_>>()));
     }
     for line in said.iter().flat_map(|text| text.lines()) {
-        // What a progress bar has drawn and cleared is before the last escape sequence.
+        // Skip the progress bar, which the last escape sequence has cleared.
         let line = line
             .rsplit_once('\u{1b}')
             .map_or(line, |(_, rest)| rest.split_once(char::is_alphabetic).unwrap().1);

@@ -1,5 +1,4 @@
-//! What makes the tool pleasant: doctor, completions, manual, help that tells the truth, readers that go
-//! away.
+//! Help, completions, manual pages, flag parsing, and closed pipes.
 
 use std::fs;
 use std::io::Read as _;
@@ -9,7 +8,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{self, called, cli_with, stderr, stdout};
 
 #[test]
-fn completions_and_manual_pages_are_readable() {
+fn completions_and_manual_pages_are_valid() {
     for shell in ["bash", "zsh", "fish"] {
         let said = stdout(&cli_with(&["completions", shell]).output().unwrap());
         assert!(said.contains("batch-timeout") && said.contains("retry-failed"), "{shell}");
@@ -42,7 +41,7 @@ fn completions_and_manual_pages_are_readable() {
     assert!(!cli_with(&["man", "nothing"]).status().unwrap().success());
 }
 
-/// The names of all commands.
+/// Lists the subcommands that `bench-cli help` shows.
 fn commands() -> Vec<String> {
     let all = stdout(&cli_with(&["help"]).output().unwrap());
     let commands = all.split_once("Commands:\n").unwrap().1.lines().take_while(|line| !line.is_empty());
@@ -51,7 +50,7 @@ fn commands() -> Vec<String> {
 }
 
 #[test]
-fn the_first_help_fits_a_screen() {
+fn short_help_fits_a_screen() {
     for args in [&["--help"][..], &["test", "-h"], &["sweep", "-h"], &["tune", "-h"]] {
         let help = stdout(&cli_with(args).env("COLUMNS", "80").output().unwrap());
         assert!(help.lines().count() <= 40 && help.lines().all(|line| line.chars().count() <= 80), "{help}");
@@ -73,20 +72,20 @@ fn the_overview_names_all_commands_and_describes_the_main_ones() {
 }
 
 #[test]
-fn examples_in_help_can_be_typed() {
+fn examples_in_help_are_valid_commands() {
     let mut examples = 0;
     let commands = commands();
     assert!(commands.len() >= 16, "{commands:?}");
     for command in commands.iter().filter(|command| !["help", "test"].contains(&command.as_str())) {
         let help =
             ["-h", "--help"].map(|flag| stdout(&cli_with(&[command, flag]).output().unwrap())).concat();
-        // A command that was wrapped could not be typed; one with a backslash continues in the next line.
+        // Join lines that end in a backslash. Any other line break in a command would break it.
         let help = help.replace("\\\n", "");
         for line in help.lines().filter_map(|line| line.trim().strip_prefix("bench-cli ")) {
-            // What follows is the shell's, or the node's.
+            // Drop redirections and the node's arguments.
             let line = line.split(" > ").next().unwrap().split(" -- ").next().unwrap();
             let words = shlex::split(line).unwrap();
-            // With --help at the end the flags before it are read, and nothing is done.
+            // A trailing --help makes clap parse the flags without running the command.
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             let output = cli_with(&words).arg("--help").output().unwrap();
             assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
@@ -97,12 +96,12 @@ fn examples_in_help_can_be_typed() {
 }
 
 #[test]
-fn help_groups_have_no_flags_of_others() {
+fn help_headings_have_only_their_own_flags() {
     let group = |command: &str, heading: &str| {
         let help = stdout(&cli_with(&[command, "--help"]).output().unwrap());
         let group = help.split_once(&format!("\n{heading}:\n")).unwrap().1;
         let group = group.split("\n\n\n").next().unwrap();
-        // The next heading, or the text below the flags, begins at the left edge.
+        // The group ends at the first line that is not indented.
         let lines = group.lines().take_while(|line| line.is_empty() || line.starts_with(' '));
         let flags = lines.filter_map(|line| line.strip_prefix("      --"));
         flags.map(|flag| flag.split([' ', '=']).next().unwrap().to_owned()).collect::<Vec<_>>()
@@ -112,7 +111,7 @@ fn help_groups_have_no_flags_of_others() {
 }
 
 #[test]
-fn a_command_as_a_node_is_answered_with_flags_that_work() {
+fn a_command_line_given_as_bin_gets_advice_that_works() {
     let place = tempfile::tempdir().unwrap();
     let script = place.path().canonicalize().unwrap().join("node.sh");
     fs::write(&script, "").unwrap();
@@ -125,7 +124,7 @@ fn a_command_as_a_node_is_answered_with_flags_that_work() {
 }
 
 #[test]
-fn a_reader_that_goes_away_is_no_crash() {
+fn closing_stdout_early_keeps_the_exit_status() {
     let place = tempfile::tempdir().unwrap();
     let sweep = ["sweep", "--engine", "simulated", "--time-limit", "1s", "--batch-timeouts", "50,100,200"];
     let (first, second) = ("one/sweep.csv", "two/sweep.csv");
@@ -151,7 +150,7 @@ fn a_reader_that_goes_away_is_no_crash() {
         child.stderr.take().unwrap().read_to_string(&mut said).unwrap();
         assert!(!said.contains("panicked"), "{args:?}: {said}");
         let ended = child.wait().unwrap().code();
-        // How near two short sweeps are is not the point here.
+        // `parity` may pass or fail on such short sweeps.
         let is_expected = ended == Some(status) || (args[0] == "parity" && ended == Some(0));
         assert!(is_expected, "{args:?}: {ended:?}, {said}");
     }
@@ -179,7 +178,7 @@ fn no_home_and_no_terminal_are_needed() {
 }
 
 #[test]
-fn wrong_flags_end_with_2_in_every_command() {
+fn wrong_flags_exit_with_status_2_in_every_command() {
     let place = tempfile::tempdir().unwrap();
     fs::write(place.path().join("sweep.csv"), "").unwrap();
     for args in [
@@ -239,7 +238,7 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
     let twice = "--strategy hub --batch-timeouts 800 --nodes 9 --seed 7 --repetitions 5";
     let rest = "--batch-timeouts 50,100 --nodes 5 --duration 2s --repetitions 2 --strategy tree --seed 1";
     assert_eq!(plan(&format!("{twice} {rest}")), plain);
-    // Those that are meant to be repeated add up.
+    // --param and --node-env accumulate when they are repeated.
     let both = ["--engine", "embedded", "--bin", "/bin/cat", "--node-env", "A={a}", "--node-env", "B={b}"];
     let params = ["sweep", "--dry-run", "--param", "a=1,2", "--param", "b=3", "--repetitions", "1"];
     let output = cli_with(&[&params[..], &both].concat()).current_dir(place.path()).output().unwrap();
@@ -256,7 +255,7 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
     assert!(said.contains("the range \"50-200\" should be written as 50..=200:STEP, such as :50"), "{said}");
 }
 
-/// `bench-cli COMMAND | true`: whoever does not read on has seen enough.
+/// `bench-cli COMMAND | true` prints no error.
 #[test]
 fn a_closed_pipe_ends_any_command_quietly() {
     let run = common::recorded().join("pass");

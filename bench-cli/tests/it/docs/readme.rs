@@ -1,9 +1,8 @@
-//! The README as a newcomer reads it: its commands run as they are, in order, in a fresh folder, and print
-//! what it shows.
+//! Runs the README's commands in order, in an empty folder, and compares their output with what it shows.
 //!
-//! A block of text after a block of commands shows lines of their output. Others may be left out between
-//! them, and `…` stands for the rest of a line. A comment `# exit status 1` says how a command ends. Other
-//! commands succeed.
+//! A `text` block after an `sh` block shows lines of the output. Lines may be omitted between them, and `…`
+//! stands for the rest of a line. Commands must succeed, unless they end in a comment such as `# exit status
+//! 1`.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -12,7 +11,7 @@ use std::process::Command;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, program, repository, stderr, stdout};
 
-/// Commands that the test leaves out, by how they begin, and why.
+/// The prefixes of commands that are not run, with the reason.
 const NOT_RUN: [(&str, &str); 5] = [
     ("maelstrom test", "it needs Maelstrom and Java"),
     ("bench-cli soak -w kafka", "it takes long, and the tests of soak run the same search"),
@@ -59,7 +58,7 @@ fn examples(markdown: &str) -> Vec<Example> {
     examples
 }
 
-/// The first line that is shown and not printed, or not in this order.
+/// Finds the first line of `shown` that is missing from `printed`, or out of order.
 fn first_difference<'a>(shown: &'a [String], printed: &str) -> Option<&'a str> {
     let mut lines = printed.lines().map(str::trim_end);
     let missing = shown.iter().find(|line| match line.strip_suffix('…') {
@@ -102,7 +101,7 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
     }
 }
 
-/// With a stand-in for cargo, which starts the program that is built already.
+/// Uses a fake cargo, which runs the bench-cli that is already built.
 #[test]
 fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
     if !has(Tool::Make) {
@@ -132,7 +131,7 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
 }
 
 #[test]
-fn every_command_that_is_not_run_is_there() {
+fn every_skipped_command_is_still_in_the_readme() {
     let examples = examples(&readme());
     for (begin, why) in NOT_RUN {
         let is_there = examples.iter().flat_map(|one| &one.commands).any(|one| one.starts_with(begin));
@@ -153,7 +152,7 @@ fn examples_are_read_with_their_output() {
 
 /// cargo may build anywhere: `CARGO_TARGET_DIR`, or `build.target-dir` in its configuration.
 #[test]
-fn make_leaves_it_to_cargo_where_programs_are() {
+fn the_makefile_does_not_assume_the_target_directory() {
     if !has(Tool::Make) {
         return;
     }

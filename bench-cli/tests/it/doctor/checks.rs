@@ -25,7 +25,7 @@ fn doctor_names_missing_tools_and_how_to_install_them() {
     let doctor = |args: &[&str]| {
         cli_with(&["doctor"]).args(args).env("PATH", &tools).current_dir(place.path()).output().unwrap()
     };
-    // Without Maelstrom nothing needs its tools.
+    // Maelstrom's dependencies are checked only if Maelstrom is installed.
     let healthy = doctor(&["--bin", "good node"]);
     let said = stdout(&healthy);
     assert_eq!(healthy.status.code(), Some(0), "{said}");

@@ -7,13 +7,13 @@ use crate::common::tool::{Tool, has};
 use crate::common::{called, program, stderr, stdout};
 
 #[test]
-fn as_process_1_it_waits_for_children_that_others_left() {
+fn as_process_1_it_reaps_orphans() {
     if !has(Tool::PidNamespace) {
         return;
     }
     let place = tempfile::tempdir().unwrap();
     let states = place.path().join("states");
-    // The parent of `true` ends at once, so that it becomes a child of process 1. It ends, too.
+    // The parent of `true` exits at once, so process 1 adopts `true` and must reap it.
     let script = format!("(true & )\nsleep 0.3\ncat /proc/[0-9]*/stat >{}\nexit 3", states.display());
     program(&place.path().join("node"), &format!("#!/bin/sh\n{script}\n"));
     let mut unshare = Command::new("unshare");

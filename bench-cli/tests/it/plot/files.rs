@@ -6,7 +6,7 @@ use std::fs;
 use crate::common::{Place, stderr, stdout};
 
 #[test]
-fn plot_leaves_files_of_other_rows_alone() {
+fn plotting_another_csv_keeps_the_files_of_the_sweep() {
     let place = Place::new();
     assert!(place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"]).status().unwrap().success());
     let text = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
@@ -39,7 +39,7 @@ fn plot_leaves_files_of_other_rows_alone() {
 }
 
 #[test]
-fn a_picture_takes_the_place_of_a_picture_only_and_that_is_known_first() {
+fn a_plot_overwrites_only_plots_and_checks_that_first() {
     let place = Place::new();
     assert!(place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"]).status().unwrap().success());
     fs::write(place.path("notes.svg"), "remember the milk\n").unwrap();
@@ -57,7 +57,7 @@ fn a_picture_takes_the_place_of_a_picture_only_and_that_is_known_first() {
         }
     }
     assert_eq!(fs::read_to_string(place.path("notes.svg")).unwrap(), "remember the milk\n");
-    // A file that mktemp has made is empty.
+    // An empty file, as mktemp creates it, may be overwritten.
     fs::write(place.path("new.svg"), "").unwrap();
     for file in ["new.svg", "new.svg", "new.png", "new.png", "new.pdf", "new.pdf"] {
         assert!(place.bench(&["plot", "out/sweep.csv", "-o", file]).status().unwrap().success(), "{file}");
@@ -65,7 +65,7 @@ fn a_picture_takes_the_place_of_a_picture_only_and_that_is_known_first() {
 }
 
 #[test]
-fn plot_draws_the_same_again() {
+fn plot_reproduces_the_plots_of_the_sweep() {
     let place = Place::new();
     assert!(
         place.sweep(&["--batch-timeouts", "50,200,800", "--repetitions", "2"]).status().unwrap().success()
@@ -100,7 +100,7 @@ fn figures_for_a_paper_have_their_width_and_legible_text() {
             |name: &str| root.split(&format!("{name}=\"")).nth(1).unwrap().split('"').next().unwrap();
         let width: f64 = attribute("width").strip_suffix("mm").unwrap().parse().unwrap();
         assert!((width - 84.0).abs() < 0.2, "{root}");
-        // Font sizes are in the drawing's unit.
+        // Font sizes are in the units of the `viewBox`.
         let drawn: f64 = attribute("viewBox").split(' ').nth(2).unwrap().parse().unwrap();
         let sizes = svg.split("font-size=\"").skip(1).map(|rest| rest.split('"').next().unwrap());
         let points = sizes.map(|size| size.parse::<f64>().unwrap() * width / drawn * 72.0 / 25.4);
@@ -126,11 +126,11 @@ fn figures_for_a_paper_have_their_width_and_legible_text() {
 }
 
 #[test]
-fn plot_draws_the_one_picture_that_was_asked_for_and_ignores_no_flag() {
+fn plot_draws_a_single_named_plot_and_refuses_flags_that_do_not_apply() {
     let place = Place::new();
     assert!(place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"]).status().unwrap().success());
     for name in ["latency-fit", "msgs-per-op", "frontier"] {
-        // The other name is that of earlier versions.
+        // --picture is the former name of --plot.
         let flag = if name == "frontier" { "--picture" } else { "--plot" };
         let plot = ["plot", "out", flag, name, "-o", "one.svg"];
         assert!(place.bench(&plot).status().unwrap().success(), "{name}");

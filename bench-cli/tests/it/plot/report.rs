@@ -1,5 +1,4 @@
-//! What a sweep leaves for its readers: the report in a real browser, the command that repeats it, other
-//! formats.
+//! The report of a sweep: its rendering in Chromium, the command that repeats the sweep, JSON and Markdown.
 
 use std::fs;
 use std::path::Path;
@@ -19,7 +18,7 @@ fn bench(args: &[&str], folder: &Path) -> Output {
     output
 }
 
-/// A small sweep in simulated time, in a folder of its own, with unusual settings.
+/// Runs a small simulated sweep with non-default settings into `folder/out`.
 fn sweep(folder: &Path, strategies: &str) {
     let args = "sweep --engine simulated --batch-timeouts 200,50,100 --repetitions 2 --seed 11 \
                 --node-count 5 --time-limit 3s --latency 20ms --latency-dist exponential --loss 0.01 --out out";
@@ -27,13 +26,12 @@ fn sweep(folder: &Path, strategies: &str) {
     bench(&args.split_whitespace().collect::<Vec<_>>(), folder);
 }
 
-/// The text between two others.
 fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
     text.split_once(start).unwrap().1.split_once(end).unwrap().0
 }
 
 #[test]
-fn the_command_in_the_report_measures_the_same_again() {
+fn the_command_in_the_report_repeats_the_sweep() {
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "tree,hub");
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
@@ -56,7 +54,7 @@ fn other_formats_hold_the_same_rows() {
     let records = common::records(&out);
     assert_eq!(json.len(), records.len());
     for (object, record) in json.iter().zip(&records) {
-        // Their order is checked next to the code that writes them.
+        // A unit test checks the order of the keys.
         assert_eq!(object.len(), columns::all().len());
         for column in columns::all() {
             let written = match &object[column.name] {
@@ -86,7 +84,7 @@ fn a_plot_from_within_the_folder_writes_the_report_there() {
     assert_eq!(fs::read_to_string(out.join("report.html")).unwrap(), first);
 }
 
-/// Does what a reader does, and leaves in the document what the reader sees.
+/// A script that hovers, clicks and sorts, and stores its observations as JSON in `data-seen`.
 const READER: &str = r##"<script>
 const seen = {};
 const over = (element) => element.dispatchEvent(new PointerEvent("pointerover", { bubbles: true }));
@@ -109,12 +107,12 @@ document.body.dataset.seen = JSON.stringify(seen);
 </script></body>"##;
 
 #[test]
-fn a_browser_shows_the_report_without_complaint() {
+fn the_report_works_in_a_browser_without_console_errors() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "tree,hub");
     let out = place.path().join("out");
-    // One run fails, and says something that would be markup.
+    // Make one run fail with a reason that contains HTML.
     let mut with_failure = common::records(&out);
     let attack = "<script>document.title = 'taken'</script>";
     let mut failed = with_failure.remove(0);
@@ -178,7 +176,7 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     let [screen, paper] = ["screen.png", "paper.pdf"].map(|name| place.path().join(name));
     let flags = [
         "--window-size=1000,3000",
-        // Dark.
+        // Dark mode.
         "--blink-settings=preferredColorScheme=0",
         &format!("--screenshot={}", screen.display()),
         &format!("--print-to-pdf={}", paper.display()),
@@ -186,7 +184,7 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     let (document, _) = opened_with(&chromium, &format!("file://{}", read.display()), &flags);
     assert!(between(&document, "data-seen=\"", "\"").ends_with(" max ok 3d 3e"));
 
-    // Most of these pixels are plots.
+    // Plots cover most of the screenshot, so they must be dark, too.
     let screen = Pixmap::load_png(screen).unwrap();
     let light = screen.pixels().iter().filter(|pixel| pixel.green() > 128).count();
     assert!(light * 10 < screen.pixels().len(), "{light} pixels are light");

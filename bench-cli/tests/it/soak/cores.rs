@@ -10,16 +10,16 @@ use rustix::thread::CpuSet;
 
 use crate::common::{called, program, stderr, stdout};
 
-/// `taskset` and Slurm give a process some of the cores.
+/// `taskset` and Slurm restrict a process to some cores.
 #[test]
-fn nodes_keep_to_the_allowed_cores_and_parallel_runs_to_different_ones() {
+fn parallel_runs_are_pinned_to_different_allowed_cores() {
     let allowed = rustix::thread::sched_getaffinity(None).expect("cores");
     let allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|&core| allowed.is_set(core)).collect();
     let folder = tempfile::tempdir().expect("a folder");
     let (bin, seen) = (folder.path().join("node"), folder.path().join("cores"));
     let script = format!("grep Cpus_allowed_list /proc/self/status >> '{}'", seen.display());
     program(&bin, &format!("#!/bin/sh\n{script}\nexec '{}' node\n", called()));
-    // The last ones, since the first are those that a count from 0 would reach.
+    // Allow the highest cores, so that code that counts from core 0 fails.
     for count in 1..=allowed.len().min(2) {
         let given: BTreeSet<String> = allowed.iter().rev().take(count).map(usize::to_string).collect();
         let mut command = Command::new("taskset");

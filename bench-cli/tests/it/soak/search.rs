@@ -6,27 +6,26 @@ use std::path::Path;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, example_node, fixture_node};
 
-/// Runs a command in an empty folder. Returns what it printed, and its exit status.
+/// Runs bench-cli in `folder`. Returns its stdout and stderr together, and its exit status.
 fn run(words: &[&str], folder: &Path) -> (String, i32) {
     let output = bench_cli().args(words).current_dir(folder).output().unwrap();
     let text = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
     (text.concat(), output.status.code().unwrap())
 }
 
-/// Searches runs of a node. Returns what that printed, and its exit status.
 fn soak(node: &Path, flags: &str, folder: &Path) -> (String, i32) {
     let node = node.display().to_string();
     run(&[&["soak", "--bin", &node], &*flags.split(' ').collect::<Vec<_>>()].concat(), folder)
 }
 
-/// Runs the command that a search has printed last.
+/// Runs the command on the last line of the output of `soak`.
 fn repeat(text: &str, folder: &Path) -> (String, i32) {
     let command = text.trim_end().lines().last().and_then(|line| line.strip_prefix("To repeat this run: "));
     let words = shlex::split(command.expect(text)).unwrap();
     run(&words[1..].iter().map(String::as_str).collect::<Vec<_>>(), folder)
 }
 
-/// The number before a word in the sentence about the smallest run.
+/// Extracts the count before `word` from the line that describes the smallest run.
 fn number_of(word: &str, text: &str) -> usize {
     let sizes = text.lines().find(|line| line.contains(" (at first ")).expect(text);
     let words: Vec<&str> = sizes.split([' ', ',']).filter(|part| !part.is_empty()).collect();
@@ -75,7 +74,7 @@ fn a_node_that_stores_after_its_answer_is_killed_between_the_two() {
 }
 
 #[test]
-fn a_search_without_a_fault_says_what_was_tried() {
+fn a_search_without_a_failure_says_what_was_tried() {
     if !has(Tool::Python) {
         return;
     }
@@ -88,7 +87,7 @@ fn a_search_without_a_fault_says_what_was_tried() {
 }
 
 #[test]
-fn flags_that_do_not_fit_are_refused() {
+fn invalid_flags_are_refused_with_a_hint() {
     let folder = tempfile::tempdir().unwrap();
     for (words, hint) in [
         ("soak -w kafka", "--bin"),
@@ -109,7 +108,7 @@ fn flags_that_do_not_fit_are_refused() {
     }
 }
 
-/// Maelstrom's checker leaves the failed reads of such a node out, so its verdict is "valid".
+/// Maelstrom's checker ignores the failed reads of the lost key, so its verdict is "valid".
 #[test]
 fn a_key_that_a_kill_wipes_out_is_found_though_the_run_is_valid() {
     if !has(Tool::Python) {

@@ -1,5 +1,5 @@
-//! Whether comparisons and advice are right: on simulated runs, whose scatter is the node's own. A comparison
-//! finds a slowdown and keeps silent where there is none; what advice promises of one more run holds.
+//! Error rates of `compare` and of recommendations, on simulated sweeps. A comparison must find a slowdown
+//! and raise few false alarms, and prediction bounds must hold for further runs.
 
 use std::path::Path;
 use std::time::Duration;
@@ -11,15 +11,14 @@ use bench_cli::spec::Limits;
 
 use crate::common::{self, bench};
 
-/// Batch timeouts of the honest sweep, and its latency, all in ms.
+/// The batch timeouts and the network latency of the baseline, in ms.
 const TIMEOUTS: [u64; 4] = [100, 200, 400, 800];
 const LATENCY: u64 = 100;
-/// Repetitions of a user's sweep, and how many such sweeps are compared.
+/// Repetitions per sweep, and the number of sweeps.
 const REPETITIONS: u32 = 3;
 const SWEEPS: u32 = 8;
 
-/// Many sweeps at once: their repetitions are those of one long sweep. All of its time is stretched by
-/// `percent`.
+/// Runs [`SWEEPS`] sweeps as one long sweep, with batch timeouts and latency scaled to `percent`.
 fn measure(folder: &Path, name: &str, seed: u32, percent: u64) -> Vec<RunRecord> {
     let stretched = |ms: u64| format!("{}ms", ms * percent / 100);
     let timeouts = TIMEOUTS.map(stretched).join(",");
@@ -33,8 +32,7 @@ fn measure(folder: &Path, name: &str, seed: u32, percent: u64) -> Vec<RunRecord>
     common::records(&folder.join(name))
 }
 
-/// The rows of a node that takes a tenth longer for everything, but is asked for the same timeouts in the
-/// same network.
+/// Relabels a record that was scaled to 110 % with the baseline's settings, so its node appears 10 % slower.
 fn as_asked(mut record: RunRecord) -> RunRecord {
     let batch_timeout_ms = record.batch_timeout_ms().unwrap() * 100 / 110;
     assert!(TIMEOUTS.contains(&batch_timeout_ms));
@@ -43,7 +41,7 @@ fn as_asked(mut record: RunRecord) -> RunRecord {
     record
 }
 
-/// One of the sweeps.
+/// Selects the rows of sweep `number` from the long sweep.
 fn sweep(rows: &[RunRecord], number: u32) -> Vec<RunRecord> {
     let own = |row: &&RunRecord| (row.run.repetition - 1) / REPETITIONS == number;
     rows.iter().filter(own).cloned().collect()
@@ -56,10 +54,10 @@ fn regressions(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
     differences.into_iter().filter(Difference::is_regression).collect()
 }
 
-/// Of the runs that other sweeps made at timeouts of which a sweep said that one more run would meet a limit,
-/// at least 95 % do.
+/// Asserts that where one sweep predicts that a limit is met, at least 95 % of the other sweeps' runs meet
+/// it.
 fn advice_holds(rows: &[RunRecord]) {
-    // hub and direct reach about 500 ms at 400 ms, some runs a little more.
+    // At a batch timeout of 400 ms, the maximum is about 500 ms, so some runs miss this limit.
     let limit = Limits { max: Some(Duration::from_millis(502)), ..Limits::default() };
     let (mut promised, mut kept) = (0, 0);
     for number in 0..SWEEPS {
@@ -85,7 +83,7 @@ fn write(folder: &Path, name: &str, rows: &[RunRecord]) {
 
 #[test]
 #[ignore = "slow: make statistical"]
-fn a_node_that_is_a_tenth_slower_is_found_the_same_node_is_not_and_advice_holds() {
+fn a_slowdown_of_a_tenth_is_found_false_alarms_are_rare_and_predictions_hold() {
     let place = tempfile::tempdir().unwrap();
     let honest = measure(place.path(), "honest", 1, 100);
     let slow: Vec<RunRecord> =
@@ -100,7 +98,7 @@ fn a_node_that_is_a_tenth_slower_is_found_the_same_node_is_not_and_advice_holds(
         .map(|(one, other)| regressions(&sweep(&honest, one), &sweep(&honest, other)))
         .filter(|found| !found.is_empty())
         .collect();
-    // One false alarm in a hundred comparisons is what the test may give.
+    // The significance level allows one false alarm in a hundred comparisons.
     assert!(alarms.len() <= 1, "{alarms:?}");
 
     advice_holds(&honest);

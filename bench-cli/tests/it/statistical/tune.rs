@@ -1,5 +1,5 @@
-//! How near `tune` comes to the best setting of a full grid, and at what price. Means of few runs scatter
-//! by more than 3 %, so the grid's best and the setting that `tune` finds are measured again.
+//! How close `tune` gets to the best configuration of a full grid, and with how many runs. Means of a few
+//! runs vary by more than 3 %, so both configurations are measured again with fresh runs.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use bench_cli::record::RunRecord;
 use bench_cli::spec::{EngineKind, Grid, Limits, SweepSpec};
 use node::StrategyKind;
 
-/// Runs that tell how good a setting is.
+/// The number of fresh runs that evaluate a configuration.
 const FRESH: u32 = 20;
 
-/// Every strategy at every one of `timeouts` in some topologies, in simulated time.
+/// Builds a simulated sweep of every strategy over `timeouts` and `topologies`.
 fn grid(timeouts: impl Iterator<Item = u64>, topologies: &[&str]) -> SweepSpec {
     let timeouts: Vec<Duration> = timeouts.map(Duration::from_millis).collect();
     let mut grid = SweepSpec::bundled(EngineKind::Simulated, &StrategyKind::ALL, &timeouts);
@@ -21,14 +21,13 @@ fn grid(timeouts: impl Iterator<Item = u64>, topologies: &[&str]) -> SweepSpec {
     grid
 }
 
-/// What a sweep measures, from a seed.
 fn measure(mut spec: SweepSpec, repetitions: u32, seed: u64) -> Vec<RunRecord> {
     let place = tempfile::tempdir().unwrap();
     (spec.grid.repetitions, spec.seed) = (repetitions, seed);
     sweep::run(&spec, &Options::new(place.path()).unwrap(), &mut ()).unwrap().records
 }
 
-/// The setting of the grid that reliably keeps the limits with the fewest messages.
+/// Sweeps the whole grid, and returns the configuration that meets the limits with the fewest messages.
 fn best_of(grid: &SweepSpec, limits: &Limits) -> SweepSpec {
     let records = measure(grid.clone(), 6, 1);
     let series = Series::group(&records);
@@ -38,14 +37,14 @@ fn best_of(grid: &SweepSpec, limits: &Limits) -> SweepSpec {
     own.at(best.x).next().unwrap().run.as_sweep().unwrap()
 }
 
-/// The mean messages of a setting's further runs, and how many runs do not keep the limits.
+/// Evaluates a configuration. Returns its mean messages per operation, and how many runs missed the limits.
 fn messages_of(setting: SweepSpec, limits: &Limits) -> (f64, usize) {
     let fresh = measure(setting, FRESH, 77_777);
     let messages = fresh.iter().filter_map(RunRecord::msgs_per_op).sum::<f64>();
     (messages / f64::from(FRESH), fresh.iter().filter(|record| !limits.are_met_by(record)).count())
 }
 
-/// The setting that `tune` finds with some runs, and how many it took.
+/// Tunes with a budget of `runs`. Returns the recommended configuration and the number of runs used.
 fn tuned(grid: &SweepSpec, limits: &Limits, runs: usize, seed: u64) -> (SweepSpec, usize) {
     let place = tempfile::tempdir().unwrap();
     let mut sweep = SweepSpec { seed, ..grid.clone() };
@@ -77,7 +76,7 @@ fn within_three_percent(grid: &SweepSpec, limits: &Limits) {
     }
 }
 
-/// A small cluster, so that 20 grids take seconds.
+/// Uses a small cluster, so that 20 searches take seconds.
 #[test]
 #[ignore = "slow: make statistical"]
 fn a_quarter_of_the_runs_finds_the_best_setting() {
@@ -89,7 +88,7 @@ fn a_quarter_of_the_runs_finds_the_best_setting() {
     within_three_percent(&grid, &limits);
 }
 
-/// The same for the challenge's cluster.
+/// Uses the 25 nodes of challenge 3d, and takes minutes.
 #[test]
 #[ignore = "slow: make statistical"]
 fn a_quarter_of_the_runs_finds_the_best_setting_of_the_challenge() {

@@ -1,4 +1,4 @@
-//! bench-cli alone is enough: a copy of it, without the program `node` next to it, is the node, too.
+//! bench-cli contains the bundled node, so it sweeps without `glomers-node` next to it.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -7,11 +7,11 @@ use tempfile::TempDir;
 
 use crate::common::{called, copy_program, records, stderr, stdout};
 
-/// A copy of bench-cli in a folder where nothing else is.
+/// Copies bench-cli into an empty folder.
 fn alone() -> (TempDir, PathBuf) {
     let folder = tempfile::tempdir().unwrap();
     let copy = folder.path().join("bench-cli");
-    // A link to the same file would do in most places, but not where the two folders are on different disks.
+    // A hard link would fail across file systems.
     copy_program(called().as_ref(), &copy);
     (folder, copy)
 }
@@ -29,7 +29,7 @@ fn sweeps(engine: &[&str]) {
     let records = records(&folder.path().join("out"));
     assert_eq!((records.len(), records[0].is_ok()), (1, true));
     assert_eq!(records[0].series(), "tree");
-    // What is recorded does not depend on which program was the node.
+    // The recorded arguments do not include the subcommand `node`.
     assert_eq!(records[0].run.args, ["--batch-timeout", "50ms", "--strategy", "tree"]);
 }
 
@@ -55,7 +55,7 @@ fn real_maelstrom_gets_bench_cli_as_the_node_s_program() {
 }
 
 #[test]
-fn the_node_in_bench_cli_is_the_node() {
+fn the_subcommand_node_has_the_flags_of_glomers_node() {
     let (_folder, copy) = alone();
     let help = |command: &mut Command| stdout(&command.arg("--help").output().unwrap());
     let own = help(&mut Command::new(crate::common::built_node()));

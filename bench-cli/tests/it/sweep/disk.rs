@@ -10,7 +10,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{self, Place, stderr, tools};
 
 #[test]
-fn files_are_kept_as_asked() {
+fn keep_selects_which_runs_keep_their_files() {
     for (keep, kept) in [("all", &[50, 200][..]), ("failed", &[50]), ("none", &[])] {
         let place = Place::new();
         let args = ["--batch-timeouts", "50,200", "--repetitions", "1", "--keep", keep];
@@ -28,7 +28,7 @@ fn files_are_kept_as_asked() {
 }
 
 #[test]
-fn places_that_cannot_be_written_are_named() {
+fn an_unwritable_output_folder_is_named() {
     let place = Place::new();
     fs::write(place.path("file"), "kept").unwrap();
     fs::create_dir_all(place.path("folder/sweep.csv")).unwrap();
@@ -47,7 +47,7 @@ fn places_that_cannot_be_written_are_named() {
 }
 
 #[test]
-fn a_full_disk_ends_a_sweep_with_its_rows_safe() {
+fn a_file_size_limit_ends_a_sweep_and_keeps_its_rows() {
     let place = Place::new();
     let args = ["--batch-timeouts", "50,200", "--repetitions", "2"];
     assert!(place.sweep(&args).status().unwrap().success());
@@ -55,7 +55,7 @@ fn a_full_disk_ends_a_sweep_with_its_rows_safe() {
     let text = fs::read_to_string(&csv).unwrap();
     let lines: Vec<&str> = text.lines().take(2).collect();
     fs::write(&csv, lines.join("\n") + "\n").unwrap();
-    // No file of this process may grow beyond some blocks: as good as a disk with no more than that.
+    // A limit on the file size stands in for a full disk.
     let length = fs::metadata(&csv).unwrap().len();
     let script = format!("trap '' XFSZ; ulimit -f {}; exec \"$0\" \"$@\"", (length / 512).max(1));
     let mut limited = Command::new("sh");
@@ -71,13 +71,13 @@ fn a_full_disk_ends_a_sweep_with_its_rows_safe() {
 }
 
 #[test]
-fn a_disk_that_is_really_full_is_named_and_written_rows_are_whole() {
+fn a_full_disk_is_reported_and_leaves_no_partial_row() {
     if !has(Tool::Mount) {
         return;
     }
     let place = Place::new();
     fs::create_dir(place.path("out")).unwrap();
-    // A disk that fills up while rows are written. What is on it is shown before it goes with its namespace.
+    // The tmpfs fills up while rows are written. Its files are copied out before the mount namespace ends.
     let script = "mount -t tmpfs -o size=16k none out && \"$0\" \"$@\"; status=$?; cp out/sweep.csv kept.csv; cp out/sweep.toml kept.toml; exit $status";
     let sweep = ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--node-count", "3"];
     let many = ["--repetitions", "100", "--batch-timeouts", "50", "--seed", "1"];
@@ -104,7 +104,7 @@ fn a_disk_that_is_really_full_is_named_and_written_rows_are_whole() {
     assert_eq!(place.records().len(), 100);
 }
 
-/// The node is not to blame for a run that finds no space, so the run has no record.
+/// A full disk is not the node's fault, so the run gets no row.
 #[test]
 fn runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
     if !has(Tool::Mount) {

@@ -7,7 +7,7 @@ use predicates::prelude::*;
 use crate::common::{Place, assert_cli, program, stderr, stdout};
 
 #[test]
-fn a_sweep_in_simulated_time_leaves_rows_and_pictures_but_no_run_folders() {
+fn an_in_process_sweep_writes_rows_and_plots_but_no_run_folders() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("sweep");
     assert_cli()
@@ -23,7 +23,7 @@ fn a_sweep_in_simulated_time_leaves_rows_and_pictures_but_no_run_folders() {
 }
 
 #[test]
-fn settings_without_simulated_time_are_refused() {
+fn settings_that_an_engine_lacks_are_refused() {
     for (args, reason) in [
         (&["--engine", "simulated", "--node-args", "--x"][..], "in this process, which cannot be given"),
         (&["--engine", "embedded", "--noise", "busy"], "use --engine simulated"),

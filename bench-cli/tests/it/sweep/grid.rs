@@ -1,5 +1,4 @@
-//! Grids of settings: every combination is a series with a name of its own, can be resumed, and can be
-//! repeated.
+//! Sweeps over several settings: naming each combination as a series, resuming, repeating and sampling.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +9,7 @@ use bench_cli::analysis::Series;
 
 const GRID: &str = "sweep --engine simulated --strategy hub --batch-timeouts 50,100,200 --repetitions 2 \
                     --node-count 5,3 --latency 20ms,10ms --loss 0,0.01 --time-limit 2s -q";
-/// Two sizes, two latencies, two losses.
+/// Two node counts, two latencies and two loss rates.
 const SERIES: usize = 8;
 const RUNS: usize = SERIES * 3 * 2;
 
@@ -28,7 +27,7 @@ fn a_grid_is_named_resumed_and_repeated() {
     let whole = timeless(&place.join("whole"));
     assert_eq!((whole.len(), Series::group(&whole).len()), (RUNS, SERIES));
 
-    // Stopped after a few runs, and resumed by the same command, which names no seed.
+    // Truncate the sweep to 17 runs, and resume it without --seed.
     let csv = fs::read_to_string(place.join("whole/sweep.csv")).unwrap();
     let begun: Vec<&str> = csv.lines().take(1 + 17).collect();
     fs::create_dir(place.join("stopped")).unwrap();
@@ -37,13 +36,13 @@ fn a_grid_is_named_resumed_and_repeated() {
     done(place, &format!("{GRID} --out stopped"));
     assert_eq!(timeless(&place.join("stopped")), whole);
 
-    // A smaller grid is another sweep, and is refused by the name of what differs.
+    // A smaller grid cannot resume it; the error names the setting that differs.
     let smaller =
         bench(place, &format!("{} --out stopped", GRID.replace("--latency 20ms,10ms", "--latency 20ms")));
     let said = String::from_utf8_lossy(&smaller.stderr).into_owned();
     assert!(!smaller.status.success() && said.contains("latency: 10ms, 20ms there, 20ms now"), "{said}");
 
-    // Every run has a name of its own, in pictures and in the table.
+    // Each run has a unique id, which is the same in the plots and in the table.
     let report = fs::read_to_string(place.join("whole/report.html")).unwrap();
     let marked = |start: &str| -> Vec<String> {
         report.split(start).skip(1).map(|rest| rest.split('"').next().unwrap().to_owned()).collect()
@@ -54,7 +53,7 @@ fn a_grid_is_named_resumed_and_repeated() {
     assert_eq!(in_pictures, table);
     assert!(report.contains("hub, 50 ms, repetition 1\n5 nodes, latency 10 ms, loss 0\n"));
 
-    // The report's own command measures the same again.
+    // The command in the report repeats the sweep.
     let command = report.split("<pre><code>bench-cli ").nth(1).unwrap().split("</code>").next().unwrap();
     done(place, &format!("{command} --out again"));
     assert_eq!(timeless(&place.join("again")), whole);
@@ -82,14 +81,14 @@ fn a_sample_of_a_grid_names_its_size_and_can_be_resumed_and_enlarged() {
     done(place, &format!("{GRID} --sample 10 --out stopped"));
     assert_eq!(timeless(&place.join("stopped")), whole);
 
-    // A larger sample holds the smaller one, and the whole grid holds both.
+    // A larger sample contains the smaller one, and the whole grid contains both.
     done(place, &format!("{GRID} --sample 12 --out stopped"));
     let larger = timeless(&place.join("stopped"));
     assert_eq!((larger.len(), whole.iter().all(|record| larger.contains(record))), (24, true));
     done(place, &format!("{GRID} --out stopped"));
     assert_eq!(timeless(&place.join("stopped")).len(), RUNS);
 
-    // The report's own command measures the same sample again.
+    // The command in the report repeats the same sample.
     let report = fs::read_to_string(place.join("whole/report.html")).unwrap();
     assert!(report.contains("10 of 24 configurations, spread evenly"), "{report}");
     let command = report.split("<pre><code>bench-cli ").nth(1).unwrap().split("</code>").next().unwrap();
@@ -98,7 +97,7 @@ fn a_sample_of_a_grid_names_its_size_and_can_be_resumed_and_enlarged() {
 }
 
 #[test]
-fn a_preset_is_the_challenges_cluster_and_limits_and_flags_override_it() {
+fn a_preset_sets_the_settings_and_limits_of_a_challenge_and_flags_override_it() {
     let place = tempfile::tempdir().unwrap();
     let place = place.path();
     let sweep = "sweep --engine simulated --batch-timeouts 400 --repetitions 1 --seed 1 -q";
@@ -114,7 +113,7 @@ fn a_preset_is_the_challenges_cluster_and_limits_and_flags_override_it() {
 }
 
 #[test]
-fn limits_are_advised_on_for_each_combination() {
+fn each_combination_of_settings_gets_a_recommendation() {
     let place = tempfile::tempdir().unwrap();
     done(place.path(), &format!("{GRID} --seed 1 --out out --max-latency 150ms"));
     let said = done(place.path(), "plot out -v");

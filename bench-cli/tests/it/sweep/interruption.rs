@@ -1,5 +1,5 @@
-//! How sweeps end that do not come to their end: signals, deadlines, a supervisor that is killed. No process
-//! of a run is left, and every finished row is.
+//! Sweeps that are cut short by signals, deadlines or a killed supervisor. No process may survive, and no
+//! finished row may be lost.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -10,7 +10,7 @@ use bench_cli::record::Status;
 
 use crate::common::{self, Place, is_gone_soon, is_running, kill, start_stuck_sweep, stderr};
 
-/// Starts a sweep whose second run hangs, and returns it with the id of that run's node once that is running.
+/// Starts a sweep whose second run hangs. Returns it with the process id of that run's node.
 fn hanging(place: &Place, args: &[&str]) -> (Child, String) {
     start_stuck_sweep(place, "hang", args)
 }
@@ -30,7 +30,7 @@ fn an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
             BufReader::new(sweep.stderr.take().unwrap()).lines().map(Result::unwrap).collect();
         let [.., kept, command] = &said[..] else { panic!("{said:?}") };
         assert!(kept.contains("1 of 3 runs is in out/sweep.csv"), "{said:?}");
-        // The command that it names resumes the sweep.
+        // The printed command resumes the sweep.
         let mut again = Command::new("sh");
         again.args(["-c", command]).current_dir(place.0.path()).env("PATH", common::tools());
         let again = again.output().unwrap();
@@ -40,9 +40,9 @@ fn an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
     }
 }
 
-/// What `nohup` does: the signal is ignored when the program starts.
+/// `nohup` starts a program with SIGHUP ignored.
 #[test]
-fn a_hang_up_that_is_ignored_from_the_start_stops_nothing() {
+fn an_inherited_ignore_of_sighup_is_respected() {
     let place = Place::new();
     let started = place.path("started");
     assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
@@ -66,7 +66,7 @@ fn a_hang_up_that_is_ignored_from_the_start_stops_nothing() {
     assert_eq!(sweep.wait().unwrap().code(), Some(130));
     let lines: Vec<String> =
         BufReader::new(sweep.stderr.take().unwrap()).lines().map(Result::unwrap).collect();
-    // Had the first signal counted, the second would have asked to stop at once.
+    // Only SIGTERM may have been logged as a request to stop.
     assert_eq!(lines.iter().filter(|line| line.contains("asked to stop")).count(), 1, "{lines:?}");
 }
 
@@ -103,14 +103,14 @@ fn nodes_that_do_not_end_at_the_first_signal_are_killed_later() {
     assert!(is_gone_soon(&node));
 }
 
-/// The processes that `pid` has started and that are running.
+/// Lists the ids of the child processes of `pid`.
 #[cfg(target_os = "linux")]
 fn children(pid: u32) -> Vec<String> {
     let output = Command::new("ps").args(["-o", "pid=", "--ppid", &pid.to_string()]).output().unwrap();
     common::stdout(&output).split_whitespace().map(str::to_owned).collect()
 }
 
-/// Kills a sweep and all guards, so that nobody is left to clean up.
+/// Kills a sweep and all its guard processes, so that nothing cleans up its nodes.
 #[cfg(target_os = "linux")]
 fn kill_with_guards(sweep: &mut Child) {
     let guard = |pid: &String| {
@@ -134,7 +134,7 @@ fn nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
     let (mut sweep, node) = hanging(&place, &[]);
     kill_with_guards(&mut sweep);
     assert!(is_running(&node), "somebody else has cleaned up");
-    // A sweep in another place does not touch it.
+    // A sweep into another folder leaves the node alone.
     let args = ["--batch-timeouts", "50,100,200", "--repetitions", "1"];
     let elsewhere = ["sweep", "--engine", "simulated", "--batch-timeouts", "50", "--out", "elsewhere"];
     assert!(place.bench(&elsewhere).status().unwrap().success());
@@ -153,7 +153,7 @@ fn nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
 fn nodes_that_outlive_an_embedded_run_and_all_guards_are_ended_by_the_next_start() {
     let place = Place::new();
     let pids = place.path("pids");
-    // It answers nothing, and neither notices that its input ends nor minds being told to end.
+    // The node answers nothing, never reads stdin, and ignores signals.
     let node = "#!/bin/sh\ntrap '' TERM HUP INT\necho $$ >>\"$PIDS\"\nexec sleep 1000\n";
     common::program(&place.path("node.sh"), node);
     let sweep = |timeout: &str| {
@@ -208,14 +208,14 @@ fn a_process_that_leaves_its_group_does_not_outlive_its_run() {
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
-    // When the run was over, and not only when the guard ended.
+    // The stray process is killed when its run ends, not only when the guard exits.
     assert!(stderr(&output).contains("left by the run in "), "{}", stderr(&output));
     let stray = fs::read_to_string(&started).unwrap();
     assert!(is_gone_soon(stray.trim()), "{stray}");
 }
 
 #[test]
-fn lost_replies_are_retried_and_silence_is_a_result() {
+fn a_run_is_retried_if_maelstrom_lost_replies_but_not_if_nodes_were_silent() {
     for (case, ended, attempts) in [("unheard", Status::Ok, 2), ("silent", Status::Invalid, 1)] {
         let place = Place::new();
         let output = place
@@ -241,7 +241,7 @@ fn lost_replies_are_retried_and_silence_is_a_result() {
 }
 
 #[test]
-fn a_log_of_runs_and_processes_is_there_for_who_asks() {
+fn rust_log_shows_runs_and_processes() {
     let run = |level: Option<&str>, args: &[&str]| {
         let place = Place::new();
         let mut sweep = place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "1"]);

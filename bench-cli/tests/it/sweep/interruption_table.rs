@@ -13,8 +13,8 @@ use bench_cli::record::csv_file;
 
 const NODES: usize = 25;
 
-/// How a sweep is interrupted: what the table calls it, the signals that the sweep is sent, whether guards
-/// are killed before, and the exit status (`None`: killed by the signal).
+/// The kinds of interruption: label, signals to the sweep, whether its guards are killed first, and the
+/// expected exit status (`None` if the signal kills it).
 const WAYS: &[(&str, &[&str], bool, Option<i32>)] = &[
     ("SIGINT (Ctrl-C)", &["INT"], false, Some(130)),
     ("SIGINT twice", &["INT", "INT"], false, Some(130)),
@@ -24,7 +24,7 @@ const WAYS: &[(&str, &[&str], bool, Option<i32>)] = &[
     ("SIGKILL, all guards too", &["KILL"], true, None),
 ];
 
-/// The processes of a sweep by their names: what it has started, or has marked as part of a run in `place`.
+/// Groups process ids by name: the sweep, its children, and processes whose `BENCH_CLI_RUN` is in `place`.
 fn processes(place: &Path, sweep: Option<u32>) -> BTreeMap<String, Vec<i32>> {
     let mark = format!(" {}/", place.display());
     let mut found: BTreeMap<String, Vec<i32>> = BTreeMap::new();
@@ -54,9 +54,9 @@ fn shown(processes: &BTreeMap<String, Vec<i32>>) -> String {
 
 fn sweep(place: &Place) -> Command {
     let node = common::built_node();
-    // Each node has a child that does not notice when its parent has gone.
+    // Each node has a child process that would outlive it.
     let wrapper = format!("#!/bin/sh\nsleep 1000 &\nexec '{}' \"$@\"\n", node.display());
-    // A script written again would be another build, with which no sweep is resumed.
+    // A rewritten script would count as another build, and the sweep would not resume.
     if !place.path("node.sh").exists() {
         common::program(&place.path("node.sh"), &wrapper);
     }
@@ -88,7 +88,7 @@ fn kill(signal: &str, process: i32) {
     );
 }
 
-/// Sends the signals, guards first, and waits for the sweep.
+/// Kills the guards if `guards` is set, sends the signals, and waits for the sweep.
 fn interrupt(
     sweep: &mut Child,
     signals: &[&str],
@@ -102,7 +102,7 @@ fn interrupt(
         others.into_iter().for_each(|&process| kill("KILL", process));
     }
     for (number, signal) in signals.iter().enumerate() {
-        // The second one may come when all is over.
+        // The sweep may have exited before the second signal.
         if number == 0 || sweep.try_wait().unwrap().is_none() {
             kill(signal, sweep.id().try_into().unwrap());
         }
@@ -111,7 +111,7 @@ fn interrupt(
     sweep.wait().unwrap()
 }
 
-/// Interrupts a sweep in its second run and gives the table's line.
+/// Interrupts a sweep in its second run, and returns the row of the table.
 fn line(&(name, signals, guards, expected): &(&str, &[&str], bool, Option<i32>)) -> String {
     let place = Place::new();
     let mut child = sweep(&place).spawn().unwrap();

@@ -1,4 +1,4 @@
-//! Large sweeps: plots and pages stay small, and nobody has to wait for them.
+//! Large sweeps: plots and reports stay small, and drawing them can be interrupted.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -15,11 +15,11 @@ fn sweep(folder: &Path, args: &str) -> Command {
 }
 
 #[test]
-fn the_second_signal_ends_a_sweep_that_draws() {
+fn a_second_signal_interrupts_the_drawing_of_plots() {
     let place = tempfile::tempdir().unwrap();
     let args = "--batch-timeouts 50,100,200 --out out";
     assert!(sweep(place.path(), args).output().unwrap().status.success());
-    // Writing to a pipe that nobody reads takes forever.
+    // Writing the plot to a FIFO without a reader blocks forever.
     let plot = place.path().join("out/frontier.svg");
     fs::remove_file(&plot).unwrap();
     assert!(Command::new("mkfifo").arg(&plot).status().unwrap().success());
@@ -44,7 +44,7 @@ fn a_dry_run_lists_the_first_of_many_runs() {
         (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap());
     assert_eq!(listed.lines().count(), 1000, "{said}");
     assert!(said.contains("the first 1000 runs") && said.contains("1000000 runs, "), "{said}");
-    // They are those of the whole list.
+    // The listed runs have the same seeds as in a grid that is listed in full.
     let all = String::from_utf8(run("--batch-timeouts 1..=1000:1 --latency 1 --out out").stdout).unwrap();
     let seeds =
         |text: &str| text.lines().map(|line| line.rsplit(' ').next().unwrap().to_owned()).collect::<Vec<_>>();

@@ -1,4 +1,4 @@
-//! What the system around bench-cli may lack or do: file systems without locks, containers.
+//! File systems without `flock`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use bench_cli::record::parameter_columns::ParameterColumns;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench, bench_cli, records, stderr, stdout};
 
-/// A library that makes the system say that no file can be locked, as some shared file systems do.
+/// Builds a library for `LD_PRELOAD` that makes `flock` fail with `ENOSYS`, as some network file systems do.
 fn no_locks(folder: &Path) -> PathBuf {
     const SOURCE: &str = "#include <errno.h>\nint flock(int file, int how) { errno = ENOSYS; return -1; }\n";
     let (source, library) = (folder.join("no_locks.c"), folder.join("no_locks.so"));
@@ -22,7 +22,7 @@ fn no_locks(folder: &Path) -> PathBuf {
 }
 
 #[test]
-fn a_node_without_locks_starts_with_its_log() {
+fn the_bundled_node_opens_its_log_without_locks() {
     if !has(Tool::CCompiler) {
         return;
     }
@@ -37,8 +37,8 @@ fn a_node_without_locks_starts_with_its_log() {
     assert!(place.path().join("n0.log").is_file());
 }
 
-/// Without locks, a shard that is started again cannot know whether the first process still runs. It takes
-/// the rows over, and the first one can write no others.
+/// Without locks, a restarted shard cannot tell whether the first process still runs. It takes over the rows,
+/// and further writes of the first process fail.
 #[test]
 fn a_shard_without_locks_keeps_its_rows_when_it_is_started_twice() {
     if !has(Tool::CCompiler) {
@@ -52,7 +52,7 @@ fn a_shard_without_locks_keeps_its_rows_when_it_is_started_twice() {
     let csv = folder.join("sweep.csv");
     let complete = fs::read_to_string(&csv).unwrap();
     fs::write(&csv, complete.split_inclusive('\n').take(3).collect::<String>()).unwrap();
-    // This test is the first process.
+    // The test plays the first process.
     let (mut first, there) = CsvFile::open(&csv, ParameterColumns::default(), false, true).unwrap();
     let mut second = bench_cli();
     second.args(SHARD.split_whitespace()).env("LD_PRELOAD", no_locks(place.path()));

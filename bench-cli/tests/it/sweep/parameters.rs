@@ -8,8 +8,8 @@ use bench_cli::spec::value::Value;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixtures, program, stderr, stdout};
 
-/// A sweep of short runs of the gossip node. With other seeds, one run in a thousand has no broadcast among
-/// its ten operations.
+/// Builds a sweep of short runs of `gossip.py`. The seed is fixed because one run in a thousand has no
+/// broadcast among its ten operations.
 fn gossip(place: &Place, args: &[&str]) -> Command {
     let mut sweep = place.bench(&["sweep", "--out", "out", "--engine", "embedded", "--bin"]);
     sweep.arg(fixtures().join("nodes/gossip.py")).args(args);
@@ -45,14 +45,14 @@ fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     assert!(place.path("out/runs/gossip-fanout2-period100ms-r1").is_dir());
     let spec = fs::read_to_string(place.path("out/sweep.toml")).unwrap();
     assert!(spec.contains("period = [\"50ms\", \"0.1s\"]") && !spec.contains("batch_timeout"), "{spec}");
-    // Another parameter is the horizontal axis.
+    // --x makes another parameter the horizontal axis.
     let plot = |x: &str| place.bench(&["plot", "out", "-v", "--x", x]).output().unwrap();
     let said = stdout(&plot("period"));
     assert!(said.contains("gossip, fanout 1") && said.contains("period (ms)"), "{said}");
     let drawn = fs::read_to_string(place.path("out/latency-fit.svg")).unwrap();
     assert!(drawn.contains("Latency against period") && drawn.contains("period (ms)"), "{drawn}");
     assert!(place.path("out/effects.png").exists());
-    // The next plot, and the sweep that resumes, know the axis that sweep.toml has.
+    // A sweep stores --x in sweep.toml, where later plots and resumed sweeps find it.
     assert!(!spec.contains("x = "), "{spec}");
     let resumed = sweep("fanout=1..=2", "period=50ms,0.1s").args(["--x", "period", "-v"]).output().unwrap();
     assert!(resumed.status.success(), "{}", stderr(&resumed));
@@ -69,7 +69,7 @@ fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
         said.contains("is not a numeric parameter of these runs; those that vary are: fanout, period"),
         "{said}"
     );
-    // More values extend it, whatever their spelling; fewer or other ones are another sweep.
+    // More values extend the sweep, however they are spelled. Fewer values are refused.
     let output = sweep("fanout=1..=3", "period=50ms,100ms").output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     assert_eq!(place.records().len(), 12);
@@ -95,9 +95,9 @@ fn placeholders_and_parameters_need_each_other() {
     }
 }
 
-/// The commonest slip with a node of one's own: it sleeps for so many seconds.
+/// A common mistake: the node reads `BATCH_TIMEOUT_MS` as seconds.
 #[test]
-fn a_timeout_that_is_taken_for_seconds_is_suspected() {
+fn a_node_that_reads_its_batch_timeout_as_seconds_gets_a_hint() {
     if !has(Tool::Python) {
         return;
     }
@@ -110,25 +110,25 @@ fn a_timeout_that_is_taken_for_seconds_is_suspected() {
     sweep.args(["--batch-timeouts", "50,100", "--repetitions", "1", "--jobs", "2", "--node-count", "3"]);
     let output =
         sweep.args("--time-limit 1s --recovery 1s --rate 20 --latency 10ms".split(' ')).output().unwrap();
-    // In one line, however wide the screen is.
+    // Undo the line wrapping.
     let said = stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ");
     assert_eq!(output.status.code(), Some(1), "{said}{}", stderr(&output));
     let hint =
         "slow: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
     assert!(said.contains(hint), "{said}");
-    // Which node lacks which values from when on, at the top of the log, on the terminal and in the report.
+    // The same reason is at the top of the log, on the terminal and in the report.
     let log = fs::read_to_string(place.path("out/runs/slow-50ms-r1/log.txt")).unwrap();
     let first = log.lines().next().unwrap();
     assert!(first.starts_with("This run is not ok (invalid): "), "{first}");
     let reason = first.split("(invalid): ").nth(1).unwrap();
     assert!(reason.contains(" values lost; n") && reason.contains(" values, broadcast from 0."), "{reason}");
-    // Its numbers stay with their units.
+    // The report has no-break spaces between numbers and units.
     let report = fs::read_to_string(place.path("out/report.html")).unwrap().replace('\u{a0}', " ");
     assert!(said.contains(reason) && report.contains(reason), "{reason}\n{said}");
 }
 
-/// What results/README.md tells people to type, and the types of the columns, of a node without a strategy
-/// and a batch timeout.
+/// Runs the Python example of `docs/files.md`, and checks the column types, for a node without a strategy or
+/// a batch timeout.
 #[test]
 fn pandas_reads_every_type_and_groups_the_rows_of_a_foreign_node() {
     if !has(Tool::Pandas) {
@@ -162,7 +162,7 @@ assert types.is_integer_dtype(settings.param_fanout), settings.dtypes
 }
 
 #[test]
-fn durations_next_to_words_are_words_and_a_note_says_so() {
+fn durations_in_a_list_with_words_are_treated_as_words_with_a_note() {
     let place = Place::new();
     let list = ["--param", "flush=never,50ms", "--node-args", "{flush}", "--repetitions", "1"];
     let output = place.sweep(&list).output().unwrap();

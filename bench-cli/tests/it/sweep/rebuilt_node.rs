@@ -6,8 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::common::{self, Place, cat, copy_program, fake, stderr, tools};
 
-/// A sweep of `./node` with three runs, one at a time. During the second, for the first time, `change` is
-/// executed in the place.
+/// Sweeps `./node` in three sequential runs. The shell command `change` is executed once, during the second.
 fn sweep(place: &Place, change: &str, more: &[&str]) -> std::process::Output {
     let maelstrom = format!(
         "#!/bin/sh\nif [ \"${{BATCH_TIMEOUT_MS-}}\" = 100 ] && [ ! -e '{0}/changed' ]; then\n\
@@ -25,7 +24,7 @@ fn sweep(place: &Place, change: &str, more: &[&str]) -> std::process::Output {
         .unwrap()
 }
 
-/// The node of each run, by its batch timeout, and how often the run was tried.
+/// Returns each run's batch timeout, whether it used the copy of the node, and its number of attempts.
 fn runs(place: &Place) -> Vec<(u64, bool, u32)> {
     let of = |record: &bench_cli::record::RunRecord| {
         let arguments =
@@ -40,14 +39,14 @@ fn runs(place: &Place) -> Vec<(u64, bool, u32)> {
 fn a_sweep_continues_with_a_copy_of_a_binary_that_is_built_again() {
     for change in ["cp other node", "rm node"] {
         let place = Place::new();
-        // Nothing starts them here.
+        // Any two binaries do: the fake Maelstrom never starts them.
         copy_program(Path::new("/bin/cat"), &place.path("node"));
         copy_program(Path::new("/bin/ls"), &place.path("other"));
         let output = sweep(&place, change, &[]);
         let said = stderr(&output);
         assert!(output.status.success(), "{said}");
         assert!(said.contains("node was changed or removed; the sweep continues with a copy"), "{said}");
-        // The run that had nodes of two builds is repeated last.
+        // The run during which the node changed is repeated last.
         assert_eq!(runs(&place), [(50, false, 1), (200, true, 1), (100, true, 2)]);
         assert!(!place.path("out/node-copy").exists());
     }

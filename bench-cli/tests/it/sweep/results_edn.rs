@@ -1,4 +1,4 @@
-//! Every recorded `results.edn` gives the right figures, and nothing else gives any.
+//! Reading metrics from `results.edn`: all recorded files, and damaged ones.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use clojure_reader::edn::{Edn, read_string};
 
 use crate::common;
 
-/// How long Maelstrom waits for recovery.
+/// Maelstrom's recovery time.
 const TEN: Duration = Duration::from_secs(10);
 
 fn recorded() -> Vec<(String, PathBuf)> {
@@ -46,7 +46,7 @@ fn float(edn: &Edn<'_>, path: &[&'static str]) -> Option<f64> {
     })
 }
 
-/// The stable latencies in the order of their quantiles, in ms.
+/// Returns the stable latencies in ms, sorted by quantile.
 fn latencies(edn: &Edn<'_>) -> Option<Vec<u64>> {
     let Edn::Map(map) = get(edn, &["workload", "stable-latencies"])? else { panic!("no map") };
     let mut pairs: Vec<(f64, u64)> = map
@@ -66,7 +66,7 @@ fn latencies(edn: &Edn<'_>) -> Option<Vec<u64>> {
 }
 
 #[test]
-fn a_second_reader_finds_the_same_figures() {
+fn an_independent_parser_finds_the_same_metrics() {
     for (name, path) in recorded() {
         let figures = results::read(&path, WorkloadKind::Broadcast).unwrap();
         let text = std::fs::read_to_string(&path).unwrap();
@@ -134,7 +134,7 @@ fn values_that_only_final_reads_miss_are_lost() {
     };
     assert_eq!(Outcome::of(at(TEN), TEN, || None).status(), Status::LostValues);
     assert_eq!(Outcome::of(at(TEN), TEN, || Some(3)).status(), Status::LostValues);
-    // A partition held it up for that long, and the final reads saw it.
+    // A partition delayed the value for that long, but the final reads saw it.
     assert_eq!(Outcome::of(at(TEN), TEN, || Some(0)).status(), Status::Ok);
     assert_eq!(Outcome::of(at(TEN - Duration::from_millis(1)), TEN, || None).status(), Status::Ok);
 }
@@ -149,7 +149,7 @@ fn error_for(content: &[u8]) -> String {
 }
 
 #[test]
-fn a_file_cut_anywhere_gives_no_figures() {
+fn a_truncated_file_is_refused() {
     let path = recorded().into_iter().find(|run| run.0 == "pass").unwrap().1;
     let text = std::fs::read_to_string(path).unwrap();
     let end = text.trim_end().len();
@@ -173,7 +173,7 @@ fn other_files_than_results_are_refused() {
 }
 
 #[test]
-fn fifty_megabytes_give_the_right_figures() {
+fn a_file_of_fifty_megabytes_is_read() {
     let path = recorded().into_iter().find(|run| run.0 == "article-T200").unwrap().1;
     let text = std::fs::read_to_string(&path).unwrap();
     let many: String = (0..6_500_000).map(|n| format!("{n} ")).collect();

@@ -38,13 +38,13 @@ fn a_stopped_sweep_is_resumed() {
     let args = ["--batch-timeouts", "50,200", "--repetitions", "2"];
     let failed = place.sweep(&args).env("FAKE_200", "crash").output().unwrap();
     assert_eq!(failed.status.code(), Some(1), "{}", stderr(&failed));
-    // A power cut in the middle of the third row.
+    // Truncate the third row, as a power failure would.
     let csv = place.path("out/sweep.csv");
     let text = fs::read_to_string(&csv).unwrap();
     let third = text.match_indices('\n').nth(3).unwrap().0;
     fs::write(&csv, &text[..third - 20]).unwrap();
     let output = place.sweep(&args).output().unwrap();
-    // Nothing failed this time, but not every row is ok.
+    // No run failed this time, but the earlier failure still counts.
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     let said = stderr(&output);
     assert!(said.contains("line 4 of out/sweep.csv was cut off"), "{said}");
@@ -69,7 +69,7 @@ fn a_stopped_sweep_is_resumed() {
 }
 
 #[test]
-fn runs_of_two_builds_are_not_one_sweep() {
+fn a_sweep_is_not_resumed_with_another_build_of_the_node() {
     let place = Place::new();
     let node = place.path("node");
     common::copy_program(cat().as_ref(), &node);
@@ -84,7 +84,7 @@ fn runs_of_two_builds_are_not_one_sweep() {
         command
     };
     let program = fs::read(&node).unwrap();
-    // Bytes behind a program change nothing that it does.
+    // Appending bytes makes another build with the same behaviour.
     let built = |more: &[u8]| {
         let new = place.path("new");
         common::copy_program(&node, &new);
@@ -101,7 +101,7 @@ fn runs_of_two_builds_are_not_one_sweep() {
         let said = stderr(&refused);
         assert_eq!(refused.status.code(), Some(1), "{said}");
         assert!(said.contains("node was modified at") && said.contains("--force to start over"), "{said}");
-        // The command that does so can be pasted.
+        // The error ends with the command that starts over.
         let restart = said.trim_end().lines().last().unwrap().trim_start();
         assert!(
             restart.starts_with(&format!("{} sweep --out out --bin ./node ", common::called())),
@@ -119,7 +119,7 @@ fn runs_of_two_builds_are_not_one_sweep() {
 }
 
 #[test]
-fn a_newer_bench_cli_warns_that_the_runs_are_of_another() {
+fn resuming_runs_that_are_older_than_bench_cli_warns() {
     let place = Place::new();
     let args =
         ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--batch-timeouts", "50"];
@@ -136,7 +136,6 @@ fn a_newer_bench_cli_warns_that_the_runs_are_of_another() {
     assert!(stderr(&warned).contains("the runs there began at 2001-02-03T04:05:06Z"), "{}", stderr(&warned));
 }
 
-/// What a run measured and what it was, less the time that it took.
 fn timeless(place: &Place) -> Vec<RunRecord> {
     common::timeless(&place.path("out"))
 }
@@ -164,7 +163,7 @@ fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
     assert!(output.status.success(), "{}", stderr(&output));
     assert!(stderr(&output).contains(&format!("{done} of 32 runs are done already")), "{}", stderr(&output));
     assert_eq!(timeless(&place), rows);
-    // A smaller grid is not what was measured; a larger one extends it.
+    // A smaller grid is refused; a larger one extends the sweep.
     let refused = place.bench(&grid).args(&settings[..2]).args(["--node-count", "3,4"]).output().unwrap();
     assert_eq!(refused.status.code(), Some(1));
     let said = stderr(&refused);
@@ -187,7 +186,7 @@ fn a_refused_resume_leaves_the_folder_as_it_was() {
     let place = Place::new();
     let sweep = "sweep --engine simulated --batch-timeouts 50 --node-count 3 --time-limit 1s --repetitions 1 --out out";
     assert!(bench(place.0.path(), &format!("{sweep} --seed 1")).status.success());
-    // Only the description is left.
+    // Delete everything but sweep.toml.
     let spec = fs::read(place.path("out/sweep.toml")).unwrap();
     fs::remove_dir_all(place.path("out")).unwrap();
     fs::create_dir(place.path("out")).unwrap();
@@ -213,7 +212,7 @@ fn a_suggested_sweep_extends_the_folder_that_is_there() {
     assert!(again.status.success(), "{}", String::from_utf8_lossy(&again.stderr));
     let rows = common::records(&place.path().join("out"));
     assert!(rows.len() > 12 && rows[..12].iter().all(|row| row.run.repetition <= 3), "{}", rows.len());
-    // The limits are still known, and the seeds are the sweep's own.
+    // The extension keeps the limits, and repeats no seed.
     assert!(stdout(&again).contains("max < 300 ms"), "{}", stdout(&again));
     let seeds: std::collections::BTreeSet<_> = rows.iter().map(|row| row.run.seed).collect();
     assert_eq!(seeds.len(), rows.len());

@@ -1,5 +1,4 @@
-//! `bench-cli sweep` and `plot` as a user runs them, on a stand-in for Maelstrom that leaves recorded
-//! results.
+//! `bench-cli sweep` with a fake Maelstrom: rows, plots, failed runs, dry runs and labels.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +10,7 @@ use bench_cli::record::{StableLatencies, Status, Validity};
 use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
 
 #[test]
-fn a_sweep_leaves_rows_pictures_and_a_summary() {
+fn a_sweep_writes_rows_plots_and_a_summary() {
     let place = Place::new();
     let output = place
         .sweep(&["--batch-timeouts", "50,100,200..=800:200", "--repetitions", "2", "--jobs", "2"])
@@ -36,7 +35,7 @@ fn a_sweep_leaves_rows_pictures_and_a_summary() {
     assert_eq!(row.run.args_shown(), "--flush 200 'two words'");
     let variable = |name: &str, value: &str| (name.to_owned(), value.to_owned());
     assert_eq!(row.run.env, [variable("FLUSH", "0.2"), variable("A", "b c")]);
-    // What the engine was really called with.
+    // The fake Maelstrom records its arguments.
     let run = place.path("out").join(Path::new(&row.measured.log).parent().unwrap());
     let arguments = fs::read_to_string(run.join("arguments")).unwrap();
     let last: Vec<&str> = arguments.lines().rev().take(6).collect();
@@ -46,11 +45,11 @@ fn a_sweep_leaves_rows_pictures_and_a_summary() {
     }
     let said = stdout(&output);
     assert!(said.contains("max = (4.542 ± ") && said.contains(" · timeout + 342 ms"), "{said}");
-    // A command stays whole.
+    // Commands are not wrapped.
     let mut prose = said.lines().filter(|line| !line.starts_with("next: "));
     assert!(said.lines().count() < 24 && prose.all(|line| line.chars().count() <= 100), "{said}");
     let said = stdout(&place.bench(&["plot", "out", "-v"]).output().unwrap());
-    // The line through these maxima as Python's statistics.linear_regression gives it.
+    // The expected fit was computed with Python's statistics.linear_regression.
     let max = said.lines().rfind(|line| line.split_whitespace().nth(1) == Some("max")).unwrap();
     assert!(max.contains("4.542 ±") && max.contains("342 ±") && max.contains("0.9951"), "{max}");
     // Standard error is not a terminal here: progress is one line for each run.
@@ -94,9 +93,9 @@ fn runs_that_fail_are_recorded_and_left_out() {
     for row in &rows {
         assert!(place.path("out").join(&row.measured.log).is_file(), "{}", row.measured.log);
     }
-    // All that the other runs measured is there.
+    // The successful runs are still reported and plotted.
     assert!(place.path("out/report.html").is_file() && place.path("out/latency-fit.svg").is_file());
-    // In one line, however wide the screen is.
+    // Undo the line wrapping.
     let said = stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(said.contains("5 of 9 runs are not ok") && said.contains(crashed), "{said}");
 }
@@ -115,9 +114,9 @@ fn a_sweep_without_any_ok_run_fails_but_keeps_its_rows() {
 }
 
 #[test]
-fn a_picture_that_cannot_be_drawn_costs_nothing_else() {
+fn a_plot_without_data_is_left_out_and_the_others_are_drawn() {
     let place = Place::new();
-    // One node has nobody to send to, and a read that follows a broadcast has its value: 0 messages, 0 ms.
+    // A single node sends no messages and has no stable latency, so the frontier is empty.
     let args =
         ["sweep", "--engine", "simulated", "--out", "out", "--node-count", "1", "--batch-timeouts", "50"];
     let output = place.bench(&args).args(["--time-limit", "1s"]).output().unwrap();
@@ -131,7 +130,7 @@ fn a_picture_that_cannot_be_drawn_costs_nothing_else() {
 }
 
 #[test]
-fn artifacts_of_earlier_rows_are_removed_or_written_again() {
+fn outdated_plots_and_summaries_are_removed_or_rewritten() {
     let place = Place::new();
     let sweep = |args: &str| {
         let args = format!(
@@ -144,7 +143,7 @@ fn artifacts_of_earlier_rows_are_removed_or_written_again() {
     sweep("50,100 --strategy tree,hub --format json,markdown");
     fs::write(place.path("out/notes.md"), "mine").unwrap();
     assert!(exists("latency-fit-tree.png"));
-    // More rows, which the summary is of though nobody asked again.
+    // Extending the sweep updates the JSON and Markdown files, even without --format.
     sweep("50,100,200 --strategy tree,hub");
     let summary = fs::read_to_string(place.path("out/summary.md")).unwrap();
     assert!(summary.contains("| tree | 200 |"), "{summary}");
@@ -182,7 +181,7 @@ fn wrong_usage_is_refused_before_anything_runs() {
 }
 
 #[test]
-fn faults_that_would_fail_every_run_are_found_before_the_first() {
+fn problems_that_would_fail_every_run_are_found_before_the_first() {
     let place = Place::new();
     fs::write(place.path("mute"), "#!/bin/sh\necho no such flag >&2\nexit 2\n").unwrap();
     assert!(
@@ -199,7 +198,7 @@ fn faults_that_would_fail_every_run_are_found_before_the_first() {
 }
 
 #[test]
-fn a_dry_run_prints_commands_that_can_be_typed_and_does_nothing() {
+fn a_dry_run_prints_working_commands_and_writes_nothing() {
     let place = Place::new();
     let args =
         ["--batch-timeouts", "50,200", "--repetitions", "1", "--node-args", "'two words'", "--dry-run"];
@@ -230,7 +229,7 @@ fn quiet_shows_nothing_and_verbose_shows_phases() {
 }
 
 #[test]
-fn typed_names_reach_no_shell_and_leave_no_folder() {
+fn names_and_arguments_are_not_shell_expanded_and_cannot_escape_the_folder() {
     let place = Place::new();
     let hostile = "$(touch pwned); touch 'pw ned' `touch pwned`";
     let bin = place.path("no$(touch pwned)de; touch pwned");
@@ -259,7 +258,6 @@ fn typed_names_reach_no_shell_and_leave_no_folder() {
     }
 }
 
-/// Every path below a folder.
 fn walk(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let below = |path: std::path::PathBuf| {
@@ -273,7 +271,7 @@ fn walk(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-fn files_that_are_not_a_sweeps_are_never_replaced() {
+fn files_that_no_sweep_wrote_are_never_replaced() {
     let place = Place::new();
     fs::create_dir(place.path("out")).unwrap();
     fs::write(place.path("out/report.html"), "mine").unwrap();
@@ -299,7 +297,7 @@ fn a_label_names_the_series_everywhere() {
     for name in ["report.html", "latency-fit.svg", "frontier.svg"] {
         assert!(text(name).contains("my node, v2"), "{name}");
     }
-    // Another label is the same sweep: nothing is run again.
+    // Changing the label does not repeat any run.
     let again = place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"]).output().unwrap();
     assert!(stderr(&again).contains("all 4 runs are done already"), "{}", stderr(&again));
     assert!(stdout(&again).contains("\n cat "), "{}", stdout(&again));

@@ -1,4 +1,5 @@
-//! Files of earlier versions, and files as other programs save them, mean the same as clean ones.
+//! Compatibility of saved sweeps: folders of earlier releases, and files that editors or spreadsheets
+//! rewrote.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +10,7 @@ use bench_cli::record::csv_file;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, bench_cli, fixtures, recorded, records, stderr, stdout};
 
-/// A copy of a folder of fixtures.
+/// Copies a folder recursively.
 fn copied(folder: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(folder).unwrap() {
@@ -18,7 +19,7 @@ fn copied(folder: &Path, to: &Path) {
     }
 }
 
-/// A place with a sweep of an earlier version.
+/// Copies the sweep `fixtures/sweeps/<columns>`, which an earlier release wrote, to `out`.
 fn sweep_of(columns: &str) -> Place {
     let place = Place::new();
     copied(&fixtures().join("sweeps").join(columns), &place.path("out"));
@@ -31,7 +32,7 @@ fn done(output: &Output) -> String {
 }
 
 #[test]
-fn a_sweep_without_a_description_opens_whole() {
+fn a_sweep_without_sweep_toml_opens_and_resumes() {
     const TIMEOUTS: &str = "0,25,50..=800:50,1000..=1800:200";
     let place = sweep_of("45-columns");
     let before = records(&place.path("out"));
@@ -52,7 +53,7 @@ fn a_sweep_without_a_description_opens_whole() {
     };
     let other = resume(&["--rate", "50"]);
     assert!(stderr(&other).contains("rate: 100 there, 50 now"), "{}", stderr(&other));
-    // Nobody loses a sweep to an upgrade.
+    // A sweep of an older release resumes, with a warning.
     let resumed = resume(&[]);
     done(&resumed);
     let said = stderr(&resumed);
@@ -71,7 +72,7 @@ fn a_sweep_without_a_description_opens_whole() {
 }
 
 #[test]
-fn a_sweep_with_a_description_opens_whole() {
+fn a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
     let place = sweep_of("49-columns");
     let before = records(&place.path("out"));
     assert_eq!(before.len(), 8);
@@ -93,17 +94,18 @@ fn a_sweep_with_a_description_opens_whole() {
 fn shards_of_an_earlier_version_are_merged() {
     let place = Place::new();
     copied(&fixtures().join("sweeps/shards"), &place.path("out/shards"));
-    // One was saved with the line ends of an old spreadsheet on macOS.
+    // Give one shard CR line endings, as old spreadsheets on macOS write them.
     let saved = place.path("out/shards/2-of-2/sweep.csv");
     fs::write(&saved, fs::read_to_string(&saved).unwrap().replace('\n', "\r")).unwrap();
     assert!(done(&bench(place.0.path(), "merge out")).contains("4 of 4 runs"));
-    // One of them is extended after an upgrade.
+    // Extending a shard after an upgrade warns.
     let args = "sweep --spec out --out out --shard 1/2 --repetitions 3";
     let said = stderr(&bench(place.0.path(), args));
     assert!(said.contains("with bench-cli 0.1.0, and new ones are made with"), "{said}");
 }
 
-/// Its node was copied after the runs, so only the digest in `origin.toml` says that it is the same.
+/// The node's file is newer than the runs, so only the digest in `origin.toml` shows that it is the same
+/// build.
 #[test]
 fn a_sweep_of_the_first_release_opens_and_resumes() {
     if !has(Tool::Python) {
@@ -118,9 +120,9 @@ fn a_sweep_of_the_first_release_opens_and_resumes() {
     assert_eq!((&after[..2], after.len(), after[2].batch_timeout_ms()), (&before[..], 3, Some(200)));
 }
 
-/// The first version knew neither shards nor descriptions.
+/// The earliest format had neither shards nor `sweep.toml`.
 #[test]
-fn parts_of_a_sweep_without_a_description_are_merged() {
+fn parts_of_a_sweep_without_sweep_toml_are_merged() {
     let place = sweep_of("45-columns");
     let text = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
     let (names, rows) = text.split_once('\n').unwrap();
@@ -137,13 +139,13 @@ fn parts_of_a_sweep_without_a_description_are_merged() {
         records
     };
     assert_eq!(sorted("whole"), sorted("out"));
-    // It is a sweep like any other now.
+    // The merged folder has a sweep.toml and can be resumed.
     let resumed = bench(place.0.path(), "sweep --spec whole --out whole");
     assert!(stderr(&resumed).contains("all 21 runs are done already"), "{}", stderr(&resumed));
 }
 
 #[test]
-fn a_sweep_without_a_description_is_confirmed() {
+fn a_sweep_without_sweep_toml_is_confirmed() {
     let place = sweep_of("45-columns");
     let again = "sweep --engine simulated --out out --repetitions 3 --strategy tree --batch-timeouts 50,100";
     done(&bench(place.0.path(), again));
@@ -151,13 +153,13 @@ fn a_sweep_without_a_description_is_confirmed() {
     assert!(said.contains("confirmed"), "{said}");
 }
 
-/// A text as Windows' editors save it.
+/// Encodes a text as Windows editors do: UTF-16 with a byte order mark and CRLF.
 fn utf16(text: &str) -> Vec<u8> {
     ("\u{feff}".to_owned() + text).replace('\n', "\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect()
 }
 
 #[test]
-fn every_file_that_is_read_again_may_be_saved_by_an_editor() {
+fn input_files_may_have_utf16_a_byte_order_mark_or_no_final_newline() {
     let place = sweep_of("49-columns");
     let read = |args: &str| {
         let output = bench(place.0.path(), args);
@@ -204,7 +206,7 @@ fn a_sweep_saved_by_a_spreadsheet_is_resumed() {
 }
 
 #[test]
-fn numbers_that_are_none_and_rows_that_repeat_are_named() {
+fn non_finite_numbers_and_duplicate_rows_are_reported() {
     let place = sweep_of("49-columns");
     let csv = place.path("out/sweep.csv");
     let text = fs::read_to_string(&csv).unwrap();

@@ -1,4 +1,4 @@
-//! Parts of a sweep on several machines, and how they are put together.
+//! `sweep --shard` and `merge`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench, bench_cli, called, program, records, stderr, stdout, timeless};
 
-/// Two points, three repetitions.
+/// Two batch timeouts, three repetitions.
 const SWEEP: &str = "sweep --engine simulated --strategy hub --batch-timeouts 100,200 --repetitions 3 \
                      --node-count 3 --time-limit 1s -q";
 
@@ -31,7 +31,7 @@ fn refused(folder: &Path, args: &str) -> String {
     stderr(&output)
 }
 
-/// A folder with `out` in which all shards but one have been executed.
+/// Executes shards 1 and 3 of 3 into `out`.
 fn without_the_second() -> TempDir {
     let place = tempfile::tempdir().unwrap();
     for shard in ["1/3", "3/3"] {
@@ -50,7 +50,7 @@ fn shards_merge_to_the_rows_of_the_whole_sweep() {
         sweep.args(SWEEP.split_whitespace()).args(["--seed", "7", "--out", "out", "--shard", "auto/4"]);
         let (index, _) = shard.split_once('/').unwrap();
         let index: u32 = index.parse().unwrap();
-        // As Kubernetes tells its indexed jobs.
+        // Kubernetes sets this variable for an indexed job.
         sweep.env("JOB_COMPLETION_INDEX", (index - 1).to_string()).env("SLURMD_NODENAME", shard);
         assert!(sweep.current_dir(folder).status().unwrap().success());
     }
@@ -76,19 +76,19 @@ fn shards_merge_to_the_rows_of_the_whole_sweep() {
     };
     assert_eq!(distributions("out"), distributions("whole"));
     assert_eq!(file("out", "latency-distribution.svg"), file("whole", "latency-distribution.svg"));
-    // A shard has its rows and what says which ones they are.
+    // A shard has its rows, description and origin, but no report.
     let shard = folder.join("out/shards/1-of-4");
     assert!(["origin.toml", "sweep.csv", "sweep.toml"].iter().all(|file| shard.join(file).is_file()));
     assert!(!shard.join("report.html").exists());
-    // It is a folder like any other: it can be plotted, resumed and extended.
+    // The merged folder can be plotted and resumed like any sweep.
     done(folder, "plot out");
     let again = done(folder, &SWEEP.replace(" -q", " --out out"));
     assert!(stderr(&again).contains("all 6 runs are done already"), "{}", stderr(&again));
 }
 
-/// Shards of the extended sweep keep their runs, and execute only the new ones, whosever they were.
+/// Shards keep their rows and execute only new runs, even if a run now belongs to another shard.
 #[test]
-fn a_sweep_in_shards_is_extended_to_the_rows_of_one_that_was_extended_whole() {
+fn extending_shards_gives_the_same_rows_as_extending_the_whole_sweep() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path();
     let more = SWEEP.replace("100,200", "100,150,200").replace("--repetitions 3", "--repetitions 4");
@@ -140,7 +140,7 @@ fn a_missing_shard_is_named_with_the_command_that_runs_it() {
     let said = stdout(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
     assert!(said.contains("merged 2 shards: 4 of 6 runs"), "{said}");
-    // One repetition of each point.
+    // Each configuration lacks one repetition.
     assert!(
         said.contains("shard 2/3 lacks 2 runs: hub 100 ms #2, hub 200 ms #2; to execute the rest of it:"),
         "{said}"
@@ -150,7 +150,7 @@ fn a_missing_shard_is_named_with_the_command_that_runs_it() {
     let run = Command::new("sh").args(["-c", command]).current_dir(place.path()).output().unwrap();
     assert!(run.status.success(), "{}", stderr(&run));
     assert!(stdout(&done(place.path(), "merge out")).contains("merged 3 shards: 6 of 6 runs"));
-    // The rest can also be executed in one place.
+    // After a merge, an ordinary sweep can execute the missing runs.
     let place = without_the_second();
     let unmerged = refused(place.path(), &format!("{SWEEP} --seed 7 --out out"));
     assert!(unmerged.contains("merge out puts them together, then this command"), "{unmerged}");
@@ -160,7 +160,7 @@ fn a_missing_shard_is_named_with_the_command_that_runs_it() {
 }
 
 #[test]
-fn a_doubled_shard_counts_once() {
+fn a_duplicate_shard_counts_once() {
     let place = without_the_second();
     let folder = place.path();
     let copy = folder.join("out/shards/copy-of-1");
@@ -191,7 +191,7 @@ fn a_foreign_shard_is_refused_by_name() {
     assert!(said.contains("time_limit") && !said.contains("node_count"), "{said}");
     assert!(!folder.join("out/sweep.csv").exists(), "a refused merge writes nothing");
 
-    // Of the bundled node, shards of several versions are one sweep: users upgrade between them.
+    // With the bundled node, shards of different builds are merged: users may upgrade between shards.
     let origin = folder.join("out/shards/3-of-3/origin.toml");
     let text = fs::read_to_string(&origin).unwrap();
     let build = text.lines().find(|line| line.starts_with("build")).unwrap();
@@ -207,7 +207,7 @@ fn a_foreign_shard_is_refused_by_name() {
     assert!(said.contains("cannot read none/sweep.csv: is that the folder of a shard?"), "{said}");
 }
 
-/// A node that was changed between two shards is another one, whichever version of bench-cli ran it.
+/// The build of the node must match; the build of bench-cli need not.
 #[test]
 fn shards_of_another_build_of_the_users_node_are_refused() {
     let place = without_the_second();
@@ -218,7 +218,7 @@ fn shards_of_another_build_of_the_users_node_are_refused() {
     };
     modified(SystemTime::now() + Duration::from_secs(60));
     let of = |shard: &str| folder.join("out/shards").join(shard);
-    // As if a program had made them.
+    // Rewrite the shards as if they had run `./node` instead of the bundled node.
     for shard in ["1-of-3", "3-of-3"] {
         let [csv, spec] = ["sweep.csv", "sweep.toml"].map(|name| of(shard).join(name));
         let rows = fs::read_to_string(&csv).unwrap().replace("simulated,hub,", "embedded,,");
@@ -244,7 +244,7 @@ fn shards_of_another_build_of_the_users_node_are_refused() {
     made_by("3-of-3", "b", "node = \"x\"\n");
     let (is_merged, said) = merge();
     assert!(is_merged && said.contains("2 builds of bench-cli"), "{said}");
-    // An earlier version did not name the node's build, and the node was modified since.
+    // The digest differs, or an earlier release recorded none and the node was modified since.
     for node in ["node = \"y\"\n", ""] {
         made_by("3-of-3", "b", node);
         let (is_merged, said) = merge();
@@ -274,14 +274,14 @@ fn a_torn_shard_loses_its_torn_line_only() {
     assert!(stdout(&done(folder, "merge out")).contains("6 of 6 runs"));
     assert_eq!(fs::read_to_string(&csv).unwrap().lines().count(), 3);
 
-    // A shard whose first line is torn has no runs, and one that is empty has not begun.
+    // A shard whose header is truncated has no runs.
     fs::write(&csv, &text[..20]).unwrap();
     let output = bench(folder, "merge out --force");
     assert!(stdout(&output).contains("shard 2/3 lacks 2 runs"), "{}", stdout(&output));
 }
 
 #[test]
-fn a_shard_needs_a_place_and_a_number() {
+fn a_shard_needs_an_output_folder_and_a_valid_number() {
     let place = tempfile::tempdir().unwrap();
     let said = stderr(&bench(place.path(), &format!("{SWEEP} --shard 1/3")));
     assert!(said.contains("--shard needs --out or --name"), "{said}");
@@ -296,7 +296,7 @@ fn a_shard_needs_a_place_and_a_number() {
     assert!(said.contains("give --shard I/N"), "{said}");
 }
 
-/// A task that Slurm starts again while the first one still runs executes only what that one leaves.
+/// Slurm may restart a task while its first instance still runs.
 #[test]
 fn a_task_that_is_started_twice_waits_for_the_first_and_repeats_nothing() {
     let place = tempfile::tempdir().unwrap();
@@ -304,7 +304,7 @@ fn a_task_that_is_started_twice_waits_for_the_first_and_repeats_nothing() {
     done(place.path(), &shard);
     let folder = place.path().join("out/shards/1-of-2");
     let (rows, expected) = (records(&folder), timeless(&folder));
-    // This test is the first task now, and has executed one of three runs.
+    // The test plays the first task: it holds the lock, and has executed one of three runs.
     let csv = folder.join("sweep.csv");
     let complete = fs::read_to_string(&csv).unwrap();
     fs::write(&csv, complete.split_inclusive('\n').take(2).collect::<String>()).unwrap();
@@ -343,7 +343,6 @@ fn a_task_that_is_started_twice_waits_for_the_first_and_repeats_nothing() {
     assert_eq!(timeless(&folder), expected);
 }
 
-/// GNU parallel is all that a sweep on several cores, or over ssh on several machines, needs.
 #[test]
 fn gnu_parallel_executes_the_documented_line() {
     const LINE: &str =
@@ -363,7 +362,7 @@ fn gnu_parallel_executes_the_documented_line() {
 }
 
 #[test]
-fn the_description_of_an_extended_sweep_repeats_all_its_runs() {
+fn the_sweep_toml_of_an_extended_sweep_repeats_all_its_runs() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path();
     done(folder, &format!("{SWEEP} --seed 7 --out out"));

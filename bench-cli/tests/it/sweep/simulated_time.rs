@@ -5,9 +5,8 @@
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, fixture_node, stderr, stdout, timeless};
 
-/// Any workload and parameter, with the same figures for the same seed.
 #[test]
-fn sweeps_run_any_node_in_simulated_time() {
+fn a_simulated_sweep_of_any_node_repeats_with_its_seed() {
     if !has(Tool::Python) {
         return;
     }

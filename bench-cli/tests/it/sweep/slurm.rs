@@ -1,5 +1,5 @@
-//! A sweep on a Slurm cluster: a private one on the loopback address with two nodes, and stand-ins for a
-//! cluster that refuses.
+//! `sweep --on slurm`, on a private two-node Slurm cluster on the loopback address, and with fake Slurm
+//! commands.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, fixtures, program, records, stderr, stdout};
 
-/// Two points, two repetitions. Other workloads wait for ten seconds before their last reads.
+/// Returns the arguments of a sweep of four runs. It uses `echo`, which has no 10 s recovery period.
 fn sweep(flags: &str) -> Vec<String> {
     let node = fixtures().join("nodes/workloads/relay.py").display().to_string();
     let line = "sweep --engine embedded -w echo --batch-timeouts 50,100 --repetitions 2 --node-count 3 \
@@ -28,7 +28,7 @@ fn sweep(flags: &str) -> Vec<String> {
 
 const NODES: [&str; 2] = ["sim1", "sim2"];
 
-/// A Slurm of its own: controller, two nodes, and their authentication, which end with it.
+/// A private Slurm cluster: a controller, two nodes and munge. They are killed on drop.
 struct Cluster {
     place: TempDir,
     guard: Child,
@@ -37,8 +37,8 @@ struct Cluster {
     nodes: Vec<Child>,
 }
 
-/// Kills every process that has this folder in its environment, and removes the folder, once its stdin ends.
-/// That happens when the test ends, and also when somebody kills it.
+/// A script that waits for the end of its stdin, which comes even if the test is killed. It then kills every
+/// process that has the folder `$1` in its environment, and removes the folder.
 const GUARD: &str = r#"
 cat >/dev/null
 while pids=$(grep -lsF "$1" /proc/[0-9]*/environ | cut -d / -f 3 | grep .); do kill -KILL $pids; done
@@ -49,7 +49,7 @@ fn free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
-/// Starts a daemon of the cluster with this configuration, by which the guard knows it.
+/// Starts a daemon of the cluster. [`GUARD`] finds it by the path in `SLURM_CONF`.
 fn daemon(name: &str, args: &[&str], conf: &str) -> Child {
     let mut daemon = Command::new(name);
     daemon.args(args).env("SLURM_CONF", conf);
@@ -64,7 +64,7 @@ fn guard(place: &Path) -> Child {
 }
 
 impl Cluster {
-    /// Starts it, and waits until both nodes can be used.
+    /// Starts the cluster, and waits until both nodes are idle.
     fn start() -> Cluster {
         let place = tempfile::tempdir().unwrap();
         let guard = guard(place.path());
@@ -130,7 +130,7 @@ impl Cluster {
         fs::read_to_string(self.place.path().join("log/slurmctld.log")).unwrap_or_default()
     }
 
-    /// The command as users give it who have set up Slurm's programs for their own purposes.
+    /// Builds the sweep command, with `SQUEUE_*` and `SBATCH_*` variables that must not confuse bench-cli.
     fn command(&self, flags: &str) -> Command {
         let mut command = bench_cli();
         command.envs([("SQUEUE_STATES", "COMPLETED"), ("SQUEUE_USERS", "nobody"), ("SQUEUE_SORT", "x")]);
@@ -161,8 +161,8 @@ impl Cluster {
         (sweep, said)
     }
 
-    /// That every run was executed once, and measured what the node does on any machine: two messages for
-    /// each operation, and a pause.
+    /// Asserts that every run was executed once, with two messages per operation and a latency above its
+    /// batch timeout.
     fn check_rows(&self) -> Vec<RunRecord> {
         let rows = records(&self.place.path().join("out"));
         let runs: BTreeSet<(Option<u64>, u32)> =
@@ -187,7 +187,7 @@ impl Drop for Cluster {
     }
 }
 
-/// Kills what a node of the cluster in `place` has started.
+/// Kills the tasks of one node of the cluster in `place`.
 fn kill_tasks(place: &Path, node: &str) {
     let (place, node) = (place.display().to_string(), format!("SLURMD_NODENAME={node}"));
     for process in fs::read_dir("/proc").unwrap().flatten() {
@@ -235,7 +235,7 @@ fn two_nodes_execute_a_sweep_while_the_controller_restarts() {
 }
 
 #[test]
-fn a_node_that_dies_costs_no_run_and_doubles_none() {
+fn a_dead_node_loses_no_run_and_duplicates_none() {
     if !has(Tool::Slurm) {
         return;
     }
@@ -244,8 +244,8 @@ fn a_node_that_dies_costs_no_run_and_doubles_none() {
     let mut dead = cluster.nodes.pop().unwrap();
     dead.kill().unwrap();
     dead.wait().unwrap();
-    // The step that outlives its daemon must not report the end of a task that Slurm does not know to be
-    // lost.
+    // Mark the node as down first. Otherwise the surviving slurmstepd would report the task as ended, and
+    // Slurm would not requeue it.
     cluster.run("scontrol", &["update", "nodename=sim2", "state=down", "reason=test"]);
     kill_tasks(cluster.place.path(), "sim2");
     // Slurm waits two minutes before it starts such a task again.
@@ -279,7 +279,7 @@ fn ctrl_c_detaches_and_the_same_command_attaches_or_submits_the_rest() {
     assert!(said.contains("To attach again:") && said.contains("--on slurm --shards 2"), "{said}");
     let dry = stderr(&cluster.command("--dry-run").output().unwrap());
     assert!(dry.contains(&format!("jobs {jobs} execute the sweep now")), "{dry}");
-    // Somebody cancels one task; whoever comes back is told.
+    // Attach again and cancel one task, which the sweep must report.
     let array = jobs.split(' ').next().unwrap();
     let mut again = cluster.command("").spawn().unwrap();
     let mut attached = BufReader::new(again.stderr.take().unwrap());
@@ -300,7 +300,7 @@ fn ctrl_c_detaches_and_the_same_command_attaches_or_submits_the_rest() {
     cluster.check_rows();
 }
 
-/// A cluster of shell scripts: `sbatch` and `squeue` do and say this.
+/// Submits a sweep with fake `sbatch` and `squeue` commands, which run the given shell code.
 fn pretending(sbatch: &str, squeue: &str) -> (TempDir, Output) {
     let place = tempfile::tempdir().unwrap();
     for (name, text) in [("sbatch", sbatch), ("squeue", squeue), ("scancel", "echo $1 >>\"$CANCELLED\"")] {
@@ -315,7 +315,7 @@ fn pretending(sbatch: &str, squeue: &str) -> (TempDir, Output) {
 }
 
 #[test]
-fn a_cluster_that_refuses_is_quoted_with_the_fix() {
+fn an_error_of_sbatch_is_quoted_with_the_fix() {
     let array = "sbatch: error: Batch job submission failed: Invalid job array specification";
     let (_, output) = pretending(&format!("echo '{array}' >&2; exit 1"), "exit 0");
     let said = stderr(&output);
@@ -323,7 +323,7 @@ fn a_cluster_that_refuses_is_quoted_with_the_fix() {
     assert!(said.contains("sbatch refuses: Batch job submission failed: Invalid job array"), "{said}");
     assert!(said.contains("give fewer --shards"), "{said}");
 
-    // The array without its merge is of no use.
+    // If the merge job is refused, the array is cancelled.
     let second = "case \"$*\" in *merge.sh*) echo 'sbatch: error: no' >&2; exit 1;; esac; echo 7";
     let (place, output) = pretending(second, "exit 0");
     assert!(stderr(&output).contains("sbatch refuses: no"), "{}", stderr(&output));
@@ -340,7 +340,7 @@ fn jobs_on_another_cluster_are_followed_there() {
 }
 
 #[test]
-fn failed_tasks_are_counted_with_the_place_of_their_logs() {
+fn failed_tasks_are_counted_and_their_log_folder_is_named() {
     let failed = "printf '7|8|FAILED|\\n7|9|FAILED|\\n'";
     let (_, output) = pretending("echo 7", failed);
     let said = stderr(&output);
@@ -350,7 +350,7 @@ fn failed_tasks_are_counted_with_the_place_of_their_logs() {
 }
 
 #[test]
-fn without_slurm_the_scripts_can_be_read_and_the_error_says_what_else_works() {
+fn without_slurm_a_dry_run_prints_the_scripts_and_a_sweep_suggests_shards() {
     let place = tempfile::tempdir().unwrap();
     let run = |flags: &str| {
         bench_cli().args(sweep(flags)).env("PATH", "").current_dir(place.path()).output().unwrap()
@@ -394,7 +394,7 @@ fn force_removes_no_files_of_others() {
 }
 
 #[test]
-fn a_sweep_that_cannot_be_submitted_replaces_none() {
+fn a_sweep_that_cannot_be_submitted_keeps_the_earlier_one() {
     let place = tempfile::tempdir().unwrap();
     let earlier = "sweep --engine simulated --batch-timeouts 50 --repetitions 1 --node-count 3 --time-limit 1s --out out";
     let earlier = bench_cli().args(earlier.split_whitespace()).current_dir(place.path()).output().unwrap();

@@ -1,5 +1,4 @@
-//! What continuous integration needs: thresholds in the exit status, differences that other programs read,
-//! and sweeps that start without looking first.
+//! `sweep --fail-if`: thresholds that decide the exit status.
 
 use crate::common::{Place, small_sweep, stderr, stdout};
 
@@ -33,9 +32,8 @@ fn thresholds_decide_the_exit_status() {
     }
 }
 
-/// A failed run is worse than a crossed threshold.
 #[test]
-fn failed_runs_come_before_thresholds() {
+fn a_failed_run_takes_precedence_over_a_threshold() {
     let place = Place::new();
     let args = ["--batch-timeouts", "50,200", "--repetitions", "1", "--fail-if", "msgs_per_op > 0.001"];
     let output = place.sweep(&args).env("FAKE_50", "crash").output().unwrap();

@@ -1,10 +1,10 @@
-//! The first sweep of somebody's own node, and what people type on the way there.
+//! Defaults and usage errors in the first sweep of a user's own node.
 
 use bench_cli::record::Status;
 
 use crate::common::{Place, built_node, cat, program, stderr, stdout};
 
-/// The commands of a sweep of a program with these flags.
+/// Returns the commands that `sweep --dry-run --bin` prints with these flags.
 fn planned(flags: &[&str]) -> String {
     let place = Place::new();
     let node = built_node();
@@ -42,7 +42,7 @@ fn flags_with_another_dash_do_not_silently_reach_the_node() {
 }
 
 #[test]
-fn slips_are_answered_with_what_to_type() {
+fn common_mistakes_get_a_hint() {
     let place = Place::new();
     let silent = cat().with_file_name("no_interpreter");
     std::fs::write(place.path("sweep.toml"), "[parameters]\nbatch_timeouts = 5\n").unwrap();
@@ -83,7 +83,7 @@ fn a_sweep_without_a_verdict_says_why() {
 }
 
 #[test]
-fn a_sweep_can_start_without_looking_first() {
+fn skip_preflight_starts_runs_that_would_fail() {
     let place = Place::new();
     let bin = place.path("mute");
     program(&bin, "#!/bin/sh\nexit 0\n");

@@ -1,4 +1,4 @@
-//! What a node cannot do to the machine: exhaust its memory, or set its clock.
+//! A node can neither exhaust the machine's memory nor set its clock.
 #![cfg(target_os = "linux")]
 
 use std::fs;
@@ -7,7 +7,8 @@ use std::process::Command;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, program, stderr, stdout, tools};
 
-/// A node that answers `init`. At its first request, n1 executes `flood`; other nodes read nothing more.
+/// Returns the script of a node that answers `init`. At its first request, n1 executes `flood`, and the other
+/// nodes stop reading.
 fn flooding_node(flood: &str) -> String {
     format!(
         r#"#!/bin/sh
@@ -34,7 +35,7 @@ fn a_flood_ends_the_run_with_the_name_of_its_node() {
     ] {
         let place = Place::new();
         program(&place.path("node"), &flooding_node(flood));
-        // In kB, of what may be mapped.
+        // Limits the address space, in kB.
         let mut shell = Command::new("sh");
         shell.args(["-c", "ulimit -v 1000000; exec \"$0\" \"$@\"", &called()]).current_dir(&place.0);
         shell.args("test -w echo --node-count 2 --rate 100 --time-limit 60 --bin node".split(' '));

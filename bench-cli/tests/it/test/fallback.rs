@@ -1,4 +1,4 @@
-//! Runs that fall back to real time or do not repeat, and what every output says of them.
+//! Runs that fall back to real time or do not repeat, and how each command reports them.
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
 use std::fs;
@@ -12,7 +12,8 @@ use serde_json::Value as Json;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, program, stderr, stdout};
 
-/// An echo node whose last instance executes `on_echo` before each reply.
+/// Writes an echo node to `node.py`. The last node of the cluster executes the Python code `on_echo` before
+/// each reply. Returns `None` without Python.
 fn place_with_node(on_echo: &str) -> Option<Place> {
     let place = has(Tool::Python).then(Place::new)?;
     let text = format!(
@@ -50,7 +51,7 @@ fn run(place: &Place, line: &str) -> Output {
     command(place, line).output().unwrap()
 }
 
-/// How many runs the store has, without the link `latest`.
+/// Counts the runs in the store, without the link `latest`.
 fn stored_runs(place: &Place) -> usize {
     fs::read_dir(place.path("store/echo")).unwrap().count() - 1
 }
@@ -200,7 +201,7 @@ fn a_failed_test_promises_repetition_only_if_a_second_run_agrees() {
 
 /// Docker's default seccomp profile refuses this argument of personality(2).
 #[test]
-fn random_addresses_get_a_notice() {
+fn address_randomisation_that_cannot_be_disabled_is_reported_once() {
     const REFUSE_PERSONALITY: &str = "import ctypes, os, struct, sys
 load_number, equals, result, personality, eperm, allow = 0x20, 0x15, 0x06, 135, 0x50001, 0x7fff0000
 code = [(load_number, 0, 0, 0), (equals, 0, 1, personality), (result, 0, 0, eperm), (result, 0, 0, allow)]

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, copy_program, fixtures};
 
-/// A recorded run, and what bench-cli must say on the terminal.
+/// Each recorded run, and a text that bench-cli must print for it.
 const CASES: &[(&str, &str)] = &[
     ("pass", "Everything looks good!"),
     ("dup", "Everything looks good!"),
@@ -39,7 +39,7 @@ const CASES: &[(&str, &str)] = &[
     ("bad-workload", "nosuch"),
 ];
 
-/// The recorded command line, with this machine's paths.
+/// Returns the recorded arguments, with paths to copies of the node in `directory`.
 fn arguments(case: &str, directory: &Path) -> Vec<String> {
     let command =
         fs::read_to_string(fixtures().join("maelstrom").join(case).join("command")).expect("a command");
@@ -60,7 +60,7 @@ fn start(case: &str) -> (Child, TempDir) {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let child = bench_cli()
         .args(arguments(case, directory.path()))
-        // With few operations it is a matter of luck whether one shows what its case is about.
+        // These runs have few operations, so not every seed triggers the misbehaviour.
         .args(["--seed", "2"])
         .current_dir(directory.path())
         .stdin(Stdio::null())
@@ -70,7 +70,7 @@ fn start(case: &str) -> (Child, TempDir) {
     (child, directory)
 }
 
-/// What makes two results the same: verdicts, and which outcomes there were.
+/// Summarises the results for comparison: the verdicts, and which kinds of outcome occurred.
 fn class(results: &Value) -> String {
     let verdict = |path: &[&str]| {
         results.at(path).map_or("-".to_owned(), |value| value.to_string().trim_start_matches(':').to_owned())
@@ -129,7 +129,7 @@ fn recorded_misbehaviour_is_repeated() {
         }
     }
     if let Some(path) = std::env::var_os("MISBEHAVIOUR_TABLE") {
-        // A test runs in its package's directory; the path is meant from the workspace's.
+        // The path is relative to the workspace, but tests run in their package's directory.
         let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         fs::write(workspace.join(path), table).expect("a written table");
     }

@@ -13,8 +13,8 @@ fn results(folder: &TempDir) -> Value {
     edn::parse(&text).expect("readable results")
 }
 
-/// Their messages have the network's latency and count as messages between servers. Partitions do not reach
-/// them.
+/// Messages to services have the network's latency and count as messages between servers. Partitions do not
+/// affect them.
 #[test]
 fn services_answer_real_nodes_also_through_partitions() {
     if !has(Tool::Python) {
@@ -31,8 +31,7 @@ fn services_answer_real_nodes_also_through_partitions() {
     let count = |path: &[&str]| polled.at(path).and_then(Value::as_int).expect("a count");
     assert!(count(&[":stats", ":ok-count"]) > 30, "{polled}");
     assert_eq!(count(&[":stats", ":count"]), count(&[":stats", ":ok-count"]));
-    // Five polls a second in 4 s of operations and 1 s of recovery, each a message to the service and its
-    // answer.
+    // Five polls per second, for 4 s of operations and 1 s of recovery. Each poll is two messages.
     let sent = count(&[":net", ":servers", ":send-count"]);
     assert!((30..=60).contains(&sent) && count(&[":net", ":servers", ":recv-count"]) >= sent - 2, "{sent}");
 
@@ -48,7 +47,7 @@ fn services_answer_real_nodes_also_through_partitions() {
     }
 }
 
-/// A node for `echo` that writes strangely. Its argument selects how.
+/// An `echo` node with malformed output. Its argument selects the defect.
 const STRANGE: &str = r#"#!/usr/bin/env python3
 import json, sys
 manner = sys.argv[1]
@@ -71,7 +70,7 @@ for line in sys.stdin:
 "#;
 
 #[test]
-fn nodes_that_write_strangely_are_told_how_to_write() {
+fn malformed_output_is_explained_with_the_fix() {
     if !has(Tool::Python) {
         return;
     }

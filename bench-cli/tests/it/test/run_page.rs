@@ -1,4 +1,4 @@
-//! `run.html` in a real browser: what people see, click, search and play.
+//! `run.html` in Chromium: clicking, searching and playback.
 
 use std::fs;
 use std::path::Path;
@@ -17,8 +17,8 @@ use crate::common::browser::{chromium, opened_with};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixtures};
 
-/// Opens a page at 1,000 pixels, lets somebody use it, and returns what they have seen. `deeds` is the body
-/// of an asynchronous function that fills `seen`.
+/// Opens a page 1,000 pixels wide and runs `deeds`, the body of an async JavaScript function. Returns the
+/// object `seen` that it fills, or `None` without Chromium.
 fn used(page: &Path, deeds: &str) -> Option<Json> {
     let chromium = chromium()?;
     let text = fs::read_to_string(page).unwrap();
@@ -29,7 +29,7 @@ fn used(page: &Path, deeds: &str) -> Option<Json> {
     let (start, end) = text.rsplit_once("</body>").unwrap();
     let copy = page.with_file_name("used.html");
     fs::write(&copy, format!("{start}{script}{end}")).unwrap();
-    // Frames are drawn and timers expire as fast as the machine can.
+    // With virtual time, timers expire without waiting.
     let more = ["--window-size=1000,900", "--virtual-time-budget=20000"];
     let (document, console) = opened_with(&chromium, &format!("file://{}", copy.display()), &more);
     assert_eq!(console, Vec::<String>::new());
@@ -41,7 +41,7 @@ fn used(page: &Path, deeds: &str) -> Option<Json> {
 
 const HELP: &str = r##"
 const wait = (ms) => new Promise((done) => setTimeout(done, ms));
-// With a virtual clock, the browser draws frames only now and then.
+// Under virtual time, Chromium rarely draws a frame.
 window.requestAnimationFrame = (frame) => setTimeout(frame, 16);
 isDue = false;
 refresh();
@@ -57,7 +57,7 @@ await until(() => text("clock") !== "");
 "##;
 
 #[test]
-fn a_run_is_read_by_clicks_search_and_play() {
+fn a_run_can_be_explored_by_clicks_search_and_playback() {
     let place = Place::new();
     let run =
         ["simulate", "--node-count", "5", "--rate", "10", "--time-limit", "5s", "--seed", "1", "--no-log"];
@@ -82,7 +82,7 @@ fn a_run_is_read_by_clicks_search_and_play() {
         point("click", ...middle);
         seen.message = text("message");
 
-        // A request and an answer that take no time do not cover each other.
+        // A request and its reply do not overlap, even without latency.
         press("Escape");
         const isAnswered = (i, j) => messages.from[j] === messages.to[i] && messages.to[j] === messages.from[i]
           && [ended[i], sent[j], ended[j]].every((time) => Math.abs(time - sent[i]) < 1000);
@@ -139,7 +139,7 @@ fn a_run_is_read_by_clicks_search_and_play() {
     assert_eq!(seen["wider"], false);
 }
 
-/// The smallest run of a search has few messages, and the first request is sent as soon as operations begin.
+/// Like the smallest run of a search, this one has few messages, and its first request is at time 0.
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]
 fn a_small_run_is_shown_whole() {
@@ -168,9 +168,9 @@ fn a_small_run_is_shown_whole() {
     assert_eq!(seen, json!({"followed": "", "requests": 3, "first": 0, "in_view": true}));
 }
 
-/// Nodes may write anything, and a page is opened without a thought.
+/// A node's output must not be able to inject HTML or scripts into the page.
 #[test]
-fn texts_of_nodes_stay_texts() {
+fn messages_and_names_of_nodes_are_escaped() {
     let place = Place::new();
     let bodies = [
         r#"{"type":"</script><script>document.title='gone'</script>","é":"<!--<script>"}"#,

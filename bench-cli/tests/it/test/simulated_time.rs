@@ -1,4 +1,4 @@
-//! Programs of other people in simulated time, as `bench-cli test` and `sweep` run them.
+//! `bench-cli test` with unmodified programs in simulated time.
 #![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
 use std::fs;
@@ -18,9 +18,9 @@ fn history(folder: &Path) -> String {
     fs::read_to_string(folder.join("store/latest/history.edn")).expect("a history")
 }
 
-/// The bundled node does not answer clients that have gone. It sees that from the clock.
+/// The bundled node uses the clock to drop requests whose clients have timed out during a pause.
 #[test]
-fn a_node_that_resumes_finds_its_messages_and_a_later_clock() {
+fn a_paused_node_resumes_with_its_queued_messages_and_an_advanced_clock() {
     let folder = tempfile::tempdir().expect("a folder");
     let flags = "-w broadcast --node-count 5 --rate 100 --latency 100 --time-limit 20 --nemesis pause --nemesis-interval 7 \
                  --seed 3 -- node --strategy hub --batch-timeout 200ms";
@@ -29,7 +29,7 @@ fn a_node_that_resumes_finds_its_messages_and_a_later_clock() {
     assert!(output.status.success() && !said.contains("stopped by --nemesis, and answered"), "{said}");
 }
 
-/// Threads, timers, services, random numbers and all faults: the same again, to the nanosecond.
+/// The histories must be identical, with threads, timers, services, random numbers and all faults.
 #[test]
 fn a_seed_repeats_a_run() {
     if !has(Tool::Python) {
@@ -73,7 +73,7 @@ fn a_failed_test_prints_the_command_that_repeats_it() {
     assert!(history(folder.path()) == first);
 }
 
-/// A node that looks at the clock or at its input all the time never waits.
+/// A node that polls its input never blocks, but the clock must still advance.
 #[test]
 fn a_node_that_polls_runs_in_simulated_time() {
     if !has(Tool::Python) {
@@ -147,7 +147,7 @@ fn an_ordinary_user_can_simulate() {
     assert!(output.status.success() && !printed.contains("in real time, since"), "{printed}");
 }
 
-/// pyenv has a slow script for each program of Python.
+/// pyenv's shims are slow shell scripts, so nodes get the real interpreter on their `PATH`.
 #[test]
 fn nodes_find_the_python_that_pyenv_would_run() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -195,7 +195,7 @@ fn every_run_of_a_challenge_must_meet_its_limits() {
 }
 
 #[test]
-fn a_run_that_broke_has_its_folder_in_json_and_a_page() {
+fn an_aborted_run_has_its_folder_in_json_and_a_page() {
     if !has(Tool::Python) {
         return;
     }
@@ -216,7 +216,7 @@ fn a_run_that_broke_has_its_folder_in_json_and_a_page() {
 }
 
 #[test]
-fn a_kill_that_never_came_is_reported() {
+fn a_crash_point_that_was_never_reached_is_reported() {
     if !has(Tool::Python) {
         return;
     }

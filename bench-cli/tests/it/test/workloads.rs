@@ -1,4 +1,4 @@
-//! A run of each small workload with a right and a faulty node, side by side.
+//! Runs each simple workload with correct and faulty nodes.
 
 use std::process::{Child, Stdio};
 
@@ -17,7 +17,7 @@ const CASES: [Case; 14] = [
     ("unique-ids", "ids", "none", "--nemesis partition --availability total", 0, ":duplicated-count 0"),
     ("unique-ids", "ids", "random", "--rate 200", 1, ":range [0 199]"),
     ("unique-ids", "ids", "mixed", "", 2, ":valid? :unknown"),
-    // A node that counts in memory begins again after it was killed.
+    // A node that counts in memory issues the same ids again after a kill.
     ("unique-ids", "ids", "none", "--nemesis kill --nemesis-interval 1", 1, ":valid? false"),
     // The run ends before its killed nodes start again.
     ("unique-ids", "ids", "none", "--nemesis kill --nemesis-interval 5", 1, "did not answer in time"),
@@ -26,7 +26,7 @@ const CASES: [Case; 14] = [
     ("g-counter", "counter", "none", "--nemesis partition --nemesis-interval 1", 0, ":errors nil"),
     ("pn-counter", "counter", "errors", "--loss 0.1", 0, "answered add with [:temporarily-unavailable"),
     ("pn-counter", "counter", "apart", "", 1, ":final-reads"),
-    // A node that has never heard of the workload.
+    // A node that does not implement the workload.
     (
         "g-counter",
         "echo",
@@ -59,7 +59,7 @@ fn each_workload_has_maelstroms_verdict_and_files() {
     if !has(Tool::Python) {
         return;
     }
-    // Few at a time, because a machine that is too busy starts no node in time.
+    // Four at a time: in real time, nodes on an overloaded machine miss the deadline for `init`.
     for cases in CASES.chunks(4) {
         let started: Vec<(Case, (Child, TempDir))> = cases.iter().map(|&case| (case, start(case))).collect();
         for (case, (child, folder)) in started {
