@@ -1,10 +1,13 @@
-//! What tests of the binaries share.
+//! Helpers for the test binaries `it` and `real_time`.
+
+pub mod browser;
+pub mod tool;
 
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use bench_cli::record::parameter_columns::ParameterColumns;
@@ -15,29 +18,42 @@ pub fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
 }
 
-/// The folders of recorded runs of real Maelstrom.
+pub fn fixture_node(name: &str) -> PathBuf {
+    fixtures().join("nodes").join(name)
+}
+
+pub fn example_node(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/nodes").join(name)
+}
+
+/// Returns the root of the workspace.
+pub fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+/// Returns the folder with the recorded runs of real Maelstrom.
 pub fn recorded() -> PathBuf {
     fixtures().join("maelstrom")
 }
 
-/// A stand-in for Maelstrom that leaves recorded results.
+/// Returns the path of a fake Maelstrom, which copies recorded results into its store.
 pub fn fake() -> PathBuf {
     fixtures().join("fake-maelstrom")
 }
 
-/// A node that answers `init`, which is all that a stand-in for Maelstrom needs of it.
+/// Returns the path of a node that answers only `init`, which is enough for the fake Maelstrom.
 pub fn cat() -> PathBuf {
     fixtures().join("nodes/cat")
 }
 
-/// `PATH` with stand-ins for what Maelstrom calls before all else.
+/// Returns a `PATH` that begins with fakes of Maelstrom's dependencies: java, git, dot and gnuplot.
 pub fn tools() -> OsString {
     let tools = fixtures().join("tools");
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::join_paths(std::iter::once(tools).chain(std::env::split_paths(&path))).unwrap()
 }
 
-/// The program as tests call it.
+/// Returns the path of bench-cli as it appears in the commands that it prints.
 pub fn called() -> String {
     assert_cmd::cargo::cargo_bin!("bench-cli").display().to_string()
 }
@@ -46,12 +62,18 @@ pub fn bench_cli() -> Command {
     Command::new(assert_cmd::cargo::cargo_bin!("bench-cli"))
 }
 
-/// The records of the sweep in `folder`.
+/// Like [`bench_cli`], with the assertions of `assert_cmd`.
+pub fn assert_cli() -> assert_cmd::Command {
+    bench_cli().into()
+}
+
+/// Reads `sweep.csv` in `folder`.
 pub fn records(folder: &Path) -> Vec<RunRecord> {
     csv_file::read(&folder.join("sweep.csv")).unwrap().records
 }
 
-/// The same without what the clock says, by seed.
+/// Like [`records`], but sorted by seed and without start times and durations, so that sweeps can be
+/// compared.
 pub fn timeless(folder: &Path) -> Vec<RunRecord> {
     let mut records = records(folder);
     for record in &mut records {
@@ -61,7 +83,7 @@ pub fn timeless(folder: &Path) -> Vec<RunRecord> {
     records
 }
 
-/// Writes records as a sweep does.
+/// Writes records in the format of `sweep.csv`.
 pub fn write_csv(path: &Path, records: &[RunRecord]) {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
     let lines = records.iter().flat_map(|record| columns::line(record, &parameters));
@@ -69,59 +91,17 @@ pub fn write_csv(path: &Path, records: &[RunRecord]) {
     fs::write(path, text).unwrap();
 }
 
-/// The node that was built along with bench-cli.
+/// Returns the path of `glomers-node`, which is built next to bench-cli.
 pub fn built_node() -> PathBuf {
     assert_cmd::cargo::cargo_bin!("bench-cli").with_file_name("glomers-node")
 }
 
-/// Whether nodes that are written in Python can run. A test that is skipped for lack of it says so.
-pub fn has_python() -> bool {
-    let found = Command::new("python3").arg("--version").output().is_ok_and(|output| output.status.success());
-    if !found {
-        eprintln!("skipped: python3 is not installed");
-    }
-    found
-}
-
-/// Whether Python has pandas. A test that is skipped for lack of it says so; with CI_PANDAS=1 it fails.
-pub fn has_pandas() -> bool {
-    let found = Command::new("python3").args(["-c", "import pandas"]).output();
-    let found = found.is_ok_and(|output| output.status.success());
-    if !found {
-        assert!(
-            std::env::var_os("CI_PANDAS").is_none(),
-            "CI_PANDAS is set, but python3 cannot import pandas"
-        );
-        eprintln!("skipped: python3 cannot import pandas (pip install pandas)");
-    }
-    found
-}
-
-/// The environment variable that says that the tools of a cluster are installed, so that no test may be
-/// skipped for lack of them.
-pub const CI_SLURM: &str = "CI_SLURM";
-
-/// Whether a tool of a cluster, which was `found` or not, can be used. A test that is skipped says so.
-///
-/// # Panics
-/// If the tool must be there.
-pub fn has_cluster_tool(name: &str, found: bool) -> bool {
-    assert!(
-        found || std::env::var_os(CI_SLURM).is_none(),
-        "{name} is not installed, though {CI_SLURM} is set"
-    );
-    if !found {
-        eprintln!("skipped: {name} is not installed");
-    }
-    found
-}
-
-/// Runs the tool in `folder` to its end, with arguments that have no spaces in them.
+/// Runs bench-cli in `folder` and waits for it. `args` is split at white space.
 pub fn bench(folder: &Path, args: &str) -> Output {
     bench_cli().args(args.split_whitespace()).current_dir(folder).output().unwrap()
 }
 
-/// A folder to work in, with a program that stands in for a node.
+/// A temporary working directory for bench-cli.
 pub struct Place(pub TempDir);
 
 impl Place {
@@ -160,14 +140,14 @@ pub fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).unwrap()
 }
 
-/// Whether a process is running (a dead one that nobody has waited for is not).
+/// Checks that a process exists and is not a zombie.
 pub fn is_running(pid: &str) -> bool {
     let output = Command::new("ps").args(["-o", "stat=", "-p", pid]).output().unwrap();
     let state = stdout(&output);
     !state.trim().is_empty() && !state.trim().starts_with('Z')
 }
 
-/// Waits until a process has gone, for some seconds at most.
+/// Waits up to 5 s for a process to exit.
 pub fn is_gone_soon(pid: &str) -> bool {
     let begin = Instant::now();
     while begin.elapsed() < Duration::from_secs(5) {
@@ -179,8 +159,8 @@ pub fn is_gone_soon(pid: &str) -> bool {
     false
 }
 
-/// Copies a program by a process of its own. What other tests start at that moment may inherit files that
-/// this process writes, and nobody can execute a file that somebody may still write.
+/// Copies a program with `cp`. If this process wrote the copy, a child that another test forks meanwhile
+/// could inherit the file descriptor, and executing the copy would fail with `ETXTBSY`.
 pub fn copy_program(from: &Path, to: &Path) {
     assert!(Command::new("cp").arg("-p").args([from, to]).status().unwrap().success(), "{}", to.display());
 }
@@ -191,4 +171,74 @@ pub fn program(path: &Path, text: &str) {
     fs::write(&draft, text).unwrap();
     fs::set_permissions(&draft, fs::Permissions::from_mode(0o755)).unwrap();
     copy_program(draft.path(), path);
+}
+
+pub fn cli_with(args: &[&str]) -> Command {
+    let mut command = bench_cli();
+    command.args(args).env_remove("MAELSTROM").stdin(Stdio::null());
+    command
+}
+
+/// Runs a sweep of the bundled node in simulated time: two batch timeouts, two repetitions.
+pub fn small_sweep(place: &Place, out: &str, flags: &[&str]) -> std::process::Output {
+    let sweep = ["sweep", "--engine", "simulated", "--seed", "1", "--time-limit", "2s", "--node-count", "5"];
+    let points = ["--batch-timeouts", "50,400", "--repetitions", "2", "-q", "--out", out];
+    place.bench(&[&sweep[..], &points, flags].concat()).output().unwrap()
+}
+
+/// Starts a sweep whose second run never ends; `kind` is a case of `fake-maelstrom`. Returns the sweep and
+/// the process id of that run's node, once the node is running.
+pub fn start_stuck_sweep(place: &Place, kind: &str, args: &[&str]) -> (Child, String) {
+    let started = place.path("started");
+    assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
+    let sweep = place
+        .sweep(&["--batch-timeouts", "50,100,200", "--repetitions", "1"])
+        .args(args)
+        .env("FAKE_100", kind)
+        .env("FAKE_STARTED", &started)
+        .stderr(Stdio::piped())
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    // Reading the FIFO blocks until the fake Maelstrom writes the process id.
+    let node = fs::read_to_string(&started).unwrap().trim().to_owned();
+    assert!(is_running(&node), "{node}");
+    (sweep, node)
+}
+
+pub fn kill(signal: &str, pid: &str) {
+    assert!(Command::new("kill").args([&format!("-{signal}"), pid]).status().unwrap().success());
+}
+
+/// A running bench-cli and its temporary working directory.
+pub struct Started {
+    folder: TempDir,
+    child: Child,
+}
+
+pub fn start(args: &[&str]) -> Started {
+    let folder = tempfile::tempdir().expect("a folder");
+    let child = bench_cli()
+        .args(args)
+        .current_dir(folder.path())
+        .env_remove("MAELSTROM")
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("a started command");
+    Started { folder, child }
+}
+
+impl Started {
+    pub fn finish(self) -> (Output, TempDir) {
+        (self.child.wait_with_output().expect("a finished command"), self.folder)
+    }
+}
+
+pub fn start_test(bin: &Path, flags: &[&str]) -> Started {
+    let bin = bin.display().to_string();
+    let common: Vec<&str> =
+        "test -w broadcast --rate 10 --latency 5 --recovery 1 --seed 1 --bin".split(' ').collect();
+    start(&[&common[..], &[&bin], flags].concat())
 }

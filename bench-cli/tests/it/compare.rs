@@ -1,118 +1,12 @@
-//! Whether comparisons and advice are right: on simulated runs, whose scatter is the node's own. A comparison
-//! finds a slowdown and keeps silent where there is none; what advice promises of one more run holds.
+//! `bench-cli compare`: output formats and exit statuses. `statistical::compare` tests its error rates.
 
+use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
-use crate::common::{self, bench};
-use bench_cli::analysis::compare::{Difference, Question, compare};
-use bench_cli::analysis::{Advice, Series};
-use bench_cli::record::RunRecord;
-use bench_cli::spec::Limits;
+use bench_cli::record::Status;
+use predicates::prelude::*;
 
-/// Batch timeouts of the honest sweep, and its latency, all in ms.
-const TIMEOUTS: [u64; 4] = [100, 200, 400, 800];
-const LATENCY: u64 = 100;
-/// Repetitions of a user's sweep, and how many such sweeps are compared.
-const REPETITIONS: u32 = 3;
-const SWEEPS: u32 = 8;
-
-/// Many sweeps at once: their repetitions are those of one long sweep. All of its time is stretched by
-/// `percent`.
-fn measure(folder: &Path, name: &str, seed: u32, percent: u64) -> Vec<RunRecord> {
-    let stretched = |ms: u64| format!("{}ms", ms * percent / 100);
-    let timeouts = TIMEOUTS.map(stretched).join(",");
-    let (latency, repetitions) = (stretched(LATENCY), REPETITIONS * SWEEPS);
-    let args = format!(
-        "sweep --engine simulated --strategy hub,direct --batch-timeouts {timeouts} --latency {latency} \
-         --node-count 10 --time-limit 10s --repetitions {repetitions} --seed {seed} --out {name} -q"
-    );
-    let output = bench(folder, &args);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    common::records(&folder.join(name))
-}
-
-/// The rows of a node that takes a tenth longer for everything, but is asked for the same timeouts in the
-/// same network.
-fn as_asked(mut record: RunRecord) -> RunRecord {
-    let batch_timeout_ms = record.batch_timeout_ms().unwrap() * 100 / 110;
-    assert!(TIMEOUTS.contains(&batch_timeout_ms));
-    record.run.batch_timeout = Some(Duration::from_millis(batch_timeout_ms));
-    record.run.settings.latency.mean = Duration::from_millis(LATENCY);
-    record
-}
-
-/// One of the sweeps.
-fn sweep(rows: &[RunRecord], number: u32) -> Vec<RunRecord> {
-    let own = |row: &&RunRecord| (row.run.repetition - 1) / REPETITIONS == number;
-    rows.iter().filter(own).cloned().collect()
-}
-
-fn regressions(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
-    let differences =
-        compare(&Question::default(), &Series::group(before), &[Series::group(after)]).remove(0);
-    assert!(differences.len() > 30, "{differences:?}");
-    differences.into_iter().filter(Difference::is_regression).collect()
-}
-
-/// Of the runs that other sweeps made at timeouts of which a sweep said that one more run would meet a limit,
-/// at least 95 % do.
-fn advice_holds(rows: &[RunRecord]) {
-    // hub and direct reach about 500 ms at 400 ms, some runs a little more.
-    let limit = Limits { max: Some(Duration::from_millis(502)), ..Limits::default() };
-    let (mut promised, mut kept) = (0, 0);
-    for number in 0..SWEEPS {
-        let own = sweep(rows, number);
-        for one in Advice::on(&Series::group(&own), limit).meeting() {
-            let like_it = |row: &&RunRecord| {
-                (row.series(), row.batch_timeout_ms().unwrap()) == (one.series.clone(), one.timeout_ms())
-            };
-            let others =
-                rows.iter().filter(like_it).filter(|row| (row.run.repetition - 1) / REPETITIONS != number);
-            let outcomes: Vec<bool> = others.map(|row| limit.are_met_by(row)).collect();
-            promised += outcomes.len();
-            kept += outcomes.iter().filter(|&&met| met).count();
-        }
-    }
-    println!("{kept} of {promised}");
-    assert!(promised > 300 && kept as f64 >= 0.95 * promised as f64, "{kept} of {promised}");
-}
-
-fn write(folder: &Path, name: &str, rows: &[RunRecord]) {
-    common::write_csv(&folder.join(name), rows);
-}
-
-#[test]
-fn a_node_that_is_a_tenth_slower_is_found_the_same_node_is_not_and_advice_holds() {
-    let place = tempfile::tempdir().unwrap();
-    let honest = measure(place.path(), "honest", 1, 100);
-    let slow: Vec<RunRecord> =
-        measure(place.path(), "slow", 100_001, 110).into_iter().map(as_asked).collect();
-
-    for number in 0..SWEEPS {
-        let found = regressions(&sweep(&honest, number), &sweep(&slow, number));
-        assert!(!found.is_empty(), "the slowdown between the sweeps {number} was not found");
-    }
-    let pairs = (0..SWEEPS).map(|number| (number, (number + 1) % SWEEPS));
-    let alarms: Vec<Vec<Difference>> = pairs
-        .map(|(one, other)| regressions(&sweep(&honest, one), &sweep(&honest, other)))
-        .filter(|found| !found.is_empty())
-        .collect();
-    // One false alarm in a hundred comparisons is what the test may give.
-    assert!(alarms.len() <= 1, "{alarms:?}");
-
-    advice_holds(&honest);
-
-    write(place.path(), "before.csv", &sweep(&honest, 0));
-    write(place.path(), "same.csv", &sweep(&honest, 1));
-    write(place.path(), "slow.csv", &sweep(&slow, 0));
-    let status = |args: &str| bench(place.path(), args).status.code();
-    assert_eq!(status("compare before.csv same.csv --fail-on-regression"), Some(0));
-    assert_eq!(status("compare before.csv slow.csv --fail-on-regression"), Some(3));
-    assert_eq!(status("compare before.csv slow.csv"), Some(0));
-    assert_eq!(status("plot before.csv same.csv slow.csv --fail-on-regression"), Some(3));
-    assert!(place.path().join("comparison.svg").is_file());
-}
+use crate::common::{Place, assert_cli, bench, records, small_sweep, stderr, stdout, write_csv};
 
 #[test]
 fn each_sweep_is_compared_with_the_first() {
@@ -149,4 +43,86 @@ fn each_sweep_is_compared_with_the_first() {
     );
     let lonely = bench(place.path(), "compare a/sweep.csv");
     assert_eq!(lonely.status.code(), Some(2));
+}
+
+fn swept(folder: &Path, name: &str, seed: u64, latency: &str) -> std::path::PathBuf {
+    let out = folder.join(name);
+    assert_cli()
+        .args(["sweep", "--engine", "simulated", "--strategy", "direct", "--batch-timeouts", "100,200,400"])
+        .args(["--repetitions", "5", "--time-limit", "5s", "--latency", latency])
+        .args(["--seed", &seed.to_string(), "--out"])
+        .arg(&out)
+        .assert()
+        .success();
+    out.join("sweep.csv")
+}
+
+#[test]
+fn a_higher_latency_is_a_regression_and_another_seed_is_not() {
+    let folder = tempfile::tempdir().unwrap();
+    let before = swept(folder.path(), "before", 1, "300ms");
+    let again = swept(folder.path(), "again", 1_000, "300ms");
+    let slower = swept(folder.path(), "slower", 2_000, "360ms");
+    let compare = |second: &Path| {
+        let mut command = assert_cli();
+        command.arg("compare").arg(&before).arg(second).arg("--fail-on-regression");
+        command
+    };
+    compare(&again).assert().success();
+    let picture = folder.path().join("both.svg");
+    compare(&slower).arg("-o").arg(&picture).assert().code(3).stdout(predicate::str::contains("worse"));
+    assert!(fs::read_to_string(picture).unwrap().contains("latency 360 ms (slower)"));
+}
+
+#[test]
+fn differences_are_printed_as_json_markdown_and_text() {
+    let place = Place::new();
+    for (out, flags) in [("one", &["--node-count", "5"][..]), ("two", &["--node-count", "5", "--seed", "2"])]
+    {
+        let args =
+            ["sweep", "--engine", "simulated", "--time-limit", "2s", "--batch-timeouts", "50,400", "-q"];
+        let output =
+            place.bench(&[&args[..], &["--repetitions", "3", "--out", out], flags].concat()).output();
+        assert!(output.unwrap().status.success());
+    }
+    let compare = |format: &str| {
+        let output =
+            place.bench(&["compare", "one", "two", "--format", format, "-o", "both.svg"]).output().unwrap();
+        assert!(output.status.success(), "{}", stderr(&output));
+        stdout(&output)
+    };
+    let json: serde_json::Value = serde_json::from_str(&compare("json")).expect("JSON and nothing else");
+    assert_eq!((&json[0]["first"], &json[0]["other"]), (&"one".into(), &"two".into()));
+    let differences = json[0]["differences"].as_array().expect("differences");
+    assert!(differences.iter().any(|one| one["x"] == 400.0 && one["figure"] == "max"), "{json}");
+    let markdown = compare("markdown");
+    assert!(markdown.starts_with("### one → two\n\n- hub: "), "{markdown}");
+    assert!(markdown.contains("\n\n| series | timeout |"), "{markdown}");
+    let rows = |flags: &[&str]| {
+        let output = place.bench(&[&["compare", "one", "two"], flags].concat()).output().unwrap();
+        assert!(output.status.success(), "{}", stderr(&output));
+        stdout(&output).lines().filter(|line| line.contains(" ± ")).count()
+    };
+    // Four metrics, each at two batch timeouts and over both.
+    assert_eq!((rows(&["--threshold", "500%"]), rows(&["--all"])), (3, 4 * 3));
+    let wrong = place.bench(&["compare", "one", "two", "--threshold", "5"]).output().unwrap();
+    assert_eq!(wrong.status.code(), Some(2));
+    assert!(compare("text").contains("drew both.svg"));
+}
+
+/// The metrics of the remaining runs may be as good as before, so they do not show it.
+#[test]
+fn a_configuration_that_newly_fails_is_a_regression() {
+    let place = Place::new();
+    assert!(small_sweep(&place, "before", &[]).status.success());
+    let mut rows = records(&place.path("before"));
+    rows.iter_mut().find(|row| row.batch_timeout_ms() == Some(400)).unwrap().measured.status =
+        Status::Invalid;
+    write_csv(&place.path("after.csv"), &rows);
+    let compare = |sweeps: &str| bench(place.0.path(), &format!("compare {sweeps} --fail-on-regression"));
+    let output = compare("before after.csv");
+    let said = stdout(&output);
+    assert_eq!(output.status.code(), Some(3), "{said}");
+    assert!(said.contains("hub at 400 ms: worse, since 1 of 2 runs failed, and none before"), "{said}");
+    assert_eq!(compare("after.csv before").status.code(), Some(0));
 }

@@ -1,0 +1,163 @@
+//! Runs the README's commands in order, in an empty folder, and compares their output with what it shows.
+//!
+//! A `text` block after an `sh` block shows lines of the output. Lines may be omitted between them, and `…`
+//! stands for the rest of a line. Commands must succeed, unless they end in a comment such as `# exit status
+//! 1`.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::process::Command;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, called, program, repository, stderr, stdout};
+
+/// The prefixes of commands that are not run, with the reason.
+const NOT_RUN: [(&str, &str); 5] = [
+    ("maelstrom test", "it needs Maelstrom and Java"),
+    ("bench-cli soak -w kafka", "it takes long, and the tests of soak run the same search"),
+    ("make sweep", "it builds; a test below runs it with the built program"),
+    ("make test", "this test is part of it"),
+    ("cargo install", "it builds and installs; the test has the built program on its PATH"),
+];
+
+fn readme() -> String {
+    fs::read_to_string(repository().join("README.md")).unwrap()
+}
+
+/// A block of commands, and the output that is shown below it.
+#[derive(Debug, Default, PartialEq)]
+struct Example {
+    commands: Vec<String>,
+    shown: Vec<String>,
+}
+
+fn examples(markdown: &str) -> Vec<Example> {
+    let mut examples: Vec<Example> = Vec::new();
+    let mut block = "";
+    for line in markdown.lines() {
+        match (line.strip_prefix("```"), block) {
+            (Some(language), "") => {
+                block = language;
+                if language == "sh" {
+                    examples.push(Example::default());
+                }
+            }
+            (Some(_), _) => block = "",
+            (None, "sh") => {
+                let commands = &mut examples.last_mut().unwrap().commands;
+                match commands.last_mut().filter(|command| command.ends_with('\\')) {
+                    Some(command) => *command += &format!("\n{line}"),
+                    None if line.is_empty() || line.starts_with('#') => {}
+                    None => commands.push(line.to_owned()),
+                }
+            }
+            (None, "text") => examples.last_mut().unwrap().shown.push(line.to_owned()),
+            _ => {}
+        }
+    }
+    examples
+}
+
+/// Finds the first line of `shown` that is missing from `printed`, or out of order.
+fn first_difference<'a>(shown: &'a [String], printed: &str) -> Option<&'a str> {
+    let mut lines = printed.lines().map(str::trim_end);
+    let missing = shown.iter().find(|line| match line.strip_suffix('…') {
+        Some(begin) => !lines.any(|printed| printed.starts_with(begin.trim_end())),
+        None => !lines.any(|printed| printed == line.trim_end()),
+    });
+    missing.map(String::as_str)
+}
+
+#[test]
+fn commands_run_as_they_are_and_print_the_shown_output() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let programs = folder.path().join(".programs");
+    fs::create_dir(&programs).unwrap();
+    symlink(assert_cmd::cargo::cargo_bin!("bench-cli"), programs.join("bench-cli")).unwrap();
+    fs::create_dir(folder.path().join("bench-cli")).unwrap();
+    symlink(repository().join("bench-cli/examples"), folder.path().join("bench-cli/examples")).unwrap();
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let path = std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).unwrap();
+    for Example { commands, shown } in examples(&readme()) {
+        let mut printed = String::new();
+        for command in &commands {
+            if NOT_RUN.iter().any(|(begin, _)| command.starts_with(begin)) {
+                continue;
+            }
+            let mut shell = Command::new("sh");
+            shell.args(["-c", command]).current_dir(folder.path());
+            let output = shell.env("PATH", &path).env_remove("MAELSTROM").output().unwrap();
+            let said = stdout(&output) + &stderr(&output);
+            let status =
+                command.split_once("# exit status ").map_or(0, |(_, status)| status.parse().unwrap());
+            assert_eq!(output.status.code(), Some(status), "{command}\n{said}");
+            printed += &said;
+        }
+        let difference = first_difference(&shown, &printed);
+        assert_eq!(difference, None, "README.md shows a line that {commands:#?} do not print:\n{printed}");
+    }
+}
+
+/// Uses a fake cargo, which runs the bench-cli that is already built.
+#[test]
+fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
+    if !has(Tool::Make) {
+        return;
+    }
+    let place = Place::new();
+    let cargo = format!(
+        "#!/bin/sh\n[ $1 = run ] || exit 0\nwhile [ \"$1\" != -- ]; do shift; done\nshift\nexec '{}' \"$@\"\n",
+        called()
+    );
+    program(&place.path("cargo"), &cargo);
+    let sweep = || {
+        let out = place.path("out").display().to_string();
+        let mut make = Command::new("make");
+        make.args(["sweep", &format!("CARGO={}", place.path("cargo").display()), &format!("OUT={out}")]);
+        make.arg("SWEEP_FLAGS=--engine embedded --batch-timeouts 100,200 --repetitions 1 --time-limit 3s --recovery 1s");
+        let output = make.current_dir(repository()).output().unwrap();
+        assert!(output.status.success(), "{}", stderr(&output));
+        fs::read_to_string(place.path("out/sweep.csv")).unwrap()
+    };
+    let rows = sweep();
+    assert_eq!(rows.lines().count(), 3, "{rows}");
+    for file in ["latency-fit.svg", "latency-fit.png", "report.html", "summary.md"] {
+        assert!(place.path("out").join(file).is_file(), "the sweep left no {file}");
+    }
+    assert_eq!(sweep(), rows, "the second command has nothing left to run");
+}
+
+#[test]
+fn every_skipped_command_is_still_in_the_readme() {
+    let examples = examples(&readme());
+    for (begin, why) in NOT_RUN {
+        let is_there = examples.iter().flat_map(|one| &one.commands).any(|one| one.starts_with(begin));
+        assert!(is_there, "README.md no longer has {begin} ({why}): delete it from NOT_RUN");
+    }
+}
+
+#[test]
+fn examples_are_read_with_their_output() {
+    let markdown =
+        "a\n```sh\none \\\n  two\nthree # exit status 3\n```\n```text\nx\ny…\n```\n```python\nz\n```\n";
+    let commands = vec!["one \\\n  two".to_owned(), "three # exit status 3".to_owned()];
+    let shown = vec!["x".to_owned(), "y…".to_owned()];
+    assert_eq!(first_difference(&shown, "w\nx \nz\nyes\n"), None);
+    assert_eq!(first_difference(&shown, "yes\nx\n"), Some("y…"));
+    assert_eq!(examples(markdown), [Example { commands, shown }]);
+}
+
+/// cargo may build anywhere: `CARGO_TARGET_DIR`, or `build.target-dir` in its configuration.
+#[test]
+fn the_makefile_does_not_assume_the_target_directory() {
+    if !has(Tool::Make) {
+        return;
+    }
+    for target in ["sweep", "bench"] {
+        let output = Command::new("make").args(["-n", target]).current_dir(repository()).output().unwrap();
+        assert!(output.status.success() && !stdout(&output).contains("target/"), "{}", stdout(&output));
+    }
+}

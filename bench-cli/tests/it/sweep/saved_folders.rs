@@ -1,0 +1,260 @@
+//! Compatibility of saved sweeps: folders of earlier releases, and files that editors or spreadsheets
+//! rewrote.
+
+use std::fs;
+use std::path::Path;
+use std::process::Output;
+
+use bench_cli::record::csv_file;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, bench, bench_cli, fixtures, recorded, records, stderr, stdout};
+
+/// Copies a folder recursively.
+fn copied(folder: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(folder).unwrap() {
+        let (from, to) = (entry.as_ref().unwrap().path(), to.join(entry.unwrap().file_name()));
+        if from.is_dir() { copied(&from, &to) } else { fs::copy(from, to).map(drop).unwrap() }
+    }
+}
+
+/// Copies the sweep `fixtures/sweeps/<columns>`, which an earlier release wrote, to `out`.
+fn sweep_of(columns: &str) -> Place {
+    let place = Place::new();
+    copied(&fixtures().join("sweeps").join(columns), &place.path("out"));
+    place
+}
+
+fn done(output: &Output) -> String {
+    assert!(output.status.success(), "{}{}", stdout(output), stderr(output));
+    stdout(output)
+}
+
+#[test]
+fn a_sweep_without_sweep_toml_opens_and_resumes() {
+    const TIMEOUTS: &str = "0,25,50..=800:50,1000..=1800:200";
+    let place = sweep_of("45-columns");
+    let before = records(&place.path("out"));
+    assert_eq!(before.len(), 21);
+    let args = "compare out out/sweep.csv --all";
+    assert!(done(&bench(place.0.path(), args)).contains("tree"));
+    assert!(place.bench(&["plot", "out", "-o", "fit.svg"]).status().unwrap().success());
+
+    // The last two runs are missing.
+    let resume = |more: &[&str]| {
+        bench_cli()
+            .args(["sweep", "--engine", "simulated", "--out", "out", "--repetitions", "1"])
+            .args(["--strategy", "tree", "--batch-timeouts", TIMEOUTS])
+            .args(more)
+            .current_dir(place.0.path())
+            .output()
+            .unwrap()
+    };
+    let other = resume(&["--rate", "50"]);
+    assert!(stderr(&other).contains("rate: 100 there, 50 now"), "{}", stderr(&other));
+    // A sweep of an older release resumes, with a warning.
+    let resumed = resume(&[]);
+    done(&resumed);
+    let said = stderr(&resumed);
+    assert!(
+        said.contains("warning: the runs there began at 2026-11-27T01:34:44Z with bench-cli 0.1.0, and"),
+        "{said}"
+    );
+    let after = records(&place.path("out"));
+    assert_eq!(after[..21], before);
+    let mut new: Vec<_> = after[21..].iter().map(|one| one.batch_timeout_ms().unwrap()).collect();
+    new.sort_unstable();
+    assert_eq!(new, [1600, 1800]);
+    let text = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
+    assert!(text.lines().next().unwrap().contains(",series,host"), "{text}");
+    assert!(stderr(&resume(&[])).contains("done already"));
+}
+
+#[test]
+fn a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
+    let place = sweep_of("49-columns");
+    let before = records(&place.path("out"));
+    assert_eq!(before.len(), 8);
+    assert!(done(&bench(place.0.path(), "compare out out/sweep.csv --all")).contains("hub"));
+    assert!(done(&bench(place.0.path(), "plot out")).contains("latency-distribution"));
+    let confirm = "confirm out --max-latency 5s --repetitions 1 --engine simulated";
+    assert!(done(&bench(place.0.path(), confirm)).contains("confirmed"));
+    let resumed = bench_cli()
+        .args(["sweep", "--spec", "out", "--out", "out", "--batch-timeouts", "100,200,300,400,800"])
+        .current_dir(place.0.path())
+        .output()
+        .unwrap();
+    done(&resumed);
+    let after = records(&place.path("out"));
+    assert_eq!((&after[..8], after.len()), (&before[..], 10));
+}
+
+#[test]
+fn shards_of_an_earlier_version_are_merged() {
+    let place = Place::new();
+    copied(&fixtures().join("sweeps/shards"), &place.path("out/shards"));
+    // Give one shard CR line endings, as old spreadsheets on macOS write them.
+    let saved = place.path("out/shards/2-of-2/sweep.csv");
+    fs::write(&saved, fs::read_to_string(&saved).unwrap().replace('\n', "\r")).unwrap();
+    assert!(done(&bench(place.0.path(), "merge out")).contains("4 of 4 runs"));
+    // Extending a shard after an upgrade warns.
+    let args = "sweep --spec out --out out --shard 1/2 --repetitions 3";
+    let said = stderr(&bench(place.0.path(), args));
+    assert!(said.contains("with bench-cli 0.1.0, and new ones are made with"), "{said}");
+}
+
+/// The node's file is newer than the runs, so only the digest in `origin.toml` shows that it is the same
+/// build.
+#[test]
+fn a_sweep_of_the_first_release_opens_and_resumes() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = sweep_of("59-columns");
+    let before = records(&place.path("out"));
+    assert_eq!(before[0].latencies().unwrap().p50.as_micros(), 308);
+    assert!(done(&bench(place.0.path(), "plot out")).contains("2 of 2 runs ok"));
+    done(&bench(place.0.path(), "sweep --spec out --out out --batch-timeouts 50,100,200"));
+    let after = records(&place.path("out"));
+    assert_eq!((&after[..2], after.len(), after[2].batch_timeout_ms()), (&before[..], 3, Some(200)));
+}
+
+/// The earliest format had neither shards nor `sweep.toml`.
+#[test]
+fn parts_of_a_sweep_without_sweep_toml_are_merged() {
+    let place = sweep_of("45-columns");
+    let text = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
+    let (names, rows) = text.split_once('\n').unwrap();
+    let rows: Vec<&str> = rows.lines().collect();
+    for (part, rows) in [("one", &rows[..9]), ("two", &rows[7..])] {
+        fs::create_dir(place.path(part)).unwrap();
+        fs::write(place.path(part).join("sweep.csv"), format!("{names}\n{}\n", rows.join("\n"))).unwrap();
+    }
+    let said = done(&bench(place.0.path(), "merge whole one two"));
+    assert!(said.contains("merged 2 shards: 21 of 21 runs\nleft out 2 records"), "{said}");
+    let sorted = |folder: &str| {
+        let mut records = records(&place.path(folder));
+        records.sort_by_key(|record| record.run.seed);
+        records
+    };
+    assert_eq!(sorted("whole"), sorted("out"));
+    // The merged folder has a sweep.toml and can be resumed.
+    let resumed = bench(place.0.path(), "sweep --spec whole --out whole");
+    assert!(stderr(&resumed).contains("all 21 runs are done already"), "{}", stderr(&resumed));
+}
+
+#[test]
+fn a_sweep_without_sweep_toml_is_confirmed() {
+    let place = sweep_of("45-columns");
+    let again = "sweep --engine simulated --out out --repetitions 3 --strategy tree --batch-timeouts 50,100";
+    done(&bench(place.0.path(), again));
+    let said = done(&bench(place.0.path(), "confirm out --max-latency 5s --repetitions 1"));
+    assert!(said.contains("confirmed"), "{said}");
+}
+
+/// Encodes a text as Windows editors do: UTF-16 with a byte order mark and CRLF.
+fn utf16(text: &str) -> Vec<u8> {
+    ("\u{feff}".to_owned() + text).replace('\n', "\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+#[test]
+fn input_files_may_have_utf16_a_byte_order_mark_or_no_final_newline() {
+    let place = sweep_of("49-columns");
+    let read = |args: &str| {
+        let output = bench(place.0.path(), args);
+        (done(&output), stderr(&output))
+    };
+    let parity = "parity --from out --recorded out";
+    let plot = "plot out --plot latency-distribution -o plot.svg";
+    let clean = [read("compare out out"), read(plot), read(parity)];
+    for name in ["sweep.csv", "sweep.toml", "latencies.csv"] {
+        let path = place.path("out").join(name);
+        let text = fs::read_to_string(&path).unwrap();
+        for saved in [utf16(&text), format!("\u{feff}{text}").into_bytes(), text.trim_end().into()] {
+            fs::write(&path, saved).unwrap();
+            assert_eq!([read("compare out out"), read(plot), read(parity)], clean, "{name}");
+        }
+    }
+    let history = fs::read_to_string(recorded().join("pass/history.edn")).unwrap();
+    let checked = |bytes: Vec<u8>| {
+        fs::write(place.path("history.edn"), bytes).unwrap();
+        read("check history.edn")
+    };
+    let clean = checked(history.clone().into_bytes());
+    assert_eq!(checked(utf16(&history)), clean);
+    assert_eq!(checked(format!("\u{feff}{history}").into_bytes()), clean);
+}
+
+#[test]
+fn a_sweep_saved_by_a_spreadsheet_is_resumed() {
+    let place = sweep_of("49-columns");
+    let csv = place.path("out/sweep.csv");
+    let text = fs::read_to_string(&csv).unwrap();
+    let saved = text.replace(',', ";").replace(";true;", ";TRUE;");
+    fs::write(&csv, saved.trim_end()).unwrap();
+    let output = bench_cli()
+        .args(["sweep", "--spec", "out", "--out", "out", "--repetitions", "3"])
+        .current_dir(place.0.path())
+        .output()
+        .unwrap();
+    done(&output);
+    let now = fs::read_to_string(&csv).unwrap();
+    let is_kept = |(before, now): (&str, &str)| now.starts_with(before);
+    assert!(text.lines().zip(now.lines()).all(is_kept), "the rows are as they were:\n{now}");
+    assert_eq!(csv_file::read(&csv).unwrap().records.len(), 12);
+}
+
+#[test]
+fn non_finite_numbers_and_duplicate_rows_are_reported() {
+    let place = sweep_of("49-columns");
+    let csv = place.path("out/sweep.csv");
+    let text = fs::read_to_string(&csv).unwrap();
+    for (number, wrong) in [("1.6908358", "inf"), ("1.6908358", "nan"), ("297", "-inf")] {
+        fs::write(&csv, text.replacen(number, wrong, 1)).unwrap();
+        for args in ["plot out", "compare out out"] {
+            let output = bench(place.0.path(), args);
+            let said = stderr(&output);
+            assert_eq!(output.status.code(), Some(1), "{said}");
+            assert!(said.contains("line 2, column ") && said.contains(wrong), "{said}");
+        }
+    }
+    let (_, rows) = text.split_once('\n').unwrap();
+    fs::write(&csv, format!("{text}{rows}")).unwrap();
+    let said = stderr(&bench(place.0.path(), "compare out out"));
+    assert!(
+        said.contains("8 rows of out/sweep.csv have the settings and the seed of an earlier one"),
+        "{said}"
+    );
+}
+
+#[test]
+fn force_removes_only_what_a_sweep_wrote() {
+    let place = Place::new();
+    let write = |name: &str| {
+        fs::create_dir_all(place.path(name).parent().unwrap()).unwrap();
+        fs::write(place.path(name), "mine").unwrap();
+    };
+    let sweep = || {
+        let args =
+            "sweep --engine simulated --time-limit 1s --batch-timeouts 50 --repetitions 1 --out out --force";
+        bench(place.0.path(), args)
+    };
+    for name in ["report.html", "runs/thesis/notes.txt", "sweep.csv", "runs/mine.txt"] {
+        let name = format!("out/{name}");
+        write(&name);
+        let output = sweep();
+        let said = stderr(&output);
+        assert_eq!(output.status.code(), Some(1), "{name}: {said}");
+        let shown = name.replace("/notes.txt", "");
+        assert!(said.contains(&shown) && said.contains("give another"), "{said}");
+        assert_eq!(fs::read_to_string(place.path(&name)).unwrap(), "mine");
+        fs::remove_dir_all(place.path("out")).unwrap();
+    }
+    done(&sweep());
+    write("out/runs/hub-50ms-r1/log.txt");
+    write("out/runs/hub-50ms-r1/core");
+    write("out/notes.txt");
+    done(&sweep());
+    assert!(!place.path("out/runs").exists() && place.path("out/notes.txt").exists());
+}

@@ -1,0 +1,230 @@
+//! `bench-cli test` with unmodified programs in simulated time.
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use crate::common::tool::{Tool, has};
+use crate::common::{bench_cli, built_node, called, copy_program, fixture_node, program, stdout};
+
+fn test(folder: &Path, bin: &Path, flags: &str) -> Output {
+    let mut command = bench_cli();
+    command.args(["test", "--no-plots", "--bin"]).arg(bin).args(flags.split_whitespace());
+    command.env("BATCH_TIMEOUT_MS", "100").current_dir(folder).output().expect("a finished test")
+}
+
+fn history(folder: &Path) -> String {
+    fs::read_to_string(folder.join("store/latest/history.edn")).expect("a history")
+}
+
+/// The bundled node uses the clock to drop requests whose clients have timed out during a pause.
+#[test]
+fn a_paused_node_resumes_with_its_queued_messages_and_an_advanced_clock() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let flags = "-w broadcast --node-count 5 --rate 100 --latency 100 --time-limit 20 --nemesis pause --nemesis-interval 7 \
+                 --seed 3 -- node --strategy hub --batch-timeout 200ms";
+    let output = test(folder.path(), Path::new(&called()), flags);
+    let said = stdout(&output);
+    assert!(output.status.success() && !said.contains("stopped by --nemesis, and answered"), "{said}");
+}
+
+/// The histories must be identical, with threads, timers, services, random numbers and all faults.
+#[test]
+fn a_seed_repeats_a_run() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    for (name, flags) in [
+        ("batching.py", "-w broadcast --node-count 5 --rate 100 --latency 100 --loss 0.05"),
+        ("gossip.py", "-w broadcast --node-count 3 --rate 50 --latency 10 --latency-dist exponential"),
+        ("kv_store.py", "-w broadcast --node-count 3 --rate 20 --latency 5"),
+        ("workloads/counter.py", "-w pn-counter --node-count 3 --rate 50 --nemesis partition,kill,pause"),
+    ] {
+        let run = |seed: &str| {
+            let flags = format!("{flags} --time-limit 5 --recovery 2 --nemesis-interval 1 --seed {seed}");
+            let output = test(folder.path(), &fixture_node(name), &flags);
+            assert!(stdout(&output).starts_with("Nodes run in simulated time"), "{}", stdout(&output));
+            history(folder.path())
+        };
+        let first = run("7");
+        assert!(first.lines().count() > 50, "{name}: {first}");
+        assert!(first == run("7"), "{name} does not repeat its run");
+        assert!(first != run("8"), "{name} has the same run for every seed");
+    }
+}
+
+#[test]
+fn a_failed_test_prints_the_command_that_repeats_it() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let flags = "-w g-set --node-count 2 --rate 30 --time-limit 2 --recovery 1 -- lost";
+    let output = test(folder.path(), &fixture_node("workloads/gset.py"), flags);
+    assert_eq!(output.status.code(), Some(1));
+    let first = history(folder.path());
+    let printed = stdout(&output);
+    let again =
+        printed.lines().find_map(|line| line.strip_prefix("To repeat this run: ")).expect("a command");
+    let output = Command::new("sh").args(["-c", again]).current_dir(&folder).output();
+    assert_eq!(output.expect("a finished test").status.code(), Some(1));
+    assert!(history(folder.path()) == first);
+}
+
+/// A node that polls its input never blocks, but the clock must still advance.
+#[test]
+fn a_node_that_polls_runs_in_simulated_time() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let bin = folder.path().join("spinning.py");
+    program(
+        &bin,
+        "#!/usr/bin/env python3
+import json, os, sys
+os.set_blocking(0, False)
+text = b''
+while True:
+    try:
+        text += os.read(0, 65536) or sys.exit()
+    except BlockingIOError:
+        continue
+    *lines, text = text.split(b'\\n')
+    for line in map(json.loads, lines):
+        body = {**line['body'], 'type': line['body']['type'] + '_ok', 'in_reply_to': line['body']['msg_id']}
+        print(json.dumps({'src': line['dest'], 'dest': line['src'], 'body': body}), flush=True)
+",
+    );
+    let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 10 --time-limit 1");
+    let printed = stdout(&output);
+    assert!(output.status.success(), "{printed}");
+    assert!(printed.starts_with("Nodes run in simulated time"), "{printed}");
+}
+
+#[test]
+fn the_format_does_not_change_the_exit_status() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    for format in ["text", "json", "junit"] {
+        let flags = format!("-w echo --time-limit 1 --latency-dist uniform --format {format}");
+        let output = test(folder.path(), &fixture_node("workloads/echo.py"), &flags);
+        assert_eq!(output.status.code(), Some(255), "{format}");
+    }
+}
+
+/// Neither root nor any capability is needed.
+#[test]
+fn an_ordinary_user_can_simulate() {
+    if !has(Tool::Python) || !has(Tool::Root) {
+        return;
+    }
+    let folder = tempfile::Builder::new().prefix("user").tempdir_in("/tmp").expect("a folder");
+    let own = folder.path().join("bench-cli");
+    copy_program(Path::new(env!("CARGO_BIN_EXE_bench-cli")), &own);
+    let bin = folder.path().join("node.py");
+    let text = fs::read_to_string(fixture_node("workloads/echo.py")).expect("a node");
+    let library = fs::read_to_string(fixture_node("workloads/mael.py")).expect("its library");
+    program(&bin, &text);
+    fs::write(folder.path().join("mael.py"), library).expect("a written file");
+    let flags =
+        "--reuid 65534 --regid 65534 --clear-groups --no-new-privs --bounding-set -all --inh-caps -all";
+    let allowed = Command::new("chown").arg("-R").arg("65534:65534").arg(folder.path()).status();
+    assert!(allowed.expect("chown").success());
+    let output = Command::new("setpriv")
+        .args(flags.split(' '))
+        .arg(&own)
+        .args("test -w echo --node-count 2 --rate 20 --time-limit 2 --no-plots --bin".split(' '))
+        .arg(&bin)
+        .current_dir(folder.path())
+        .output()
+        .expect("a finished test");
+    let printed = stdout(&output);
+    assert!(output.status.success() && !printed.contains("in real time, since"), "{printed}");
+}
+
+/// pyenv's shims are slow shell scripts, so nodes get the real interpreter on their `PATH`.
+#[test]
+fn nodes_find_the_python_that_pyenv_would_run() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let root = folder.path().join(".pyenv");
+    let version = root.join("versions/3/bin");
+    fs::create_dir_all(root.join("shims")).expect("a folder");
+    program(&root.join("shims/pyenv"), &format!("#!/bin/sh\necho {}/versions/3\n", root.display()));
+    let bin = folder.path().join("node.sh");
+    program(&bin, "#!/bin/sh\necho $PATH >&2\n");
+    let path = format!("{}:{}", root.join("shims").display(), std::env::var("PATH").expect("a PATH"));
+    let mut command = bench_cli();
+    command.args("test -w echo --node-count 1 --time-limit 1 --no-plots --bin".split(' ')).arg(&bin);
+    command.env("PATH", path).current_dir(&folder).output().expect("a finished test");
+    let log = fs::read_to_string(folder.path().join("store/latest/node-logs/n0.log")).expect("a log");
+    assert!(log.starts_with(&*version.to_string_lossy()), "{log}");
+}
+
+#[test]
+fn a_hundred_runs_leave_no_process_behind() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let bin = folder.path().join("left-behind.sh");
+    // A wrapper without exec: the node is a grandchild.
+    program(&bin, &format!("#!/bin/sh\n'{}' | cat\n", built_node().display()));
+    let flags = "-w broadcast --node-count 2 --rate 10 --time-limit 1 --recovery 1 --seed 1 --test-count 100";
+    let output = test(folder.path(), &bin, flags);
+    assert!(output.status.success(), "{}", stdout(&output));
+    for process in fs::read_dir("/proc").expect("processes").flatten() {
+        let command = fs::read(process.path().join("cmdline")).unwrap_or_default();
+        assert!(!String::from_utf8_lossy(&command).contains("left-behind.sh"), "{:?}", process.path());
+    }
+}
+
+#[test]
+fn every_run_of_a_challenge_must_meet_its_limits() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let flags = "--challenge 3d --time-limit 2 --seed 4 --test-count 2";
+    let slow = "-- node --strategy hub --batch-timeout 1500ms";
+    let output = test(folder.path(), Path::new(&called()), &format!("{flags} {slow}"));
+    let said = stdout(&output);
+    assert!(output.status.code() == Some(1) && said.contains("Challenge 3d is not passed"), "{said}");
+    let again = said.lines().find_map(|line| line.strip_prefix("To repeat this run: ")).expect("a command");
+    assert!(again.contains("--challenge 3d") && again.contains("--seed 4"), "{again}");
+    let output = Command::new("sh").args(["-c", again]).current_dir(&folder).output();
+    assert_eq!(output.expect("a finished test").status.code(), Some(1));
+}
+
+#[test]
+fn an_aborted_run_has_its_folder_in_json_and_a_page() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let bin = folder.path().join("short-lived");
+    program(
+        &bin,
+        &format!("#!/bin/sh\nsed -u 5q | '{}'\nexit 1\n", fixture_node("workloads/echo.py").display()),
+    );
+    let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 20 --time-limit 1 --format json");
+    assert_eq!(output.status.code(), Some(255), "{}", stdout(&output));
+    let json: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("JSON");
+    let directory = json["directory"].as_str().expect("a folder");
+    let mut check = bench_cli();
+    let checked = check.args(["check", directory, "--page", "run.html"]).current_dir(&folder).output();
+    assert_eq!(checked.expect("a finished check").status.code(), Some(1));
+    assert!(folder.path().join("run.html").is_file());
+}
+
+#[test]
+fn a_crash_point_that_was_never_reached_is_reported() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    for (outputs, is_reported) in [(1000, true), (3, false)] {
+        let flags =
+            format!("-w echo --node-count 1 --rate 20 --time-limit 1 --kill-after-output n0:{outputs}");
+        let said = stdout(&test(folder.path(), &fixture_node("workloads/echo.py"), &flags));
+        assert_eq!(said.contains("WARN n0 was not killed"), is_reported, "{said}");
+    }
+}

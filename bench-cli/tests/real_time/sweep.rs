@@ -1,0 +1,194 @@
+//! `sweep --engine embedded`: verdicts on unusual nodes, the choice of parallelism, and a forced stop.
+//!
+//! `test`, `sweep` and `doctor` must agree on each node among the fixtures. The runs of one test execute in
+//! parallel.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{BufRead as _, BufReader};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use tempfile::TempDir;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{
+    Place, Started, bench_cli, fixture_node, fixtures, is_gone_soon, kill, program, start, start_stuck_sweep,
+    start_test, stderr, stdout,
+};
+
+/// Each node among the fixtures, the exit status of `test`, and the error if the node cannot be initialised.
+const NODES: [(&str, i32, Option<&str>); 16] = [
+    ("batching.py", 0, None),
+    ("carriage_return", 255, Some("carriage return")),
+    // Answers `init`, and nothing after that.
+    ("cat", 1, None),
+    ("gossip.py", 0, None),
+    ("hello_first.py", 0, None),
+    ("kv_in_init.py", 0, None),
+    ("kv_store.py", 0, None),
+    ("loose_json.py", 0, None),
+    ("no_interpreter", 255, Some("the interpreter /no/such/python3")),
+    ("no_shebang", 0, None),
+    ("node.py", 0, None),
+    ("null_id.py", 255, Some("id is null")),
+    ("polls_service.py", 0, None),
+    ("relative_path", 255, Some("can't open file")),
+    ("silent", 255, Some("within 10")),
+    ("stubborn.py", 255, Some("error (code 10)")),
+];
+
+fn start_sweep(bin: &Path) -> Started {
+    let bin = bin.display().to_string();
+    // The seed is fixed because one run in a thousand has no broadcast among its ten operations.
+    let flags = "--engine embedded --batch-timeouts 50 --repetitions 1 --node-count 1 --rate 10 --time-limit 1s \
+                 --latency 5ms --recovery 1s --seed 1 --out out";
+    start(&[&["sweep", "--bin", &bin][..], &flags.split_whitespace().collect::<Vec<_>>()].concat())
+}
+
+/// Reads the sweep's only row, as a map from column to cell.
+fn row(folder: &TempDir) -> BTreeMap<String, String> {
+    let mut reader = csv::Reader::from_path(folder.path().join("out/sweep.csv")).expect("a sweep");
+    let mut rows = reader.deserialize();
+    let row = rows.next().expect("a row").expect("a readable row");
+    assert!(rows.next().is_none());
+    row
+}
+
+#[test]
+fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = fs::read_dir(fixtures().join("nodes")).expect("the nodes");
+    let mut there: Vec<String> = folder
+        .map(|entry| entry.expect("an entry"))
+        .filter(|entry| entry.path().is_file())
+        .map(|entry| entry.file_name().into_string().expect("UTF-8"))
+        .collect();
+    there.sort();
+    assert_eq!(there, NODES.map(|(name, ..)| name));
+
+    let started = NODES.map(|(name, ..)| {
+        let bin = fixture_node(name);
+        let doctor = start(&["doctor", "--bin", &bin.display().to_string()]);
+        (start_test(&bin, &["--node-count", "1", "--time-limit", "1"]), start_sweep(&bin), doctor)
+    });
+    let mut different = Vec::new();
+    for ((name, status, refusal), (test, sweep, doctor)) in NODES.into_iter().zip(started) {
+        let (test, _store) = test.finish();
+        let (sweep, out) = sweep.finish();
+        let (doctor, _) = doctor.finish();
+        let (test_says, sweep_says, doctor_says) = (stdout(&test), stderr(&sweep), stdout(&doctor));
+        let finding =
+            doctor_says.lines().find(|line| line.contains(" node: ")).unwrap_or_default().to_owned();
+        let agree = match refusal {
+            Some(refusal) => {
+                sweep.status.code() == Some(1)
+                    && sweep_says.contains("every run would fail")
+                    && finding.starts_with("FAULT")
+                    && [&test_says, &sweep_says, &finding].iter().all(|said| said.contains(refusal))
+            }
+            None => {
+                let expected = if status == 0 { "ok" } else { "invalid" };
+                sweep.status.code() == Some(i32::from(status != 0))
+                    && row(&out).get("status").is_some_and(|status| status == expected)
+                    && finding.starts_with("ok")
+            }
+        };
+        if test.status.code() != Some(status) || !agree {
+            different.push(format!(
+                "{name}: test ends with {:?}:\n{test_says}\nsweep ends with {:?}:\n{sweep_says}\ndoctor: {finding}",
+                test.status.code(),
+                sweep.status.code()
+            ));
+        }
+    }
+    assert!(different.is_empty(), "{}", different.join("\n\n"));
+}
+
+#[test]
+fn files_that_are_not_programs_are_explained_with_the_fix() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let directory = folder.path().display().to_string();
+    let (doctor, _) = start(&["doctor", "--bin", &directory]).finish();
+    let finding = stdout(&doctor);
+    assert!(finding.contains("is a directory") && !finding.contains("chmod"), "{finding}");
+    let (sweep, _) = start_sweep(folder.path()).finish();
+    assert!(stderr(&sweep).contains("is a directory"), "{}", stderr(&sweep));
+}
+
+/// Exceeding a limit of the runner counts neither as the node's failure nor as ok.
+#[test]
+fn a_run_that_the_runner_cuts_short_has_its_own_status() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let bin = folder.path().join("endless");
+    let mut text =
+        fs::read_to_string(fixture_node("cat")).expect("a node").replace("exec cat >/dev/null", "");
+    // One line of 140 MB; the limit is 128 MiB.
+    text.push_str("head -c 140000000 /dev/zero | tr '\\0' x\nexec cat >/dev/null\n");
+    program(&bin, &text);
+    let (output, _) = start_test(&bin, &["--node-count", "1", "--time-limit", "5"]).finish();
+    assert_eq!(output.status.code(), Some(253), "{}", stdout(&output));
+    assert!(
+        stdout(&output).contains("this runner cannot continue: node n0 wrote a line of more than 128 MiB")
+    );
+    let (output, folder) = start_sweep(&bin).finish();
+    assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
+    let row = row(&folder);
+    assert_eq!(row["status"], "runner-failed");
+    assert!(row["reason"].contains("128 MiB"), "{row:?}");
+}
+
+/// CPU-bound nodes would inflate each other's latencies, so they run one at a time.
+#[test]
+fn the_first_run_decides_how_many_run_in_parallel() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let batching = fixtures().join("nodes/batching.py");
+    let busy = format!(
+        "#!/usr/bin/env python3\nimport threading\n\
+         threading.Thread(target=lambda: [None for _ in iter(int, 1)], daemon=True).start()\n\
+         exec(open({batching:?}).read())\n"
+    );
+    for (name, text, said) in [
+        ("busy", busy, "cores: 1 at a time from now on; --jobs sets another number"),
+        ("cheap", format!("#!/bin/sh\nexec {batching:?}\n"), "at a time from now on"),
+    ] {
+        let place = tempfile::tempdir().unwrap();
+        program(&place.path().join(name), &text);
+        let mut sweep = bench_cli();
+        sweep.args("sweep --engine embedded --out out --batch-timeouts 50,100 --repetitions 1".split(' '));
+        sweep.args("--node-count 4 --rate 5 --time-limit 3s --recovery 1s --bin".split(' ')).arg(name);
+        let output = sweep.current_dir(place.path()).output().unwrap();
+        let shown = stderr(&output);
+        assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");
+        let line = shown.lines().find(|line| line.starts_with("the first run took ")).unwrap();
+        assert!(line.ends_with(said) || name == "cheap" && line.contains(said), "{line}");
+        assert_eq!(line.contains(": 1 at a time"), name == "busy", "{line}");
+    }
+}
+
+#[test]
+fn a_second_signal_stops_nodes_that_do_not_end_at_the_first() {
+    for (first, second) in [("INT", "INT"), ("TERM", "HUP")] {
+        let place = Place::new();
+        let (mut sweep, node) = start_stuck_sweep(&place, "stubborn", &[]);
+        let pid = sweep.id().to_string();
+        kill(first, &pid);
+        let mut said = BufReader::new(sweep.stderr.take().unwrap());
+        let mut line = String::new();
+        while !line.contains("press Ctrl-C again to quit now") {
+            line.clear();
+            assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
+        }
+        // Without the second signal, the sweep would wait 5 s for the node, which ignores SIGTERM.
+        let begin = Instant::now();
+        kill(second, &pid);
+        assert_eq!(sweep.wait().unwrap().code(), Some(130), "{first} {second}");
+        assert!(begin.elapsed() < Duration::from_secs(4), "it took {:?}", begin.elapsed());
+        assert!(is_gone_soon(&node), "{first} {second}");
+        assert_eq!(place.records().len(), 1);
+    }
+}
