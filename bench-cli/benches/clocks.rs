@@ -19,9 +19,10 @@ use std::time::{Duration, Instant};
 use std::{env, fmt, fs, thread};
 
 use anyhow::{Context as _, ensure};
-use bench_cli::edn::{self, Value};
-use bench_cli::harness::history_file;
-use bench_cli::record::StableLatencies;
+use bench_harness::edn;
+use bench_harness::edn::Value;
+use bench_harness::history;
+use bench_sweep::record::StableLatencies;
 
 /// With five runs per clock, the ranges of equal distributions are disjoint in 2 of 252 comparisons.
 const MIN_RUNS: usize = 5;
@@ -320,7 +321,7 @@ fn run(node: &Node, clock: Clock, seed: usize) -> anyhow::Result<Measurement> {
     let results = read("results.edn").and_then(|text| edn::parse(&text).ok());
     let number = |keys: &[&str]| results.as_ref()?.at(keys).and_then(Value::as_float);
     let of_operations = read("history.edn").filter(|_| results.is_some()).and_then(|text| {
-        let history = history_file::read_edn(&text).ok()?;
+        let history = history::file::read_edn(&text).ok()?;
         StableLatencies::of_operations(&history)
     });
     let latency_ms = |quantile, of: fn(&StableLatencies) -> Duration| {

@@ -15,8 +15,8 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_cli::edn;
-use bench_cli::edn::Value;
+use bench_harness::edn;
+use bench_harness::edn::Value;
 use node::{Config, StrategyKind};
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value as Json, json};

@@ -110,7 +110,7 @@ pub mod cli;
 mod compat;
 mod logging;
 
-#[doc(hidden)]
-pub use compat::*;
 pub use cli::soak::search_node;
 pub use cli::test::{NodeFailure, test_node};
+#[doc(hidden)]
+pub use compat::*;

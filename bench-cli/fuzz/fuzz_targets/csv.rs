@@ -3,10 +3,10 @@
 
 use std::path::Path;
 
-use bench_cli::record::columns;
-use bench_cli::record::csv_file::parse;
-use bench_cli::record::parameter_columns::ParameterColumns;
-use bench_cli::report::{Sweep, summary};
+use bench_sweep::record::columns;
+use bench_sweep::record::csv_file::parse;
+use bench_sweep::record::parameter_columns::ParameterColumns;
+use bench_report::{Sweep, summary};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

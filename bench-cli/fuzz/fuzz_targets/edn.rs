@@ -2,8 +2,8 @@
 //! agrees with the history reader.
 #![no_main]
 
-use bench_cli::harness::workload::WorkloadKind;
-use bench_cli::record::results;
+use bench_harness::settings::WorkloadKind;
+use bench_sweep::record::results;
 use libfuzzer_sys::fuzz_target;
 
 /// Compares `results::read`, which parses with `edn-rs`, with the history reader.
@@ -16,7 +16,7 @@ fn compare_readers(text: &str) {
     if text.contains(['\u{feff}', '\0', '\r']) {
         return;
     }
-    let expected = match bench_cli::edn::parse(text) {
+    let expected = match bench_harness::edn::parse(text) {
         Ok(value) => results::figures(&value, WorkloadKind::Broadcast),
         // Only the history reader counts tags towards the depth limit.
         Err(error) if error.problem.starts_with("nested more than") => return,
@@ -29,15 +29,15 @@ fn compare_readers(text: &str) {
 }
 
 fuzz_target!(|text: &str| {
-    match bench_cli::edn::parse(text) {
+    match bench_harness::edn::parse(text) {
         Ok(value) => drop(value.to_string()),
         Err(error) => assert!(error.line >= 1 && error.column >= 1),
     }
     compare_readers(text);
     // The figures of these results quote the parsed value.
     compare_readers(&format!("{{:valid? :unknown, :error [{text}\n]}}"));
-    if let Ok(history) = bench_cli::harness::history_file::read_edn(text) {
-        let report = bench_cli::harness::checker::check(&history, &Default::default());
-        drop(bench_cli::harness::results::from_history(&history, &report).pretty());
+    if let Ok(history) = bench_harness::history::file::read_edn(text) {
+        let report = bench_harness::verdict::check(&history, &Default::default());
+        drop(bench_harness::results::from_history(&history, &report).pretty());
     }
 });

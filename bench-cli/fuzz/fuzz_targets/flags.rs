@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use bench_cli::spec::durations::{DefaultUnit, parse_duration};
-use bench_cli::spec::list;
-use bench_cli::spec::names::plain_name;
-use bench_cli::spec::setting::Setting;
-use bench_cli::spec::settings::{Availability, Concurrency, LatencyDistribution, Topology};
-use bench_cli::spec::template::ArgsTemplate;
-use bench_cli::spec::value::Value;
+use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_test::options::list;
+use bench_sweep::spec::names::plain_name;
+use bench_test::options::setting_table::Setting;
+use bench_harness::settings::{Availability, Concurrency, LatencyDistribution, Topology};
+use bench_sweep::spec::template::ArgsTemplate;
+use bench_test::options::value::Value;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

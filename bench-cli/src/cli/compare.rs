@@ -5,17 +5,17 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bench_test::{out, outln, errln};
 use anyhow::bail;
-use clap::{Args, ValueEnum};
+use bench_report::comparison::{Comparison, Shown};
+use bench_report::{comparison, plot, summary};
 use bench_sweep::analysis::compare::{NEGLIGIBLE, Question, compare, new_failures};
 use bench_sweep::analysis::{Series, Warning, names};
 use bench_sweep::campaign::sweep::Recorded;
 use bench_sweep::campaign::sweep::folder::csv_of;
-use bench_report::{plot, comparison, summary};
 use bench_sweep::record::RunRecord;
-use bench_report::comparison::{Comparison, Shown};
 use bench_sweep::spec::Names;
+use bench_test::{errln, out, outln};
+use clap::{Args, ValueEnum};
 
 use super::output;
 use super::sweep::read;
@@ -164,8 +164,8 @@ fn labels(csvs: &[PathBuf]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::record::Status;
     use bench_sweep::examples::example;
+    use bench_sweep::record::Status;
 
     use super::*;
 

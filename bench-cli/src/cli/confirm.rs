@@ -4,24 +4,23 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bench_test::{out, outln};
-use clap::Args;
-use bench_test::options::usage::random_seed;
+use bench_report::confirm::{Confirmation, LEGEND};
 use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::CSV_FILE;
-use bench_report::confirm as report;
-use bench_report::confirm::{Confirmation, LEGEND};
 use bench_sweep::spec::SweepSpec;
+use bench_test::options::usage::random_seed;
 use bench_test::output::wrap;
+use bench_test::{out, outln};
+use clap::Args;
 
 use super::flags::description::{refuse_another_directory, seed_in};
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::RunArgs;
 use super::output;
-use super::output::{artifacts, invocation};
 use super::output::artifacts::CONFIRMATION;
+use super::output::{artifacts, invocation};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{measure_derived, refuse_the_folder_of};
 use super::sweep::read;
@@ -97,7 +96,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         out!("{}", wrap::wrapped(&format!("warning: {warning}"), output::width()));
     }
     let command = invocation::resume(&invocation::own_words(), &directory);
-    artifacts::write(&directory, [(CONFIRMATION, bench_report::confirm::markdown(&confirmations, &warnings, &command))])?;
+    artifacts::write(
+        &directory,
+        [(CONFIRMATION, bench_report::confirm::markdown(&confirmations, &warnings, &command))],
+    )?;
     outln!("wrote {CSV_FILE} and {CONFIRMATION} into {}", directory.display());
     let all = confirmations.iter().all(Confirmation::is_confirmed);
     let verdict = if all { "confirmed" } else { "not confirmed: some runs did not stay below their limits" };

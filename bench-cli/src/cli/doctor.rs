@@ -4,20 +4,20 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bench_test::outln;
 use anyhow::Context as _;
-use clap::Args;
-use bench_test::options::usage::UsageError;
+use bench_harness::settings::{NodeCommand, Settings, WorkloadKind};
 use bench_sweep::campaign::sweep::refuse_impossible;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
-use bench_harness::settings::{WorkloadKind, NodeCommand, Settings};
 use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
-use bench_test::runner::probe;
-use bench_sweep::spec::file::SpecFile;
-use bench_test::options::value_list::ValueList;
-use bench_test::options::engine::EngineKind;
 use bench_sweep::spec::RunSpec;
+use bench_sweep::spec::file::SpecFile;
+use bench_test::options::engine::EngineKind;
+use bench_test::options::usage::UsageError;
+use bench_test::options::value_list::ValueList;
+use bench_test::outln;
+use bench_test::runner::probe;
+use clap::Args;
 
 use super::flags::description::{ParameterArgs, ProgramArgs};
 use super::flags::engine::{EngineArgs, engine_help};

@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 
 use anyhow::Context as _;
+use bench_test::options::usage::{PROGRAM, UsageError};
+use bench_test::output::terminal;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
-use bench_test::options::usage::{UsageError, PROGRAM};
-use bench_test::output::terminal;
 
 use super::output::invocation;
 use super::{Cli, test};

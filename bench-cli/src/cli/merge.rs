@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use bench_test::{outln, errln};
-use clap::Args;
+use bench_harness::plural::count;
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
 use bench_sweep::campaign::sweep::folder;
@@ -12,7 +11,8 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::spec::names::first_names;
 use bench_test::options::shell;
-use bench_harness::plural::count;
+use bench_test::{errln, outln};
+use clap::Args;
 
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;

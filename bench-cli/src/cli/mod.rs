@@ -29,17 +29,17 @@ mod usage;
 
 use std::process::ExitCode;
 
-use bench_test::errln;
-use clap::{Parser, Subcommand};
 use bench_sweep::engine::programs;
 use bench_sweep::engine::programs::NODE_COMMAND;
-use bench_test::process::{guard, init};
+use bench_test::errln;
 use bench_test::process::guard::Guard;
+use bench_test::process::{guard, init};
+use clap::{Parser, Subcommand};
 
 pub use self::flags::limits;
+use self::output::invocation;
 #[doc(hidden)]
 pub use bench_test::options::settings_args as settings;
-use self::output::invocation;
 
 /// Help is at most so many columns wide.
 const HELP_WIDTH: usize = 100;
@@ -189,9 +189,7 @@ pub fn run_as_child() -> Option<ExitCode> {
 fn guarded<T>(work: impl FnOnce() -> T) -> T {
     let guard = std::env::current_exe().and_then(|program| Guard::start(&program));
     if let Err(error) = &guard {
-        errln!(
-            "warning: cannot start a guard ({error}); if bench-cli is killed, nodes may be left running"
-        );
+        errln!("warning: cannot start a guard ({error}); if bench-cli is killed, nodes may be left running");
     }
     work()
 }

@@ -3,15 +3,15 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bench_test::out;
 use anyhow::ensure;
-use clap::Args;
+use bench_report::parity;
 use bench_sweep::analysis::parity::Parity;
 use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
-use bench_report::{parity as report, parity};
 use bench_test::options::engine::EngineKind;
+use bench_test::out;
+use clap::Args;
 
 use super::flags::description::seed_in;
 use super::flags::engine::{EngineArgs, engine_help};

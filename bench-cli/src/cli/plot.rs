@@ -3,25 +3,25 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bench_test::outln;
 use anyhow::{Context as _, ensure};
-use clap::Args;
-use clap::builder::PossibleValuesParser;
-use bench_test::options::usage::UsageError;
+use bench_report::plot::page::Page;
+use bench_report::plot::{Content, Recommended, page};
+use bench_report::{Sweep, plot};
 use bench_sweep::analysis::Series;
 use bench_sweep::campaign::sweep::Recorded;
 use bench_sweep::campaign::sweep::folder::csv_of;
-use bench_report::plot::{page, Content, Recommended};
-use bench_report::plot::page::Page;
-use bench_report::{plot, Sweep};
 use bench_sweep::record::RunRecord;
+use bench_test::options::usage::UsageError;
+use bench_test::outln;
+use clap::Args;
+use clap::builder::PossibleValuesParser;
 
-use super::{compare, output};
 use super::compare::CompareArgs;
 use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::output::artifacts::{COMPARISON, LATENCY_FIT};
 use super::output::files::{Outputs, draw_figures, write_all};
+use super::{compare, output};
 
 /// Redraw the plots and the report of a sweep
 #[derive(Clone, Debug, Args)]

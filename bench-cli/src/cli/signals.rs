@@ -5,11 +5,11 @@
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bench_sweep::supervise::stop::{Stop, StopSignal};
 use bench_test::errln;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use tokio::sync::watch;
-use bench_sweep::supervise::stop::{Stop, StopSignal};
 
 /// The exit status of an interrupted sweep: 128 + SIGINT.
 pub(super) const INTERRUPTED: u8 = 130;

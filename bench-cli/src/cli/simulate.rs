@@ -5,23 +5,23 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use bench_test::{out, outln, page};
 use anyhow::bail;
-use clap::Args;
-use node::StrategyKind;
-use bench_test::options::settings_args::SettingsArgs;
+use bench_harness::checker::Validity;
+use bench_harness::plural::count;
+use bench_harness::settings::Settings;
+use bench_harness::{checker, history, results};
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure};
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::engine::in_process::{SimulatedRun, Storage};
-use bench_harness::{checker, history, results};
-use bench_harness::checker::Validity;
 use bench_sweep::record::StableLatencies;
-use bench_test::page::{RunPage, Sent, FILE};
-use bench_test::options::durations::{DefaultUnit, parse_duration};
 use bench_sweep::spec::parameter::strategy;
-use bench_harness::settings::Settings;
-use bench_harness::plural::count;
+use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_test::options::settings_args::SettingsArgs;
 use bench_test::output::wrap;
+use bench_test::page::{FILE, RunPage, Sent};
+use bench_test::{out, outln};
+use clap::Args;
+use node::StrategyKind;
 
 use super::output::{artifacts, prose_width};
 

@@ -4,11 +4,11 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use bench_test::errln;
+use bench_test::options::shell;
+use bench_test::options::usage::UsageError;
+use bench_test::process::program::{build_instead, is_executable, on_path};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use bench_test::process::program::{build_instead, is_executable, on_path};
-use bench_test::options::usage::UsageError;
-use bench_test::options::shell;
 
 /// The exit status of a command that cannot be executed as it was typed.
 const WRONG_USAGE: u8 = 2;

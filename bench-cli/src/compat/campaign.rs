@@ -1,53 +1,66 @@
 //! `bench_cli::campaign` of earlier releases.
 
 pub mod confirm {
-pub use bench_sweep::campaign::confirm::{is_another_build, recommended, refuse_older_runs, sweep_of};
+    pub use bench_sweep::campaign::confirm::{is_another_build, recommended, refuse_older_runs, sweep_of};
 }
 
 pub mod merge {
-pub use bench_sweep::campaign::merge::{Merged, Missing, merge, shards_in};
+    pub use bench_sweep::campaign::merge::{Merged, Missing, merge, shards_in};
 }
 
 pub mod parity {
-pub use bench_sweep::campaign::parity::{RecordedNodes, Reference};
+    pub use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 }
 
 pub mod slurm {
-pub use bench_sweep::campaign::slurm::{ClusterSweep, SlurmJobs, SlurmPaths, active_jobs};
+    pub use bench_sweep::campaign::slurm::{ClusterSweep, SlurmJobs, SlurmPaths, active_jobs};
 
-pub mod client {
-pub use bench_sweep::campaign::slurm::client::{SlurmError, Submitted, Task, cancel, find_sbatch, submit, tasks};
-}
+    pub mod client {
+        pub use bench_sweep::campaign::slurm::client::{
+            SlurmError, Submitted, Task, cancel, find_sbatch, submit, tasks,
+        };
+    }
 
-pub mod job {
-pub use bench_sweep::campaign::slurm::job::{SlurmJobs, SlurmPaths};
-}
+    pub mod job {
+        pub use bench_sweep::campaign::slurm::job::{SlurmJobs, SlurmPaths};
+    }
 
-pub mod script {
-pub use bench_sweep::campaign::slurm::script::{Scripts, defaults, options, ranges};
-}
+    pub mod script {
+        pub use bench_sweep::campaign::slurm::script::{Scripts, defaults, options, ranges};
+    }
 }
 
 pub mod soak {
-pub use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed, reduce, run};
+    pub use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed, reduce, run};
 
-pub mod program {
-pub use bench_test::search::{EndedSearch, Failing, Failure, FoundFailure, Search, SearchStage, Trial};
-}
+    pub mod program {
+        pub use bench_test::search::{
+            EndedSearch, Failing, Failure, FoundFailure, Search, SearchStage, Trial,
+        };
+    }
 }
 
 pub mod sweep {
-pub use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Ended, Event, Existing, Jobs, Keep, KeptNode, MeasuredJobs, Observer, Options, Pace, Plan, RUNS_FOLDER, Recorded, SHARDS_FOLDER, commands, ended_runs, expected_duration, extended, left, refuse_impossible, run, run_chosen, validate, validate_chosen};
+    pub use bench_sweep::campaign::sweep::{
+        CSV_FILE, CannotResume, Ended, Event, Existing, Jobs, Keep, KeptNode, MeasuredJobs, Observer,
+        Options, Pace, Plan, RUNS_FOLDER, Recorded, SHARDS_FOLDER, commands, ended_runs, expected_duration,
+        extended, left, refuse_impossible, run, run_chosen, validate, validate_chosen,
+    };
 
-pub mod folder {
-pub use bench_sweep::campaign::sweep::folder::{COPY_FOLDER, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, Recorded, SHARDS_FOLDER, csv_of, engine_in, files_in, refuse_others_files, shard_folder, spec_in};
-}
+    pub mod folder {
+        pub use bench_sweep::campaign::sweep::folder::{
+            COPY_FOLDER, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, Recorded, SHARDS_FOLDER, csv_of, engine_in,
+            files_in, refuse_others_files, shard_folder, spec_in,
+        };
+    }
 
-pub mod origin {
-pub use bench_sweep::campaign::sweep::origin::{Origin};
-}
+    pub mod origin {
+        pub use bench_sweep::campaign::sweep::origin::Origin;
+    }
 }
 
 pub mod tune {
-pub use bench_sweep::campaign::tune::{Budget, Ending, Outlook, Recommendation, TuneResult, TuneSpec, check_runs, run};
+    pub use bench_sweep::campaign::tune::{
+        Budget, Ending, Outlook, Recommendation, TuneResult, TuneSpec, check_runs, run,
+    };
 }

@@ -3,17 +3,17 @@
 pub use bench_sweep::engine::{Engine, Execute, Finished, Interrupted, Phase, Progress, RunRequest};
 
 pub mod child {
-pub use bench_sweep::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, reported_crash};
+    pub use bench_sweep::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, reported_crash};
 }
 
 pub mod locate {
-pub use bench_sweep::engine::locate::{Launcher, Places, java_complaint, version};
+    pub use bench_sweep::engine::locate::{Launcher, Places, java_complaint, version};
 }
 
 pub mod programs {
-pub use bench_sweep::engine::programs::{NODE_COMMAND, Programs};
+    pub use bench_sweep::engine::programs::{NODE_COMMAND, Programs};
 }
 
 pub mod simulated {
-pub use bench_sweep::engine::in_process::{SimulatedRun, Simulation, Storage, run};
+    pub use bench_sweep::engine::in_process::{SimulatedRun, Simulation, Storage, run};
 }

@@ -3,9 +3,9 @@
 pub use bench_sweep::model::{Cluster, LatencyModel, MessageModel};
 
 pub mod latency {
-pub use bench_sweep::model::latency::{LatencyModel};
+    pub use bench_sweep::model::latency::LatencyModel;
 }
 
 pub mod messages {
-pub use bench_sweep::model::messages::{MessageModel};
+    pub use bench_sweep::model::messages::MessageModel;
 }

@@ -3,54 +3,57 @@
 pub use bench_report::{Picture, RunsDone, Sweep, SweepReport};
 
 pub mod advice {
-pub use bench_report::advice::{Answer, Described, answers};
-pub use bench_sweep::analysis::advice::describe::{describe, expected};
+    pub use bench_report::advice::{Answer, Described, answers};
+    pub use bench_sweep::analysis::advice::describe::{describe, expected};
 }
 
 pub mod brief {
-pub use bench_report::brief::{WIDEST, text};
+    pub use bench_report::brief::{WIDEST, text};
 }
 
 pub mod comparison {
-pub use bench_report::comparison::{Comparison, Shown, json, markdown, text};
+    pub use bench_report::comparison::{Comparison, Shown, json, markdown, text};
 }
 
 pub mod confirm {
-pub use bench_report::confirm::{Confirmation, LEGEND, markdown, sheet};
+    pub use bench_report::confirm::{Confirmation, LEGEND, markdown, sheet};
 }
 
 pub mod data {
-pub use bench_report::data::{json, summary};
+    pub use bench_report::data::{json, summary};
 }
 
 pub mod explanation {
-pub use bench_test::explain::{EXPLANATION_FILE, text, width};
+    pub use bench_test::explain::{EXPLANATION_FILE, text, width};
 }
 
 pub mod index {
-pub use bench_report::index::{Listed, folder, page};
+    pub use bench_report::index::{Listed, folder, page};
 }
 
 pub mod markdown {
-pub use bench_report::markdown::{summary, table};
+    pub use bench_report::markdown::{summary, table};
 }
 
 pub mod page {
-pub use bench_report::page::{page};
+    pub use bench_report::page::page;
 }
 
 pub mod parity {
-pub use bench_report::parity::{csv, text};
+    pub use bench_report::parity::{csv, text};
 }
 
 pub mod run_page {
-pub use bench_test::page::{FILE, RunPage, Sent};
+    pub use bench_test::page::{FILE, RunPage, Sent};
 }
 
 pub mod sheet {
-pub use bench_test::output::sheet::{Sheet};
+    pub use bench_test::output::sheet::Sheet;
 }
 
 pub mod summary {
-pub use bench_report::summary::{ABOVE_MODEL, EFFECTS_LEGEND, Part, axis_title, effects, fits, fits_legend, parts, points, range, sentence, spread, text};
+    pub use bench_report::summary::{
+        ABOVE_MODEL, EFFECTS_LEGEND, Part, axis_title, effects, fits, fits_legend, parts, points, range,
+        sentence, spread, text,
+    };
 }

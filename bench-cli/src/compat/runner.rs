@@ -1,42 +1,49 @@
 //! `bench_cli::runner` of earlier releases.
 
+pub use bench_test::explain::failures::unanswered;
+pub use bench_test::explain::retries::HastyResends;
+pub use bench_test::options::engine::ClockKind;
+pub use bench_test::process::output_tail::OutputTail;
+pub use bench_test::runner::{
+    CaughtSignals, DATA_VARIABLE, FAILED_STATUS, Lateness, METRICS_FILE, OutputKill, RunError, Spec,
+    TestedRun, run, run_as_specified,
+};
 pub use bench_test::store::abort::{Broken, on_one_line};
-pub use bench_test::runner::{CaughtSignals, DATA_VARIABLE, FAILED_STATUS, Lateness, METRICS_FILE, OutputKill, RunError, Spec, TestedRun, run, run_as_specified};
-pub use bench_test::options::engine::{ClockKind};
-pub use bench_test::explain::retries::{HastyResends};
-pub use bench_test::store::journal::{Journal};
+pub use bench_test::store::journal::Journal;
 pub use bench_test::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS, Verbosity};
-pub use bench_test::process::output_tail::{OutputTail};
-pub use bench_test::explain::failures::{unanswered};
 
 pub mod early_end {
-pub use bench_test::explain::early_end::{TOO_SHORT};
+    pub use bench_test::explain::early_end::TOO_SHORT;
 }
 
 pub mod endless {
-pub use bench_test::runner::message_storm::{flooding, most_per_operation};
+    pub use bench_test::runner::message_storm::{flooding, most_per_operation};
 }
 
 pub mod journal {
-pub use bench_test::store::journal::{COUNTERS, Journal, Message, plain};
+    pub use bench_test::store::journal::{COUNTERS, Journal, Message, plain};
 }
 
 pub mod json {
-pub use bench_test::wire::message::{BadLine, Body, NodeMessage, parse_line};
+    pub use bench_test::wire::message::{BadLine, Body, NodeMessage, parse_line};
 }
 
 pub mod lateness {
-pub use bench_test::runner::lateness::{Lateness, is_late};
+    pub use bench_test::runner::lateness::{Lateness, is_late};
 }
 
 pub mod lines {
-pub use bench_test::process::lines::{LineSplitter};
+    pub use bench_test::process::lines::LineSplitter;
 }
 
 pub mod probe {
-pub use bench_test::runner::probe::{ProbeFault, Refusal, can_simulate, init_line, probe, simulates, try_workload};
+    pub use bench_test::runner::probe::{
+        ProbeFault, Refusal, can_simulate, init_line, probe, simulates, try_workload,
+    };
 }
 
 pub mod program {
-pub use bench_test::process::program::{Unrunnable, build_instead, is_executable, on_path, working_directory};
+    pub use bench_test::process::program::{
+        Unrunnable, build_instead, is_executable, on_path, working_directory,
+    };
 }

@@ -1,76 +1,81 @@
 //! `bench_cli::spec` of earlier releases.
 
-pub use bench_test::options::engine::{EngineKind};
 pub use bench_sweep::spec::{Grid, Limits, Names, Parameter, RunSpec, SweepSpec};
-pub use bench_test::options::node::{Node};
+pub use bench_test::options::engine::EngineKind;
+pub use bench_test::options::node::Node;
 
 pub mod command {
-pub use bench_test::options::usage::{PROGRAM, UsageError, flags_unlike, setting_flags};
-pub use bench_sweep::spec::command::{from};
+    pub use bench_sweep::spec::command::from;
+    pub use bench_test::options::usage::{PROGRAM, UsageError, flags_unlike, setting_flags};
 }
 
 pub mod durations {
-pub use bench_test::options::durations::{DefaultUnit, milliseconds, parse_duration, typed};
+    pub use bench_test::options::durations::{DefaultUnit, milliseconds, parse_duration, typed};
 }
 
 pub mod engine {
-pub use bench_test::options::engine::{EngineKind};
+    pub use bench_test::options::engine::EngineKind;
 }
 
 pub mod file {
-pub use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile, parameters};
-pub use bench_test::options::value_list::{ValueList};
+    pub use bench_sweep::spec::file::{
+        DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile, parameters,
+    };
+    pub use bench_test::options::value_list::ValueList;
 }
 
 pub mod limits {
-pub use bench_sweep::spec::limits::{Limits};
+    pub use bench_sweep::spec::limits::Limits;
 }
 
 pub mod list {
-pub use bench_test::options::list::{Choice, choices};
+    pub use bench_test::options::list::{Choice, choices};
 }
 
 pub mod names {
-pub use bench_sweep::spec::names::{Names, distinct, first_names, plain_name, run_name};
+    pub use bench_sweep::spec::names::{Names, distinct, first_names, plain_name, run_name};
 }
 
 pub mod node {
-pub use bench_test::options::node::{Node};
+    pub use bench_test::options::node::Node;
 }
 
 pub mod parameter {
-pub use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY, strategy};
+    pub use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY, strategy};
 }
 
 pub mod run {
-pub use bench_test::options::usage::{BATCH_TIMEOUT_VARIABLE};
-pub use bench_sweep::spec::run::{RunSpec};
+    pub use bench_sweep::spec::run::RunSpec;
+    pub use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 }
 
 pub mod setting {
-pub use bench_test::options::setting_table::{Scope, Setting, ValueKind};
+    pub use bench_test::options::setting_table::{Scope, Setting, ValueKind};
 }
 
 pub mod settings {
-pub use bench_harness::settings::{Availability, Concurrency, Fault, Faults, InvalidSetting, Latency, LatencyDistribution, MessageFaults, Nemesis, NodeCommand, Noise, Settings, Topology};
+    pub use bench_harness::settings::{
+        Availability, Concurrency, Fault, Faults, InvalidSetting, Latency, LatencyDistribution,
+        MessageFaults, Nemesis, NodeCommand, Noise, Settings, Topology,
+    };
 }
 
 pub mod shard {
-pub use bench_sweep::spec::shard::{Shard};
+    pub use bench_sweep::spec::shard::Shard;
 }
 
 pub mod shell {
-pub use bench_test::options::shell::{join, path, quote};
+    pub use bench_test::options::shell::{join, path, quote};
 }
 
 pub mod sweep {
-pub use bench_sweep::spec::sweep::{Grid, SweepSpec};
+    pub use bench_sweep::spec::sweep::{Grid, SweepSpec};
 }
 
 pub mod template {
-pub use bench_sweep::spec::template::{ArgsTemplate, Bindings, EnvTemplate};
+    pub use bench_sweep::spec::template::{ArgsTemplate, Bindings, EnvTemplate};
 }
 
 pub mod value {
-pub use bench_test::options::value::{Number, Value};
+    pub use bench_test::options::value::{Number, Value};
 }

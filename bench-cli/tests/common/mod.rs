@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_cli::record::parameter_columns::ParameterColumns;
-use bench_cli::record::{RunRecord, columns, csv_file};
+use bench_sweep::record::parameter_columns::ParameterColumns;
+use bench_sweep::record::{RunRecord, columns, csv_file};
 use tempfile::TempDir;
 
 pub fn fixtures() -> PathBuf {

@@ -3,15 +3,16 @@
 use std::path::Path;
 use std::time::Duration;
 
-use bench_cli::record::csv_file;
-use bench_cli::report::Sweep;
-use bench_cli::spec::durations::{DefaultUnit, parse_duration};
-use bench_cli::spec::list;
-use bench_cli::spec::names::plain_name;
-use bench_cli::spec::settings::Settings;
-use bench_cli::spec::template::ArgsTemplate;
-use bench_cli::spec::value::Value;
-use bench_cli::{edn, harness};
+use ::bench_harness;
+use bench_harness::edn;
+use bench_harness::settings::Settings;
+use bench_report::Sweep;
+use bench_sweep::record::csv_file;
+use bench_sweep::spec::names::plain_name;
+use bench_sweep::spec::template::ArgsTemplate;
+use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_test::options::list;
+use bench_test::options::value::Value;
 use proptest::prelude::*;
 
 use crate::{common, props};
@@ -49,9 +50,9 @@ proptest! {
 
     #[test]
     fn damaged_histories_are_checked_or_refused(text in damaged(fixture("fail-empty/history.edn"))) {
-        if let Ok(history) = harness::history_file::read_edn(&text) {
-            let report = harness::checker::check(&history, &Settings::default());
-            harness::results::from_history(&history, &report).pretty();
+        if let Ok(history) = bench_harness::history::file::read_edn(&text) {
+            let report = bench_harness::verdict::check(&history, &Settings::default());
+            bench_harness::results::from_history(&history, &report).pretty();
         }
     }
 
@@ -64,7 +65,7 @@ proptest! {
     fn the_csv_parser_and_the_summary_never_panic(text in "(batch_timeout_ms|status|stable_p50_ms|[a-z0-9,\"\n.é-]){0,80}") {
         if let Ok(read) = csv_file::parse(&text) {
             let sweep = Sweep { records: &read.records, spec: None, axis: None, limits: &[] };
-            bench_cli::report::summary::text(sweep, Path::new(""), 80);
+            bench_report::summary::text(sweep, Path::new(""), 80);
         }
     }
 

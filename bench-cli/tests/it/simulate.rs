@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use bench_cli::engine::simulated;
-use bench_cli::spec::settings::Settings;
+use bench_harness::settings::Settings;
+use bench_sweep::engine::in_process;
 use node::StrategyKind;
 use predicates::prelude::*;
 
@@ -67,7 +67,7 @@ fn a_seed_gives_the_same_history_in_every_build_and_on_every_platform() {
 #[test]
 fn clients_requests_wait_behind_messages_between_nodes() {
     let config = node::Config { strategy: StrategyKind::Tree, batch_timeout: Duration::from_millis(200) };
-    let finished = simulated::run(&Settings::default(), config, 1).unwrap();
+    let finished = in_process::run(&Settings::default(), config, 1).unwrap();
     let delays = finished.counts.request_delays;
     assert!(delays.count > 1_500, "{delays:?}");
     let ms = |duration: Duration| duration.as_secs_f64() * 1e3;
@@ -83,7 +83,7 @@ fn check_agrees_with_simulate() {
     let checked = assert_cli().arg("check").arg(folder.path()).output().unwrap();
     assert!(checked.status.success());
     let checked = String::from_utf8(checked.stdout).unwrap();
-    let read = |text: &str| bench_cli::edn::parse(text).unwrap();
+    let read = |text: &str| bench_harness::edn::parse(text).unwrap();
     for section in [":workload", ":stats", ":availability"] {
         assert_eq!(read(&checked).get(section), read(&results).get(section), "{section}");
     }

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Child, Output, Stdio};
 
-use bench_cli::harness::history_file;
+use bench_harness::history;
 use tempfile::TempDir;
 
 use crate::common::tool::{Tool, has};
@@ -77,7 +77,7 @@ fn a_node_with_a_log_survives_kills_and_nodes_without_one_lose_values() {
             fs::read_to_string(directory.path().join("store/latest/history.edn")).expect("a history");
         assert!([":f :kill", ":f :start", ":f :pause", ":f :resume"].iter().all(|f| history.contains(f)));
         assert!(history.contains(":f :kill, :value :all}"), "all nodes are killed at once, too");
-        history_file::read_edn(&history).expect("a history that this tool reads");
+        history::file::read_edn(&history).expect("a history that this tool reads");
     }
     for (directory, child) in losing {
         let output = child.wait_with_output().expect("the run's end");

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_cli::edn::Value;
+use bench_harness::edn::Value;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tempfile::TempDir;
 
@@ -86,7 +86,7 @@ fn nodes_end_as_they_do_under_maelstrom() {
         let results = fs::read_to_string(store(&directory, "results.edn")).expect("results");
         assert!(results.contains(result), "{manner} should result in {result:?}: {results}");
         clojure_reader::edn::read_string(&results).expect("results that Clojure would read");
-        bench_cli::edn::parse(&results).expect("results that this tool reads");
+        bench_harness::edn::parse(&results).expect("results that this tool reads");
         for file in [
             "history.edn",
             "history.txt",
@@ -191,7 +191,7 @@ fn a_run_starts_at_once_and_takes_no_longer_than_it_must() {
     let took = began.elapsed();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
     let measured = fs::read_to_string(store(&directory, "embedded.edn")).expect("what the runner measured");
-    let measured = bench_cli::edn::parse(&measured).expect("EDN");
+    let measured = bench_harness::edn::parse(&measured).expect("EDN");
     let micros = |path: &[&str]| {
         let micros = measured.at(path).and_then(Value::as_int).expect("a number");
         Duration::from_micros(u64::try_from(micros).expect("at least 0"))
@@ -237,7 +237,7 @@ fn nodes_get_messages_sent_before_their_launch() {
     let (output, directory) = start_bin(directory, &bin, 25, &flags).finish();
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
     let results = fs::read_to_string(store(&directory, "results.edn")).expect("results");
-    let results = bench_cli::edn::parse(&results).expect("EDN");
+    let results = bench_harness::edn::parse(&results).expect("EDN");
     let count = |key: &str| results.at(&[":net", ":servers", key]).and_then(Value::as_int).expect("a number");
     assert!(count(":send-count") >= 25 * 25);
     assert_eq!(count(":recv-count"), count(":send-count"));

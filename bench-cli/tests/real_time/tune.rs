@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_cli::record::RunRecord;
+use bench_sweep::record::RunRecord;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{self, bench_cli, stdout};

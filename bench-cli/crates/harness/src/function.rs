@@ -49,4 +49,3 @@ named!(Function, "function",
     Write => "write",
     StartPartition => "start-partition", StopPartition => "stop-partition", Kill => "kill", Start => "start",
     Pause => "pause", Resume => "resume");
-

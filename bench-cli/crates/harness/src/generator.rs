@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use node::Time;
 
-use crate::network::delays::{DISPATCH_LATENESS, dispatch_lateness_share};
 use crate::nemesis::partition::PartitionKind;
-use crate::rng_streams::{Purpose, RngStream};
 use crate::nemesis::targets::Targets;
+use crate::network::delays::{DISPATCH_LATENESS, dispatch_lateness_share};
+use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::{Fault, Settings};
 
 /// The next thing to do.

@@ -13,25 +13,25 @@
 //!                  history ──► checker ──► results
 //! ```
 
-pub mod edn;
-pub mod function;
-pub mod json;
-pub mod named;
-pub mod nemesis;
-pub mod plural;
-pub mod verdict;
 pub mod address;
 pub mod checker;
+pub mod edn;
+pub mod function;
 pub mod generator;
 pub mod history;
+pub mod json;
 pub mod launch;
+pub mod named;
+pub mod nemesis;
 pub mod network;
 pub mod payload;
+pub mod plural;
 pub mod results;
 pub mod rng_streams;
 pub mod run;
 pub mod services;
 pub mod settings;
+pub mod verdict;
 pub mod workload;
 
 #[cfg(test)]

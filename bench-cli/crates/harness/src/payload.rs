@@ -3,8 +3,8 @@
 use serde_json::Value as Json;
 
 use crate::address::NodeId;
-use crate::history::{Element, OpValue};
 use crate::edn::Value;
+use crate::history::{Element, OpValue};
 use crate::json;
 use crate::json::Object;
 

@@ -24,5 +24,4 @@ mod tests {
         let said = |number| format!("{} {}, {}", count(number, "run"), are(number), were(number));
         assert_eq!([0, 1, 2].map(said), ["0 runs are, were", "1 run is, was", "2 runs are, were"]);
     }
-
 }

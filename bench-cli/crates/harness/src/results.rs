@@ -1,12 +1,14 @@
 //! `results.edn`: the checkers' report with Maelstrom's keys, shapes and conventions.
 
 use crate::checker::set_full::{Quantiles, SetFull, Stale};
-use crate::checker::{AvailabilityReport, Exceptions, Outcomes, Report, Stats, Validity, WorkloadResult, messages_per_operation};
-use crate::history::{Element, History};
-use crate::{history, edn};
-use crate::network::counts::{Count, MessageCounts};
-use crate::function::Function;
+use crate::checker::{
+    AvailabilityReport, Exceptions, Outcomes, Report, Stats, Validity, WorkloadResult, messages_per_operation,
+};
 use crate::edn::Value;
+use crate::function::Function;
+use crate::history::{Element, History};
+use crate::network::counts::{Count, MessageCounts};
+use crate::{edn, history};
 
 /// Whether a run's store gets plots.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -21,4 +21,3 @@ pub fn check(history: &History, settings: &Settings) -> Report {
         workload,
     }
 }
-

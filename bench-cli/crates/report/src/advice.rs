@@ -3,9 +3,9 @@
 use std::fmt;
 use std::time::Duration;
 
-use bench_sweep::analysis::advice::describe::{describe, expected};
-use bench_sweep::analysis::advice::{Assessed, NextSweep, Predicted, Verdict};
-use bench_sweep::analysis::{Advice, Figure, Series};
+use bench_sweep::analysis::advice::describe::describe;
+use bench_sweep::analysis::advice::{Assessed, NextSweep, Verdict};
+use bench_sweep::analysis::{Advice, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// Which configurations meet some limits, in words. The terminal, the report and the summary show the same.

@@ -4,17 +4,17 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
 
-use bench_sweep::analysis::advice::describe::expected;
-use bench_test::output::sheet::Sheet;
+use bench_harness::plural::count;
 use bench_sweep::analysis::advice::Verdict;
+use bench_sweep::analysis::advice::describe::expected;
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Advice, Figure, Fit, Series, Warning};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
-use bench_test::spacing::evenly_spaced;
-use bench_harness::plural::count;
+use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
+use bench_test::spacing::evenly_spaced;
 
 use crate::{Sweep, failures, summary};
 
@@ -145,7 +145,7 @@ fn warnings(text: &mut String, series: &[Series<'_>], width: usize) {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{failed as failed_run, late, of_strategy, example};
+    use bench_sweep::examples::{example, failed as failed_run, late, of_strategy};
     use bench_sweep::record::{RunRecord, Status};
     use node::StrategyKind;
 

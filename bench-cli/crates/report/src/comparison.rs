@@ -4,12 +4,12 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use anyhow::Context as _;
-use serde_json::json;
-use bench_test::output::sheet::Sheet;
+use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Figure;
 use bench_sweep::analysis::compare::{Conclusion, Difference, NewFailure, Question, SIGNIFICANCE};
-use bench_harness::plural::{are, count};
+use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
+use serde_json::json;
 
 use crate::brief::WIDEST;
 use crate::markdown;

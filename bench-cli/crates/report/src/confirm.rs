@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
-use bench_test::output::sheet::Sheet;
+use bench_harness::plural::count;
 use bench_sweep::analysis::advice::{BestConfiguration, Predicted};
 use bench_sweep::analysis::{Figure, Series, Warning};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
 use bench_sweep::stats::median::Spread;
-use bench_harness::plural::count;
+use bench_test::output::sheet::Sheet;
 
 use crate::{markdown, summary};
 
@@ -82,7 +82,7 @@ pub fn markdown(confirmations: &[Confirmation<'_>], warnings: &[Warning], comman
 #[cfg(test)]
 mod tests {
     use bench_sweep::analysis::Advice;
-    use bench_sweep::examples::{failed, with_max, example};
+    use bench_sweep::examples::{example, failed, with_max};
     use bench_sweep::record::Status;
     use bench_sweep::spec::Limits;
 

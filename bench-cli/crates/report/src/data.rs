@@ -1,13 +1,13 @@
 //! The files for other programs: `sweep.json` with all runs, and `summary.csv` with a line for each
 //! configuration.
 
-use serde::{Serialize, Serializer};
-use bench_sweep::analysis::{Series, pareto};
 use bench_sweep::analysis::pareto::{Fronts, Standing};
-use bench_sweep::record::{columns, Quantile, RunRecord};
+use bench_sweep::analysis::{Series, pareto};
 use bench_sweep::record::columns::{Cell, Column};
 use bench_sweep::record::parameter_columns::ParameterColumns;
+use bench_sweep::record::{Quantile, RunRecord, columns};
 use bench_sweep::stats::median::Spread;
+use serde::{Serialize, Serializer};
 
 /// An array with an object for each record. It has the names of the CSV's columns, in their order. A figure
 /// that a run does not have is `null`.
@@ -78,7 +78,7 @@ pub(super) fn csv<N: AsRef<[u8]>>(lines: impl Iterator<Item = Vec<(N, Cell)>>) -
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{failed, example};
+    use bench_sweep::examples::{example, failed};
     use bench_sweep::record::Status;
     use bench_test::options::value::Value;
 

@@ -3,12 +3,12 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
+use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::series::Point;
 use bench_sweep::record::{RunRecord, Status};
 use bench_sweep::spec::Names;
 use bench_sweep::spec::names::first_names;
-use bench_harness::plural::{are, count};
 use bench_test::output::wrap::wrapped;
 
 /// The runs that failed for one reason.
@@ -109,7 +109,7 @@ fn rate(records: &[&RunRecord]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{failed, example};
+    use bench_sweep::examples::{example, failed};
     use bench_sweep::record::Status;
 
     use super::*;

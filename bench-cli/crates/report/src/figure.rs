@@ -1,7 +1,7 @@
 //! Plots as HTML figures.
 
-use bench_test::output::markup::escape;
 use bench_test::output::html::file_link;
+use bench_test::output::markup::escape;
 
 use crate::Picture;
 
@@ -30,4 +30,3 @@ fn width(svg: &str) -> u32 {
     let digits = svg.split_once("width=\"").and_then(|(_, rest)| rest.split_once('"'));
     digits.and_then(|(digits, _)| digits.parse().ok()).unwrap_or_default()
 }
-

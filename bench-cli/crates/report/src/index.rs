@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
+use bench_harness::plural::count;
+use bench_sweep::record::RunRecord;
 use bench_test::output::html;
 use bench_test::output::markup::escape;
-use bench_sweep::record::RunRecord;
-use bench_harness::plural::count;
 
 use crate::RunsDone;
 use crate::page::{heading, progress};
@@ -108,7 +108,7 @@ fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Str
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{failed, example};
+    use bench_sweep::examples::{example, failed};
     use bench_sweep::record::Status;
 
     use super::*;

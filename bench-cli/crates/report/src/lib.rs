@@ -20,18 +20,18 @@
 //! | [`brief`] | what fits a screen |
 //! | [`failures`] | the runs that are not ok, each reason once, and how many passed |
 
-pub mod figure;
-pub mod plot;
 pub mod advice;
 pub mod brief;
 pub mod comparison;
 pub mod confirm;
 pub mod data;
 mod failures;
+pub mod figure;
 pub mod index;
 pub mod markdown;
 pub mod page;
 pub mod parity;
+pub mod plot;
 mod runs;
 pub mod summary;
 

@@ -2,16 +2,16 @@
 
 use std::fmt::Write as _;
 
-use bench_test::output::sheet::Sheet;
-use bench_test::output::html;
 use bench_sweep::analysis::{Series, names};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
+use bench_test::output::html;
+use bench_test::output::sheet::Sheet;
 
-use crate::{advice, failures, summary, Sweep, runs};
 use crate::advice::Answer;
 use crate::failures::FailureGroup;
 use crate::summary::Part;
+use crate::{Sweep, advice, failures, runs, summary};
 
 /// The tables of medians and fits, the recommendations, and the settings of the runs.
 pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
@@ -78,7 +78,7 @@ pub(super) fn escape(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{failed, of_program, with_max, with_nodes, example};
+    use bench_sweep::examples::{example, failed, of_program, with_max, with_nodes};
     use bench_sweep::record::{RunRecord, Status};
     use bench_sweep::spec::Limits;
 

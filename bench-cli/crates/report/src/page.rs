@@ -3,22 +3,22 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use bench_test::output::html;
-use bench_test::output::markup::escape;
-use bench_test::output::html::prose;
+use bench_harness::plural::count;
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Series, Warning, names};
 use bench_sweep::record::{RunRecord, columns};
-use bench_sweep::spec::{command, Parameter, SweepSpec};
-use bench_test::options::usage::PROGRAM;
 use bench_sweep::spec::names::{distinct, first_names};
+use bench_sweep::spec::{Parameter, SweepSpec, command};
 use bench_test::options::shell;
-use bench_harness::plural::count;
+use bench_test::options::usage::PROGRAM;
+use bench_test::output::html;
+use bench_test::output::html::prose;
+use bench_test::output::markup::escape;
 
-use crate::{advice, failures, summary, Picture, RunsDone, Sweep, SweepReport, runs, figure};
 use crate::advice::{Answer, Described};
 use crate::failures::FailureGroup;
 use crate::summary::Part;
+use crate::{Picture, RunsDone, Sweep, SweepReport, advice, failures, figure, runs, summary};
 
 const SCRIPT: &str = include_str!("script.js");
 /// The first plot of the page.
@@ -228,11 +228,11 @@ fn failed(records: &[RunRecord]) -> Option<String> {
 mod tests {
     use std::time::Duration;
 
-    use node::StrategyKind;
-    use bench_sweep::examples::{failed, of_program, with_nodes, example};
+    use bench_sweep::examples::{example, failed, of_program, with_nodes};
     use bench_sweep::record::Status;
-    use bench_test::options::engine::EngineKind;
     use bench_sweep::spec::Limits;
+    use bench_test::options::engine::EngineKind;
+    use node::StrategyKind;
 
     use super::*;
 

@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
-use node::StrategyKind;
-use bench_test::output::sheet::Sheet;
 use bench_sweep::analysis::parity::{MedianRatio, Parity};
 use bench_sweep::analysis::{Figure, Series, Warning};
 use bench_sweep::record::RunRecord;
 use bench_sweep::record::columns::Cell;
+use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
+use node::StrategyKind;
 
 use crate::{data, summary};
 
@@ -103,8 +103,8 @@ fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{late, of_strategy};
     use bench_sweep::analysis::parity::Tolerance;
+    use bench_sweep::examples::{late, of_strategy};
     use bench_sweep::stats::median::Spread;
 
     use super::*;

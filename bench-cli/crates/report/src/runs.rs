@@ -2,18 +2,17 @@
 
 use std::fmt::Write as _;
 
-use bench_test::explain::EXPLANATION_FILE;
-use bench_test::output::html;
-use bench_test::output::markup::escape;
-use bench_test::page;
-use bench_sweep::record::{RunRecord, columns};
+use bench_harness::plural::count;
 use bench_sweep::record::columns::Cell;
 use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_test::options::engine::EngineKind;
+use bench_sweep::record::{RunRecord, columns};
 use bench_sweep::spec::Names;
-use bench_test::spacing::evenly_spaced;
-use bench_harness::plural::count;
+use bench_test::explain::EXPLANATION_FILE;
+use bench_test::options::engine::EngineKind;
+use bench_test::output::html;
+use bench_test::output::markup::escape;
 use bench_test::page::FILE;
+use bench_test::spacing::evenly_spaced;
 
 /// From this many runs on, the table of runs is folded up until it is asked for.
 const MANY_RUNS: usize = 100;

@@ -4,15 +4,15 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
 
-use bench_test::output::sheet::Sheet;
+use bench_harness::plural::are;
 use bench_sweep::analysis::advice::{Assessed, assess};
 use bench_sweep::analysis::effects::Effects;
-use bench_sweep::analysis::{pareto, Fit, Series, Warning};
 use bench_sweep::analysis::pareto::Standing;
+use bench_sweep::analysis::{Fit, Series, Warning, pareto};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
-use bench_harness::plural::are;
+use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 
 use crate::{Sweep, failures};
@@ -267,7 +267,7 @@ pub fn sentence(warning: &Warning) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{failed, with_max, with_nodes, example};
+    use bench_sweep::examples::{example, failed, with_max, with_nodes};
     use bench_sweep::record::Status;
 
     use super::*;

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use node::StrategyKind;
 use bench_harness::checker::Validity;
-use bench_harness::settings::{Settings, Faults};
+use bench_harness::settings::{Faults, Settings};
 use bench_test::options::engine::EngineKind;
+use node::StrategyKind;
 
-use crate::record::{Figures, Measured, StableLatencies, RunRecord, Status};
-use crate::spec::{RunSpec, Node};
+use crate::record::{Figures, Measured, RunRecord, StableLatencies, Status};
+use crate::spec::{Node, RunSpec};
 
 /// A run of the hub whose maximum stable latency is `max_ms`.
 pub fn with_max(batch_timeout_ms: u64, repetition: u32, max_ms: u64) -> RunRecord {

@@ -39,4 +39,3 @@ pub fn in_parallel<I: Send, R: Send>(
         results.into_iter().map_while(|result| result.recv().ok()).all(take);
     });
 }
-

@@ -6,15 +6,15 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bench_test::{errln, explain};
 use anyhow::Context as _;
-use clap::Args;
-use bench_harness::checker::counterexample::Story;
-use bench_harness::{checker, results, verdict};
 use bench_harness::checker::Validity;
-use bench_harness::settings::{ConsistencyModels, WorkloadKind, Availability, Settings};
-use bench_test::page::RunPage;
+use bench_harness::checker::counterexample::Story;
+use bench_harness::settings::{Availability, ConsistencyModels, Settings, WorkloadKind};
+use bench_harness::{checker, results, verdict};
 use bench_test::output::terminal;
+use bench_test::page::RunPage;
+use bench_test::{errln, explain};
+use clap::Args;
 
 use self::recorded::RecordedRun;
 

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
-use bench_harness::{edn, history};
-use bench_sweep::engine::child::reported_crash;
 use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
-use bench_test::store::abort::Broken;
+use bench_harness::{edn, history};
+use bench_sweep::engine::child::reported_crash;
 use bench_test::runner::METRICS_FILE;
+use bench_test::store::abort::Broken;
 use bench_test::text;
 
 /// A recorded run: its history, and the folder of that.

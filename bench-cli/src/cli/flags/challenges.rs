@@ -2,19 +2,19 @@
 
 use std::ffi::OsString;
 
-use clap::{Args as _, Command, FromArgMatches as _};
-use bench_test::options::settings_args::SettingsArgs;
-use bench_sweep::analysis::published;
-use bench_test::options::usage::UsageError;
-use bench_harness::edn::Value;
 use bench_harness::address::{Address, Service};
 use bench_harness::checker;
+use bench_harness::edn::Value;
 use bench_harness::settings::WorkloadKind;
-use bench_test::runner::TestedRun;
-use bench_test::store::journal::Message;
+use bench_sweep::analysis::published;
 use bench_sweep::spec::Limits;
 use bench_sweep::spec::file::SpecFile;
+use bench_test::options::settings_args::SettingsArgs;
+use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
+use bench_test::runner::TestedRun;
+use bench_test::store::journal::Message;
+use clap::{Args as _, Command, FromArgMatches as _};
 
 /// A line for each run: the name of its challenge, and its flags.
 pub(crate) const LIST: &str = include_str!("../../../data/challenges.txt");
@@ -134,8 +134,8 @@ fn of_results(name: &str, results: &Value) -> (bool, String) {
 
 #[cfg(test)]
 mod tests {
-    use bench_test::options::engine::EngineKind;
     use bench_harness::settings::Settings;
+    use bench_test::options::engine::EngineKind;
 
     use super::*;
 
@@ -167,7 +167,8 @@ mod tests {
     #[test]
     fn nodes_that_share_nothing_are_noticed() {
         let results = |sent: u32| {
-            bench_harness::edn::parse(&format!("{{:net {{:servers {{:send-count {sent}}}}}}}")).expect("results")
+            bench_harness::edn::parse(&format!("{{:net {{:servers {{:send-count {sent}}}}}}}"))
+                .expect("results")
         };
         assert!(never_exchanged(WorkloadKind::TxnRwRegister, 2, &results(0)));
         assert!(!never_exchanged(WorkloadKind::TxnRwRegister, 2, &results(1)));

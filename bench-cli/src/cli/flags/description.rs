@@ -3,18 +3,18 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
-use bench_test::options::usage::{random_seed, UsageError};
+use bench_sweep::campaign::sweep::folder;
+use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile};
+use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
+use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
+use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_test::options::engine::EngineKind;
+use bench_test::options::settings_args::SettingsArgs;
+use bench_test::options::usage::UsageError;
+use bench_test::options::value_list::ValueList;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgAction, Args};
 use node::StrategyKind;
-use bench_test::options::settings_args::SettingsArgs;
-use bench_sweep::campaign::sweep::folder;
-use bench_sweep::spec::{Parameter, SweepSpec};
-use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, SpecFile};
-use bench_test::options::value_list::ValueList;
-use bench_sweep::spec::parameter::{strategy, BATCH_TIMEOUT, STRATEGY};
-use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
-use bench_test::options::engine::EngineKind;
 
 use super::challenges;
 use super::display::AxisArgs;
@@ -255,4 +255,3 @@ pub(crate) fn seed_in(directory: &Path, resumes: bool, default: impl FnOnce() ->
     let there = if resumes { folder::spec_in(directory)? } else { None };
     Ok(there.map_or_else(default, |spec| spec.seed))
 }
-

@@ -1,8 +1,8 @@
 //! The flags that say what is shown and written: formats, the axis, and how much is printed.
 
-use clap::{ArgAction, Args, ValueEnum};
-use bench_test::options::usage::UsageError;
 use bench_sweep::spec::{Parameter, RunSpec};
+use bench_test::options::usage::UsageError;
+use clap::{ArgAction, Args, ValueEnum};
 
 /// The formats in which a sweep's results are written.
 #[derive(Clone, Debug, Default, Args)]

@@ -4,16 +4,16 @@ use std::io;
 use std::path::PathBuf;
 
 use anyhow::ensure;
-use clap::Args;
+use bench_harness::settings::Faults;
 use bench_sweep::campaign::sweep::refuse_impossible;
-use bench_test::options::usage::UsageError;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
-use bench_test::runner::probe;
-use bench_harness::settings::Faults;
-use bench_test::options::engine::EngineKind;
 use bench_sweep::spec::{Node, SweepSpec};
+use bench_test::options::engine::EngineKind;
+use bench_test::options::usage::UsageError;
+use bench_test::runner::probe;
+use clap::Args;
 
 use crate::cli::usage::one_of;
 

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use clap::{ArgAction, Args};
-use bench_test::options::settings_args::positive;
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::conditions::Conditions;
-use bench_test::options::usage::setting_flags;
-use bench_test::options::durations::DefaultUnit;
 use bench_sweep::spec::{Limits, SweepSpec};
+use bench_test::options::durations::DefaultUnit;
+use bench_test::options::settings_args::positive;
+use bench_test::options::usage::setting_flags;
+use clap::{ArgAction, Args};
 
 /// Limits. Without any, the challenges 3d and 3e are the limits of their own cluster.
 #[derive(Clone, Debug, Default, Args)]
@@ -93,9 +93,9 @@ fn messages(text: &str) -> Result<f64, String> {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::record::RunRecord;
-    use bench_sweep::examples::example;
     use bench_harness::settings::Faults;
+    use bench_sweep::examples::example;
+    use bench_sweep::record::RunRecord;
     use clap::Parser;
 
     use super::*;

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use clap::Args;
-use bench_test::options::settings_args::positive;
 use bench_sweep::campaign::sweep::{Existing, Keep, Options};
-use bench_test::options::usage::UsageError;
 use bench_test::options::durations;
 use bench_test::options::durations::DefaultUnit;
+use bench_test::options::settings_args::positive;
+use bench_test::options::usage::UsageError;
+use clap::Args;
 
 use super::display::{Detail, Extent};
 use super::engine::EngineArgs;

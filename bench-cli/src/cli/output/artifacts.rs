@@ -1,11 +1,11 @@
 //! The names of the files that are made from a sweep's records, and written next to them.
 
-use std::{fs, io};
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context as _, bail};
-use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_report::plot;
+use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
 
 /// The page with everything.

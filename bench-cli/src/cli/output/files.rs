@@ -2,21 +2,23 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_test::{out, outln};
 use anyhow::Context as _;
+use bench_report;
+use bench_report::plot::{Content, Recommended};
+use bench_report::{Picture, Sweep, SweepReport, data, markdown, page, plot};
 use bench_sweep::analysis::Series;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::folder::replace_file;
-use bench_report::{plot, Picture, Sweep, SweepReport, page, markdown, data};
-use bench_report::plot::{Content, Recommended};
 use bench_sweep::record::RunRecord;
 use bench_sweep::record::distribution::LATENCIES_FILE;
-use bench_report;
 use bench_sweep::spec::names::plain_name;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_test::output::wrap;
+use bench_test::{out, outln};
 
-use super::artifacts::{FIGURE_FORMATS, FIGURES, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV};
+use super::artifacts::{
+    FIGURE_FORMATS, FIGURES, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
+};
 use super::{absolute, width};
 use crate::cli::flags::display::FormatArgs;
 

@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use bench_sweep::spec::command;
-use bench_test::options::usage::PROGRAM;
 use bench_test::options::shell;
+use bench_test::options::usage::PROGRAM;
 
 /// The program as the user typed it, quoted for a shell, since it need not be on `PATH`. Files have its bare
 /// name, since their readers have it elsewhere.

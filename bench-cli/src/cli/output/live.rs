@@ -4,10 +4,10 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use bench_report::{RunsDone, Sweep, SweepReport, page};
 use bench_sweep::analysis::Series;
 use bench_sweep::campaign::sweep::folder::replace_file;
 use bench_sweep::campaign::sweep::{CSV_FILE, Recorded};
-use bench_report::{RunsDone, Sweep, SweepReport, page};
 
 use super::artifacts::REPORT;
 use super::files::Outputs;

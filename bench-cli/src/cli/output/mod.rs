@@ -1,19 +1,19 @@
 //! What commands print and write. This file prints the tables and recommendations of a sweep.
 
-pub mod invocation;
 pub mod artifacts;
 pub mod files;
+pub mod invocation;
 pub mod live;
 pub mod progress;
 
 use std::path::{Component, Path};
 
-use bench_test::{out, outln};
+use bench_report::advice::{Answer, Described};
+use bench_report::{Sweep, advice, brief, summary};
 use bench_sweep::analysis::Series;
 use bench_sweep::campaign::sweep::{CSV_FILE, Ended};
-use bench_report::{advice, Sweep, brief, summary};
-use bench_report::advice::{Answer, Described};
 use bench_test::output::{terminal, wrap};
+use bench_test::{out, outln};
 
 use self::files::{Outputs, write_all};
 use super::flags::display::{Extent, FormatArgs};

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bench_test::errln;
-use indicatif::{ProgressBar, ProgressStyle};
+use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Figure;
 use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
 use bench_sweep::engine::Phase;
 use bench_sweep::record::RunRecord;
+use bench_test::errln;
 use bench_test::output::terminal;
-use bench_harness::plural::{are, count};
+use indicatif::{ProgressBar, ProgressStyle};
 
 use super::artifacts;
 use super::live::LiveReport;

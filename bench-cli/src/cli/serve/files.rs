@@ -1,10 +1,9 @@
 //! Which file or folder a URL reaches: only those below the served folder.
 
-use std::{fs, io};
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use bench_report::index;
-use bench_test::page;
 use bench_test::page::FILE;
 
 /// The types of pages and of anything that can be read as text.

@@ -13,20 +13,20 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bench_test::outln;
 use anyhow::{Context as _, ensure};
+use bench_report::index;
+use bench_test::options::usage::UsageError;
+use bench_test::outln;
 use clap::Args;
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
-use hyper::{header, Method, Request, Response, StatusCode};
 use hyper::header::HeaderValue;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
+use hyper::{Method, Request, Response, StatusCode, header};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
-use bench_test::options::usage::UsageError;
-use bench_report::index;
 
 use self::files::{PAGE, TEXT};
 

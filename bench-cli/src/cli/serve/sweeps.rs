@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use bench_report::index::Listed;
 use bench_sweep::campaign::sweep::folder::spec_in;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, Recorded};
 use bench_sweep::record::csv_file;
 use bench_sweep::record::distribution::LATENCIES_FILE;
-use bench_report::index::Listed;
 use bench_sweep::spec::file::SPEC_FILE;
 
 use crate::cli::output::artifacts::{REPORT, SUMMARY};

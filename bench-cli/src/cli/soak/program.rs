@@ -4,16 +4,16 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use bench_test::{outln, runner};
 use anyhow::anyhow;
+use bench_harness::plural::count;
+use bench_harness::settings::{Faults, Latency, NodeCommand, Settings, WorkloadKind};
+use bench_test::options::setting_table::Setting;
+use bench_test::options::usage::UsageError;
+use bench_test::runner::{DATA_VARIABLE, RunError, Spec, TestedRun};
+use bench_test::search::{EndedSearch, FoundFailure, Search, SearchStage};
+use bench_test::{outln, runner};
 use clap::Parser;
 use indicatif::{ProgressBar, ProgressStyle};
-use bench_test::search::{EndedSearch, FoundFailure, Search, SearchStage};
-use bench_test::options::usage::UsageError;
-use bench_harness::settings::{WorkloadKind, Faults, Latency, NodeCommand, Settings};
-use bench_test::runner::{DATA_VARIABLE, RunError, Spec, TestedRun};
-use bench_test::options::setting_table::Setting;
-use bench_harness::plural::count;
 
 use super::SoakArgs;
 use crate::cli::flags::challenges;
@@ -221,10 +221,10 @@ fn sizes(found: &FoundFailure) -> String {
 
 #[cfg(test)]
 mod tests {
-    use clap::{Args as _, FromArgMatches as _};
-    use bench_test::search::Trial;
-    use bench_test::options::usage::PROGRAM;
     use bench_harness::settings::LatencyDistribution;
+    use bench_test::options::usage::PROGRAM;
+    use bench_test::search::Trial;
+    use clap::{Args as _, FromArgMatches as _};
 
     use super::*;
     use crate::cli::test::TestArgs;

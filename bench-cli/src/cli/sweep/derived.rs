@@ -2,18 +2,18 @@
 
 use std::path::Path;
 
-use bench_test::errln;
 use anyhow::{Context as _, ensure};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing};
-use bench_test::options::usage::UsageError;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
+use bench_test::errln;
+use bench_test::options::usage::UsageError;
 
 use super::measure;
 use crate::cli::flags::engine::EngineArgs;
 use crate::cli::flags::runs::RunArgs;
-use crate::cli::output::progress::Screen;
 use crate::cli::output::invocation::Commands;
+use crate::cli::output::progress::Screen;
 use crate::cli::signals;
 
 /// Executes a sweep that a command derived from another one, for its records. `None` if it was interrupted;

@@ -2,12 +2,12 @@
 
 use std::process::ExitCode;
 
-use bench_test::{outln, errln};
+use bench_harness::plural::count;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::Options;
 use bench_sweep::engine::Engine;
 use bench_sweep::spec::{RunSpec, SweepSpec};
-use bench_harness::plural::count;
+use bench_test::{errln, outln};
 
 use crate::cli::output::progress::{at_once, rounded};
 

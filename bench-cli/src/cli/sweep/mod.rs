@@ -9,19 +9,19 @@ mod slurm;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use bench_test::{outln, errln};
 use anyhow::{anyhow, bail};
-use clap::Args;
-use bench_test::options::usage::random_seed;
-use bench_test::options::{settings_args, shell};
-use bench_test::options::settings_args::SettingsArgs;
+use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Threshold;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Ended, Existing, Options, Recorded, folder};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
-use bench_harness::plural::{are, count};
+use bench_test::options::settings_args::SettingsArgs;
+use bench_test::options::usage::random_seed;
+use bench_test::options::{settings_args, shell};
+use bench_test::{errln, outln};
+use clap::Args;
 
 use self::shard::ShardChoice;
 use self::slurm::ClusterArgs;
@@ -30,12 +30,12 @@ use super::flags::description::DescriptionArgs;
 use super::flags::display::FormatArgs;
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{PlaceArgs, RunArgs};
-use super::{output, signals};
 use super::output::artifacts;
+use super::output::invocation::Commands;
 use super::output::live::LiveReport;
 use super::output::progress::Screen;
-use super::output::invocation::Commands;
 use super::signals::INTERRUPTED;
+use super::{output, signals};
 
 /// The exit status of a sweep whose runs are all ok, but which crosses a threshold of `--fail-if`.
 const THRESHOLD_CROSSED: u8 = 3;

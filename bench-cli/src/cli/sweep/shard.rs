@@ -5,11 +5,10 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use bench_harness::plural;
 use bench_sweep::record::csv_file;
 use bench_sweep::spec::shard::Shard;
 use bench_sweep::supervise::stop::{Stop, StopSignal};
-use bench_test::output::terminal;
-use bench_harness::plural;
 
 use crate::cli::output::progress::Screen;
 

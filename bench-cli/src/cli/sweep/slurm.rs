@@ -5,24 +5,24 @@ use std::num::NonZeroU32;
 use std::path::Path;
 use std::process::ExitCode;
 
-use bench_test::{out, outln, errln};
 use anyhow::{Context as _, bail};
-use clap::Args;
-use bench_sweep::campaign::{merge, sweep};
-use bench_sweep::campaign::slurm::{script, ClusterSweep, SlurmPaths, active_jobs, client};
+use bench_harness::plural::count;
 use bench_sweep::campaign::slurm::script::Scripts;
+use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
 use bench_sweep::campaign::sweep::{CSV_FILE, Ended, Existing, Options, SHARDS_FOLDER, folder};
-use bench_test::options::usage::random_seed;
+use bench_sweep::campaign::{merge, sweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
-use bench_harness::plural::count;
+use bench_test::options::usage::random_seed;
+use bench_test::{errln, out, outln};
+use clap::Args;
 
-use super::{build, SweepArgs, exit_status};
-use crate::cli::output::progress::Screen;
-use crate::cli::output::invocation::Commands;
+use super::{SweepArgs, build, exit_status};
 use crate::cli::output;
 use crate::cli::output::artifacts;
+use crate::cli::output::invocation::Commands;
+use crate::cli::output::progress::Screen;
 use crate::cli::signals::{DETACHING, INTERRUPTED};
 
 /// The flags of clusters.

@@ -5,18 +5,18 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use clap::builder::Resettable;
-use clap::{Arg, ArgAction, Parser};
-use bench_test::options::usage::random_seed;
+use bench_harness::results::Plots;
+use bench_harness::settings::{Latency, NodeCommand, Settings, node_names};
+use bench_test::options::engine::ClockKind;
+use bench_test::options::setting_table::Setting;
 use bench_test::options::settings_args;
 use bench_test::options::settings_args::SettingsArgs;
-use bench_harness::results::Plots;
-use bench_test::options::engine::ClockKind;
+use bench_test::options::usage::random_seed;
 use bench_test::runner::{OutputKill, Spec};
 use bench_test::store::log::Verbosity;
-use bench_test::options::setting_table::Setting;
-use bench_harness::settings::{Latency, NodeCommand, Settings, node_names};
 use bench_test::text;
+use clap::builder::Resettable;
+use clap::{Arg, ArgAction, Parser};
 
 use super::formats::TestFormat;
 use crate::cli::HELP_WIDTH;

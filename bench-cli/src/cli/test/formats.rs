@@ -2,19 +2,22 @@
 
 use std::time::Instant;
 
-use bench_test::{out, outln, errln, page, runner};
-use clap::ValueEnum;
-use serde_json::{Value as Json, json};
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Moment;
 use bench_harness::history::History;
-use bench_test::output::markup::escape;
 use bench_test::options::engine::ClockKind;
-use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun};
 use bench_test::options::usage::PROGRAM;
+use bench_test::output::markup::escape;
 use bench_test::page::FILE;
+use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun};
+use bench_test::{errln, out, outln, runner};
+use clap::ValueEnum;
+use serde_json::{Value as Json, json};
 
-use super::{CRASHED, PlannedTest, command, explained, interrupted_status, repeat_advice, with_address_notice, write_page};
+use super::{
+    CRASHED, PlannedTest, command, explained, interrupted_status, repeat_advice, with_address_notice,
+    write_page,
+};
 
 /// How a test prints its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

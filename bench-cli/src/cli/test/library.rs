@@ -4,11 +4,11 @@ use std::ffi::OsString;
 use std::fmt;
 use std::path::Path;
 
-use tempfile::TempDir;
 use bench_harness::checker::Validity;
+use bench_test::options::usage::PROGRAM;
 use bench_test::runner;
 use bench_test::runner::{ExecutedRun, Repetition};
-use bench_test::options::usage::PROGRAM;
+use tempfile::TempDir;
 
 use super::{EarlyExit, PlannedTest, command, explained, repeat_advice, write_page};
 

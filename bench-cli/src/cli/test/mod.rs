@@ -15,30 +15,30 @@ use std::process::ExitCode;
 use std::sync::Once;
 use std::time::Duration;
 
-use bench_test::{out, outln, errln, page, runner};
-use clap::Parser as _;
-use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use bench_harness::checker::{Validity, missing_values};
-use bench_harness::results::Plots;
-use bench_harness::settings::{WorkloadKind, Fault, Settings};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::latency;
+use bench_harness::results::Plots;
+use bench_harness::settings::{Fault, Settings, WorkloadKind};
 use bench_report::plot;
-use bench_test::page::{Sent, FILE};
 use bench_test::options::engine::ClockKind;
-use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun, probe};
 use bench_test::options::usage::flags_unlike;
+use bench_test::page::{FILE, Sent};
 use bench_test::process::orphans;
+use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun, probe};
+use bench_test::{errln, out, outln, runner};
+use clap::Parser as _;
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
 pub(super) use self::flags::TestArgs;
 use self::formats::TestFormat;
 pub use self::library::{NodeFailure, test_node};
 use self::outcome::repeat_advice;
 pub(super) use self::outcome::{command, explained, write_page};
-use super::{check, usage};
 use super::check::CheckArgs;
 use super::flags::challenges;
 use super::output::invocation;
+use super::{check, usage};
 
 /// The exit status for arguments that cannot be used.
 const BAD_ARGUMENTS: u8 = 254;

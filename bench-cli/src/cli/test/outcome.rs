@@ -7,14 +7,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bench_harness::edn::Value;
-use bench_test::{explain, page};
-use bench_test::page::{RunPage, Sent, FILE};
-use bench_test::options::engine::ClockKind;
-use bench_test::runner::{Repetition, Spec, TestedRun, message_storm};
-use bench_test::options::usage::{PROGRAM, flags_unlike, BATCH_TIMEOUT_VARIABLE};
 use bench_harness::settings::{Settings, node_names};
+use bench_test::explain;
+use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
+use bench_test::options::usage::{BATCH_TIMEOUT_VARIABLE, PROGRAM, flags_unlike};
 use bench_test::output::{terminal, wrap};
+use bench_test::page::{FILE, RunPage, Sent};
+use bench_test::runner::{Repetition, Spec, TestedRun, message_storm};
 
 use super::settings_of;
 
@@ -184,8 +184,8 @@ pub(super) fn command_of(challenge: Option<(&str, &str)>, spec: &Spec, program: 
 
 #[cfg(test)]
 mod tests {
-    use crate::cli::test::flags::tests::parsed;
     use super::*;
+    use crate::cli::test::flags::tests::parsed;
 
     #[test]
     fn the_command_of_a_run_makes_the_same_run() {

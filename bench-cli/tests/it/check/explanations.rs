@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use bench_cli::harness::checker::{self, Validity};
-use bench_cli::harness::history_file;
-use bench_cli::harness::settings::Settings;
-use bench_cli::harness::workload::WorkloadKind;
-use bench_cli::report::explanation;
-use bench_cli::report::run_page::RunPage;
+use bench_harness::checker::Validity;
+use bench_harness::history;
+use bench_harness::settings::Settings;
+use bench_harness::settings::WorkloadKind;
+use bench_test::explain;
+use bench_test::page::RunPage;
 
 use crate::common;
 
@@ -105,11 +105,11 @@ fn explained(run: &Path) -> (String, String) {
     let text = fs::read_to_string(run.join("history.edn")).expect("a history");
     let folder = run.parent().and_then(Path::file_name).expect("a folder").to_string_lossy().into_owned();
     let history = match folder.parse::<WorkloadKind>() {
-        Ok(workload) => history_file::read_edn_of(&text, workload),
-        Err(_) => history_file::read_edn(&text),
+        Ok(workload) => history::file::read_edn_of(&text, workload),
+        Err(_) => history::file::read_edn(&text),
     };
     let history = history.expect("a readable history");
-    let workload = checker::check(&history, &Settings::default()).workload;
+    let workload = bench_harness::verdict::check(&history, &Settings::default()).workload;
     assert_ne!(workload.validity, Validity::Valid, "{}", run.display());
     let page = RunPage {
         title: "a run",
@@ -119,7 +119,7 @@ fn explained(run: &Path) -> (String, String) {
         sent: None,
         problems: "",
     };
-    (explanation::text(&history, &workload.stories, None), page.html())
+    (explain::text(&history, &workload.stories, None), page.html())
 }
 
 /// Maelstrom writes no explanation, so the sweep derives one from the history.

@@ -5,9 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
-use bench_cli::edn;
-use bench_cli::harness::settings::Settings;
-use bench_cli::harness::{checker, history_file};
+use bench_harness::edn;
+use bench_harness::settings::Settings;
+use bench_harness::{checker, history};
 use clojure_reader::edn::Edn;
 
 use crate::common;
@@ -198,7 +198,7 @@ fn values_that_final_reads_missed_are_counted_from_the_history() {
     for (run, missed) in [("pass", 0), ("article-T800", 0), ("partition", 68)] {
         let path = common::recorded().join(run);
         let text = fs::read_to_string(path.join("history.edn")).expect("a recorded history");
-        let history = history_file::read_edn(&text).expect("a history");
+        let history = history::file::read_edn(&text).expect("a history");
         assert_eq!(checker::missed_by_final_reads(&history), missed, "{run}");
     }
 }
@@ -211,11 +211,14 @@ fn a_read_of_nil_counts_as_an_empty_read() {
 {:index 2, :time 3, :type :invoke, :process 1, :f :read, :value nil, :final? true}
 {:index 3, :time 4, :type :ok, :process 1, :f :read, :value nil, :final? true}
 ";
-    let history = history_file::read_edn(text).expect("a history");
+    let history = history::file::read_edn(text).expect("a history");
     assert_eq!(checker::missed_by_final_reads(&history), 1);
-    assert_eq!(checker::check(&history, &Settings::default()).workload.set.unwrap().lost.len(), 1);
+    assert_eq!(
+        bench_harness::verdict::check(&history, &Settings::default()).workload.set.unwrap().lost.len(),
+        1
+    );
     let mut written = Vec::new();
-    history_file::write_edn(&history, &mut written).expect("a written history");
+    history::file::write_edn(&history, &mut written).expect("a written history");
     assert_eq!(String::from_utf8_lossy(&written), text);
 }
 

@@ -5,10 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
-use bench_cli::edn::{self, Value};
-use bench_cli::harness::{checker, history_file, results};
-use bench_cli::spec::setting::Setting;
-use bench_cli::spec::settings::Settings;
+use bench_harness::edn;
+use bench_harness::edn::Value;
+use bench_harness::settings::Settings;
+use bench_harness::{history, results};
+use bench_test::options::setting_table::Setting;
 
 use crate::common;
 
@@ -56,8 +57,8 @@ fn verdicts_and_anomalies_are_those_of_maelstrom() {
     for run in runs {
         let settings = settings(&run);
         let text = fs::read_to_string(run.join("history.edn")).expect("a history");
-        let history = history_file::read_edn_of(&text, settings.workload).expect("a history");
-        let report = checker::check(&history, &settings);
+        let history = history::file::read_edn_of(&text, settings.workload).expect("a history");
+        let report = bench_harness::verdict::check(&history, &settings);
         let ours = edn::parse(&results::from_history(&history, &report).pretty()).expect("results");
         let theirs = fs::read_to_string(run.join("results.edn")).expect("results");
         let theirs = edn::parse(&theirs).expect("results");
@@ -99,7 +100,8 @@ fn a_weaker_model_that_may_hold_is_named() {
     let run = common::recorded().join("txn-list-append/committed");
     let text = fs::read_to_string(run.join("history.edn")).expect("a history");
     let verdict =
-        checker::check(&history_file::read_edn(&text).expect("a history"), &settings(&run)).workload;
+        bench_harness::verdict::check(&history::file::read_edn(&text).expect("a history"), &settings(&run))
+            .workload;
     let note =
         "transactions are not strict-serializable; they would pass with --consistency-models read-committed";
     assert_eq!(verdict.notes, [note]);

@@ -4,10 +4,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use bench_cli::analysis::compare::{Difference, Question, compare};
-use bench_cli::analysis::{Advice, Series};
-use bench_cli::record::RunRecord;
-use bench_cli::spec::Limits;
+use bench_sweep::analysis::compare::{Difference, Question, compare};
+use bench_sweep::analysis::{Advice, Series};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
 
 use crate::common::{self, bench};
 

@@ -3,11 +3,14 @@
 
 use std::time::Duration;
 
-use bench_cli::analysis::{Advice, Figure, Series};
-use bench_cli::campaign::sweep::{self, Options};
-use bench_cli::campaign::tune::{self, Budget, TuneSpec};
-use bench_cli::record::RunRecord;
-use bench_cli::spec::{EngineKind, Grid, Limits, SweepSpec};
+use bench_sweep::analysis::{Advice, Figure, Series};
+use bench_sweep::campaign::sweep;
+use bench_sweep::campaign::sweep::Options;
+use bench_sweep::campaign::tune;
+use bench_sweep::campaign::tune::{Budget, TuneSpec};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::{Grid, Limits, SweepSpec};
+use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
 
 /// The number of fresh runs that evaluate a configuration.

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use bench_cli::record::csv_file;
+use bench_sweep::record::csv_file;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{self, Place, stderr, tools};

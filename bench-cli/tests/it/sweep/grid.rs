@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::common::{bench, timeless};
-use bench_cli::analysis::Series;
+use bench_sweep::analysis::Series;
 
 const GRID: &str = "sweep --engine simulated --strategy hub --batch-timeouts 50,100,200 --repetitions 2 \
                     --node-count 5,3 --latency 20ms,10ms --loss 0,0.01 --time-limit 2s -q";

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use bench_cli::spec::value::Value;
+use bench_test::options::value::Value;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixtures, program, stderr, stdout};

@@ -26,7 +26,7 @@ fn sweep(place: &Place, change: &str, more: &[&str]) -> std::process::Output {
 
 /// Returns each run's batch timeout, whether it used the copy of the node, and its number of attempts.
 fn runs(place: &Place) -> Vec<(u64, bool, u32)> {
-    let of = |record: &bench_cli::record::RunRecord| {
+    let of = |record: &bench_sweep::record::RunRecord| {
         let arguments =
             fs::read_to_string(place.path("out").join(&record.measured.log).with_file_name("arguments"));
         let is_copy = arguments.unwrap().contains("/out/node-copy/node\n");

@@ -3,9 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bench_cli::harness::workload::WorkloadKind;
-use bench_cli::record::results::{self, Figures};
-use bench_cli::record::{Outcome, Status, Validity};
+use bench_harness::settings::WorkloadKind;
+use bench_sweep::record::results;
+use bench_sweep::record::results::Figures;
+use bench_sweep::record::{Outcome, Status, Validity};
 use clojure_reader::edn::{Edn, read_string};
 
 use crate::common;
@@ -129,7 +130,7 @@ fn values_that_only_final_reads_miss_are_lost() {
     let figures = results::read(&path, WorkloadKind::Broadcast).unwrap();
     let stable = figures.stable.unwrap();
     let at = |max| Figures {
-        stable: Some(bench_cli::record::StableLatencies { max, ..stable }),
+        stable: Some(bench_sweep::record::StableLatencies { max, ..stable }),
         ..figures.clone()
     };
     assert_eq!(Outcome::of(at(TEN), TEN, || None).status(), Status::LostValues);

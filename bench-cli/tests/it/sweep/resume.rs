@@ -3,8 +3,8 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use bench_cli::record::columns::to_the_second;
-use bench_cli::record::{RunRecord, Status};
+use bench_sweep::record::columns::to_the_second;
+use bench_sweep::record::{RunRecord, Status};
 
 use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Output;
 
-use bench_cli::record::csv_file;
+use bench_sweep::record::csv_file;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, bench_cli, fixtures, recorded, records, stderr, stdout};

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_cli::record::{Quantile, RunRecord};
+use bench_sweep::record::{Quantile, RunRecord};
 use tempfile::TempDir;
 
 use crate::common::tool::{Tool, has};

@@ -5,7 +5,7 @@ use std::fs;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use bench_cli::spec::ClockKind;
+use bench_test::options::engine::ClockKind;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 

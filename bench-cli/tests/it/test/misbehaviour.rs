@@ -8,7 +8,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Child, Stdio};
 
-use bench_cli::edn::{self, Value};
+use bench_harness::edn;
+use bench_harness::edn::Value;
 use tempfile::TempDir;
 
 use crate::common::tool::{Tool, has};

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use bench_cli::edn::{self, Value};
+use bench_harness::edn;
+use bench_harness::edn::Value;
 use tempfile::TempDir;
 
 use crate::common::tool::{Tool, has};

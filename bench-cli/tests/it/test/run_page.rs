@@ -4,12 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use bench_cli::harness::address::{Address, NodeId};
-use bench_cli::harness::checker::Validity;
-use bench_cli::harness::history::History;
-use bench_cli::harness::workload::WorkloadKind;
-use bench_cli::report::run_page::{RunPage, Sent};
-use bench_cli::runner::Journal;
+use bench_harness::address::{Address, NodeId};
+use bench_harness::checker::Validity;
+use bench_harness::history::History;
+use bench_harness::settings::WorkloadKind;
+use bench_test::page::{RunPage, Sent};
+use bench_test::store::journal::Journal;
 use node::Time;
 use serde_json::{Value as Json, json};
 

@@ -5,9 +5,9 @@ use std::fmt::Display;
 use serde_json::Value as Json;
 
 use super::Stats;
-use crate::edn::Value;
 use crate::address::NodeId;
-use crate::history::{TIMED_OUT, Function, History, Kind, Op};
+use crate::edn::Value;
+use crate::history::{Function, History, Kind, Op, TIMED_OUT};
 use crate::{history, json};
 
 /// The words of each story: a name, the broken promise, and where to look first. Names in braces stand for

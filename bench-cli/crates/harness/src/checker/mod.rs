@@ -1,23 +1,23 @@
 //! The checks of a history, as in Maelstrom's checkers.
 
 pub mod counterexample;
-mod set_counterexample;
 mod missing;
+mod set_counterexample;
 pub mod set_full;
 mod validity;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-pub use self::missing::missing_values;
-use self::set_full::{Quantiles, SetFull};
 use self::counterexample::Story;
 pub use self::counterexample::never_successful;
+pub use self::missing::missing_values;
+use self::set_full::{Quantiles, SetFull};
 pub use self::validity::Validity;
+use crate::edn::Value;
+use crate::function::Function;
 use crate::history::{Element, History, Kind, LogId, OpValue, Process, ReadValue};
 use crate::network::counts::MessageCounts;
-use crate::settings::{Availability, Settings};
-use crate::function::Function;
-use crate::edn::Value;
+use crate::settings::Availability;
 
 /// The report of all checkers.
 #[derive(Clone, Debug, PartialEq)]

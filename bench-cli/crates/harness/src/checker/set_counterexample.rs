@@ -2,11 +2,11 @@
 
 use std::fmt::Display;
 
-use super::set_full::SetFull;
 use super::counterexample::{Diagram, Moment, Story, ValueRow, list};
+use super::set_full::SetFull;
 use super::validity::Validity;
-use crate::history::{Element, History, Kind, OpValue, Process};
 use crate::function::Function;
+use crate::history::{Element, History, Kind, OpValue, Process};
 use crate::json;
 use crate::plural::count;
 

@@ -17,8 +17,8 @@ use std::cmp::Reverse;
 use rustc_hash::FxHashMap;
 
 use super::validity::Validity;
-use crate::history::{Element, History, Kind, LogId, OpValue, Process};
 use crate::function::Function;
+use crate::history::{Element, History, Kind, LogId, OpValue, Process};
 
 /// The fate of all values.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -124,8 +124,8 @@ fn write_float(out: &mut dyn fmt::Write, value: f64) -> fmt::Result {
 
 #[cfg(test)]
 mod tests {
-    use crate::edn::shortest;
     use super::*;
+    use crate::edn::shortest;
 
     #[test]
     fn floats_look_like_javas() {

@@ -7,10 +7,10 @@ use std::str::FromStr;
 use rustc_hash::FxHashMap;
 
 use super::{Element, History, Kind, Op, OpValue, Operation, OperationError, Process};
-use crate::settings::{InvalidSetting, WorkloadKind};
-use crate::function::Function;
 use crate::edn;
 use crate::edn::Value;
+use crate::function::Function;
+use crate::settings::{InvalidSetting, WorkloadKind};
 
 /// One event as Maelstrom's map, with `function` for its function's name.
 pub fn event(history: &History, index: u32, function: &'static str) -> Value {

@@ -12,10 +12,10 @@ use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
 use crate::address::NodeId;
-use crate::{named, json};
+use crate::edn::Value;
 pub use crate::function::Function;
 use crate::settings::WorkloadKind;
-use crate::edn::Value;
+use crate::{json, named};
 
 /// An element of a set: a small whole number as itself, any other value as an index into the history's table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -3,4 +3,3 @@
 pub mod partition;
 pub mod targets;
 pub mod timeline;
-

@@ -1,8 +1,8 @@
 //! The kinds of network partition that jepsen's nemesis chooses from.
 
 use crate::address::NodeId;
-use crate::rng_streams::RngStream;
 use crate::named;
+use crate::rng_streams::RngStream;
 
 /// For each node, the nodes whose messages it drops.
 pub type Grudge = Vec<(NodeId, Vec<NodeId>)>;
@@ -100,8 +100,8 @@ fn woven_majorities(nodes: usize, rng: &mut RngStream) -> Grudge {
 
 #[cfg(test)]
 mod tests {
-    use crate::rng_streams::Purpose;
     use super::*;
+    use crate::rng_streams::Purpose;
 
     fn rng() -> RngStream {
         RngStream::new(11, Purpose::Nemesis)

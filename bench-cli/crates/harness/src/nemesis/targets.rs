@@ -1,9 +1,9 @@
 //! The nodes that a fault hits, as jepsen's combined nemesis chooses them.
 
 use crate::address::NodeId;
-use crate::rng_streams::RngStream;
-use crate::named;
 use crate::edn::Value;
+use crate::named;
+use crate::rng_streams::RngStream;
 
 /// How nodes are chosen. All are equally likely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::edn::Value;
 use crate::history::{Function, History, Op, Process};
 use crate::settings::Fault;
-use crate::edn::Value;
 
 /// The nemesis began a fault, or ended all faults of one kind.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -71,8 +71,8 @@ fn exponential(mean: u64, rng: &mut RngStream) -> u64 {
 mod tests {
     use std::time::Duration;
 
-    use crate::rng_streams::Purpose;
     use super::*;
+    use crate::rng_streams::Purpose;
 
     const N: u32 = 100_000;
 

@@ -18,9 +18,9 @@ use std::collections::VecDeque;
 use node::{Deadline, Time, TimerQueue};
 use rustc_hash::FxHashSet;
 
-use crate::address::{Address, NodeId};
-use self::delays::DeliveryTiming;
 use self::counts::MessageCounts;
+use self::delays::DeliveryTiming;
+use crate::address::{Address, NodeId};
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::{Latency, MessageFaults};
 

@@ -6,8 +6,8 @@ use node::Time;
 
 use super::{INIT_TIMEOUT, Run, RunPhase, SetupError, Unheard};
 use crate::address::{Address, ClientId, NodeId};
-use crate::payload::{Payload, Reply, fields, short};
 use crate::json::Object;
+use crate::payload::{Payload, Reply, fields, short};
 
 /// A client on the network.
 #[derive(Debug)]

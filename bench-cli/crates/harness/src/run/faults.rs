@@ -6,15 +6,15 @@ use std::time::Duration;
 use node::Time;
 
 use super::Run;
-use crate::edn::Value;
 use crate::address::{ClientId, NodeId};
+use crate::edn::Value;
+use crate::function::Function;
 use crate::generator::Due;
 use crate::history::{Kind, OpValue, Operation, Process};
 use crate::nemesis::partition::{Grudge, PartitionKind};
+use crate::nemesis::targets::Targets;
 use crate::payload::Payload;
 use crate::settings::Fault;
-use crate::nemesis::targets::Targets;
-use crate::function::Function;
 
 /// After this, a node that was killed at a point of its program starts again.
 const RESTART: Duration = Duration::from_millis(100);

@@ -4,13 +4,13 @@ use node::Time;
 
 use super::clients::Owner;
 use super::{Run, RunPhase};
-use crate::edn::Value;
 use crate::address::{ClientId, NodeId};
+use crate::edn::Value;
 use crate::generator::Due;
-use crate::history::{TIMED_OUT, Element, Kind, Op, OpValue, Operation, OperationError, Process};
+use crate::history::{Element, Kind, Op, OpValue, Operation, OperationError, Process, TIMED_OUT};
+use crate::json;
 use crate::payload::{Payload, Reply, error_meaning, short};
 use crate::workload::{Caller, Errors, FinalTurn, Step, Threads, Turn};
-use crate::json;
 
 /// A thread that performs one operation at a time, on one node.
 #[derive(Debug)]

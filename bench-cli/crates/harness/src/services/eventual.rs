@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 
 use super::key_value::evaluate;
-use crate::rng_streams::RngStream;
 use crate::json::Object;
+use crate::rng_streams::RngStream;
 
 /// The store.
 #[derive(Debug, Default)]

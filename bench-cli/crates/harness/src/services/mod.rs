@@ -21,13 +21,13 @@ use self::eventual::Eventual;
 use self::key_value::{evaluate, field};
 use self::sequential::Sequential;
 use crate::address::{Address, NodeId, Service};
-use crate::network::delays::DeliveryTiming;
+use crate::json::Object;
 use crate::network::counts::MessageCounts;
+use crate::network::delays::DeliveryTiming;
 use crate::network::{Delivery, Lost, Network};
 use crate::payload::Payload;
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::Latency;
-use crate::json::Object;
 
 /// What the services know.
 #[derive(Debug)]

@@ -10,8 +10,8 @@ use serde_json::Value as Json;
 
 use super::key_value::evaluate;
 use crate::address::Address;
-use crate::rng_streams::RngStream;
 use crate::json::Object;
+use crate::rng_streams::RngStream;
 
 /// How many of the latest states can be read.
 const RETAINED: u64 = 32;

@@ -6,8 +6,8 @@
 pub mod consistency_models;
 pub mod workload_kind;
 
-use std::hash::{Hash, Hasher};
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
@@ -63,7 +63,8 @@ impl Hash for Settings {
         // Adding zero turns -0.0 into 0.0, which compares equal.
         let fractions = [self.rate, self.message_faults.loss].map(|number| (number + 0.0).to_bits());
         let durations = [self.time_limit, self.latency.mean, self.nemesis.interval];
-        (self.workload, self.node_count, self.topology.name(), self.nemesis.faults, fractions, durations).hash(state);
+        (self.workload, self.node_count, self.topology.name(), self.nemesis.faults, fractions, durations)
+            .hash(state);
     }
 }
 
@@ -289,7 +290,6 @@ pub struct NodeCommand {
     /// Variables added to the inherited environment.
     pub env: Vec<(String, String)>,
 }
-
 
 named!(LatencyDistribution, "latency distribution",
     Constant => "constant", Uniform => "uniform", Exponential => "exponential");

@@ -93,7 +93,6 @@ impl WorkloadKind {
             _ => return None,
         })
     }
-
 }
 
 /// The workload that has this transaction, if it writes.
@@ -104,4 +103,3 @@ fn transaction_workload(transaction: &Value) -> Option<WorkloadKind> {
         _ => None,
     })
 }
-

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::settings::WorkloadKind;
 use super::prelude::*;
+use crate::settings::WorkloadKind;
 
 /// The clients: half of the operations add −5 to 4, the others read. If the counter only grows, operations
 /// with negative numbers are left out, so that two thirds read.

@@ -18,18 +18,16 @@ mod unique_ids;
 use std::fmt;
 use std::time::Duration;
 
-pub use self::turn::Turn;
 pub(crate) use self::turn::Threads;
-use crate::function::Function;
-use crate::settings::workload_kind::WorkloadKind;
+pub use self::turn::Turn;
 use crate::checker::WorkloadResult;
+use crate::function::Function;
 use crate::history::{History, OpValue, Operation};
+use crate::json::Object;
 use crate::payload::{Call, Malformed};
 use crate::rng_streams::RngStream;
+use crate::settings::workload_kind::WorkloadKind;
 use crate::settings::{InvalidSetting, Settings};
-use crate::named;
-use crate::edn::Value;
-use crate::json::Object;
 
 /// What clients do to nodes in one run.
 pub trait Workload: fmt::Debug {
@@ -180,5 +178,4 @@ impl WorkloadKind {
             WorkloadKind::LinKv => lin_kv::check(history),
         }
     }
-
 }

@@ -40,4 +40,3 @@ impl Turn<'_> {
         in_turn.find(|&thread| self.threads.is_free(thread) && is_meant(thread))
     }
 }
-

@@ -157,8 +157,8 @@ fn look(index: usize, count: usize) -> Look {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bench_sweep::record::RunRecord;
     use bench_sweep::examples::example;
+    use bench_sweep::record::RunRecord;
 
     fn with_latencies(timeout: u64, repetition: u32, latencies: &[u64]) -> RunRecord {
         let distribution = Distribution::of(latencies);

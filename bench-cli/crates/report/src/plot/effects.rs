@@ -172,9 +172,9 @@ fn explained(term: &Term) -> String {
 mod tests {
     use super::*;
     use bench_sweep::analysis::Series;
+    use bench_sweep::examples::example;
     use bench_sweep::examples::with_nodes;
     use bench_sweep::record::RunRecord;
-    use bench_sweep::examples::example;
     use bench_test::options::value::Value;
 
     #[test]

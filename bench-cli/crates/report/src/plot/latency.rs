@@ -15,11 +15,11 @@ use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::shapes::Point;
 use super::style::{self, INK, Look, MUTED};
+use bench_harness::plural::count;
 use bench_sweep::analysis::{Fit, FitError, Series};
 use bench_sweep::record::{Quantile, RunRecord};
-use bench_test::options::durations::milliseconds;
 use bench_sweep::stats::least_squares::Line;
-use bench_harness::plural::count;
+use bench_test::options::durations::milliseconds;
 
 /// Highest first, matching the order of the curves. The 99th percentile is omitted because it would overlap
 /// the maximum.
@@ -285,9 +285,9 @@ mod tests {
     use super::*;
     use node::StrategyKind;
 
+    use bench_sweep::examples::example;
     use bench_sweep::examples::{failed, of_strategy, with_max};
     use bench_sweep::record::Status;
-    use bench_sweep::examples::example;
 
     #[test]
     fn the_same_rows_give_the_same_picture() {

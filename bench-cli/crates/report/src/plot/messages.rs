@@ -134,8 +134,8 @@ mod tests {
     use super::*;
     use node::StrategyKind;
 
-    use bench_sweep::examples::of_strategy;
     use bench_sweep::examples::example;
+    use bench_sweep::examples::of_strategy;
 
     #[test]
     fn only_strategies_with_a_model_have_a_curve() {

@@ -30,8 +30,8 @@ fn prefix(name: &str, count: usize) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bench_sweep::record::RunRecord;
     use bench_sweep::examples::example;
+    use bench_sweep::record::RunRecord;
     use bench_test::options::value::Value;
 
     fn sizes(a: usize, b: usize) -> Vec<usize> {

@@ -11,9 +11,9 @@ use super::legend::{Entry, Legend, Symbol};
 use super::page::Page;
 use super::runs::{self, RunPoint, note};
 use super::style::{self, Look};
+use bench_harness::plural::count;
 use bench_sweep::analysis::{Figure, Series};
 use bench_sweep::record::RunRecord;
-use bench_harness::plural::count;
 
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (420, 420);
@@ -126,9 +126,9 @@ impl<'a> SweepCurve<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use bench_sweep::examples::example;
     use bench_sweep::examples::{failed, with_max};
     use bench_sweep::record::Status;
-    use bench_sweep::examples::example;
 
     #[test]
     fn every_sweep_is_a_curve_in_both_panels() {

@@ -91,8 +91,8 @@ pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bench_sweep::examples::{with_max, with_nodes};
     use crate::plot::{Content, EFFECTS, PICTURES};
+    use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::{Distribution, RunRecord};
 
     /// Two runs per timeout; longer timeouts cost fewer messages.

@@ -57,10 +57,10 @@ pub(super) fn cluster(settings: &Settings) -> Cluster {
 mod tests {
     use std::time::Duration;
 
-    use bench_harness::settings::{WorkloadKind, Concurrency, Faults};
+    use bench_harness::settings::{Concurrency, Faults, WorkloadKind};
 
     use super::*;
-    use crate::examples::{with_loss, example};
+    use crate::examples::{example, with_loss};
 
     fn with(change: impl FnOnce(&mut Settings)) -> Conditions {
         let mut settings = Settings::default();

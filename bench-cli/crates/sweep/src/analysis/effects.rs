@@ -350,9 +350,9 @@ fn verdict((squares, freedom): (f64, usize), error: Option<(f64, usize)>, tests:
 
 #[cfg(test)]
 mod tests {
+    use bench_test::options::value::Value;
     use rand::{RngExt as _, SeedableRng as _};
     use rand_chacha::ChaCha8Rng;
-    use bench_test::options::value::Value;
 
     use super::*;
     use crate::examples::example;

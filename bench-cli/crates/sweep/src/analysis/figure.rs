@@ -114,8 +114,8 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::record::Status;
     use crate::examples::example;
+    use crate::record::Status;
 
     #[test]
     fn every_limit_counts_and_is_exclusive() {

@@ -1,7 +1,7 @@
 //! How a run is described, and how sweeps differ.
 
-use bench_test::options::setting_table::{Setting, ValueKind};
 use bench_harness::settings::Settings;
+use bench_test::options::setting_table::{Setting, ValueKind};
 use bench_test::options::value::Value;
 
 use crate::record::{Quantile, RunRecord};
@@ -80,7 +80,7 @@ pub fn describe(settings: &str, record: &RunRecord) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::examples::{with_nodes, example};
+    use crate::examples::{example, with_nodes};
 
     #[test]
     fn a_description_names_the_run_and_its_measurements() {

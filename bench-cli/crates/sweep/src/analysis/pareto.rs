@@ -220,7 +220,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::examples::{failed, of_strategy, with_nodes, example};
+    use crate::examples::{example, failed, of_strategy, with_nodes};
     use crate::record::Status;
     use crate::stats::distribution::t_two_sided;
 

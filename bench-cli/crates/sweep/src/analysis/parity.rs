@@ -1,8 +1,8 @@
 //! Whether an engine measures what another one measures, such as real Maelstrom: a comparison as in
 //! [`compare`](super::compare), whose medians may differ by a tolerance.
 
-use node::StrategyKind;
 use bench_test::options::engine::EngineKind;
+use node::StrategyKind;
 
 use super::compare::{Pair, pairs};
 use super::figure::Figure;
@@ -121,7 +121,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::examples::{failed, example};
+    use crate::examples::{example, failed};
     use crate::record::{StableLatencies, Status};
 
     fn sample(timeout_ms: u64, msgs_per_op: f64, ms: f64) -> RunRecord {

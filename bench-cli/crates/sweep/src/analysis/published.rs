@@ -1,9 +1,9 @@
 //! Others' results in challenges 3d and 3e, with a source for each: what their authors published, and what
 //! the same nodes reached when they were measured side by side on one machine.
 
-use serde::Deserialize;
 use bench_test::options::durations::milliseconds;
 use bench_test::options::engine::EngineKind;
+use serde::Deserialize;
 
 use crate::spec::Limits;
 

@@ -3,11 +3,11 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use node::StrategyKind;
 use bench_harness::settings::WorkloadKind;
 use bench_test::options::durations::milliseconds;
 use bench_test::options::setting_table::Setting;
 use bench_test::options::value::{Number, Value};
+use node::StrategyKind;
 
 use super::conditions;
 use super::conditions::Conditions;
@@ -237,7 +237,7 @@ impl Point {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::examples::{failed, of_program, of_strategy, with_nodes, example};
+    use crate::examples::{example, failed, of_program, of_strategy, with_nodes};
     use crate::record::Status;
 
     fn names(records: &[RunRecord]) -> Vec<String> {

@@ -11,8 +11,8 @@ use std::str::FromStr;
 use bench_test::options::value::Value;
 
 use super::Series;
-use crate::record::{RunRecord, columns};
 use crate::record::columns::{Cell, Column};
+use crate::record::{RunRecord, columns};
 use crate::stats::median::Spread;
 
 /// A threshold. A sweep in which its condition holds anywhere fails.
@@ -167,7 +167,7 @@ impl fmt::Display for Threshold {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::examples::{failed, example};
+    use crate::examples::{example, failed};
     use crate::record::Status;
 
     fn parsed(text: &str) -> Threshold {

@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use bench_harness::plural::{count, were};
 use bench_test::options::durations::milliseconds;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
-use bench_harness::plural::{count, were};
 
 use super::fit::Fit;
 use super::series::Series;
@@ -279,7 +279,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::examples::{late, of_program, with_max, example};
+    use crate::examples::{example, late, of_program, with_max};
     use crate::record::Status;
 
     fn said(records: &[RunRecord]) -> Vec<String> {

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
-use bench_test::options::usage::UsageError;
 use bench_harness::plural::{are, count};
+use bench_test::options::usage::UsageError;
 
 use super::sweep::Recorded;
 use super::sweep::origin::Origin;

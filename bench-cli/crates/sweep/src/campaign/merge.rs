@@ -9,11 +9,13 @@ use bench_test::text;
 
 use super::sweep::folder::{add_distributions, files_in, label, spec_in, write_spec};
 use super::sweep::origin::Origin;
-use super::sweep::{CSV_FILE, Ended, SHARDS_FOLDER, differences, recorded, refuse_other_records, refuse_rebuilt};
-use crate::record::{RunRecord, csv_file};
+use super::sweep::{
+    CSV_FILE, Ended, SHARDS_FOLDER, differences, recorded, refuse_other_records, refuse_rebuilt,
+};
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
 use crate::record::parameter_columns::ParameterColumns;
+use crate::record::{RunRecord, csv_file};
 use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};

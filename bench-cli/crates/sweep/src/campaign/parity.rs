@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::ensure;
-use node::StrategyKind;
-use bench_test::options::value::Value;
 use bench_test::options::engine::EngineKind;
+use bench_test::options::value::Value;
+use node::StrategyKind;
 
 use super::sweep::Recorded;
 use crate::record::{RunRecord, csv_file};

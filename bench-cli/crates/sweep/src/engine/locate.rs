@@ -1,16 +1,16 @@
 //! Finding real Maelstrom on this machine.
 
-use std::{env, io};
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::{env, io};
 
 use anyhow::{Context as _, bail, ensure};
+use bench_test::process::program::is_executable;
 use zip::ZipArchive;
 use zip::result::ZipError;
-use bench_test::process::program::is_executable;
 
 /// The command that starts Maelstrom, and where it was found.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,8 +5,8 @@
 //! in-process, in simulated time. [`programs`] finds what they start, [`locate`] real Maelstrom. Nothing here
 //! knows of sweeps.
 
-pub mod in_process;
 pub mod child;
+pub mod in_process;
 pub mod locate;
 pub mod programs;
 
@@ -16,11 +16,11 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tokio::sync::mpsc;
-use bench_harness::settings::NodeCommand;
 use bench_harness::named;
+use bench_harness::settings::NodeCommand;
 use bench_test::options::engine::EngineKind;
 use bench_test::parallel::cores;
+use tokio::sync::mpsc;
 
 use self::locate::Launcher;
 use self::programs::Programs;

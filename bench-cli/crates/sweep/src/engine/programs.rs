@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context as _, anyhow, ensure};
-use bench_test::process::program::{Unrunnable, is_executable};
 use bench_harness::settings::NodeCommand;
 use bench_test::options::engine::EngineKind;
+use bench_test::process::program::{Unrunnable, is_executable};
 
 use super::locate::{Launcher, Places};
 use crate::spec::{Node, RunSpec};

@@ -11,8 +11,8 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use node::{StrategyKind, TreeGrid};
 use bench_test::options::durations::milliseconds;
+use node::{StrategyKind, TreeGrid};
 
 use super::Cluster;
 use crate::record::Quantile;

@@ -8,7 +8,6 @@ use bench_harness::plural::count;
 use bench_test::parallel;
 
 use super::{Finding, Severity};
-use crate::supervise::process;
 
 /// What one run of real Maelstrom leaves, about.
 const BYTES_A_RUN: u64 = 15 << 20;

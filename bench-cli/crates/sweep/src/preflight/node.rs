@@ -1,12 +1,12 @@
 //! The program that is to be a node: does it start, and does it answer `init`?
 
 use bench_harness::run::SetupError;
-use bench_harness::settings::{WorkloadKind, NodeCommand, node_names};
-use bench_test::runner::{probe, RunError};
-use bench_test::runner::probe::Refusal;
-use bench_test::process::program::Unrunnable;
-use bench_test::store::abort::on_one_line;
+use bench_harness::settings::{NodeCommand, WorkloadKind, node_names};
 use bench_test::options::shell;
+use bench_test::process::program::Unrunnable;
+use bench_test::runner::probe::Refusal;
+use bench_test::runner::{RunError, probe};
+use bench_test::store::abort::on_one_line;
 
 use super::Finding;
 

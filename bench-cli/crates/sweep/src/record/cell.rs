@@ -4,9 +4,9 @@ use std::borrow::Cow;
 use std::str::FromStr;
 use std::time::Duration;
 
+use bench_test::options::engine::{ClockKind, EngineKind};
 use jiff::Timestamp;
 use serde::Serialize;
-use bench_test::options::engine::{ClockKind, EngineKind};
 
 use super::Status;
 use super::localized::{flag, time};

@@ -1,19 +1,19 @@
 //! `sweep.csv` on disk: a row is there to stay before the next run starts.
 
-use std::{fs, io};
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read as _, Write as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, io};
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use bench_test::text;
 
-use super::{layout, parameter_columns, RunRecord, columns};
 use super::layout::ColumnPlaces;
 use super::parameter_columns::ParameterColumns;
 use super::table::{Row, Table};
+use super::{RunRecord, columns, layout, parameter_columns};
 
 /// An open `sweep.csv` that rows are appended to. No other sweep writes to it at the same time.
 #[derive(Debug)]

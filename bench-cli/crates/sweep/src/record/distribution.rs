@@ -10,8 +10,8 @@ use std::io;
 use std::io::Write as _;
 use std::path::Path;
 
-use csv::StringRecord;
 use bench_test::text;
+use csv::StringRecord;
 
 use super::layout::ColumnPlaces;
 use super::parameter_columns::ParameterColumns;

@@ -17,18 +17,18 @@ mod table;
 
 use std::time::Duration;
 
-use jiff::Timestamp;
-use node::StrategyKind;
 use bench_harness::checker::operation_latencies;
 use bench_harness::checker::set_full::Quantiles;
 use bench_harness::history::History;
-use bench_harness::settings::Settings;
 use bench_harness::named;
-use bench_test::options::engine::ClockKind;
 use bench_harness::plural::{count, were};
+use bench_harness::settings::Settings;
+use bench_test::options::engine::ClockKind;
+use jiff::Timestamp;
+use node::StrategyKind;
 
-pub use bench_harness::checker::Validity;
 use crate::spec::RunSpec;
+pub use bench_harness::checker::Validity;
 pub use distribution::Distribution;
 pub use results::Figures;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bench_test::options::value::Value;
 
-use super::{cell, RunRecord, localized};
 use super::cell::Cell;
+use super::{RunRecord, cell, localized};
 use crate::spec::RunSpec;
 
 const PREFIX: &str = "param_";
@@ -113,8 +113,8 @@ pub(super) fn restore_flags(record: &mut RunRecord) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record::columns;
     use crate::examples::example;
+    use crate::record::columns;
 
     #[test]
     fn parameters_come_after_all_other_columns_and_read_back() {

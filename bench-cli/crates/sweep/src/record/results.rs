@@ -12,8 +12,8 @@ use anyhow::{anyhow, ensure};
 
 use super::{StableLatencies, Validity, results_edn};
 use bench_harness::edn::Value;
-use bench_harness::settings::WorkloadKind;
 use bench_harness::plural::count;
+use bench_harness::settings::WorkloadKind;
 use bench_test::text;
 
 /// The limit on the file size. The results of a challenge run take about 30 kB.

@@ -1,8 +1,5 @@
-use bench_test::options::engine::EngineKind;
-
-use crate::examples::example;
 use super::*;
-use crate::spec::Node;
+use crate::examples::example;
 
 #[test]
 fn a_run_that_failed_has_no_latency_to_fit() {

@@ -2,11 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use bench_test::options::usage::{PROGRAM, setting_flags};
-use bench_test::options::node::Node;
-use bench_test::options::setting_table::Setting;
 use bench_harness::settings::Settings;
+use bench_test::options::node::Node;
 use bench_test::options::shell;
+use bench_test::options::usage::PROGRAM;
 
 use super::limits::Limits;
 use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
@@ -74,8 +73,8 @@ impl SweepSpec {
 mod tests {
     use std::time::Duration;
 
-    use node::StrategyKind;
     use bench_test::options::engine::EngineKind;
+    use node::StrategyKind;
 
     use super::*;
 

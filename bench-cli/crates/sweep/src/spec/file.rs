@@ -7,17 +7,17 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use bench_test::options::value_list::ValueList;
 use anyhow::{Context as _, bail, ensure};
-use node::StrategyKind;
-use serde::de::{Error as _, IgnoredAny};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::node::Node;
 use bench_test::options::setting_table::Setting;
-use bench_harness::settings::Settings;
+use bench_test::options::value_list::ValueList;
 use bench_test::text;
+use node::StrategyKind;
+use serde::de::{Error as _, IgnoredAny};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::limits::Limits;
 use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};

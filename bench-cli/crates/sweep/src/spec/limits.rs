@@ -4,9 +4,9 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use bench_test::options::durations;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
-use bench_test::options::durations;
 
 /// What every figure of a run is to stay below; a limit that is absent does not count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]

@@ -26,12 +26,9 @@ pub mod shard;
 pub mod sweep;
 pub mod template;
 
-use bench_harness::settings;
-use bench_test::options::engine::{ClockKind, EngineKind};
-
+pub use bench_test::options::node::Node;
 pub use limits::Limits;
 pub use names::Names;
-pub use bench_test::options::node::Node;
 pub use parameter::Parameter;
 pub use run::RunSpec;
 pub use sweep::{Grid, SweepSpec};

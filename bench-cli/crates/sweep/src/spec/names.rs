@@ -123,8 +123,8 @@ pub fn distinct<T: Ord + Clone>(values: impl IntoIterator<Item = T>) -> Vec<T> {
 mod tests {
     use std::time::Duration;
 
-    use node::StrategyKind;
     use bench_test::options::engine::EngineKind;
+    use node::StrategyKind;
 
     use super::*;
     use crate::spec::SweepSpec;

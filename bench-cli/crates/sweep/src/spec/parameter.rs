@@ -3,12 +3,12 @@
 use std::hash::{Hash, Hasher};
 
 use anyhow::{Context as _, Error, bail, ensure};
-use node::StrategyKind;
 use bench_test::options::durations::DefaultUnit;
 use bench_test::options::list;
 use bench_test::options::list::Choice;
 use bench_test::options::setting_table::{Setting, ValueKind, spaced};
 use bench_test::options::value::Value;
+use node::StrategyKind;
 
 use super::run::RunSpec;
 

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
-use node::StrategyKind;
+use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::node::Node;
-use bench_harness::settings::Settings;
 use bench_test::options::shell;
+use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_test::options::value::Value;
+use node::StrategyKind;
 
 /// A run, described completely. Two runs are the same if their descriptions are equal.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

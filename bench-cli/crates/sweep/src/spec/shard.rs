@@ -104,8 +104,8 @@ mod tests {
     use std::collections::HashSet;
     use std::time::Duration;
 
-    use node::StrategyKind;
     use bench_test::options::engine::EngineKind;
+    use node::StrategyKind;
 
     use super::*;
 

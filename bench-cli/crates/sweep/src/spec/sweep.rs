@@ -4,14 +4,14 @@
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use node::StrategyKind;
+use bench_harness::plural::are;
+use bench_harness::settings::{Settings, WorkloadKind};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::node::Node;
 use bench_test::options::setting_table::Setting;
-use bench_harness::settings::{Settings, WorkloadKind};
 use bench_test::options::value::Value;
-use bench_harness::plural::are;
+use node::StrategyKind;
 
 use super::limits::Limits;
 use super::names::distinct;

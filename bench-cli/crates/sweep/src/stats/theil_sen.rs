@@ -44,8 +44,8 @@ impl TheilSen {
 
 #[cfg(test)]
 mod tests {
-    use crate::stats::lack_of_fit::tests::SWEEP;
     use super::*;
+    use crate::stats::lack_of_fit::tests::SWEEP;
 
     /// R: `o <- outer(y, y, "-") / outer(x, x, "-"); k <- median(o[lower.tri(o) & outer(x, x, "-") != 0])`,
     /// `median(y - k * x)`

@@ -3,19 +3,17 @@
 //! To kill only the process itself would leave the nodes that it started. A group of its own also keeps the
 //! terminal's Ctrl-C from the process, so that the supervisor decides.
 
-use std::{fmt, io};
-use std::num::NonZeroUsize;
+use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use bench_test::process::capabilities;
 use bench_test::process::group::ProcessGroup;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::{TimeVal, TimeValLike as _};
-use rustix::io::Errno;
-use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
+use rustix::process::Signal;
 use tokio::process::{Child, Command};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
-use bench_test::process::{capabilities, guard};
 
 use super::stop::{Stop, StopSignal};
 

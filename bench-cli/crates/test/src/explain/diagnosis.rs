@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::mem::discriminant;
 
-use serde_json::Value as Json;
 use bench_harness::address::Service;
 use bench_harness::checker::counterexample::list;
 use bench_harness::checker::{Report, Validity};
 use bench_harness::history::History;
+use serde_json::Value as Json;
 
-use super::stack_trace::ErrorReport;
 use super::failures::{Failures, failures, silenced};
+use super::stack_trace::ErrorReport;
 use crate::process::output_tail::OutputTail;
 use crate::wire::protocol_error::RefusedLine;
 
@@ -149,8 +149,8 @@ fn last(lines: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bench_harness::settings::{WorkloadKind, Settings};
-    use bench_harness::{checker, history, verdict};
+    use bench_harness::settings::{Settings, WorkloadKind};
+    use bench_harness::{history, verdict};
 
     use super::*;
 

@@ -57,9 +57,9 @@ fn is_on_its_way(history: &History, journal: &Journal, story: &Story) -> bool {
 mod tests {
     use std::sync::Arc;
 
-    use node::Time;
-    use bench_harness::{checker, history, verdict};
     use bench_harness::settings::Settings;
+    use bench_harness::{history, verdict};
+    use node::Time;
 
     use super::*;
 

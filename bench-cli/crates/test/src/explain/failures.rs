@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use bench_harness::edn::Value;
 use bench_harness::checker::counterexample::{error_in_words, problem};
 use bench_harness::checker::{Stats, Validity};
+use bench_harness::edn::Value;
 use bench_harness::history::{Function, History, Kind, Op, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultPeriod;

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::Value as Json;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::{Story, list};
 use bench_harness::history::{Function, History, Kind, Op};
-use bench_harness::settings::WorkloadKind;
 use bench_harness::plural::{count, were};
+use bench_harness::settings::WorkloadKind;
+use serde_json::Value as Json;
 
 use super::{StoryLine, performer, spread};
 use crate::explain::early_end;

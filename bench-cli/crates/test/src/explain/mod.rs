@@ -3,13 +3,13 @@
 pub mod diagnosis;
 pub mod early_end;
 pub mod failures;
-pub mod retries;
-pub mod stack_trace;
 mod messages;
 mod page;
 mod performer;
 mod picture;
+pub mod retries;
 mod spread;
+pub mod stack_trace;
 
 use std::fmt::Write as _;
 
@@ -21,8 +21,8 @@ use bench_harness::settings::{Fault, WorkloadKind};
 
 pub(crate) use self::messages::advice;
 pub(crate) use self::page::section;
-use crate::store::journal::Journal;
 use crate::output::{terminal, wrap};
+use crate::store::journal::Journal;
 
 /// The file of a run's store that explains its faults.
 pub const EXPLANATION_FILE: &str = "explanation.html";

@@ -7,8 +7,8 @@ use bench_harness::history::History;
 
 use super::{StoryLine, advice, picture, rows};
 use crate::output::html;
-use crate::output::markup::escape;
 use crate::output::html::prose;
+use crate::output::markup::escape;
 use crate::store::journal::Journal;
 
 /// One fault, with its words if they are not on the page already.

@@ -78,8 +78,8 @@ pub(crate) fn in_words(history: &History, story: &Story, journal: &Journal) -> O
 
 #[cfg(test)]
 mod tests {
-    use bench_harness::{checker, verdict};
     use bench_harness::settings::{Settings, WorkloadKind};
+    use bench_harness::verdict;
 
     use crate::explain::tests::{history, journal};
     use crate::explain::text;

@@ -2,7 +2,6 @@
 
 use std::fmt::Write as _;
 
-use bench_harness::checker::counterexample;
 use bench_harness::checker::counterexample::ValueRow;
 
 use super::StoryLine;

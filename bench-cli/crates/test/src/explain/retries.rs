@@ -3,8 +3,8 @@
 use std::hash::Hasher as _;
 use std::time::Duration;
 
-use rustc_hash::{FxHashMap, FxHasher};
 use bench_harness::address::{Address, NodeId};
+use rustc_hash::{FxHashMap, FxHasher};
 
 use crate::store::journal::Journal;
 

@@ -8,9 +8,9 @@ use bench_harness::network::Loss;
 use bench_harness::settings::Fault;
 
 use super::seconds;
-use crate::store::journal::{Journal, Message};
-use crate::runner::DATA_VARIABLE;
 use crate::explain::early_end;
+use crate::runner::DATA_VARIABLE;
+use crate::store::journal::{Journal, Message};
 
 /// The last message that could have brought the value to a node.
 pub(crate) struct LastMessage<'a> {
@@ -133,8 +133,8 @@ pub(crate) fn in_words(history: &History, story: &Story, journal: &Journal) -> O
 
 #[cfg(test)]
 mod tests {
-    use bench_harness::{checker, verdict};
     use bench_harness::settings::{Settings, WorkloadKind};
+    use bench_harness::verdict;
 
     use crate::explain::tests::{history, journal};
     use crate::explain::text;

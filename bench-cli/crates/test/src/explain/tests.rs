@@ -1,9 +1,9 @@
 //! Explanations of small histories.
 
-use node::Time;
 use bench_harness::address::{Address, NodeId};
-use bench_harness::{checker, history, verdict};
 use bench_harness::settings::Settings;
+use bench_harness::{history, verdict};
+use node::Time;
 
 use super::*;
 

@@ -1,7 +1,7 @@
 //! What executes runs.
 
-use serde::{Deserialize, Serialize};
 use bench_harness::named;
+use serde::{Deserialize, Serialize};
 
 use super::node::Node;
 

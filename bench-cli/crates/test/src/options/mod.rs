@@ -10,4 +10,3 @@ pub mod shell;
 pub mod usage;
 pub mod value;
 pub mod value_list;
-

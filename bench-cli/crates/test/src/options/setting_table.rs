@@ -7,13 +7,13 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use bench_harness::settings::{Availability, InvalidSetting, Settings, WorkloadKind};
 use bench_harness::plural::count;
+use bench_harness::settings::{Availability, InvalidSetting, Settings, WorkloadKind};
 
-use super::{durations, list};
 use super::durations::{DefaultUnit, parse_duration};
 use super::engine::EngineKind;
 use super::value::Value;
+use super::{durations, list};
 
 /// One setting of a run.
 #[derive(Clone, Copy, Debug)]

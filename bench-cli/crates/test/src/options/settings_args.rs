@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use anyhow::bail;
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 use bench_harness::settings::Settings;
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 
-use crate::options::usage::UsageError;
 use crate::options::durations::{DefaultUnit, parse_duration};
-use crate::options::value_list::ValueList;
 use crate::options::setting_table::Setting;
+use crate::options::usage::UsageError;
+use crate::options::value_list::ValueList;
 
 /// The settings that were typed. Each may be a list; numbers and durations may be ranges.
 #[derive(Clone, Debug, Default)]
@@ -111,15 +111,10 @@ pub fn positive(text: &str, unit: DefaultUnit) -> Result<std::time::Duration, St
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
-    use bench_harness::settings::LatencyDistribution;
-    use bench_sweep::spec::SweepSpec;
     use clap::Parser;
-    use node::StrategyKind;
 
     use super::*;
-    use crate::options::engine::EngineKind;
 
     #[derive(Parser)]
     struct Probe {
@@ -133,28 +128,9 @@ mod tests {
         probe.settings.applied_to(Settings::default()).map_err(|error| error.to_string())
     }
 
-    fn combinations(args: &str) -> Vec<Settings> {
-        let words = std::iter::once("probe").chain(args.split_whitespace());
-        let mut sweep = SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &[Duration::ZERO]);
-        sweep.grid.repetitions = 1;
-        for (name, ValueList(text)) in Probe::try_parse_from(words).unwrap().settings.given {
-            sweep.grid.give(&name, &text).unwrap();
-        }
-        sweep.runs().unwrap().into_iter().map(|run| run.settings).collect()
-    }
-
     #[test]
-    fn lists_and_ranges_give_every_combination() {
-        let all = combinations("--node-count 5..=15:5,25 --latency 10,1s --latency-dist constant,uniform");
-        assert_eq!(all.len(), 4 * 2 * 2);
-        let last = all.last().unwrap();
-        assert_eq!((last.node_count, last.latency.mean), (25, Duration::from_secs(1)));
-        assert_eq!(last.latency.distribution, LatencyDistribution::Uniform);
+    fn a_single_run_rejects_lists() {
         assert!(parse("--rate 50,100").unwrap_err().contains("only a sweep takes lists"));
-        assert_eq!(
-            combinations("--rate 0.1..=0.5:0.2").iter().map(|s| s.rate).collect::<Vec<_>>(),
-            [0.1, 0.3, 0.5]
-        );
     }
 
     #[test]

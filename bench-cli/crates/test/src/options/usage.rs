@@ -42,4 +42,3 @@ pub const BATCH_TIMEOUT_VARIABLE: &str = "BATCH_TIMEOUT_MS";
 pub fn random_seed() -> u64 {
     u64::from(jiff::Timestamp::now().as_nanosecond() as u32)
 }
-

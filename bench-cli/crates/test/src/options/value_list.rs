@@ -45,4 +45,3 @@ impl<'de> Deserialize<'de> for ValueList {
         list.ok_or_else(|| D::Error::custom("write a number, a text such as \"50ms\", or a list of them"))
     }
 }
-

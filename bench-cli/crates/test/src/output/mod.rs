@@ -5,4 +5,3 @@ pub mod markup;
 pub mod sheet;
 pub mod terminal;
 pub mod wrap;
-

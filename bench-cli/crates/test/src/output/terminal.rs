@@ -7,10 +7,10 @@
 //! answers. So all printing goes through `out!`, `outln!` and `errln!`, and clippy denies the standard macros.
 
 use std::borrow::Cow;
-use std::{fmt, io};
 use std::io::Write;
 use std::os::fd::AsFd;
 use std::sync::OnceLock;
+use std::{fmt, io};
 
 use indicatif::MultiProgress;
 

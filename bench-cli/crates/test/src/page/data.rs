@@ -3,22 +3,22 @@
 //! Times are in microseconds. A message's text is often that of an earlier one of its sender with another
 //! end, so only what follows the common beginning is written.
 
-use memchr::memchr2;
-use rustc_hash::FxHashMap;
-use serde::Serialize;
-use serde_json::{Value as Json, json};
 use bench_harness::address::{Address, ClientId, NodeId};
-use bench_harness::checker::set_full;
 use bench_harness::checker::counterexample::Story;
+use bench_harness::checker::set_full;
 use bench_harness::history::{History, Kind, Op, OpValue, Process};
-use bench_harness::{history, json};
 use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultPeriod;
 use bench_harness::network::Loss;
 use bench_harness::settings::Fault;
+use bench_harness::{history, json};
+use memchr::memchr2;
+use rustc_hash::FxHashMap;
+use serde::Serialize;
+use serde_json::{Value as Json, json};
 
 use crate::explain;
-use crate::store::journal::{Journal, COUNTERS, Message, plain};
+use crate::store::journal::{COUNTERS, Journal, Message, plain};
 
 /// How many messages a page has at most. A browser opens it in a second.
 const MOST: usize = 150_000;

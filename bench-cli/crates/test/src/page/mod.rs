@@ -15,8 +15,8 @@ use bench_harness::history::History;
 pub use self::sent::Sent;
 use crate::explain;
 use crate::output::html;
-use crate::output::markup::escape;
 use crate::output::html::prose;
+use crate::output::markup::escape;
 
 /// The name of the page in the folder of its run.
 pub const FILE: &str = "run.html";

@@ -5,17 +5,17 @@ use std::cmp::Reverse;
 use std::fmt::Write as _;
 use std::hash::{Hash as _, Hasher as _};
 
-use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::Stats;
 use bench_harness::history::History;
 use bench_harness::network::Loss;
+use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 
 use crate::output::html;
-use crate::output::markup::escape;
 use crate::output::html::prose;
+use crate::output::markup::escape;
 use crate::output::sheet::Sheet;
-use crate::store::journal::{Journal, COUNTERS};
+use crate::store::journal::{COUNTERS, Journal};
 
 /// The messages of a run, counted.
 #[derive(Debug)]
@@ -301,9 +301,9 @@ impl<'a> Iterator for Tokens<'a> {
 mod tests {
     use std::sync::Arc;
 
-    use node::Time;
     use bench_harness::address::ClientId;
     use bench_harness::settings::WorkloadKind;
+    use node::Time;
 
     use super::*;
 

@@ -52,4 +52,3 @@ impl Drop for ProcessGroup {
         guard::report('-', self.0);
     }
 }
-

@@ -9,29 +9,29 @@ pub mod node_log;
 pub mod orphans;
 pub mod output_tail;
 pub mod program;
+mod real;
 mod startup;
 pub mod traced;
-mod real;
 
 use std::io;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
+use bench_harness::settings::NodeCommand;
 use node::Time;
 use rustix::event::PollFd;
 use rustix::process::Signal;
 use simtime::Stream;
-use bench_harness::settings::NodeCommand;
 
-use self::real::RealProcess;
-use crate::runner::error::RunError;
 use self::lines::LineSplitter;
 use self::node_log::{LogWrite, NodeLog};
 use self::output_tail::{KEPT_BYTES, LastLines, OutputTail};
 use self::program::Unrunnable;
-use crate::wire::protocol_error::RefusedLine;
+use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
+use crate::runner::error::RunError;
+use crate::wire::protocol_error::RefusedLine;
 
 /// The longest line that is read as a message, in bytes. A read of ten million values fits.
 pub(crate) const LONGEST_LINE: usize = 128 << 20;

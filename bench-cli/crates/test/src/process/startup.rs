@@ -19,10 +19,10 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use node::Time;
-use serde::Deserialize;
 use bench_harness::network::delays::DelayDistribution;
 use bench_harness::rng_streams::{Purpose, RngStream};
+use node::Time;
+use serde::Deserialize;
 
 /// Those of the measured machine, not of this one: a seed gives the same run everywhere.
 const CORES: f64 = 2.0;

@@ -3,9 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use bench_harness::run::SetupError;
 use rustix::io::Errno;
 use rustix::process::Signal;
-use bench_harness::run::SetupError;
 
 use crate::process::output_tail::OutputTail;
 use crate::process::program::Unrunnable;

@@ -166,9 +166,9 @@ fn flood(node: &str, stream: &str, evidence: &str) -> RunError {
 
 #[cfg(test)]
 mod tests {
-    use node::Time;
     use bench_harness::address::{ClientId, Service};
     use bench_harness::settings::{Settings, node_names};
+    use node::Time;
 
     use super::*;
 

@@ -17,13 +17,13 @@
 //!
 //! [`probe`] starts one node with the same parts and ends when it has answered `init`.
 
-mod crash_point;
-pub mod message_storm;
 mod clock;
+mod crash_point;
 mod driver;
 pub mod error;
 pub mod flood;
 pub mod lateness;
+pub mod message_storm;
 mod nodes;
 pub mod probe;
 mod repetition;
@@ -32,31 +32,29 @@ pub mod signals;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use simtime::Machine;
-use bench_harness::edn::Value;
-use bench_harness::checker::counterexample::Story;
-use bench_harness::{checker, history, results, verdict};
 use bench_harness::checker::Validity;
+use bench_harness::checker::counterexample::Story;
+use bench_harness::edn::Value;
 use bench_harness::history::History;
 use bench_harness::results::Plots;
 use bench_harness::settings::{Fault, NodeCommand, Settings};
+use bench_harness::{history, results, verdict};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use simtime::Machine;
 
-use crate::process::{orphans, traced};
-use crate::store::abort::{Broken, on_one_line};
-use crate::options::engine::ClockKind;
-pub use self::error::RunError;
-use crate::explain::failures::unanswered;
-use crate::store::journal::Journal;
-pub use self::lateness::Lateness;
-use crate::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS, Verbosity, Log};
 pub use self::crash_point::OutputKill;
-use crate::process::output_tail::OutputTail;
+pub use self::error::RunError;
+pub use self::lateness::Lateness;
 pub use self::repetition::Repetition;
-use crate::explain::retries::HastyResends;
 pub use self::signals::CaughtSignals;
-use crate::store::Store;
 use crate::explain::{diagnosis, early_end};
+use crate::options::engine::ClockKind;
+use crate::process::output_tail::OutputTail;
+use crate::process::{orphans, traced};
+use crate::store::Store;
+use crate::store::abort::Broken;
+use crate::store::journal::Journal;
+use crate::store::log::{Log, Verbosity};
 
 /// The exit status of `bench-cli test` after a run that this runner could not finish, through no fault of the
 /// nodes ([`RunError::is_runners`]). Maelstrom has no such status.

@@ -3,18 +3,18 @@
 use std::io;
 use std::time::Duration;
 
+use bench_harness::address::NodeId;
 use node::Time;
 use rustix::event::{PollFd, Timespec, poll};
 use rustix::io::Errno;
 use rustix::process::Signal;
-use bench_harness::address::NodeId;
 
 use super::clock::Clock;
 use super::error::RunError;
-use crate::wire::names::AddressBook;
-use crate::process::output_tail::OutputTail;
 use crate::process::NodeProcess;
+use crate::process::output_tail::OutputTail;
 use crate::process::traced::{SimulatedProcess, Workers};
+use crate::wire::names::AddressBook;
 
 /// The longest sleep. A signal that arrives just before one is noticed after it. Linux ends a sleep late by a
 /// thousandth of its length, but by 50 µs in any case.

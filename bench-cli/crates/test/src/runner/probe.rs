@@ -6,22 +6,24 @@
 use std::io;
 use std::time::Duration;
 
-use simtime::Machine;
 use bench_harness::address::NodeId;
 use bench_harness::payload::Payload as _;
 use bench_harness::results::Plots;
-use bench_harness::settings::{WorkloadKind, Concurrency, Latency, LatencyDistribution, NodeCommand, Settings, node_names};
+use bench_harness::settings::{
+    Concurrency, Latency, LatencyDistribution, NodeCommand, Settings, WorkloadKind, node_names,
+};
+use simtime::Machine;
 
 pub use super::error::Refusal;
-use crate::wire::message;
-use crate::wire::message::Body;
-use crate::store::log::{Log, Verbosity};
-use crate::process::traced::on_machine;
-use crate::store::Store;
-use crate::options::engine::ClockKind;
 use super::{RunError, Spec, driver};
 use crate::explain::failures::unanswered;
+use crate::options::engine::ClockKind;
 use crate::process::orphans;
+use crate::process::traced::on_machine;
+use crate::store::Store;
+use crate::store::log::{Log, Verbosity};
+use crate::wire::message;
+use crate::wire::message::Body;
 
 /// Starts the node as the first of nodes with these names. Returns how long it took to answer `init`.
 ///

@@ -1,22 +1,22 @@
 //! The check that a seed repeats a run.
 
-use std::{fs, io};
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
+use bench_harness::history;
+use bench_harness::history::History;
 use rustix::process::Signal;
 use simtime::Machine;
-use bench_harness::history::History;
-use bench_harness::history;
 
-use crate::store::log::{Log, Verbosity};
-use crate::process::traced::on_machine;
-use crate::store::Store;
 use super::{CaughtSignals, ExecutedRun, HISTORY_FILE, RunError, Spec, driver, with_data_folder};
 use crate::options::engine::ClockKind;
 use crate::process::orphans;
+use crate::process::traced::on_machine;
+use crate::store::Store;
+use crate::store::log::{Log, Verbosity};
 
 /// How long the second run may take. Of a longer run, only the beginning is compared.
 const MAX_DURATION: Duration = Duration::from_secs(20);

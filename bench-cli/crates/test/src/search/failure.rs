@@ -1,14 +1,14 @@
 //! How a run fails.
 
-use bench_harness::edn::Value;
 use bench_harness::checker::Validity;
+use bench_harness::edn::Value;
 use bench_harness::history::{Kind, Op};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::settings::Settings;
 
-use crate::store::journal::Message;
 use crate::runner::{RunError, TestedRun};
+use crate::store::journal::Message;
 
 /// How a run failed.
 #[derive(Clone, Debug)]

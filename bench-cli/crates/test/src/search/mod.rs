@@ -3,8 +3,8 @@
 //! A [`Trial`] is a run that `bench-cli test` can repeat. Mild ones come first, so that what is found first
 //! is simple. A trial that fails is then made smaller, as long as it fails in the same way.
 
-pub mod shrink;
 mod failure;
+pub mod shrink;
 mod trial;
 
 use std::collections::BTreeSet;
@@ -13,19 +13,19 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use bench_harness::results::Plots;
+use bench_harness::settings::{NodeCommand, Settings, node_names};
 use rustix::fs::statvfs;
 use rustix::process::Signal;
 use tempfile::TempDir;
-use bench_harness::results::Plots;
-use bench_harness::settings::{NodeCommand, Settings, node_names};
 
 pub use self::failure::Failure;
-pub use self::trial::Trial;
-use crate::parallel::in_parallel;
 use self::shrink::reduce;
+pub use self::trial::Trial;
+use crate::options::engine::ClockKind;
+use crate::parallel::in_parallel;
 use crate::runner;
 use crate::runner::{CaughtSignals, RunError, Spec, TestedRun};
-use crate::options::engine::ClockKind;
 use crate::store::log::Verbosity;
 
 /// How long a failing run is made smaller at most.

@@ -3,11 +3,14 @@
 use std::time::Duration;
 
 use bench_harness::rng_streams::{Purpose, RngStream};
-use bench_harness::settings::{WorkloadKind, Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings, Topology, node_names};
+use bench_harness::settings::{
+    Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings,
+    Topology, WorkloadKind, node_names,
+};
 
 use super::{Failing, Search};
-use crate::runner::OutputKill;
 use crate::options::setting_table::Setting;
+use crate::runner::OutputKill;
 
 /// The largest cluster, unless the node count is given. More nodes take longer, and seldom show more.
 const MOST_NODES: usize = 5;

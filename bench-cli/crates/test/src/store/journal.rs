@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use node::Time;
-use rustc_hash::FxHashMap;
-use serde_json::Value as Json;
 use bench_harness::address::{Address, ClientId, NodeId};
 use bench_harness::checker::counterexample::Story;
 use bench_harness::history::History;
 use bench_harness::network::{Loss, Lost};
 use bench_harness::payload::Payload;
 use bench_harness::run::Run;
+use node::Time;
+use rustc_hash::FxHashMap;
+use serde_json::Value as Json;
 
 use crate::runner::flood::OVERHEAD;
 

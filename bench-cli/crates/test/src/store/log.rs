@@ -5,9 +5,9 @@ use std::io;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
-use jiff::ZonedDateTime;
-use bench_harness::history::{History, Op};
 use bench_harness::history;
+use bench_harness::history::{History, Op};
+use jiff::ZonedDateTime;
 
 use crate::outln;
 use crate::wire::protocol_error::RefusedLine;

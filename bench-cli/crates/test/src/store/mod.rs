@@ -4,13 +4,13 @@ pub mod abort;
 pub mod journal;
 pub mod log;
 
-use std::{fs, io};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-use jiff::ZonedDateTime;
 use bench_harness::settings::WorkloadKind;
+use jiff::ZonedDateTime;
 
 /// One run's directory.
 #[derive(Debug)]

@@ -8,14 +8,14 @@ use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 
+use bench_harness::address::NodeId;
+use bench_harness::edn::Value;
+use bench_harness::history::Element;
+use bench_harness::json::{NotJson, Object, first_value, may_be_too_deep, quoted, to_edn};
+use bench_harness::payload::{Call, Payload, Reply, short};
 use serde::Deserialize;
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
-use bench_harness::edn::Value;
-use bench_harness::address::NodeId;
-use bench_harness::history::Element;
-use bench_harness::payload::{Call, Payload, Reply, short};
-use bench_harness::json::{NotJson, Object, first_value, may_be_too_deep, quoted, to_edn};
 
 /// Longer texts in replies to clients are cut, so that a node cannot fill the disk with the history and the
 /// results, in bytes.

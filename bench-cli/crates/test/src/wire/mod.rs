@@ -3,4 +3,3 @@
 pub mod message;
 pub mod names;
 pub mod protocol_error;
-

@@ -1,7 +1,7 @@
 //! The translation between names in messages and addresses in the harness.
 
-use rustc_hash::FxHashMap;
 use bench_harness::address::{Address, ClientId, NodeId};
+use rustc_hash::FxHashMap;
 
 /// The nodes' names. A client's is `c` and its number.
 #[derive(Debug)]

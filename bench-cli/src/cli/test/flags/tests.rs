@@ -1,4 +1,6 @@
-use bench_harness::settings::{Availability, Concurrency, Faults, LatencyDistribution, MessageFaults, Nemesis, Topology};
+use bench_harness::settings::{
+    Availability, Concurrency, Faults, LatencyDistribution, MessageFaults, Nemesis, Topology,
+};
 
 use super::*;
 

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::{Quantiles, SetFull, Stale, ValueState, check, summarise};
-use crate::edn::Value;
 use crate::checker::Validity;
+use crate::edn::Value;
 use crate::history::{Element, Function, History, Kind, Op, OpValue, Process};
 
 /// What jepsen does, word for word: one pass over the history that updates every value at every read.
@@ -139,12 +139,7 @@ fn history_of(steps: &[(u8, Step)]) -> History {
     history
 }
 
-fn read_value(
-    history: &mut History,
-    process: Process,
-    log: crate::history::LogId,
-    list: &List,
-) -> OpValue {
+fn read_value(history: &mut History, process: Process, log: crate::history::LogId, list: &List) -> OpValue {
     let length = history.log(log).len();
     let share = |per_cent: u8| length * usize::from(per_cent) / 100;
     OpValue::Read(match list {

@@ -6,9 +6,9 @@ use super::{Manner, Message, answer, edn, ms, run, settings, two_good_nodes};
 use crate::address::{Address, ClientId, NodeId};
 use crate::generator::Due;
 use crate::history::{Function, Kind, Op, Process};
+use crate::nemesis::targets::Targets;
 use crate::run::{ProcessAction, Run};
 use crate::settings::{Faults, Nemesis, Settings};
-use crate::nemesis::targets::Targets;
 
 #[test]
 fn partitions_heal_before_the_final_reads() {

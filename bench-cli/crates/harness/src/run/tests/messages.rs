@@ -3,7 +3,7 @@
 use node::Time;
 
 use super::{Manner, Message, check, ms, run, settings};
-use crate::address::{Service, Address, ClientId, NodeId};
+use crate::address::{Address, ClientId, NodeId, Service};
 use crate::history::{Function, Kind};
 use crate::run::Run;
 use crate::settings::{Latency, LatencyDistribution, Settings};

@@ -11,12 +11,12 @@ use node::Time;
 use serde_json::{Value as Json, json};
 
 use crate::address::{Address, NodeId};
-use crate::{checker, verdict};
 use crate::history::{Function, History, Kind, Op};
+use crate::json::Object;
 use crate::payload::{Call, Payload, Reply};
 use crate::run::Run;
 use crate::settings::{Latency, LatencyDistribution, Settings};
-use crate::json::Object;
+use crate::{checker, verdict};
 
 /// A message of the test's nodes.
 #[derive(Clone, Debug, PartialEq)]

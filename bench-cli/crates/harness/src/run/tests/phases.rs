@@ -3,11 +3,11 @@
 use node::Time;
 
 use super::{Manner, check, edn, ms, run, settings};
-use crate::{checker, verdict};
 use crate::checker::Validity;
 use crate::history::{Function, Kind, Op, Process};
 use crate::run::RunPhase;
 use crate::settings::{Concurrency, Faults, Latency, LatencyDistribution, Nemesis, Settings};
+use crate::verdict;
 
 #[test]
 fn a_good_node_passes_in_time() {

@@ -1,7 +1,7 @@
 //! `kafka`: logs, to which clients send messages, and which they poll from where they were.
 
-mod explain;
 mod anomalies;
+mod explain;
 mod lag;
 mod operations;
 #[cfg(test)]

@@ -1,8 +1,8 @@
 use std::fmt::Write as _;
 
 use super::check;
-use crate::edn::Value;
 use crate::checker::{Validity, WorkloadResult};
+use crate::edn::Value;
 use crate::history;
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::WorkloadKind;

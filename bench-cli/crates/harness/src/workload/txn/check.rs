@@ -13,7 +13,7 @@ use adya::history::{Interner, Mop, Op as Transaction, OpType, ReadValue, Scalar}
 use adya::{Opts, Workload, model};
 use serde_json::Value as Json;
 
-use super::{ConsistencyModels, KeyType, cycle_search, refused, registers, explain};
+use super::{ConsistencyModels, KeyType, cycle_search, explain, refused, registers};
 use crate::workload::prelude::*;
 
 /// Anomaly types that mean `adya` cannot analyse the history. It reports them only on request.

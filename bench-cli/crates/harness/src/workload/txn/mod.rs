@@ -1,8 +1,8 @@
 //! `txn-list-append` and `txn-rw-register`: transactions on a key-value store.
 
-mod explain;
 mod check;
 mod cycle_search;
+mod explain;
 mod generator;
 mod refused;
 mod registers;
@@ -11,10 +11,9 @@ mod tests;
 
 use serde_json::Value as Json;
 
-use crate::settings::WorkloadKind;
-use super::prelude::*;
 pub(super) use self::check::check;
 pub use self::generator::{MicroOperation, TxnGenerator};
+use super::prelude::*;
 use crate::settings::consistency_models::ConsistencyModels;
 
 /// What a key holds.
@@ -100,4 +99,3 @@ impl Workload for Transactions {
         true
     }
 }
-

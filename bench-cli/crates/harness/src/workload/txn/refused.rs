@@ -9,7 +9,7 @@ use std::mem::discriminant;
 use adya::history::{Id, Mop, OpType, ReadValue};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{KeyType, registers, explain};
+use super::{KeyType, explain, registers};
 use crate::workload::prelude::*;
 
 /// The index of a transaction, a key, and what Elle does not accept there.

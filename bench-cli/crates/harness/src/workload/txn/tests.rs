@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use super::{ConsistencyModels, KeyType, MicroOperation, TxnGenerator, check};
-use crate::edn::Value;
 use crate::checker::{Validity, WorkloadResult};
+use crate::edn::Value;
 use crate::history::{Function, History, Kind, Op, Process};
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::Settings;

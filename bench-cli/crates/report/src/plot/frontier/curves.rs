@@ -1,10 +1,8 @@
 //! The measured runs: a small point per run, a large one for the median of each configuration. Lines join the
 //! medians in order of the sweep's x parameter, and a few medians are labelled.
 
-use super::PanelLatency as _;
 use super::FrontierPanel;
-use bench_sweep::analysis::pareto::{FrontLatency, Fronts, Standing};
-use bench_sweep::analysis::{Figure, Series};
+use super::PanelLatency as _;
 use crate::plot::canvas::RADIUS;
 use crate::plot::recommended::Recommended;
 use crate::plot::runs;
@@ -13,6 +11,8 @@ use crate::plot::shapes;
 use crate::plot::shapes::Point;
 use crate::plot::style;
 use crate::plot::style::Look;
+use bench_sweep::analysis::pareto::{FrontLatency, Fronts, Standing};
+use bench_sweep::analysis::{Figure, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::stats::median::Spread;
 use bench_test::spacing::evenly_spaced;

@@ -291,11 +291,11 @@ fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bench_sweep::examples::{failed, with_loss, with_nodes, with_partitions};
     use crate::plot::page::Page;
-    use bench_sweep::examples::example;
-    use bench_sweep::record::{RunRecord, Status};
     use bench_harness::settings::LatencyDistribution;
+    use bench_sweep::examples::example;
+    use bench_sweep::examples::{failed, with_loss, with_nodes, with_partitions};
+    use bench_sweep::record::{RunRecord, Status};
 
     /// Draws the plot with the default limits, those of the challenges.
     fn draw(series: &[Series<'_>], page: Page) -> anyhow::Result<String> {

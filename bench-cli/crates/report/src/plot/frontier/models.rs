@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::FrontierPanel;
-use bench_sweep::analysis::pareto::FrontLatency;
-use bench_sweep::model::Cluster;
 use crate::plot::legend::Symbol;
 use crate::plot::shapes::Point;
 use crate::plot::style::{INK, Look, MUTED, Marker};
+use bench_sweep::analysis::pareto::FrontLatency;
+use bench_sweep::model::Cluster;
 use bench_test::options::durations::milliseconds;
 
 /// Line segments per curve.

@@ -1,9 +1,9 @@
 //! Extracts from a history the times of client operations and faults.
 
+use crate::plot::style::Colour;
 use bench_harness::history::{Function, History, Kind};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
-use crate::plot::style::Colour;
 
 /// Nanoseconds per second.
 const SECOND: f64 = 1e9;
@@ -64,7 +64,7 @@ impl Timeline {
             invoked: seconds(invocation.time),
             completed: completion.map(|event| seconds(event.time)),
         });
-        let all = injected::periods(history);
+        let all = timeline::periods(history);
         let faults = FAULTS.into_iter().map(|(fault, colour)| {
             let own = all.iter().filter(|period| period.fault == fault);
             let mut intervals: Vec<(f64, f64)> =

@@ -37,4 +37,3 @@ pub fn expected(assessed: &Assessed) -> String {
     };
     format!("{} ({runs})", figures.join(", "))
 }
-

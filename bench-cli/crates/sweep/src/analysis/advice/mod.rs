@@ -84,7 +84,7 @@ mod tests {
 
     use super::next_sweep::between;
     use super::*;
-    use crate::examples::{late, with_max, example};
+    use crate::examples::{example, late, with_max};
     use crate::record::{RunRecord, Status};
 
     /// Repetitions that scatter by about 2 %.

@@ -6,7 +6,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
 use super::*;
-use crate::examples::{with_max, example};
+use crate::examples::{example, with_max};
 use crate::record::RunRecord;
 use crate::spec::Names;
 

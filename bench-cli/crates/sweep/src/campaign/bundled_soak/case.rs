@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
-use node::StrategyKind;
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::run::SetupError;
+use bench_harness::settings::{
+    Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings,
+    Topology,
+};
 use bench_test::options::usage::{PROGRAM, setting_flags};
-use bench_harness::settings::{Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings, Topology};
+use node::StrategyKind;
 
 use crate::engine::in_process::{SimulatedRun, Simulation, Storage};
 

@@ -9,7 +9,6 @@ mod case;
 mod verdict;
 
 use std::ops::Range;
-use std::sync::{Arc, Mutex, mpsc};
 
 use bench_test::parallel::in_parallel;
 use bench_test::search::shrink;

@@ -3,10 +3,10 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use node::{StrategyKind, Value};
-use rustc_hash::FxHashSet;
 use bench_harness::checker;
 use bench_harness::plural::{count, were};
+use node::{StrategyKind, Value};
+use rustc_hash::FxHashSet;
 
 use super::Case;
 use crate::engine::in_process::Simulation;

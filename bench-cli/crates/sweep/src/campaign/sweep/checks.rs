@@ -1,17 +1,17 @@
 //! What is looked at before the first run: a fault that would make every run fail.
 
 use anyhow::ensure;
-use bench_test::options::usage::UsageError;
-use bench_test::options::durations::{DefaultUnit, parse_duration};
-use bench_test::options::list::Choice;
 use bench_harness::settings::Faults;
+use bench_test::options::durations::{DefaultUnit, parse_duration};
 use bench_test::options::engine::EngineKind;
+use bench_test::options::list::Choice;
+use bench_test::options::usage::UsageError;
 
 use super::{Keep, Options};
 use crate::engine::Engine;
 use crate::preflight;
 use crate::preflight::{Finding, Severity, machine, maelstrom, tools};
-use crate::spec::{Parameter, Node, RunSpec, SweepSpec};
+use crate::spec::{Node, Parameter, RunSpec, SweepSpec};
 
 /// Faults that would make every run fail.
 #[derive(Debug, thiserror::Error)]

@@ -1,22 +1,22 @@
 //! A sweep's folder: its description, its records, and a directory for each run.
 
 use std::collections::HashSet;
-use std::{fs, io};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
+use std::{fs, io};
 
 use anyhow::{Context as _, ensure};
-use serde::de::DeserializeOwned;
-use bench_test::options::engine::EngineKind;
 use bench_harness::plural::count;
+use bench_test::options::engine::EngineKind;
 use bench_test::text;
+use serde::de::DeserializeOwned;
 
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
-use crate::record::{RunRecord, csv_file, distribution};
 use crate::record::csv_file::Rows;
+use crate::record::{RunRecord, csv_file, distribution};
+use crate::spec::SweepSpec;
 use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::shard::Shard;
-use crate::spec::SweepSpec;
 
 /// The file of a shard's folder that says which shard it is.
 pub const ORIGIN_FILE: &str = "origin.toml";

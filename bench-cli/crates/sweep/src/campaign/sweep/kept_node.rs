@@ -5,16 +5,16 @@
 //! not copied, because they look for other files next to them: their sweep ends instead.
 
 use std::collections::HashMap;
-use std::{fs, io};
 use std::fs::{File, Metadata};
 use std::io::Read as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{fs, io};
 
 use anyhow::bail;
-use bench_test::process::program::on_path;
 use bench_harness::settings::NodeCommand;
+use bench_test::process::program::on_path;
 
 use super::folder::COPY_FOLDER;
 use super::origin::digest;

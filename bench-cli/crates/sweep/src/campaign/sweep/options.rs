@@ -13,8 +13,8 @@ use super::scheduler::Jobs;
 use crate::engine::programs::Programs;
 use crate::engine::{Engine, Execute as _};
 use crate::record::Status;
-use crate::spec::shard::Shard;
 use crate::spec::Node;
+use crate::spec::shard::Shard;
 use crate::supervise::stop::StopSignal;
 
 /// What to do with an earlier sweep in the same folder.

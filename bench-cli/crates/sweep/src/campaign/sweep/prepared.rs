@@ -7,12 +7,14 @@ use anyhow::{Context as _, bail};
 use bench_test::process::orphans;
 
 use super::origin::Origin;
-use super::{resume, CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, folder, kept_node};
 use super::resume::Remaining;
-use crate::record::{RunRecord, csv_file};
+use super::{
+    CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, folder, kept_node, resume,
+};
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
 use crate::record::parameter_columns::ParameterColumns;
+use crate::record::{RunRecord, csv_file};
 use crate::spec::{Node, RunSpec, SweepSpec};
 
 /// A sweep whose folder is prepared, and locked against other writers.

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Context as _;
-use bench_harness::{checker, history, verdict};
-use bench_test::explain::EXPLANATION_FILE;
-use bench_test::page::RunPage;
-use bench_test::options::engine::ClockKind;
 use bench_harness::settings::{NodeCommand, node_names};
+use bench_harness::{history, verdict};
+use bench_test::explain::EXPLANATION_FILE;
+use bench_test::options::engine::ClockKind;
+use bench_test::page::RunPage;
 
 use super::scheduler::{Completed, Events, Job};
 use super::{Event, Observer, Options, VERSION};

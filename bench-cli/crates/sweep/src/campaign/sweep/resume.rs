@@ -7,8 +7,8 @@ use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
-use jiff::Timestamp;
 use bench_test::options::list::Choice;
+use jiff::Timestamp;
 
 use super::VERSION;
 use crate::record::RunRecord;
@@ -61,10 +61,7 @@ pub(super) fn remaining(plan: Vec<RunSpec>, records: &[RunRecord], retry_failed:
 ///
 /// # Errors
 /// If they are of another one; the message names what differs.
-pub(crate) fn refuse_other_records(
-    records: &[RunRecord],
-    wanted: &SweepSpec,
-) -> anyhow::Result<()> {
+pub(crate) fn refuse_other_records(records: &[RunRecord], wanted: &SweepSpec) -> anyhow::Result<()> {
     let runs = || records.iter().map(|record| &record.run);
     let Some(first) = runs().next() else { return Ok(()) };
     let mut there = SweepSpec { engine: first.engine, node: first.node.clone(), ..wanted.clone() };
@@ -236,12 +233,12 @@ fn modified_since<'a>(
 mod tests {
     use std::time::{Duration, SystemTime};
 
-    use node::StrategyKind;
     use bench_test::options::engine::EngineKind;
+    use node::StrategyKind;
 
     use super::*;
-    use crate::record::Status;
     use crate::examples::example;
+    use crate::record::Status;
 
     fn spec(timeouts: &[u64], repetitions: u32) -> SweepSpec {
         let timeouts: Vec<Duration> = timeouts.iter().copied().map(Duration::from_millis).collect();

@@ -19,10 +19,10 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
-use bench_test::options::usage::UsageError;
-use bench_test::options::engine::EngineKind;
-use bench_test::parallel::cores;
 use bench_harness::plural::count;
+use bench_test::options::engine::EngineKind;
+use bench_test::options::usage::UsageError;
+use bench_test::parallel::cores;
 
 pub use self::budget::Budget;
 use self::budget::busy_time;
@@ -30,11 +30,11 @@ use self::race::{Next, Race};
 use self::space::Space;
 use super::sweep;
 use super::sweep::{CSV_FILE, Ended, Event, Existing, Observer, Options, Recorded, folder};
+use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
 use crate::analysis::{Advice, Figure, Series, Warning};
 use crate::engine::Engine;
 use crate::record::{RunRecord, csv_file};
-use crate::analysis::advice::describe::describe;
 use crate::spec::{Limits, Node, RunSpec, SweepSpec};
 
 /// What is to be tuned.

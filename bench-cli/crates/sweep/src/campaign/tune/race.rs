@@ -376,8 +376,8 @@ fn first_of(run: &RunSpec) -> RunSpec {
 mod tests {
     use std::time::Duration;
 
-    use node::StrategyKind;
     use bench_test::options::engine::EngineKind;
+    use node::StrategyKind;
 
     use super::*;
     use crate::examples::example;

@@ -2,8 +2,8 @@
 
 use std::ffi::OsString;
 
-use bench_test::options::setting_table::Setting;
 use bench_harness::settings::{NodeCommand, Settings};
+use bench_test::options::setting_table::Setting;
 
 /// The arguments of `maelstrom test` for these settings, up to the node's own.
 pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
@@ -26,7 +26,7 @@ pub(super) fn node_arguments(node: &NodeCommand) -> Vec<OsString> {
 mod tests {
     use std::time::Duration;
 
-    use bench_harness::settings::{WorkloadKind, Availability, Faults, Nemesis};
+    use bench_harness::settings::{Availability, Faults, Nemesis, WorkloadKind};
     use bench_test::options::engine::EngineKind;
     use bench_test::options::value_list::ValueList;
 

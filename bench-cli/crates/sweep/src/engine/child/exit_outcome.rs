@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use bench_harness::{edn, checker, history, verdict};
 use bench_harness::checker::{Outcomes, Stats, set_full};
 use bench_harness::history::History;
-use bench_test::store::abort::{Broken, on_one_line};
-use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE, METRICS_FILE};
-use bench_test::explain::failures::unanswered;
 use bench_harness::settings::Settings;
+use bench_harness::{checker, edn, history, verdict};
+use bench_test::explain::failures::unanswered;
+use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE, METRICS_FILE};
+use bench_test::store::abort::{Broken, on_one_line};
 
 use crate::engine::locate::java_complaint;
 use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
@@ -288,8 +288,8 @@ mod tests {
         assert!(ended(1 << 8, "Could not allocate compressed class space: 1 bytes").is_transient());
         let store = directory.path().join("store/latest");
         std::fs::create_dir_all(&store).unwrap();
-        let recorded =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/maelstrom/article-T200/results.edn");
+        let recorded = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../../tests/fixtures/maelstrom/article-T200/results.edn");
         std::fs::copy(recorded, store.join("results.edn")).unwrap();
         assert_eq!(exit(0).status(), Status::Ok);
         std::fs::copy(store.join("results.edn"), directory.path().join("kept")).unwrap();

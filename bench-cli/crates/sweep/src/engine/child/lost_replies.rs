@@ -10,7 +10,7 @@
 
 use bench_harness::edn::Value;
 use bench_harness::history::{History, Kind, Process};
-use bench_harness::settings::{WorkloadKind, Settings};
+use bench_harness::settings::{Settings, WorkloadKind};
 
 use super::exit_outcome::RunFiles;
 

@@ -12,15 +12,15 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use tokio::process::Command;
-use bench_test::runner::DATA_VARIABLE;
+use arguments::{node_arguments, test_arguments};
 use bench_harness::settings::{Fault, NodeCommand, Settings};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::shell;
 use bench_test::process::orphans;
-use arguments::{node_arguments, test_arguments};
+use bench_test::runner::DATA_VARIABLE;
 use exit_outcome::RunFiles;
 use phases::PhaseReader;
+use tokio::process::Command;
 
 use super::{Engine, Finished, Interrupted, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};

@@ -1,13 +1,13 @@
 //! Messages as typed values, never encoded.
 
-use node::{PeerMessage, Reply, Value};
-use serde_json::{Value as Json, json};
-use bench_harness::edn::Value as Edn;
 use bench_harness::address::NodeId;
+use bench_harness::edn::Value as Edn;
 use bench_harness::history::{Element, History, LogId, OpValue, ReadValue};
-use bench_harness::payload::{Call, Payload, Reply as Answer};
 use bench_harness::json;
 use bench_harness::json::Object;
+use bench_harness::payload::{Call, Payload, Reply as Answer};
+use node::{PeerMessage, Reply, Value};
+use serde_json::{Value as Json, json};
 
 /// The body of a message. Small, because messages move through several queues on their way.
 #[derive(Clone, Debug)]

@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
-use node::{Time, TimerQueue};
 use bench_harness::address::{Address, NodeId};
 use bench_harness::network::delays::StageDelays;
 use bench_harness::rng_streams::{Purpose, RngStream};
+use node::{Time, TimerQueue};
 
 use super::payload::TypedBody;
 

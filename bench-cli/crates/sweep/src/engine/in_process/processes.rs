@@ -5,10 +5,10 @@
 
 use std::collections::VecDeque;
 
-use node::{Node, STALL, Time, TimerQueue};
 use bench_harness::address::{Address, NodeId};
 use bench_harness::network::delays::{HostDelays, RecentDeliveries, StageDelays};
 use bench_harness::rng_streams::{Purpose, RngStream};
+use node::{Node, STALL, Time, TimerQueue};
 
 use super::payload::TypedBody;
 

@@ -4,18 +4,18 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use node::{Incarnation, Node, Recovery, Reply, ReplyTo, Start, Time, Transmit, Values};
 use bench_harness::address::{Address, ClientId, NodeId};
-use bench_harness::{checker, launch, results, verdict};
 use bench_harness::checker::Report;
-use bench_harness::network::delays::HostDelays;
 use bench_harness::history::{History, LogId};
-use bench_harness::network::counts::MessageCounts;
 use bench_harness::network::Delivery;
+use bench_harness::network::counts::MessageCounts;
+use bench_harness::network::delays::HostDelays;
 use bench_harness::results::Plots;
 use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
-use bench_test::store::journal::Journal;
 use bench_harness::settings::{Fault, Settings, node_names};
+use bench_harness::{checker, launch, results, verdict};
+use bench_test::store::journal::Journal;
+use node::{Incarnation, Node, Recovery, Reply, ReplyTo, Start, Time, Transmit, Values};
 
 use super::payload;
 use super::payload::TypedBody;

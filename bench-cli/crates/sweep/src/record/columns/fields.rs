@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use node::StrategyKind;
 use bench_test::options::durations::milliseconds;
 use bench_test::options::shell;
+use node::StrategyKind;
 
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
 use crate::record::{Figures, RunRecord, Validity};
-use crate::spec::parameter::strategy;
 use crate::spec::Node;
+use crate::spec::parameter::strategy;
 
 /// A column with its own way to write and to read fields.
 fn column(

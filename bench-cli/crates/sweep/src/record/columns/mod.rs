@@ -7,10 +7,10 @@ mod fields;
 
 use std::sync::LazyLock;
 
-use bench_test::options::setting_table::{Setting, ValueKind};
 use bench_harness::settings::Settings;
-use bench_test::options::value::Value;
 use bench_test::options::engine::EngineKind;
+use bench_test::options::setting_table::{Setting, ValueKind};
+use bench_test::options::value::Value;
 
 use super::cell::number;
 pub use super::cell::{Cell, seconds, to_the_second};

@@ -1,9 +1,9 @@
-use jiff::Timestamp;
 use bench_test::options::value::Value;
+use jiff::Timestamp;
 
 use super::*;
-use crate::record::Status;
 use crate::examples::example;
+use crate::record::Status;
 
 fn written(rows: &[RunRecord]) -> String {
     let directory = tempfile::tempdir().unwrap();

@@ -10,7 +10,7 @@ use super::*;
 /// Asserts the same value or error as the history reader. `Debug` output is compared because NaN ≠ NaN.
 #[track_caller]
 fn assert_readers_agree(text: &str) {
-    let expected = crate::edn::parse(text).map_err(|error| error.to_string());
+    let expected = bench_harness::edn::parse(text).map_err(|error| error.to_string());
     let actual = parse(text).map_err(|error| error.to_string());
     assert_eq!(format!("{actual:?}"), format!("{expected:?}"), "{text}");
 }

@@ -102,3 +102,29 @@ fn a_run_is_known_by_its_values() {
     let single = runs[0].as_sweep().unwrap().runs().unwrap();
     assert_eq!(single[0].identity(), runs[0].identity());
 }
+
+#[test]
+fn lists_and_ranges_give_every_combination() {
+    use bench_harness::settings::LatencyDistribution;
+
+    let combinations = |lists: &[(&str, &str)]| -> Vec<Settings> {
+        let mut sweep = SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &[Duration::ZERO]);
+        sweep.grid.repetitions = 1;
+        for (name, list) in lists {
+            sweep.grid.give(name, list).unwrap();
+        }
+        sweep.runs().unwrap().into_iter().map(|run| run.settings).collect()
+    };
+    let all = combinations(&[
+        ("node_count", "5..=15:5,25"),
+        ("latency", "10,1s"),
+        ("latency_dist", "constant,uniform"),
+    ]);
+    assert_eq!(all.len(), 4 * 2 * 2);
+    let last = all.last().unwrap();
+    assert_eq!((last.node_count, last.latency.mean), (25, Duration::from_secs(1)));
+    assert_eq!(last.latency.distribution, LatencyDistribution::Uniform);
+    let rates: Vec<f64> =
+        combinations(&[("rate", "0.1..=0.5:0.2")]).iter().map(|settings| settings.rate).collect();
+    assert_eq!(rates, [0.1, 0.3, 0.5]);
+}

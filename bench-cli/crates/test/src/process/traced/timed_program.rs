@@ -10,12 +10,12 @@ use std::process::{Command, ExitStatus};
 use std::sync::Arc;
 use std::time::Duration;
 
-use node::Time;
-use simtime::{Error, Machine, Options, Output, Program};
 use bench_harness::address::NodeId;
 use bench_harness::network::delays::{HostDelays, RecentDeliveries, StageDelays};
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::Noise;
+use node::Time;
+use simtime::{Error, Machine, Options, Output, Program};
 
 use crate::process::startup;
 

@@ -1,12 +1,12 @@
 //! Handling of the lines that nodes write to stdout.
 
-use node::Time;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::run::Unheard;
+use node::Time;
 
 use super::Driver;
-use crate::runner::error::RunError;
 use crate::explain::failures::was_stopped;
+use crate::runner::error::RunError;
 use crate::wire::message;
 use crate::wire::protocol_error::RefusedLine;
 pub(super) use crate::wire::protocol_error::shortened;

@@ -5,18 +5,18 @@
 mod jobs;
 
 use std::collections::{HashMap, VecDeque};
-use std::{fs, io};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
 use anyhow::{Context as _, bail};
-use tokio::sync::mpsc;
-use tokio::task::{Id, JoinError, JoinSet};
-use bench_test::runner::lateness::is_late;
 use bench_harness::settings::{NodeCommand, Settings};
 use bench_test::parallel::cores;
+use bench_test::runner::lateness::is_late;
+use tokio::sync::mpsc;
+use tokio::task::{Id, JoinError, JoinSet};
 
 use self::jobs::affordable;
 pub use self::jobs::{Jobs, Pace};
