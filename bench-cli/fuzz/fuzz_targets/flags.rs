@@ -6,7 +6,7 @@ use std::time::Duration;
 use bench_test::options::durations::{DefaultUnit, parse_duration};
 use bench_test::options::list;
 use bench_sweep::spec::names::plain_name;
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 use bench_harness::settings::{Availability, Concurrency, LatencyDistribution, Topology};
 use bench_sweep::spec::template::ArgsTemplate;
 use bench_test::options::value::Value;
@@ -27,7 +27,7 @@ fuzz_target!(|text: &str| {
         let timeout = Value::Duration(Duration::from_millis(50));
         drop(template.fill(&[("batch_timeout", timeout, "50ms".to_owned())]));
     }
-    for setting in Setting::ALL {
+    for setting in SettingDef::ALL {
         drop(setting.parse_list(text));
     }
     let name = plain_name(text);

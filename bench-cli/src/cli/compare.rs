@@ -8,9 +8,9 @@ use std::process::ExitCode;
 use anyhow::bail;
 use bench_report::comparison::{Comparison, Shown};
 use bench_report::{comparison, plot, summary};
-use bench_sweep::analysis::compare::{NEGLIGIBLE, Question, compare, new_failures};
+use bench_sweep::analysis::compare::{CompareOptions, NEGLIGIBLE, compare, new_failures};
 use bench_sweep::analysis::{Series, Warning, names};
-use bench_sweep::campaign::sweep::Recorded;
+use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Names;
@@ -85,9 +85,10 @@ pub(super) enum DifferencesFormat {
 pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     let csvs: Vec<PathBuf> = args.csvs.iter().map(|path| csv_of(path)).collect();
-    let sweeps: Vec<Recorded> = csvs.iter().map(|csv| read(csv)).collect::<Result<_, _>>()?;
+    let sweeps: Vec<StoredSweep> = csvs.iter().map(|csv| read(csv)).collect::<Result<_, _>>()?;
     let limits = sweeps.first().and_then(|first| first.spec.as_ref()).map(|spec| spec.limits.as_slice());
-    let question = Question::of_limits(limits.unwrap_or_default(), args.threshold.unwrap_or(NEGLIGIBLE));
+    let question =
+        CompareOptions::of_limits(limits.unwrap_or_default(), args.threshold.unwrap_or(NEGLIGIBLE));
     let sweeps: Vec<Vec<RunRecord>> = sweeps.into_iter().map(|sweep| sweep.records).collect();
     let labels = labels(&csvs);
     let names = Names::among_sweeps(sweeps.iter().flatten().map(|record| &record.run));

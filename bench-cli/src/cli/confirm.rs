@@ -72,7 +72,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let itself = "the sweep that recommends, which cannot confirm itself";
     refuse_the_folder_of(&recorded.csv, &directory, itself)?;
     if !args.force && directory.join(CSV_FILE).exists() {
-        confirm::refuse_older_runs(&recorded, &read(&directory)?)?;
+        confirm::ensure_no_older_runs(&recorded, &read(&directory)?)?;
     }
     let mut spec = confirm::sweep_of(&recorded, &recommended)?;
     refuse_another_directory(&spec, &recorded.csv)?;

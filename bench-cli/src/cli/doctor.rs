@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bench_harness::settings::{NodeCommand, Settings, WorkloadKind};
-use bench_sweep::campaign::sweep::refuse_impossible;
+use bench_sweep::campaign::sweep::ensure_runnable;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
@@ -92,7 +92,7 @@ impl DoctorArgs {
             ..SpecFile::default()
         };
         let spec = file.resolve(engine, 0).map_err(|error| UsageError::caused_by(&error))?;
-        refuse_impossible(&spec)?;
+        ensure_runnable(&spec)?;
         spec.first_run()
     }
 }

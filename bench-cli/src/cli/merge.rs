@@ -58,9 +58,9 @@ pub struct MergeArgs {
 pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     let out = &args.out;
     let shards = if args.shards.is_empty() { merge::shards_in(out)? } else { args.shards.clone() };
-    artifacts::refuse_strangers(out)?;
+    artifacts::ensure_no_foreign_files(out)?;
     if args.force {
-        folder::refuse_others_files(out, &[])?;
+        folder::ensure_owned_by_sweep(out, &[])?;
         artifacts::remove(out)?;
     }
     let merged = merge::merge(out, &shards, args.force)?;

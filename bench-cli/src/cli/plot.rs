@@ -8,7 +8,7 @@ use bench_report::plot::page::Page;
 use bench_report::plot::{Content, Recommended, page};
 use bench_report::{Sweep, plot};
 use bench_sweep::analysis::Series;
-use bench_sweep::campaign::sweep::Recorded;
+use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
 use bench_test::options::usage::UsageError;
@@ -111,7 +111,7 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     let page = args.paper.page()?;
-    let Recorded { csv, records, spec, .. } = super::sweep::read(path)?;
+    let StoredSweep { csv, records, spec, .. } = super::sweep::read(path)?;
     let outputs = Outputs::next_to(&csv);
     let typed = args.axis.of(records.iter().map(|record| &record.run))?;
     let axis = typed.or_else(|| spec.as_ref()?.axis.clone());

@@ -18,7 +18,7 @@ use bench_sweep::spec::parameter::strategy;
 use bench_test::options::durations::{DefaultUnit, parse_duration};
 use bench_test::options::settings_args::SettingsArgs;
 use bench_test::output::wrap;
-use bench_test::page::{FILE, RunPage, Sent};
+use bench_test::page::{FILE, RunPage, Traffic};
 use bench_test::{out, outln};
 use clap::Args;
 use node::StrategyKind;
@@ -108,7 +108,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     if let Some(out) = &args.out {
         let mut history = Vec::new();
         history::file::write_edn(&finished.history, &mut history)?;
-        let sent = finished.journal.as_ref().map(|journal| Sent::of(&finished.history, journal));
+        let sent = finished.journal.as_ref().map(|journal| Traffic::of(&finished.history, journal));
         let page = RunPage {
             title: &case.command(),
             validity: finished.report.validity(),

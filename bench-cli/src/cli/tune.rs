@@ -8,7 +8,7 @@ use bench_harness::plural::count;
 use bench_report::advice;
 use bench_report::advice::Described;
 use bench_sweep::analysis::advice::describe;
-use bench_sweep::analysis::{Figure, Series, Warning};
+use bench_sweep::analysis::{Metric, Series, Warning};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options};
 use bench_sweep::campaign::tune;
 use bench_sweep::campaign::tune::{Budget, Ending, Recommendation, TuneResult, TuneSpec};
@@ -77,7 +77,7 @@ pub struct TuneArgs {
     /// These are the messages per operation, and the median and the maximum stable latency.
     #[arg(long, alias = "prefer", value_name = "WHAT", value_parser = one_of(&MINIMIZE), default_value = "msgs")]
     #[arg(hide_possible_values = true)]
-    minimize: Figure,
+    minimize: Metric,
     /// Most runs or most time, such as 200 or 30m
     ///
     /// It includes the runs that check the answer. [default: none]
@@ -122,12 +122,12 @@ fn repetitions_help() -> String {
 }
 
 /// The values of `--minimize`.
-const MINIMIZE: [(&str, Figure); 5] = [
-    ("msgs", Figure::MsgsPerOp),
-    ("median", Figure::P50),
-    ("max", Figure::Max),
-    ("messages", Figure::MsgsPerOp),
-    ("latency", Figure::Max),
+const MINIMIZE: [(&str, Metric); 5] = [
+    ("msgs", Metric::MsgsPerOp),
+    ("median", Metric::P50),
+    ("max", Metric::Max),
+    ("messages", Metric::MsgsPerOp),
+    ("latency", Metric::Max),
 ];
 
 /// Runs the command.
@@ -138,7 +138,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
     let spec = args.spec(&directory)?;
     let commands = Commands::new(std::env::args_os(), &directory);
-    artifacts::refuse_strangers(&directory)?;
+    artifacts::ensure_no_foreign_files(&directory)?;
     let existing = if args.force { Existing::Replace } else { Existing::Resume };
     let options = args.runs.options(&directory, existing, &args.description.engine, STOPPING)?;
     if args.dry_run {

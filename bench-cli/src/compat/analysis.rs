@@ -1,7 +1,7 @@
 //! `bench_cli::analysis` of earlier releases.
 
 pub use bench_sweep::analysis::{
-    Advice, Conditions, Figure, Fit, FitError, Line, Series, Threshold, Warning,
+    Advice, Conditions, Fit, FitError, Line, Metric as Figure, Series, Threshold, Warning,
 };
 
 pub mod advice {
@@ -12,7 +12,8 @@ pub mod advice {
 
 pub mod compare {
     pub use bench_sweep::analysis::compare::{
-        Conclusion, Difference, NEGLIGIBLE, NewFailure, Question, Role, SIGNIFICANCE, compare, new_failures,
+        CompareOptions as Question, Conclusion, Difference, NEGLIGIBLE, NewFailure, Role, SIGNIFICANCE,
+        compare, new_failures,
     };
 }
 
@@ -25,7 +26,7 @@ pub mod effects {
 }
 
 pub mod figure {
-    pub use bench_sweep::analysis::figure::Figure;
+    pub use bench_sweep::analysis::metric::Metric as Figure;
 }
 
 pub mod fit {

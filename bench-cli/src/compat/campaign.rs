@@ -1,7 +1,9 @@
 //! `bench_cli::campaign` of earlier releases.
 
 pub mod confirm {
-    pub use bench_sweep::campaign::confirm::{is_another_build, recommended, refuse_older_runs, sweep_of};
+    pub use bench_sweep::campaign::confirm::{
+        ensure_no_older_runs as refuse_older_runs, is_another_build, recommended, sweep_of,
+    };
 }
 
 pub mod merge {
@@ -35,22 +37,24 @@ pub mod soak {
 
     pub mod program {
         pub use bench_test::search::{
-            EndedSearch, Failing, Failure, FoundFailure, Search, SearchStage, Trial,
+            FailedTrial as Failing, Failure, Search, SearchResult as EndedSearch, SearchStage,
+            ShrunkFailure as FoundFailure, Trial,
         };
     }
 }
 
 pub mod sweep {
     pub use bench_sweep::campaign::sweep::{
-        CSV_FILE, CannotResume, Ended, Event, Existing, Jobs, Keep, KeptNode, MeasuredJobs, Observer,
-        Options, Pace, Plan, RUNS_FOLDER, Recorded, SHARDS_FOLDER, commands, ended_runs, expected_duration,
-        extended, left, refuse_impossible, run, run_chosen, validate, validate_chosen,
+        CSV_FILE, CannotResume, Event, Existing, Jobs, Keep, KeptNode, MeasuredJobs, Observer, Options, Pace,
+        Plan, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep as Recorded, SweepResult as Ended, commands,
+        ended_runs, ensure_runnable as refuse_impossible, expected_duration, extended, left, run, run_chosen,
+        validate, validate_chosen,
     };
 
     pub mod folder {
         pub use bench_sweep::campaign::sweep::folder::{
-            COPY_FOLDER, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, Recorded, SHARDS_FOLDER, csv_of, engine_in,
-            files_in, refuse_others_files, shard_folder, spec_in,
+            COPY_FOLDER, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep as Recorded, csv_of,
+            engine_in, ensure_owned_by_sweep as refuse_others_files, files_in, shard_folder, spec_in,
         };
     }
 

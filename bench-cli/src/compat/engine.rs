@@ -1,6 +1,8 @@
 //! `bench_cli::engine` of earlier releases.
 
-pub use bench_sweep::engine::{Engine, Execute, Finished, Interrupted, Phase, Progress, RunRequest};
+pub use bench_sweep::engine::{
+    Engine, EngineResult as Finished, Execute, Interrupted, Phase, Progress, RunRequest,
+};
 
 pub mod child {
     pub use bench_sweep::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, reported_crash};

@@ -18,8 +18,8 @@ pub mod checker {
 
     pub mod story {
         pub use bench_harness::checker::counterexample::{
-            CAUSES_FIRST, Diagram, Moment, Story, ValueRow, error_in_words, list, merged, never_successful,
-            problem,
+            CAUSES_FIRST, Counterexample as Story, Diagram, ValueRow, WitnessOp as Moment, error_in_words,
+            list, merged, never_successful, problem,
         };
     }
 }
@@ -37,8 +37,8 @@ pub mod generator {
 
 pub mod history {
     pub use bench_harness::history::{
-        Element, Function, History, Kind, LogId, Op, OpValue, Operation, OperationError, Process, ReadValue,
-        TIMED_OUT,
+        Element, Function, History, Invocation as Operation, LogId, Op, OpType as Kind, OpValue,
+        OperationError, Process, ReadValue, TIMED_OUT,
     };
 }
 
@@ -54,7 +54,7 @@ pub mod injected {
 }
 
 pub mod latency {
-    pub use bench_harness::network::latency::is_maelstroms;
+    pub use bench_harness::network::latency::is_supported_by_maelstrom as is_maelstroms;
 }
 
 pub mod launch {
@@ -86,7 +86,7 @@ pub mod rng_streams {
 }
 
 pub mod run {
-    pub use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError, Unheard};
+    pub use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError, Undeliverable as Unheard};
     pub use bench_harness::workload::Turn;
 }
 
@@ -108,5 +108,5 @@ pub mod targets {
 pub mod workload {
     pub use bench_harness::function::Function;
     pub use bench_harness::settings::{ConsistencyModels, WorkloadKind};
-    pub use bench_harness::workload::{Caller, Errors, FinalTurn, Step, Workload};
+    pub use bench_harness::workload::{Caller, ErrorPolicy as Errors, FinalTurn, Step, Workload};
 }

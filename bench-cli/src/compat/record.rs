@@ -1,7 +1,8 @@
 //! `bench_cli::record` of earlier releases.
 
 pub use bench_sweep::record::{
-    Distribution, Figures, Measured, Outcome, Quantile, RunRecord, StableLatencies, Status, Validity,
+    Distribution, Measured, Metrics as Figures, Outcome, Quantile, RunRecord, StableLatencies, Status,
+    Validity,
 };
 
 pub mod columns {
@@ -25,5 +26,5 @@ pub mod parameter_columns {
 }
 
 pub mod results {
-    pub use bench_sweep::record::results::{Figures, figures, read};
+    pub use bench_sweep::record::results::{Metrics as Figures, figures, read};
 }

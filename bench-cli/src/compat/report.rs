@@ -44,7 +44,7 @@ pub mod parity {
 }
 
 pub mod run_page {
-    pub use bench_test::page::{FILE, RunPage, Sent};
+    pub use bench_test::page::{FILE, RunPage, Traffic as Sent};
 }
 
 pub mod sheet {

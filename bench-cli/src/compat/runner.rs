@@ -1,14 +1,14 @@
 //! `bench_cli::runner` of earlier releases.
 
 pub use bench_test::explain::failures::unanswered;
-pub use bench_test::explain::retries::HastyResends;
+pub use bench_test::explain::retries::PrematureRetries as HastyResends;
 pub use bench_test::options::engine::ClockKind;
 pub use bench_test::process::output_tail::OutputTail;
 pub use bench_test::runner::{
-    CaughtSignals, DATA_VARIABLE, FAILED_STATUS, Lateness, METRICS_FILE, OutputKill, RunError, Spec,
-    TestedRun, run, run_as_specified,
+    CaughtSignals, CrashPoint as OutputKill, DATA_VARIABLE, FAILED_STATUS, Lateness, METRICS_FILE, RunError,
+    TestConfig as Spec, TestResult as TestedRun, run, run_without_fallback as run_as_specified,
 };
-pub use bench_test::store::abort::{Broken, on_one_line};
+pub use bench_test::store::abort::{AbortReason as Broken, on_one_line};
 pub use bench_test::store::journal::Journal;
 pub use bench_test::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS, Verbosity};
 

@@ -6,7 +6,9 @@ pub use bench_test::options::node::Node;
 
 pub mod command {
     pub use bench_sweep::spec::command::from;
-    pub use bench_test::options::usage::{PROGRAM, UsageError, flags_unlike, setting_flags};
+    pub use bench_test::options::usage::{
+        PROGRAM, UsageError, differing_flags as flags_unlike, setting_flags,
+    };
 }
 
 pub mod durations {
@@ -50,7 +52,7 @@ pub mod run {
 }
 
 pub mod setting {
-    pub use bench_test::options::setting_table::{Scope, Setting, ValueKind};
+    pub use bench_test::options::setting_table::{Scope, SettingDef as Setting, ValueKind};
 }
 
 pub mod settings {

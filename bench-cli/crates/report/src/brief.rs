@@ -8,7 +8,7 @@ use bench_harness::plural::count;
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::advice::describe::expected;
 use bench_sweep::analysis::warning::Subject;
-use bench_sweep::analysis::{Advice, Figure, Fit, Series, Warning};
+use bench_sweep::analysis::{Advice, Fit, Metric, Series, Warning};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
@@ -19,7 +19,7 @@ use bench_test::spacing::evenly_spaced;
 use crate::{Sweep, failures, summary};
 
 /// The most rows of the table, lines of fits, and reasons of failures.
-const MOST_ROWS: usize = 10;
+const MAX_ROWS: usize = 10;
 const MOST_FITS: usize = 3;
 const MOST_FAILURES: usize = 2;
 /// The columns of the widest lines, however wide the terminal is.
@@ -63,11 +63,11 @@ fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
     let boundaries = (0..).zip(sheet.rows.windows(2)).filter(|(_, pair)| differ(pair));
     let boundaries: BTreeSet<usize> = boundaries.flat_map(|(place, _)| [place, place + 1]).collect();
     let boundaries: Vec<usize> = boundaries.into_iter().collect();
-    let chosen = evenly_spaced(boundaries.len(), MOST_ROWS).into_iter().map(|place| boundaries[place]);
+    let chosen = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|place| boundaries[place]);
     let mut kept: BTreeSet<usize> = chosen.collect();
     let all = sheet.rows.len();
-    for place in evenly_spaced(all, MOST_ROWS) {
-        if kept.len() < MOST_ROWS {
+    for place in evenly_spaced(all, MAX_ROWS) {
+        if kept.len() < MAX_ROWS {
             kept.insert(place);
         }
     }
@@ -108,7 +108,7 @@ fn fits(text: &mut String, series: &[Series<'_>], width: usize) {
 fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, width: usize) {
     let advice = Advice::on(series, *limits);
     let name = limits.short();
-    match advice.best(Figure::MsgsPerOp) {
+    match advice.best(Metric::MsgsPerOp) {
         Some(assessed) => {
             let _ = writeln!(text, "{name}: {} passes with the fewest messages:", assessed.configuration());
             text.push_str(&wrapped(&format!("  {}", expected(assessed)), width));

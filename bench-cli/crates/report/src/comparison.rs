@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use anyhow::Context as _;
 use bench_harness::plural::{are, count};
-use bench_sweep::analysis::Figure;
-use bench_sweep::analysis::compare::{Conclusion, Difference, NewFailure, Question, SIGNIFICANCE};
+use bench_sweep::analysis::Metric;
+use bench_sweep::analysis::compare::{CompareOptions, Conclusion, Difference, NewFailure, SIGNIFICANCE};
 use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 use serde_json::json;
@@ -23,7 +23,7 @@ pub struct Comparison<'a> {
     /// The name of the other one.
     pub other: &'a str,
     /// The question that the comparison answers.
-    pub question: &'a Question,
+    pub question: &'a CompareOptions,
     /// Every difference.
     pub differences: &'a [Difference],
     /// The configurations that fail only in the other sweep.
@@ -58,7 +58,7 @@ impl Comparison<'_> {
 
     fn shown(&self, shown: Shown) -> impl Iterator<Item = &Difference> {
         let is_shown = move |one: &&Difference| {
-            let is_important = one.x.is_none() && Question::default().figures.contains(&one.figure);
+            let is_important = one.x.is_none() && CompareOptions::default().figures.contains(&one.figure);
             shown == Shown::All || one.is_primary() || one.is_significant() || is_important
         };
         self.differences.iter().filter(is_shown)
@@ -265,12 +265,12 @@ fn ratio(difference: &Difference) -> String {
     const FACTOR: f64 = 1.15;
     let ratio = 1.0 + difference.relative;
     let what = match difference.figure {
-        Figure::MsgsPerOp => "messages",
-        Figure::P50 => "median latency",
-        Figure::P95 => "p95 latency",
-        Figure::Max => "max latency",
+        Metric::MsgsPerOp => "messages",
+        Metric::P50 => "median latency",
+        Metric::P95 => "p95 latency",
+        Metric::Max => "max latency",
     };
-    let less = if difference.figure == Figure::MsgsPerOp { "fewer" } else { "lower" };
+    let less = if difference.figure == Metric::MsgsPerOp { "fewer" } else { "lower" };
     let change = if ratio >= FACTOR {
         format!("{} × the {what}", two_digits(ratio))
     } else if ratio > 0.0 && 1.0 / ratio >= FACTOR {
@@ -298,7 +298,7 @@ mod tests {
 
     use super::*;
 
-    fn comparison<'a>(differences: &'a [Difference], question: &'a Question) -> Comparison<'a> {
+    fn comparison<'a>(differences: &'a [Difference], question: &'a CompareOptions) -> Comparison<'a> {
         Comparison { first: "main", other: "branch", question, differences, failures: &[], axis: "timeout" }
     }
 
@@ -306,7 +306,7 @@ mod tests {
         let worse = Difference {
             series: "hub | 25 nodes".to_owned(),
             x: Some(50.0),
-            figure: Figure::Max,
+            figure: Metric::Max,
             role: Role::Primary,
             runs: (3, 3),
             means: Some((100.0, 150.0)),
@@ -322,7 +322,7 @@ mod tests {
 
     #[test]
     fn markdown_is_tables_with_escaped_bars() {
-        let text = markdown(&[comparison(&differences(), &Question::default())], Shown::Relevant);
+        let text = markdown(&[comparison(&differences(), &CompareOptions::default())], Shown::Relevant);
         assert_eq!(
             text,
             "### main → branch\n\n\
@@ -340,8 +340,8 @@ mod tests {
     fn equal_single_runs_are_called_so_once() {
         let [worse, single] = differences();
         let equal = Difference { relative: 0.0, ..single };
-        let both = [equal.clone(), Difference { figure: Figure::P50, ..equal }];
-        let question = Question::default();
+        let both = [equal.clone(), Difference { figure: Metric::P50, ..equal }];
+        let question = CompareOptions::default();
         let text = text(&[comparison(&both, &question)], Shown::Relevant, 80);
         assert!(text.contains("hub | 25 nodes: equal in every measurement\n"), "{text}");
         assert!(!text.contains("single runs") && verdict(&worse) == "worse", "{text}");
@@ -359,7 +359,7 @@ mod tests {
             conclusion: Conclusion::NotSignificant,
             ..worse.clone()
         };
-        let (differences, question) = ([worse, quiet], Question::default());
+        let (differences, question) = ([worse, quiet], CompareOptions::default());
         let text = |shown| text(&[comparison(&differences, &question)], shown, usize::MAX);
         assert!(!text(Shown::Relevant).contains("not significant ("), "{}", text(Shown::Relevant));
         assert!(
@@ -380,7 +380,7 @@ mod tests {
             role: Role::Exploratory,
             ..one
         };
-        let (differences, question) = (differences().map(named), Question::default());
+        let (differences, question) = (differences().map(named), CompareOptions::default());
         let first = "results/long-names/of-some-folder/before/sweep.csv";
         let other = "results/long-names/of-some-folder/after/sweep.csv";
         let comparison = Comparison { first, other, ..comparison(&differences, &question) };
@@ -404,20 +404,20 @@ mod tests {
             ratio(&Difference { figure, relative, conclusion, runs, ..worse })
         };
         let better = |figure, relative| said(figure, relative, Conclusion::Better, (3, 3));
-        assert_eq!(better(Figure::MsgsPerOp, 1.0 / 8.8 - 1.0), "8.8 × fewer messages");
-        assert_eq!(better(Figure::MsgsPerOp, 1.0 / 24.0 - 1.0), "24 × fewer messages");
-        assert_eq!(better(Figure::P50, 1.0 / 1.4 - 1.0), "1.4 × lower median latency");
+        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 8.8 - 1.0), "8.8 × fewer messages");
+        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 24.0 - 1.0), "24 × fewer messages");
+        assert_eq!(better(Metric::P50, 1.0 / 1.4 - 1.0), "1.4 × lower median latency");
         assert_eq!(
-            said(Figure::Max, 0.42, Conclusion::NotSignificant, (3, 5)),
+            said(Metric::Max, 0.42, Conclusion::NotSignificant, (3, 5)),
             "1.4 × the max latency (not significant, n = 3 and 5)"
         );
-        assert_eq!(said(Figure::Max, 0.031, Conclusion::Worse, (3, 3)), "+3.1 % max latency");
+        assert_eq!(said(Metric::Max, 0.031, Conclusion::Worse, (3, 3)), "+3.1 % max latency");
     }
 
     #[test]
     fn json_has_numbers_and_nulls() {
         let differences = differences();
-        let text = json(&[comparison(&differences, &Question::default())]);
+        let text = json(&[comparison(&differences, &CompareOptions::default())]);
         let read: serde_json::Value = serde_json::from_str(&text.expect("JSON")).expect("JSON");
         assert_eq!(read[0]["regressions"], 1);
         let [worse, single] = [&read[0]["differences"][0], &read[0]["differences"][1]];

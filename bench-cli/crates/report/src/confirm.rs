@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::advice::{BestConfiguration, Predicted};
-use bench_sweep::analysis::{Figure, Series, Warning};
+use bench_sweep::analysis::{Metric, Series, Warning};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
 use bench_sweep::stats::median::Spread;
@@ -45,7 +45,7 @@ pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
         let runs = count(confirmation.runs.len(), "run");
         let below = format!("{} of {runs} below limits", confirmation.below());
         let titles = [format!("{}, {}:", limits.short(), aim), assessed.configuration(), below];
-        sheet.rows.extend(titles.into_iter().zip(Figure::LIMITED).map(|(title, figure)| {
+        sheet.rows.extend(titles.into_iter().zip(Metric::LIMITED).map(|(title, figure)| {
             let decimals = figure.decimals();
             let predicted = assessed.figure(figure).map(|Predicted { mean, margin }| {
                 let margin = margin.map(|margin| format!(" ± {margin:.decimals$}")).unwrap_or_default();

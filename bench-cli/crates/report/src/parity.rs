@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use bench_sweep::analysis::parity::{MedianRatio, Parity};
-use bench_sweep::analysis::{Figure, Series, Warning};
+use bench_sweep::analysis::{Metric, Series, Warning};
 use bench_sweep::record::RunRecord;
 use bench_sweep::record::columns::Cell;
 use bench_test::output::sheet::Sheet;
@@ -76,10 +76,10 @@ pub fn csv(Parity { ratios, .. }: &Parity<'_>) -> anyhow::Result<String> {
 fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
     let MedianRatio { configuration, recorded, measured, runs, interval, .. } = one;
     let quantity = match one.figure {
-        Figure::MsgsPerOp => "msgs_op",
-        Figure::P50 => "p50_ms",
-        Figure::P95 => "p95_ms",
-        Figure::Max => "max_ms",
+        Metric::MsgsPerOp => "msgs_op",
+        Metric::P50 => "p50_ms",
+        Metric::P95 => "p95_ms",
+        Metric::Max => "max_ms",
     };
     vec![
         ("batch_timeout_ms", Cell::Count(configuration.batch_timeout_ms().unwrap_or_default())),
@@ -112,7 +112,7 @@ mod tests {
     fn ratio(configuration: &RunRecord, measured: f64) -> MedianRatio<'_> {
         let spread = |median| Spread { median, min: median - 10.0, max: median + 10.0 };
         let (recorded, measured) = (spread(400.0), spread(measured));
-        let (figure, runs, interval, limit) = (Figure::Max, (3, 7), None, 0.1);
+        let (figure, runs, interval, limit) = (Metric::Max, (3, 7), None, 0.1);
         MedianRatio { configuration, figure, recorded, measured, runs, interval, limit }
     }
 

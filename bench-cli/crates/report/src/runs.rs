@@ -64,7 +64,7 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> String {
     let caption = format!("Columns without differences are left out; {csv} has all{shown_of}");
     html.push_str(&html::open(&caption, "sortable", &header));
     let names = Names::among(records.iter().map(|record| &record.run));
-    for record in evenly_spaced(records.len(), html::MOST_ROWS).into_iter().map(|row| &records[row]) {
+    for record in evenly_spaced(records.len(), html::MAX_ROWS).into_iter().map(|row| &records[row]) {
         let _ = write!(html, "<tr data-run=\"{}\">", escape(&names.run(&record.run)));
         let cells = cells(record);
         for (&place, (title, is_text)) in shown.iter().zip(&header) {

@@ -7,7 +7,7 @@ use bench_harness::settings::{Faults, Settings};
 use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
 
-use crate::record::{Figures, Measured, RunRecord, StableLatencies, Status};
+use crate::record::{Measured, Metrics, RunRecord, StableLatencies, Status};
 use crate::spec::{Node, RunSpec};
 
 /// A run of the hub whose maximum stable latency is `max_ms`.
@@ -77,7 +77,7 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
         measured: Measured {
             status: Status::Ok,
             reason: String::new(),
-            figures: Some(Figures {
+            figures: Some(Metrics {
                 validity: Validity::Valid,
                 complaints: Vec::new(),
                 operations: 2000,
@@ -128,7 +128,7 @@ impl RunRecord {
     }
 
     /// The figures, of a record that has some.
-    pub fn figures_mut(&mut self) -> &mut Figures {
+    pub fn figures_mut(&mut self) -> &mut Metrics {
         self.measured.figures.as_mut().expect("a valid example")
     }
 

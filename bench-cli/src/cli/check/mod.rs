@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bench_harness::checker::Validity;
-use bench_harness::checker::counterexample::Story;
+use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::settings::{Availability, ConsistencyModels, Settings, WorkloadKind};
 use bench_harness::{checker, results, verdict};
 use bench_test::output::terminal;
@@ -77,7 +77,7 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
     };
     terminal::write_to_stdout(format!("{}\n", results.pretty()).as_bytes())
         .context("cannot print the results")?;
-    let write_page = |validity, stories: &[Story], problems: &str| {
+    let write_page = |validity, stories: &[Counterexample], problems: &str| {
         let Some(path) = &args.page else { return Ok(()) };
         let title = format!("{} in {}", history.workload(), args.history.display());
         let page = RunPage { title: &title, validity, history, stories, sent: None, problems };

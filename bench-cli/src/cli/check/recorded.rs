@@ -12,7 +12,7 @@ use bench_harness::settings::WorkloadKind;
 use bench_harness::{edn, history};
 use bench_sweep::engine::child::reported_crash;
 use bench_test::runner::METRICS_FILE;
-use bench_test::store::abort::Broken;
+use bench_test::store::abort::AbortReason;
 use bench_test::text;
 
 /// A recorded run: its history, and the folder of that.
@@ -147,7 +147,7 @@ fn crash(folder: &Path) -> Option<String> {
     if folder.join("results.edn").exists() {
         return None;
     }
-    let ours = metrics(folder).and_then(|metrics| Broken::read(&metrics)).map(|broken| broken.reason);
+    let ours = metrics(folder).and_then(|metrics| AbortReason::read(&metrics)).map(|broken| broken.reason);
     ours.or_else(|| reported_crash(&folder.join("jepsen.log")))
 }
 

@@ -12,7 +12,7 @@ use bench_sweep::spec::file::SpecFile;
 use bench_test::options::settings_args::SettingsArgs;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
-use bench_test::runner::TestedRun;
+use bench_test::runner::TestResult;
 use bench_test::store::journal::Message;
 use clap::{Args as _, Command, FromArgMatches as _};
 
@@ -74,7 +74,7 @@ pub(crate) fn description(name: &str) -> Result<SpecFile, String> {
 
 /// Whether a valid run passes the challenge, in words: some challenges also limit messages and latencies.
 /// `official` has the challenge's flags that the run did not have.
-pub(crate) fn verdict(name: &str, run: &TestedRun, official: &str) -> (bool, String) {
+pub(crate) fn verdict(name: &str, run: &TestResult, official: &str) -> (bool, String) {
     let last_reads = run.results.at(&[":workload", ":final-reads"]).and_then(Value::items);
     if last_reads.is_some_and(<[Value]>::is_empty) {
         return (
@@ -101,7 +101,7 @@ pub(crate) fn never_exchanged(workload: WorkloadKind, nodes: usize, results: &Va
 }
 
 /// How few messages a log needs. The challenge has no limit for them.
-fn of_log(run: &TestedRun) -> String {
+fn of_log(run: &TestResult) -> String {
     let number = |path: &[&str]| run.results.at(path).and_then(Value::as_float).unwrap_or(f64::NAN);
     let is_to_lin_kv = |message: &&Message| message.dest == Address::Service(Service::LinKv);
     let to_lin_kv = run.journal.messages().iter().filter(is_to_lin_kv).count() as f64;

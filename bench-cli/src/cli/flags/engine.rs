@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
-use bench_sweep::campaign::sweep::refuse_impossible;
+use bench_sweep::campaign::sweep::ensure_runnable;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
@@ -157,8 +157,7 @@ impl EngineArgs {
 /// The first of Maelstrom, simulated time and real time that exists here and accepts the sweep.
 fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(EngineKind, String)> {
     let accepted = |engine| {
-        on_engine(engine)
-            .filter(|spec| spec.ensure_settings_exist().is_ok() && refuse_impossible(spec).is_ok())
+        on_engine(engine).filter(|spec| spec.ensure_settings_exist().is_ok() && ensure_runnable(spec).is_ok())
     };
     let [simulated, embedded] = [EngineKind::Simulated, EngineKind::Embedded].map(&accepted);
     let why = match Places::of_process(None).find()? {

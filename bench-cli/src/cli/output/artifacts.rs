@@ -68,7 +68,7 @@ fn found(folder: &Path) -> io::Result<Vec<PathBuf>> {
 ///
 /// # Errors
 /// If it is such a folder, or cannot be read.
-pub(crate) fn refuse_strangers(folder: &Path) -> anyhow::Result<()> {
+pub(crate) fn ensure_no_foreign_files(folder: &Path) -> anyhow::Result<()> {
     if [CSV_FILE, SPEC_FILE].iter().any(|name| folder.join(name).exists()) {
         return Ok(());
     }
@@ -125,17 +125,17 @@ mod tests {
     fn artifacts_without_rows_are_refused_and_nothing_else_is_removed() {
         let place = tempfile::tempdir().unwrap();
         let write = |name: &str| fs::write(place.path().join(name), "").unwrap();
-        refuse_strangers(&place.path().join("none")).unwrap();
+        ensure_no_foreign_files(&place.path().join("none")).unwrap();
         write("notes.md");
-        refuse_strangers(place.path()).unwrap();
+        ensure_no_foreign_files(place.path()).unwrap();
         write("latency-fit-tree.png");
-        let error = refuse_strangers(place.path()).unwrap_err().to_string();
+        let error = ensure_no_foreign_files(place.path()).unwrap_err().to_string();
         assert!(
             error.contains("latency-fit-tree.png exists, but there is no sweep.csv next to it"),
             "{error}"
         );
         write(CSV_FILE);
-        refuse_strangers(place.path()).unwrap();
+        ensure_no_foreign_files(place.path()).unwrap();
         remove(place.path()).unwrap();
         let left = fs::read_dir(place.path()).unwrap().map(|entry| entry.unwrap().file_name());
         let mut left: Vec<_> = left.collect();

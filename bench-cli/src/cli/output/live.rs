@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use bench_report::{RunsDone, Sweep, SweepReport, page};
 use bench_sweep::analysis::Series;
 use bench_sweep::campaign::sweep::folder::replace_file;
-use bench_sweep::campaign::sweep::{CSV_FILE, Recorded};
+use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 
 use super::artifacts::REPORT;
 use super::files::Outputs;
@@ -44,7 +44,7 @@ impl LiveReport {
             return Ok(());
         }
         self.next = Some(began + PAUSE);
-        let Recorded { csv, records, spec, .. } = Recorded::rows(&self.directory.join(CSV_FILE))?;
+        let StoredSweep { csv, records, spec, .. } = StoredSweep::rows(&self.directory.join(CSV_FILE))?;
         let outputs = Outputs::next_to(&csv);
         let spec = spec.as_ref();
         let limits = self.limits.for_series(&Series::group(&records), spec);

@@ -11,7 +11,7 @@ use std::path::{Component, Path};
 use bench_report::advice::{Answer, Described};
 use bench_report::{Sweep, advice, brief, summary};
 use bench_sweep::analysis::Series;
-use bench_sweep::campaign::sweep::{CSV_FILE, Ended};
+use bench_sweep::campaign::sweep::{CSV_FILE, SweepResult};
 use bench_test::output::{terminal, wrap};
 use bench_test::{out, outln};
 
@@ -31,14 +31,14 @@ fn absolute(folder: &Path) -> String {
 /// # Errors
 /// If a file cannot be written.
 pub fn conclude(
-    ended: &Ended,
+    ended: &SweepResult,
     directory: &Path,
     extent: Extent,
     limits: &LimitArgs,
     formats: &FormatArgs,
 ) -> anyhow::Result<()> {
     signals::nothing_runs();
-    let Ended { records, spec, .. } = ended;
+    let SweepResult { records, spec, .. } = ended;
     if records.is_empty() {
         return Ok(());
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bench_harness::plural::{are, count};
-use bench_sweep::analysis::Figure;
+use bench_sweep::analysis::Metric;
 use bench_sweep::campaign::sweep::{Event, Jobs, Observer, Pace, Plan};
 use bench_sweep::engine::Phase;
 use bench_sweep::record::RunRecord;
@@ -201,7 +201,7 @@ fn describe(record: &RunRecord) -> String {
     if !record.is_ok() {
         return format!("{}: {}", record.measured.status, record.measured.reason);
     }
-    let figures = Figure::ALL.into_iter().filter_map(|figure| {
+    let figures = Metric::ALL.into_iter().filter_map(|figure| {
         let value = figure.of(record)?;
         Some(format!(", {} {}", figure.label(), figure.show(value)))
     });

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use bench_report::index::Listed;
 use bench_sweep::campaign::sweep::folder::spec_in;
-use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, Recorded};
+use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
 use bench_sweep::record::csv_file;
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
@@ -30,7 +30,8 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
         let is_running = csv_file::is_being_written(&csv);
         // A sweep writes its first line when its first run has ended.
         let has_none = is_running && fs::metadata(&csv).is_ok_and(|file| file.len() == 0);
-        let records = if has_none { Ok(Vec::new()) } else { Recorded::rows(&csv).map(|sweep| sweep.records) };
+        let records =
+            if has_none { Ok(Vec::new()) } else { StoredSweep::rows(&csv).map(|sweep| sweep.records) };
         // Those that are worth a link.
         let files = [REPORT, SUMMARY, CSV_FILE, LATENCIES_FILE, SPEC_FILE];
         entries.push(Listed {

@@ -14,7 +14,7 @@ use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_sweep::spec::parameter::strategy;
 use bench_sweep::stats::median::Spread;
 use bench_test::options::durations::DefaultUnit;
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 use bench_test::options::settings_args::{SettingsArgs, positive};
 use bench_test::output::sheet::Sheet;
 use bench_test::{outln, parallel};
@@ -83,7 +83,7 @@ impl SoakArgs {
 
 /// The search chooses the settings of the bundled node, and those of other nodes that no flag gives.
 fn of_programs(arg: Arg) -> Arg {
-    match Setting::named(arg.get_id().as_str()) {
+    match SettingDef::named(arg.get_id().as_str()) {
         Some(setting) => arg.help(setting.help).long_help(None).requires("bin"),
         None => arg,
     }

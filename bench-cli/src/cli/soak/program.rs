@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::anyhow;
 use bench_harness::plural::count;
 use bench_harness::settings::{Faults, Latency, NodeCommand, Settings, WorkloadKind};
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 use bench_test::options::usage::UsageError;
-use bench_test::runner::{DATA_VARIABLE, RunError, Spec, TestedRun};
-use bench_test::search::{EndedSearch, FoundFailure, Search, SearchStage};
+use bench_test::runner::{DATA_VARIABLE, RunError, TestConfig, TestResult};
+use bench_test::search::{Search, SearchResult, SearchStage, ShrunkFailure};
 use bench_test::{outln, runner};
 use clap::Parser;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -38,7 +38,7 @@ pub(super) fn run(args: &SoakArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         }
     });
     bar.finish_and_clear();
-    let EndedSearch { passed, unsteady, found, signal } = ended.map_err(|error| match error {
+    let SearchResult { passed, unsteady, found, signal } = ended.map_err(|error| match error {
         RunError::NotSimulated(_) => anyhow!(
             "{error}\nA search needs many runs. To try some in real time: bench-cli test --test-count 20"
         ),
@@ -123,11 +123,11 @@ fn search(args: &SoakArgs, bin: &Path) -> anyhow::Result<Search> {
     }
     let settings = args.settings.applied_to(expected(args)?)?;
     // Of faults, runs have some or none.
-    let is_fixed = |setting: &&Setting| {
+    let is_fixed = |setting: &&SettingDef| {
         args.settings.given.contains_key(setting.name)
             && !["nemesis", "loss", "duplication"].contains(&setting.name)
     };
-    let fixed = Setting::ALL.iter().filter(is_fixed).map(|setting| setting.name).collect();
+    let fixed = SettingDef::ALL.iter().filter(is_fixed).map(|setting| setting.name).collect();
     if args.settings.given.contains_key("concurrency") {
         settings.workload.validate(&settings)?;
     }
@@ -176,7 +176,7 @@ fn slower(run: &Settings, challenge: &Settings) -> Option<String> {
 }
 
 /// What went wrong, in words.
-fn problem(spec: &Spec, result: &Result<TestedRun, RunError>) -> String {
+fn problem(spec: &TestConfig, result: &Result<TestResult, RunError>) -> String {
     match result {
         Ok(finished) => explained(spec, finished),
         Err(error) => error.to_string(),
@@ -207,8 +207,8 @@ fn size(operations: usize) -> String {
 }
 
 /// How large the smallest run is, and how large the first was.
-fn sizes(found: &FoundFailure) -> String {
-    let words = |failing: &bench_test::search::Failing| {
+fn sizes(found: &ShrunkFailure) -> String {
+    let words = |failing: &bench_test::search::FailedTrial| {
         let nodes = count(failing.trial.settings.node_count, "node");
         // A crash ends the run before they are counted.
         if failing.failure.is_crash() {

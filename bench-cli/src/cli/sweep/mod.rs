@@ -13,7 +13,9 @@ use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Threshold;
 use bench_sweep::campaign::sweep;
-use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Ended, Existing, Options, Recorded, folder};
+use bench_sweep::campaign::sweep::{
+    CSV_FILE, CannotResume, Existing, Options, StoredSweep, SweepResult, folder,
+};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
@@ -158,7 +160,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             outln!("{command}");
         }
         sweep::validate(&spec, &options)?;
-        artifacts::refuse_strangers(&directory)?;
+        artifacts::ensure_no_foreign_files(&directory)?;
         let left = sweep::left(&spec, &options).map_err(|error| with_restart(error, &commands))?;
         return dry_run::print_plan(&spec, left, &options);
     }
@@ -197,12 +199,12 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
 }
 
 /// `1 of 3 runs is`, as the start of a sentence.
-fn done(Ended { records, planned, .. }: &Ended) -> String {
+fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
     format!("{} of {} {}", records.len(), count(*planned, "run"), are(records.len()))
 }
 
 /// The exit status of a sweep that was not interrupted.
-pub(super) fn exit_status(args: &SweepArgs, ended: &Ended) -> ExitCode {
+pub(super) fn exit_status(args: &SweepArgs, ended: &SweepResult) -> ExitCode {
     let crossed = report_crossings(&args.fail_if, &ended.records);
     match (!ended.stopped && ended.records.iter().all(RunRecord::is_ok), crossed) {
         (false, _) => ExitCode::FAILURE,
@@ -238,8 +240,8 @@ pub(super) fn measure(
     options: &Options,
     screen: &mut Screen,
     commands: &Commands,
-) -> anyhow::Result<Ended> {
-    artifacts::refuse_strangers(&options.directory)?;
+) -> anyhow::Result<SweepResult> {
+    artifacts::ensure_no_foreign_files(&options.directory)?;
     sweep::run(spec, options, screen).map_err(|error| {
         if screen.has_begun() && !error.is::<CannotResume>() {
             error.context(format!("the sweep has ended early; to resume it: {}", commands.resume))
@@ -259,8 +261,8 @@ fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
 ///
 /// # Errors
 /// If it cannot be read.
-pub(super) fn read(path: &Path) -> anyhow::Result<Recorded> {
-    let sweep = Recorded::read(path)?;
+pub(super) fn read(path: &Path) -> anyhow::Result<StoredSweep> {
+    let sweep = StoredSweep::read(path)?;
     for warning in sweep.warnings() {
         errln!("warning: {warning}");
     }

@@ -10,7 +10,7 @@ use bench_harness::plural::count;
 use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
-use bench_sweep::campaign::sweep::{CSV_FILE, Ended, Existing, Options, SHARDS_FOLDER, folder};
+use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult, folder};
 use bench_sweep::campaign::{merge, sweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
@@ -60,9 +60,9 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         args.description.resolve(&args.settings, &args.limits, &directory, !replaces, random_seed)?;
     let options = args.runs.options(&directory, existing, &args.description.engine, DETACHING)?;
     sweep::validate(&spec, &options)?;
-    artifacts::refuse_strangers(&directory)?;
+    artifacts::ensure_no_foreign_files(&directory)?;
     let spec = if replaces {
-        folder::refuse_others_files(&directory, &folder::files_in(&directory.join(SHARDS_FOLDER)))?;
+        folder::ensure_owned_by_sweep(&directory, &folder::files_in(&directory.join(SHARDS_FOLDER)))?;
         spec
     } else {
         sweep::extended(&spec, &directory)?
@@ -115,7 +115,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         return Ok(ExitCode::from(INTERRUPTED));
     }
     let ended = if sweep.known == 0 {
-        Ended { planned: spec.run_count(), spec: spec.clone(), records: Vec::new(), stopped: true }
+        SweepResult { planned: spec.run_count(), spec: spec.clone(), records: Vec::new(), stopped: true }
     } else {
         // The job that merges may have failed.
         merge::merge(&directory, &merge::shards_in(&directory)?, false)?.sweep

@@ -8,11 +8,11 @@ use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
 use bench_harness::settings::{Latency, NodeCommand, Settings, node_names};
 use bench_test::options::engine::ClockKind;
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 use bench_test::options::settings_args;
 use bench_test::options::settings_args::SettingsArgs;
 use bench_test::options::usage::random_seed;
-use bench_test::runner::{OutputKill, Spec};
+use bench_test::runner::{CrashPoint, TestConfig};
 use bench_test::store::log::Verbosity;
 use bench_test::text;
 use clap::builder::Resettable;
@@ -81,7 +81,7 @@ pub struct TestArgs {
     max_operations: Option<u64>,
     /// Kill a node after so many outputs since the first operation, such as n1:57, and start it again
     #[arg(long, value_name = "NODE:N", conflicts_with = "real_time", hide_short_help = true)]
-    kill_after_output: Option<OutputKill>,
+    kill_after_output: Option<CrashPoint>,
     /// Run the nodes in real time, not in simulated time
     #[arg(long)]
     real_time: bool,
@@ -108,7 +108,7 @@ fn defaults() -> Settings {
 
 /// The flag of a setting as Maelstrom has it: with its default, and without other names.
 fn as_maelstroms(arg: Arg) -> Arg {
-    let Some(setting) = Setting::named(arg.get_id().as_str()) else { return arg };
+    let Some(setting) = SettingDef::named(arg.get_id().as_str()) else { return arg };
     let arg = arg.alias(Resettable::Reset);
     match setting.name {
         "workload" => {
@@ -134,7 +134,7 @@ impl TestArgs {
     }
 
     /// What the runner needs.
-    pub(in crate::cli) fn spec(self) -> anyhow::Result<Spec> {
+    pub(in crate::cli) fn spec(self) -> anyhow::Result<TestConfig> {
         let given = &self.settings.given;
         ensure!(given.contains_key("workload"), challenges::nothing_to_test());
         let settings = self.settings()?;
@@ -144,14 +144,14 @@ impl TestArgs {
         };
         let settings = Settings { node_count: names.len(), ..settings };
         settings.workload.validate(&settings)?;
-        if let Some(OutputKill { node, .. }) = &self.kill_after_output {
+        if let Some(CrashPoint { node, .. }) = &self.kill_after_output {
             ensure!(
                 names.contains(node),
                 "--kill-after-output: there is no node {node:?}; nodes: {}",
                 names.join(", ")
             );
         }
-        Ok(Spec {
+        Ok(TestConfig {
             settings,
             names,
             node: NodeCommand { bin: self.bin, args: self.node_args, env: Vec::new() },

@@ -3,13 +3,13 @@
 use std::time::Instant;
 
 use bench_harness::checker::Validity;
-use bench_harness::checker::counterexample::Moment;
+use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
 use bench_test::options::engine::ClockKind;
 use bench_test::options::usage::PROGRAM;
 use bench_test::output::markup::escape;
 use bench_test::page::FILE;
-use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun};
+use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, TestConfig, TestResult};
 use bench_test::{errln, out, outln, runner};
 use clap::ValueEnum;
 use serde_json::{Value as Json, json};
@@ -106,7 +106,7 @@ impl Tested {
         }
     }
 
-    fn describe(&mut self, test: &PlannedTest, spec: &Spec, finished: &TestedRun) {
+    fn describe(&mut self, test: &PlannedTest, spec: &TestConfig, finished: &TestResult) {
         // The results do not depend on the page.
         if let Err(error) = write_page(spec, finished) {
             log::warn!("{} cannot be written: {error}", FILE);
@@ -153,7 +153,7 @@ impl Tested {
 }
 
 /// An operation that proves a fault.
-fn operation(history: &History, moment: &Moment) -> Json {
+fn operation(history: &History, moment: &WitnessOp) -> Json {
     json!({
         "seconds": history.began(moment.operation) as f64 / 1e9,
         "node": history.node_at(moment.operation),

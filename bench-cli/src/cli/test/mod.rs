@@ -22,10 +22,10 @@ use bench_harness::results::Plots;
 use bench_harness::settings::{Fault, Settings, WorkloadKind};
 use bench_report::plot;
 use bench_test::options::engine::ClockKind;
-use bench_test::options::usage::flags_unlike;
-use bench_test::page::{FILE, Sent};
+use bench_test::options::usage::differing_flags;
+use bench_test::page::{FILE, Traffic};
 use bench_test::process::orphans;
-use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, Spec, TestedRun, probe};
+use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, TestConfig, TestResult, probe};
 use bench_test::{errln, out, outln, runner};
 use clap::Parser as _;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
@@ -65,7 +65,7 @@ struct PlannedTest {
     challenge: Option<(&'static str, &'static str)>,
     /// All flags. Later ones override earlier ones.
     arguments: Vec<OsString>,
-    spec: Spec,
+    spec: TestConfig,
     count: u64,
     format: TestFormat,
 }
@@ -110,7 +110,7 @@ impl PlannedTest {
         })?;
         let (format, count) = (args.format, args.test_count);
         let spec = args.spec().map_err(|error| format!("{error:#}"))?;
-        if !latency::is_maelstroms(spec.settings.latency) {
+        if !latency::is_supported_by_maelstrom(spec.settings.latency) {
             let text = format!(
                 "The run broke: there is no {} distribution with a mean of 0; give --latency, or --latency-dist constant\n",
                 spec.settings.latency.distribution
@@ -121,18 +121,19 @@ impl PlannedTest {
     }
 
     /// Its runs. Each has another seed, as in Maelstrom.
-    fn runs(&self) -> impl Iterator<Item = Spec> {
-        (0..self.count).map(|number| Spec { seed: self.spec.seed.wrapping_add(number), ..self.spec.clone() })
+    fn runs(&self) -> impl Iterator<Item = TestConfig> {
+        (0..self.count)
+            .map(|number| TestConfig { seed: self.spec.seed.wrapping_add(number), ..self.spec.clone() })
     }
 
     /// Whether a valid run passes the challenge, in words. `None` if there is no challenge.
-    fn verdict(&self, run: &TestedRun) -> Option<(bool, String)> {
+    fn verdict(&self, run: &TestResult) -> Option<(bool, String)> {
         let (name, flags) = self.challenge?;
         Some(challenges::verdict(name, run, &official(flags, &self.spec)))
     }
 
     /// The command that repeats one of its runs, with the challenge and so with its limits.
-    fn command(&self, spec: &Spec, program: &str) -> String {
+    fn command(&self, spec: &TestConfig, program: &str) -> String {
         outcome::command_of(self.challenge, spec, program)
     }
 }
@@ -144,9 +145,9 @@ pub(super) fn settings_of(flags: &str) -> Settings {
 }
 
 /// How the challenge with these flags differs from a run, which may have another time limit.
-fn official(flags: &str, spec: &Spec) -> String {
+fn official(flags: &str, spec: &TestConfig) -> String {
     let own = settings_of(flags);
-    let mut words = flags_unlike(&own, &Settings { time_limit: own.time_limit, ..spec.settings.clone() });
+    let mut words = differing_flags(&own, &Settings { time_limit: own.time_limit, ..spec.settings.clone() });
     words.extend(spec.max_operations.map(|_| "no --max-operations".to_owned()));
     words.join(" ")
 }
@@ -195,8 +196,8 @@ fn show(tests: &[PlannedTest]) -> u8 {
 }
 
 /// Runs once. The first line of a run that was to be simulated says which clock it really has.
-fn execute(spec: &Spec) -> ExecutedRun {
-    let Spec { clock, seed, verbosity, .. } = spec;
+fn execute(spec: &TestConfig) -> ExecutedRun {
+    let TestConfig { clock, seed, verbosity, .. } = spec;
     let is_held = *clock == ClockKind::Simulated && !verbosity.shows_traffic();
     let spinner = if is_held { spinner("Running") } else { ProgressBar::hidden() };
     runner::execute(spec, &mut |fallback| {
@@ -246,7 +247,7 @@ fn interrupted_status(repetition: Repetition) -> Option<u8> {
 ///
 /// # Errors
 /// The exit status of any other run.
-fn show_run(run: &ExecutedRun) -> Result<&TestedRun, u8> {
+fn show_run(run: &ExecutedRun) -> Result<&TestResult, u8> {
     let spec = &run.spec;
     let mut interrupted = None;
     let mut repeat = || interrupted = show_repeat(run, &command(spec, &invocation::program()));
@@ -299,7 +300,7 @@ fn show_run(run: &ExecutedRun) -> Result<&TestedRun, u8> {
 }
 
 /// Prints the results of a run with its faults and warnings, and writes its plots and its page.
-fn show_results(spec: &Spec, finished: &TestedRun) {
+fn show_results(spec: &TestConfig, finished: &TestResult) {
     if spec.plots == Plots::Drawn
         && let Err(error) =
             plot::store::write(&finished.history, spec.settings.workload.name(), &finished.directory)
@@ -315,7 +316,7 @@ fn show_results(spec: &Spec, finished: &TestedRun) {
         Ok(path) => outln!("\nMessage by message: {}", path.display()),
         Err(error) => outln!("\nWARN {} cannot be written: {error}", FILE),
     }
-    let sent = Sent::of(&finished.history, &finished.journal).in_words();
+    let sent = Traffic::of(&finished.history, &finished.journal).in_words();
     if spec.settings.workload == WorkloadKind::Broadcast && !sent.is_empty() {
         outln!("\n{}", sent.trim_end());
     }

@@ -11,20 +11,20 @@ use bench_harness::settings::{Settings, node_names};
 use bench_test::explain;
 use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
-use bench_test::options::usage::{BATCH_TIMEOUT_VARIABLE, PROGRAM, flags_unlike};
+use bench_test::options::usage::{BATCH_TIMEOUT_VARIABLE, PROGRAM, differing_flags};
 use bench_test::output::{terminal, wrap};
-use bench_test::page::{FILE, RunPage, Sent};
-use bench_test::runner::{Repetition, Spec, TestedRun, message_storm};
+use bench_test::page::{FILE, RunPage, Traffic};
+use bench_test::runner::{Repetition, TestConfig, TestResult, message_storm};
 
 use super::settings_of;
 
 /// All that is wrong with a run, in words; empty if nothing is.
-pub fn explained(spec: &Spec, finished: &TestedRun) -> String {
+pub fn explained(spec: &TestConfig, finished: &TestResult) -> String {
     problems(finished, &chatter(spec, finished).unwrap_or_default()).join("\n\n")
 }
 
 /// What went wrong in a run, in words: causes first. `chatter` is the warning about too many messages.
-pub fn problems(finished: &TestedRun, chatter: &str) -> Vec<String> {
+pub fn problems(finished: &TestResult, chatter: &str) -> Vec<String> {
     let explained = explain::text(&finished.history, &finished.stories, Some(&finished.journal));
     let causes = [chatter, &finished.cause].map(|text| wrap::message(text, explain::width()));
     let all = causes.into_iter().chain([explained, complaints(finished)]);
@@ -33,7 +33,7 @@ pub fn problems(finished: &TestedRun, chatter: &str) -> Vec<String> {
 }
 
 /// What the nodes of a fault wrote to stderr last that looks like an error, if their runtimes reported none.
-fn complaints(finished: &TestedRun) -> String {
+fn complaints(finished: &TestResult) -> String {
     const SIGNS: [&str; 12] = [
         "cannot",
         "denied",
@@ -66,7 +66,7 @@ fn complaints(finished: &TestedRun) -> String {
 }
 
 /// A warning for nodes of a set that send far more messages than needed.
-pub fn chatter(spec: &Spec, finished: &TestedRun) -> Option<String> {
+pub fn chatter(spec: &TestConfig, finished: &TestResult) -> Option<String> {
     let Settings { workload, node_count, latency, .. } = &spec.settings;
     if !workload.is_set() {
         return None;
@@ -100,7 +100,7 @@ fn endless_gossip(results: &Value, nodes: usize) -> Option<String> {
 }
 
 /// Writes the page that shows the run. Returns its path.
-pub fn write_page(spec: &Spec, finished: &TestedRun) -> io::Result<PathBuf> {
+pub fn write_page(spec: &TestConfig, finished: &TestResult) -> io::Result<PathBuf> {
     let title = command(spec, PROGRAM);
     let overlooked = finished.overlooked.as_deref().unwrap_or_default();
     let problems = [&finished.cause, &complaints(finished), &finished.diagnosis, overlooked].join("\n\n");
@@ -109,7 +109,7 @@ pub fn write_page(spec: &Spec, finished: &TestedRun) -> io::Result<PathBuf> {
         validity: finished.validity,
         history: &finished.history,
         stories: &finished.stories,
-        sent: Some(&Sent::of(&finished.history, &finished.journal)),
+        sent: Some(&Traffic::of(&finished.history, &finished.journal)),
         problems: &problems,
     };
     for (name, content) in page.files() {
@@ -148,13 +148,13 @@ pub(super) fn repeat_advice(repetition: Repetition, command: &str) -> String {
 }
 
 /// The command that repeats a run. `program` is what this one is called there.
-pub fn command(spec: &Spec, program: &str) -> String {
+pub fn command(spec: &TestConfig, program: &str) -> String {
     command_of(None, spec, program)
 }
 
 /// The same for a run of a challenge, which has a name and flags.
-pub(super) fn command_of(challenge: Option<(&str, &str)>, spec: &Spec, program: &str) -> String {
-    let Spec { settings, names, node, seed, clock, max_operations, output_kill, .. } = spec;
+pub(super) fn command_of(challenge: Option<(&str, &str)>, spec: &TestConfig, program: &str) -> String {
+    let TestConfig { settings, names, node, seed, clock, max_operations, output_kill, .. } = spec;
     let (count, workload) = (settings.node_count, settings.workload);
     let mut words = vec!["test".to_owned()];
     let mut flag = |name: &str, value: String| words.extend([name.to_owned(), value]);
@@ -167,7 +167,7 @@ pub(super) fn command_of(challenge: Option<(&str, &str)>, spec: &Spec, program: 
     }
     let known =
         Settings { workload, node_count: count, ..settings_of(challenge.map_or("", |(_, flags)| flags)) };
-    flags_unlike(settings, &known).chunks(2).for_each(|pair| flag(&pair[0], pair[1].clone()));
+    differing_flags(settings, &known).chunks(2).for_each(|pair| flag(&pair[0], pair[1].clone()));
     max_operations.iter().for_each(|most| flag("--max-operations", most.to_string()));
     output_kill.iter().for_each(|kill| flag("--kill-after-output", kill.to_string()));
     flag("--seed", seed.to_string());

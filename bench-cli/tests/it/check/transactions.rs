@@ -9,7 +9,7 @@ use bench_harness::edn;
 use bench_harness::edn::Value;
 use bench_harness::settings::Settings;
 use bench_harness::{history, results};
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 
 use crate::common;
 
@@ -31,7 +31,7 @@ fn settings(run: &Path) -> Settings {
     for pair in words.windows(2) {
         let flag = if pair[0] == "-w" { "workload" } else { pair[0].trim_start_matches('-') };
         if let Some(setting) =
-            Setting::ALL.iter().find(|setting| pair[0].starts_with('-') && setting.flag() == flag)
+            SettingDef::ALL.iter().find(|setting| pair[0].starts_with('-') && setting.flag() == flag)
         {
             let values = setting.parse_list(&pair[1]).expect("a value");
             setting.apply(&mut settings, &values[0]).expect("a value");

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use bench_sweep::analysis::compare::{Difference, Question, compare};
+use bench_sweep::analysis::compare::{CompareOptions, Difference, compare};
 use bench_sweep::analysis::{Advice, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
@@ -49,7 +49,7 @@ fn sweep(rows: &[RunRecord], number: u32) -> Vec<RunRecord> {
 
 fn regressions(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
     let differences =
-        compare(&Question::default(), &Series::group(before), &[Series::group(after)]).remove(0);
+        compare(&CompareOptions::default(), &Series::group(before), &[Series::group(after)]).remove(0);
     assert!(differences.len() > 30, "{differences:?}");
     differences.into_iter().filter(Difference::is_regression).collect()
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use bench_sweep::analysis::{Advice, Figure, Series};
+use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::Options;
 use bench_sweep::campaign::tune;
@@ -35,7 +35,7 @@ fn best_of(grid: &SweepSpec, limits: &Limits) -> SweepSpec {
     let records = measure(grid.clone(), 6, 1);
     let series = Series::group(&records);
     let advice = Advice::on(&series, *limits);
-    let best = advice.best(Figure::MsgsPerOp).unwrap();
+    let best = advice.best(Metric::MsgsPerOp).unwrap();
     let own = series.iter().find(|one| one.name == best.series).unwrap();
     own.at(best.x).next().unwrap().run.as_sweep().unwrap()
 }
@@ -53,7 +53,7 @@ fn tuned(grid: &SweepSpec, limits: &Limits, runs: usize, seed: u64) -> (SweepSpe
     let mut sweep = SweepSpec { seed, ..grid.clone() };
     sweep.grid.repetitions = tune::check_runs(EngineKind::Simulated);
     let budget = Some(Budget::Runs(runs));
-    let spec = TuneSpec { sweep, limits: *limits, minimize: Figure::MsgsPerOp, budget };
+    let spec = TuneSpec { sweep, limits: *limits, minimize: Metric::MsgsPerOp, budget };
     let found = tune::run(&spec, &Options::new(place.path()).unwrap(), &mut ()).unwrap();
     (found.recommended.unwrap().sweep, found.searched.records.len() + found.checks)
 }

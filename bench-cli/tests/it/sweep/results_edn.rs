@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bench_harness::settings::WorkloadKind;
 use bench_sweep::record::results;
-use bench_sweep::record::results::Figures;
+use bench_sweep::record::results::Metrics;
 use bench_sweep::record::{Outcome, Status, Validity};
 use clojure_reader::edn::{Edn, read_string};
 
@@ -129,7 +129,7 @@ fn values_that_only_final_reads_miss_are_lost() {
     let path = recorded().into_iter().find(|run| run.0 == "article-T800").unwrap().1;
     let figures = results::read(&path, WorkloadKind::Broadcast).unwrap();
     let stable = figures.stable.unwrap();
-    let at = |max| Figures {
+    let at = |max| Metrics {
         stable: Some(bench_sweep::record::StableLatencies { max, ..stable }),
         ..figures.clone()
     };

@@ -8,7 +8,7 @@ use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::Validity;
 use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
-use bench_test::page::{RunPage, Sent};
+use bench_test::page::{RunPage, Traffic};
 use bench_test::store::journal::Journal;
 use node::Time;
 use serde_json::{Value as Json, json};
@@ -195,7 +195,7 @@ fn messages_and_names_of_nodes_are_escaped() {
         validity: Validity::Valid,
         history: &history,
         stories: &[],
-        sent: Some(&Sent::of(&history, &journal)),
+        sent: Some(&Traffic::of(&history, &journal)),
         problems: "<script>",
     };
     for (name, content) in page.files() {

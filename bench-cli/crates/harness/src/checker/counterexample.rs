@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use super::Stats;
 use crate::address::NodeId;
 use crate::edn::Value;
-use crate::history::{Function, History, Kind, Op, TIMED_OUT};
+use crate::history::{Function, History, Op, OpType, TIMED_OUT};
 use crate::{history, json};
 
 /// The words of each story: a name, the broken promise, and where to look first. Names in braces stand for
@@ -20,7 +20,7 @@ pub const CAUSES_FIRST: &str = include_str!("../../data/anomaly-order.txt");
 
 /// One fault.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Story {
+pub struct Counterexample {
     /// Its type: Maelstrom's name, such as `lost-write`, if it has one.
     pub kind: String,
     /// How many more such faults the history has.
@@ -30,7 +30,7 @@ pub struct Story {
     /// Where to look first.
     pub advice: String,
     /// The operations that prove it.
-    pub moments: Vec<Moment>,
+    pub moments: Vec<WitnessOp>,
     /// What shows it best.
     pub picture: Diagram,
     /// The values that a message about it contains.
@@ -41,7 +41,7 @@ pub struct Story {
 
 /// An operation in a story.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Moment {
+pub struct WitnessOp {
     /// The index of its completion, or of its invocation if it has none.
     pub operation: u32,
     /// The request, in words.
@@ -73,20 +73,20 @@ pub struct ValueRow {
     pub values: Vec<(String, bool)>,
 }
 
-impl Story {
+impl Counterexample {
     /// The story with the words of this name, and what its braces stand for.
-    pub fn new(name: &str, details: &[(&str, &dyn Display)], moments: Vec<Moment>) -> Story {
+    pub fn new(name: &str, details: &[(&str, &dyn Display)], moments: Vec<WitnessOp>) -> Counterexample {
         let words = WORDS.split("\n\n").find_map(|words| words.strip_prefix(name)?.strip_prefix('\n'));
         let filled = details.iter().fold(words.unwrap_or(name).to_owned(), |words, (name, detail)| {
             words.replace(&format!("{{{name}}}"), &readable(detail.to_string()))
         });
         let (headline, advice) = filled.trim_end().split_once('\n').unwrap_or((&filled, ""));
-        Story {
+        Counterexample {
             kind: name.to_owned(),
             headline: headline.to_owned(),
             advice: advice.to_owned(),
             moments,
-            ..Story::default()
+            ..Counterexample::default()
         }
     }
 
@@ -109,8 +109,8 @@ impl Story {
 }
 
 /// One story for each name, in the order of the first ones.
-pub fn merged(stories: impl IntoIterator<Item = Story>) -> Vec<Story> {
-    let mut merged: Vec<Story> = Vec::new();
+pub fn merged(stories: impl IntoIterator<Item = Counterexample>) -> Vec<Counterexample> {
+    let mut merged: Vec<Counterexample> = Vec::new();
     for story in stories {
         match merged.iter_mut().find(|other| other.name() == story.name()) {
             Some(other) => other.others += 1 + story.others,
@@ -120,23 +120,23 @@ pub fn merged(stories: impl IntoIterator<Item = Story>) -> Vec<Story> {
     merged
 }
 
-impl Moment {
+impl WitnessOp {
     /// The operation that ended with this event, or only began with it. `answer` counts if it succeeded.
     pub fn new(
         history: &History,
         operation: u32,
         request: impl Into<String>,
         answer: impl Into<String>,
-    ) -> Moment {
+    ) -> WitnessOp {
         let event = history.event(operation);
-        let answer = if event.kind == Kind::Ok { answer.into() } else { problem(event) };
+        let answer = if event.kind == OpType::Ok { answer.into() } else { problem(event) };
         let (request, answer) = (readable(request.into()), readable(answer));
-        Moment { operation, request, answer, remark: String::new() }
+        WitnessOp { operation, request, answer, remark: String::new() }
     }
 
     /// The same with a remark.
-    pub fn remark(self, remark: impl Into<String>) -> Moment {
-        Moment { remark: remark.into(), ..self }
+    pub fn remark(self, remark: impl Into<String>) -> WitnessOp {
+        WitnessOp { remark: remark.into(), ..self }
     }
 }
 
@@ -173,30 +173,30 @@ pub fn error_in_words(error: &Value) -> String {
 }
 
 /// A story for each function of which no operation succeeded: the first ones that failed in different ways.
-pub fn never_successful(history: &History, stats: &Stats) -> Vec<Story> {
+pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample> {
     const SHOWN: usize = 3;
     let never = stats.by_function.iter().filter(|(of, outcomes)| *of != Function::Crash && outcomes.ok == 0);
     never
         .map(|(function, _)| {
-            let mut moments: Vec<Moment> = Vec::new();
+            let mut moments: Vec<WitnessOp> = Vec::new();
             for (index, event) in (0..).zip(history.events()) {
-                let is_end = event.function == *function && event.kind != Kind::Invoke;
+                let is_end = event.function == *function && event.kind != OpType::Invoke;
                 if is_end && moments.iter().all(|moment| moment.answer != readable(problem(event))) {
                     let value = json::from_edn(&history::file::value(history, &event.value, SHOWN));
                     let value = if value.is_null() { String::new() } else { format!(" {value}") };
-                    moments.push(Moment::new(history, index, format!("{}{value}", function.name()), ""));
+                    moments.push(WitnessOp::new(history, index, format!("{}{value}", function.name()), ""));
                     if moments.len() == SHOWN {
                         break;
                     }
                 }
             }
-            Story::new("never-successful", &[("function", &function.name())], moments)
+            Counterexample::new("never-successful", &[("function", &function.name())], moments)
         })
         .collect()
 }
 
 /// The story of a number that a node returned as a text.
-pub fn number_as_text(history: &History) -> Option<Story> {
+pub fn number_as_text(history: &History) -> Option<Counterexample> {
     /// Such a node does it always, so the last events are enough.
     const LAST: usize = 200;
     if !history.workload().has_only_numbers() {
@@ -209,8 +209,8 @@ pub fn number_as_text(history: &History) -> Option<Story> {
     let events = (0..).zip(history.events()).skip(history.events().len().saturating_sub(LAST));
     let (index, event, value) =
         events.into_iter().find_map(|(index, event)| Some((index, event, number(event)?)))?;
-    let moments = vec![Moment::new(history, index, "read", format!("\"{value}\""))];
-    Some(Story::new(
+    let moments = vec![WitnessOp::new(history, index, "read", format!("\"{value}\""))];
+    Some(Counterexample::new(
         "number-as-text",
         &[("node", &history.node_of(event.process)), ("value", &value)],
         moments,
@@ -238,7 +238,8 @@ mod tests {
     #[test]
     fn long_replies_are_shortened() {
         let long = "é".repeat(100_000);
-        let story = Story::new("echo", &[("node", &"n0"), ("sent", &"a"), ("received", &long)], Vec::new());
+        let story =
+            Counterexample::new("echo", &[("node", &"n0"), ("sent", &"a"), ("received", &long)], Vec::new());
         assert!(story.headline.chars().count() + story.advice.chars().count() < 2000);
         assert!(format!("{}{}", story.headline, story.advice).contains("éé …"));
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashSet;
 
-use crate::history::{Element, History, Kind, OpValue, Process};
+use crate::history::{Element, History, OpType, OpValue, Process};
 use crate::plural::count;
 
 /// How many values, and how many nodes, are named.
@@ -20,7 +20,7 @@ const SHOWN_NODES: usize = 2;
 /// `clients`.
 pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option<String> {
     let mut seen: BTreeMap<usize, FxHashSet<Element>> = BTreeMap::new();
-    for event in history.events().iter().filter(|event| event.is_final && event.kind == Kind::Ok) {
+    for event in history.events().iter().filter(|event| event.is_final && event.kind == OpType::Ok) {
         let Process::Client(process) = event.process else { continue };
         let values = seen.entry(process as usize % clients.max(1) % nodes.max(1)).or_default();
         if let OpValue::Read(read) = event.value {
@@ -33,7 +33,7 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
         .events()
         .iter()
         .filter_map(|event| match event.value {
-            OpValue::Element(value) if event.kind == Kind::Invoke => Some((event.time, value)),
+            OpValue::Element(value) if event.kind == OpType::Invoke => Some((event.time, value)),
             _ => None,
         })
         .filter(|(_, value)| known.contains(value))

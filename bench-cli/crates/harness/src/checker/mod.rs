@@ -8,14 +8,14 @@ mod validity;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use self::counterexample::Story;
+use self::counterexample::Counterexample;
 pub use self::counterexample::never_successful;
 pub use self::missing::missing_values;
 use self::set_full::{Quantiles, SetFull};
 pub use self::validity::Validity;
 use crate::edn::Value;
 use crate::function::Function;
-use crate::history::{Element, History, Kind, LogId, OpValue, Process, ReadValue};
+use crate::history::{Element, History, LogId, OpType, OpValue, Process, ReadValue};
 use crate::network::counts::MessageCounts;
 use crate::settings::Availability;
 
@@ -49,7 +49,7 @@ pub struct WorkloadResult {
     /// What else `:workload` of `results.edn` has.
     pub details: Vec<(&'static str, Value)>,
     /// What proves that the nodes broke the promise: one fault of each type, the cause of others first.
-    pub stories: Vec<Story>,
+    pub stories: Vec<Counterexample>,
     /// What the author of a node should know besides, in sentences without a full stop.
     pub notes: Vec<String>,
     /// A warning of a broken promise that Maelstrom's checker lets pass, so that the verdict does, too.
@@ -75,7 +75,7 @@ impl WorkloadResult {
     #[must_use]
     pub fn with(
         self,
-        stories: impl IntoIterator<Item = Story>,
+        stories: impl IntoIterator<Item = Counterexample>,
         notes: impl IntoIterator<Item = String>,
     ) -> WorkloadResult {
         WorkloadResult { stories: stories.into_iter().collect(), notes: notes.into_iter().collect(), ..self }
@@ -127,7 +127,7 @@ pub struct Stats {
 impl Stats {
     /// The outcomes of a history's operations.
     pub fn of(history: &History) -> Stats {
-        let mut counts = [[0; Kind::ALL.len()]; Function::ALL.len()];
+        let mut counts = [[0; OpType::ALL.len()]; Function::ALL.len()];
         for event in history.events().iter().filter(|event| event.process != Process::Nemesis) {
             counts[event.function as usize][event.kind as usize] += 1;
         }
@@ -194,7 +194,7 @@ impl Exceptions {
     pub fn of(history: &History) -> Exceptions {
         let mut exceptions = Exceptions::default();
         for (index, event) in history.events().iter().enumerate() {
-            let failure = event.failure.as_ref().filter(|_| event.kind == Kind::Info);
+            let failure = event.failure.as_ref().filter(|_| event.kind == OpType::Info);
             if failure.is_some_and(|failure| failure.exception.is_some()) {
                 exceptions.count += 1;
                 exceptions.example.get_or_insert(index as u32);
@@ -210,7 +210,7 @@ impl Exceptions {
 pub fn missed_by_final_reads(history: &History) -> usize {
     let mut anywhere: FxHashSet<Element> = acknowledged(history).collect();
     let mut everywhere: Option<FxHashSet<Element>> = None;
-    for event in history.events().iter().filter(|event| event.is_final && event.kind == Kind::Ok) {
+    for event in history.events().iter().filter(|event| event.is_final && event.kind == OpType::Ok) {
         let listed: FxHashSet<Element> = match event.value {
             OpValue::Read(read) => history.values(read).iter().copied().collect(),
             OpValue::Nil => FxHashSet::default(),
@@ -228,7 +228,7 @@ pub fn missed_by_final_reads(history: &History) -> usize {
 /// The values whose broadcasts were acknowledged.
 pub fn acknowledged(history: &History) -> impl Iterator<Item = Element> + '_ {
     history.events().iter().filter_map(|event| match event.value {
-        OpValue::Element(element) if event.kind == Kind::Ok => Some(element),
+        OpValue::Element(element) if event.kind == OpType::Ok => Some(element),
         _ => None,
     })
 }
@@ -249,7 +249,7 @@ pub fn known_to_clients(history: &History) -> FxHashSet<Element> {
 /// How long successful operations took, in nanoseconds. `None` if there were none.
 pub fn operation_latencies(history: &History) -> Option<Quantiles> {
     let events = history.events();
-    let succeeded = events.iter().filter(|event| event.kind == Kind::Ok);
+    let succeeded = events.iter().filter(|event| event.kind == OpType::Ok);
     let mut latencies: Vec<u64> =
         succeeded.map(|event| event.time - events[event.invocation as usize].time).collect();
     Quantiles::of(&mut latencies)

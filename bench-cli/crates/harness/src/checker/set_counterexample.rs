@@ -2,11 +2,11 @@
 
 use std::fmt::Display;
 
-use super::counterexample::{Diagram, Moment, Story, ValueRow, list};
+use super::counterexample::{Counterexample, Diagram, ValueRow, WitnessOp, list};
 use super::set_full::SetFull;
 use super::validity::Validity;
 use crate::function::Function;
-use crate::history::{Element, History, Kind, OpValue, Process};
+use crate::history::{Element, History, OpType, OpValue, Process};
 use crate::json;
 use crate::plural::count;
 
@@ -18,7 +18,7 @@ struct LastRead {
 }
 
 /// The story of the first lost value, if there is one.
-pub(super) fn of(history: &History, set: &SetFull) -> Option<Story> {
+pub(super) fn of(history: &History, set: &SetFull) -> Option<Counterexample> {
     if set.validity == Validity::Valid {
         return None;
     }
@@ -38,15 +38,15 @@ pub(super) fn of(history: &History, set: &SetFull) -> Option<Story> {
     let names = |reads: &[&LastRead]| list(reads.iter().map(|read| &read.node));
     let events = || (0..).zip(history.events());
     let adds = || events().filter(|(_, event)| event.value == OpValue::Element(value));
-    let (index, added) = adds().max_by_key(|(_, event)| event.kind == Kind::Ok)?;
+    let (index, added) = adds().max_by_key(|(_, event)| event.kind == OpType::Ok)?;
     if lacking.iter().all(|read| history.event(read.index).invocation < index) {
         // Nobody looked for it afterwards.
         return None;
     }
     let origin = history.node_of(added.process);
-    let add = Moment::new(history, index, format!("{} {named}", added.function.name()), "ok");
+    let add = WitnessOp::new(history, index, format!("{} {named}", added.function.name()), "ok");
     let read = |read: &&LastRead, what: &str| {
-        Moment::new(
+        WitnessOp::new(
             history,
             read.index,
             "read",
@@ -54,7 +54,7 @@ pub(super) fn of(history: &History, set: &SetFull) -> Option<Story> {
         )
     };
     let name = match () {
-        () if added.kind != Kind::Ok => "lost-after-a-read",
+        () if added.kind != OpType::Ok => "lost-after-a-read",
         () if having.is_empty() && lacking.iter().any(|read| read.node == origin) => "lost-at-its-origin",
         () if having.iter().all(|read| read.node == origin) => "lost-elsewhere",
         () => "lost-by-some",
@@ -64,12 +64,12 @@ pub(super) fn of(history: &History, set: &SetFull) -> Option<Story> {
     let lacked = lacking.iter().take(2).map(|lacking| read(lacking, "without"));
     let had = having.iter().take(1).map(|having| read(having, "with"));
     let moments = std::iter::once(add).chain(lacked).chain(had).collect();
-    Some(Story {
+    Some(Counterexample {
         others: missing.len() - 1,
         picture: picture(history, &missing, &reads),
         subjects: vec![json::from_edn(&history.edn(value))],
         lacking: lacking.iter().map(|read| read.index).collect(),
-        ..Story::new(name, &details, moments)
+        ..Counterexample::new(name, &details, moments)
     })
 }
 
@@ -77,7 +77,7 @@ pub(super) fn of(history: &History, set: &SetFull) -> Option<Story> {
 fn last_reads(history: &History) -> Vec<LastRead> {
     let mut reads: Vec<LastRead> = Vec::new();
     for (index, event) in history.events().iter().enumerate().rev() {
-        if event.kind != Kind::Ok || event.function != Function::Read || event.process == Process::Nemesis {
+        if event.kind != OpType::Ok || event.function != Function::Read || event.process == Process::Nemesis {
             continue;
         }
         let node = history.node_of(event.process);

@@ -18,7 +18,7 @@ use rustc_hash::FxHashMap;
 
 use super::validity::Validity;
 use crate::function::Function;
-use crate::history::{Element, History, Kind, LogId, OpValue, Process};
+use crate::history::{Element, History, LogId, OpType, OpValue, Process};
 
 /// The fate of all values.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -145,15 +145,15 @@ fn gather(history: &History) -> (FxHashMap<Element, ValueState>, Vec<ReadSequenc
     let mut current: FxHashMap<Process, usize> = FxHashMap::default();
     for (index, event) in (0..).zip(history.events()) {
         match (event.function, event.kind, &event.value) {
-            (_, Kind::Invoke, &OpValue::Element(element)) => {
+            (_, OpType::Invoke, &OpValue::Element(element)) => {
                 states.insert(element, ValueState::added(element, index));
             }
-            (_, Kind::Ok, OpValue::Element(element)) => {
+            (_, OpType::Ok, OpValue::Element(element)) => {
                 if let Some(state) = states.get_mut(element) {
                     state.learn(index);
                 }
             }
-            (Function::Read, Kind::Ok, value) => {
+            (Function::Read, OpType::Ok, value) => {
                 let (log, len) = match value {
                     OpValue::Read(value) => (Some(value.log), value.len),
                     _ => (None, 0),

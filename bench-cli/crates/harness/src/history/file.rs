@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use rustc_hash::FxHashMap;
 
-use super::{Element, History, Kind, Op, OpValue, Operation, OperationError, Process};
+use super::{Element, History, Invocation, Op, OpType, OpValue, OperationError, Process};
 use crate::edn;
 use crate::edn::Value;
 use crate::function::Function;
@@ -187,7 +187,7 @@ fn read_event(history: &mut History, open: &mut FxHashMap<Process, u32>, line: &
         return Err(format!("the index is {written} where {index} is expected; is a line missing?"));
     }
     let time = u64::try_from(whole(&map, ":time")?).map_err(|_| "the time is negative".to_owned())?;
-    let kind: Kind = named(&map, ":type")?;
+    let kind: OpType = named(&map, ":type")?;
     let function: Function = named(&map, ":f")?;
     let process = match map.get(":process") {
         Some(Value::Keyword(name)) if name == "nemesis" => Process::Nemesis,
@@ -200,11 +200,11 @@ fn read_event(history: &mut History, open: &mut FxHashMap<Process, u32>, line: &
     });
     let is_final = map.get(final_flag(function)) == Some(&Value::Bool(true));
     let value = read_value(history, map, function, process)?;
-    match open.remove(&process).filter(|_| kind != Kind::Invoke) {
+    match open.remove(&process).filter(|_| kind != OpType::Invoke) {
         Some(invocation) => history.complete(time, invocation, kind, Some(value), failure),
         // Both events of the nemesis are of the type `info`, and it does one thing at a time.
-        None if kind == Kind::Invoke || process == Process::Nemesis => {
-            open.insert(process, history.invoke(time, process, Operation { function, value, is_final }));
+        None if kind == OpType::Invoke || process == Process::Nemesis => {
+            open.insert(process, history.invoke(time, process, Invocation { function, value, is_final }));
         }
         None => return Err(format!("process {process} completes an operation that it has not begun")),
     }

@@ -68,7 +68,7 @@ pub enum Process {
 
 /// The kind of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum OpType {
     /// The start of an operation.
     Invoke,
     /// A successful completion.
@@ -79,7 +79,7 @@ pub enum Kind {
     Info,
 }
 
-named!(Kind, "type of event", Invoke => "invoke", Ok => "ok", Fail => "fail", Info => "info");
+named!(OpType, "type of event", Invoke => "invoke", Ok => "ok", Fail => "fail", Info => "info");
 
 impl fmt::Display for Process {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -118,7 +118,7 @@ impl From<Value> for OpValue {
 
 /// What a client does.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Operation {
+pub struct Invocation {
     /// The function.
     pub function: Function,
     /// Its value.
@@ -127,10 +127,10 @@ pub struct Operation {
     pub is_final: bool,
 }
 
-impl Operation {
+impl Invocation {
     /// An operation of the main phase.
-    pub const fn new(function: Function, value: OpValue) -> Operation {
-        Operation { function, value, is_final: false }
+    pub const fn new(function: Function, value: OpValue) -> Invocation {
+        Invocation { function, value, is_final: false }
     }
 }
 
@@ -184,7 +184,7 @@ pub struct Op {
     /// The process.
     pub process: Process,
     /// The kind of event.
-    pub kind: Kind,
+    pub kind: OpType,
     /// The operation's function.
     pub function: Function,
     /// The operation's value.
@@ -206,7 +206,7 @@ impl Op {
     /// Whether it is a poll that succeeded, and what it returned is not known.
     pub fn lacks_messages(&self) -> bool {
         let poll = self.value.edn().items().and_then(|items| items.first()?.items());
-        (self.function, self.kind) == (Function::Poll, Kind::Ok) && poll.is_some_and(|poll| poll.len() == 1)
+        (self.function, self.kind) == (Function::Poll, OpType::Ok) && poll.is_some_and(|poll| poll.len() == 1)
     }
 }
 
@@ -291,10 +291,10 @@ impl History {
     /// Each operation of a client: its invocation, and its completion if the history has one.
     pub fn operations(&self) -> impl Iterator<Item = (&Op, Option<&Op>)> {
         let mut completions = vec![None; self.events.len()];
-        for event in self.events.iter().filter(|event| event.kind != Kind::Invoke) {
+        for event in self.events.iter().filter(|event| event.kind != OpType::Invoke) {
             completions[event.invocation as usize] = Some(event);
         }
-        self.events.iter().zip(completions).filter(|(event, _)| event.kind == Kind::Invoke)
+        self.events.iter().zip(completions).filter(|(event, _)| event.kind == OpType::Invoke)
     }
 
     /// Records an event.
@@ -303,10 +303,10 @@ impl History {
     }
 
     /// Records the beginning of an operation. Returns its index.
-    pub fn invoke(&mut self, time: u64, process: Process, operation: Operation) -> u32 {
+    pub fn invoke(&mut self, time: u64, process: Process, operation: Invocation) -> u32 {
         let invocation = self.next_index();
-        let kind = if process == Process::Nemesis { Kind::Info } else { Kind::Invoke };
-        let Operation { function, value, is_final } = operation;
+        let kind = if process == Process::Nemesis { OpType::Info } else { OpType::Invoke };
+        let Invocation { function, value, is_final } = operation;
         self.push(Op { time, process, kind, function, value, is_final, failure: None, invocation });
         invocation
     }
@@ -316,7 +316,7 @@ impl History {
         &mut self,
         time: u64,
         invocation: u32,
-        kind: Kind,
+        kind: OpType,
         value: Option<OpValue>,
         failure: Option<Box<OperationError>>,
     ) {

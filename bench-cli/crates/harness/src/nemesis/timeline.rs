@@ -106,15 +106,15 @@ fn name(node: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{Kind, OpValue, Operation};
+    use crate::history::{Invocation, OpType, OpValue};
 
     /// The faults after these operations of the nemesis, one per nanosecond.
     fn after(operations: &[(Function, &str)]) -> Vec<(Fault, String, u64, u64)> {
         let mut history = History::default();
         for (time, &(function, result)) in (0..).zip(operations) {
-            let invocation = history.invoke(time, Process::Nemesis, Operation::new(function, OpValue::Nil));
+            let invocation = history.invoke(time, Process::Nemesis, Invocation::new(function, OpValue::Nil));
             let result = crate::edn::parse(result).expect("EDN");
-            history.complete(time, invocation, Kind::Info, Some(result.into()), None);
+            history.complete(time, invocation, OpType::Info, Some(result.into()), None);
         }
         periods(&history).iter().map(|one| (one.fault, one.nodes.join(" "), one.began, one.ended)).collect()
     }

@@ -10,7 +10,7 @@ use crate::settings::{Latency, LatencyDistribution};
 /// Whether Maelstrom supports this latency. Its random distributions need a mean above 0.
 ///
 /// Here a mean of 0 means no latency with any distribution.
-pub fn is_maelstroms(latency: Latency) -> bool {
+pub fn is_supported_by_maelstrom(latency: Latency) -> bool {
     latency.distribution == LatencyDistribution::Constant || !latency.mean.is_zero()
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use node::Time;
 
-use super::{INIT_TIMEOUT, Run, RunPhase, SetupError, Unheard};
+use super::{INIT_TIMEOUT, Run, RunPhase, SetupError, Undeliverable};
 use crate::address::{Address, ClientId, NodeId};
 use crate::json::Object;
 use crate::payload::{Payload, Reply, fields, short};
@@ -142,13 +142,13 @@ impl<P: Payload> Run<P> {
         src: Address,
         dest: ClientId,
         payload: P,
-    ) -> Result<(), Unheard> {
+    ) -> Result<(), Undeliverable> {
         let timeout = self.workload.timeout();
-        let client = self.clients.get_mut(dest.0 as usize).ok_or(Unheard::NoClient(dest))?;
+        let client = self.clients.get_mut(dest.0 as usize).ok_or(Undeliverable::NoClient(dest))?;
         if !client.is_open {
             let late = client.expired.filter(|call| payload.in_reply_to() == Some(call.msg_id));
-            let late = late.map(|call| Unheard::Late { request: call.kind, timeout });
-            return Err(late.unwrap_or(Unheard::NoClient(dest)));
+            let late = late.map(|call| Undeliverable::Late { request: call.kind, timeout });
+            return Err(late.unwrap_or(Undeliverable::NoClient(dest)));
         }
         let owner = client.owner;
         let Some(call) = client.waiting_for else {
@@ -166,7 +166,7 @@ impl<P: Payload> Run<P> {
         self.network.count_received_by_client(1);
         if !is_answer {
             let is_late = payload.in_reply_to().is_some_and(|msg_id| (1..call.msg_id).contains(&msg_id));
-            let unheard = Unheard::NoAnswer { request: call.kind, msg_id: call.msg_id };
+            let unheard = Undeliverable::NoAnswer { request: call.kind, msg_id: call.msg_id };
             return if is_late { Ok(()) } else { Err(unheard) };
         }
         if let (Owner::Thread(thread), Some(elements)) = (owner, elements) {

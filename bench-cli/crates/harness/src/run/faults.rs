@@ -10,7 +10,7 @@ use crate::address::{ClientId, NodeId};
 use crate::edn::Value;
 use crate::function::Function;
 use crate::generator::Due;
-use crate::history::{Kind, OpValue, Operation, Process};
+use crate::history::{Invocation, OpType, OpValue, Process};
 use crate::nemesis::partition::{Grudge, PartitionKind};
 use crate::nemesis::targets::Targets;
 use crate::payload::Payload;
@@ -189,7 +189,7 @@ impl<P: Payload> Run<P> {
 
     /// Starts the dead nodes. The operation completes when they have answered `init`.
     fn start_all(&mut self, now: Time) {
-        let start = Operation::new(Function::Start, Targets::All.edn().into());
+        let start = Invocation::new(Function::Start, Targets::All.edn().into());
         let invocation = self.history.invoke(self.relative(now), Process::Nemesis, start);
         self.count_turn();
         let mut results = vec!["already-running"; self.names.len()];
@@ -223,7 +223,7 @@ impl<P: Payload> Run<P> {
             self.nemesis.starting.take_if(|starting| starting.left == 0)
         {
             let results = self.results_value(self.nodes().zip(results));
-            self.history.complete(self.relative(now), invocation, Kind::Info, Some(results), None);
+            self.history.complete(self.relative(now), invocation, OpType::Info, Some(results), None);
         }
     }
 
@@ -245,8 +245,9 @@ impl<P: Payload> Run<P> {
     /// Records an operation of the nemesis that ends at once.
     fn record_fault(&mut self, now: Time, function: Function, before: Value, after: OpValue) {
         let time = self.relative(now);
-        let invocation = self.history.invoke(time, Process::Nemesis, Operation::new(function, before.into()));
-        self.history.complete(time, invocation, Kind::Info, Some(after), None);
+        let invocation =
+            self.history.invoke(time, Process::Nemesis, Invocation::new(function, before.into()));
+        self.history.complete(time, invocation, OpType::Info, Some(after), None);
         self.count_turn();
     }
 

@@ -95,7 +95,7 @@ pub enum SetupError {
 
 /// A message to clients that none of them can use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unheard {
+pub enum Undeliverable {
     /// It has no receiver. Real Maelstrom warns and reads nothing more from the sender.
     #[error("client c{} is not (or no longer) on the network", .0.0)]
     NoClient(ClientId),
@@ -259,7 +259,7 @@ impl<P: Payload> Run<P> {
         src: Address,
         dest: Address,
         payload: P,
-    ) -> Result<(), Unheard> {
+    ) -> Result<(), Undeliverable> {
         match dest {
             Address::Node(dest) => self.network.send(now, src, dest, payload),
             Address::Client(dest) => {

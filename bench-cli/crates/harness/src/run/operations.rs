@@ -7,10 +7,10 @@ use super::{Run, RunPhase};
 use crate::address::{ClientId, NodeId};
 use crate::edn::Value;
 use crate::generator::Due;
-use crate::history::{Element, Kind, Op, OpValue, Operation, OperationError, Process, TIMED_OUT};
+use crate::history::{Element, Invocation, Op, OpType, OpValue, OperationError, Process, TIMED_OUT};
 use crate::json;
 use crate::payload::{Payload, Reply, error_meaning, short};
-use crate::workload::{Caller, Errors, FinalTurn, Step, Threads, Turn};
+use crate::workload::{Caller, ErrorPolicy, FinalTurn, Step, Threads, Turn};
 
 /// A thread that performs one operation at a time, on one node.
 #[derive(Debug)]
@@ -24,7 +24,7 @@ pub(super) struct Thread {
     /// How many operations it has begun since the recovery.
     last_begun: usize,
     /// Its next operation since the recovery, and when that is due.
-    last_due: Option<(Time, Operation)>,
+    last_due: Option<(Time, Invocation)>,
 }
 
 impl Thread {
@@ -169,7 +169,7 @@ impl<P: Payload> Run<P> {
         self.next_thread = if is_nemesis { 0 } else { self.next_thread + 1 };
     }
 
-    fn begin(&mut self, now: Time, thread: usize, operation: Operation) {
+    fn begin(&mut self, now: Time, thread: usize, operation: Invocation) {
         let process = self.threads[thread].process;
         let step = self.workload.begin(process, &operation);
         let invocation = self.history.invoke(self.relative(now), Process::Client(process), operation);
@@ -186,8 +186,8 @@ impl<P: Payload> Run<P> {
                 let node = self.threads[thread].node;
                 self.call(now, client, node, call.kind, |msg_id| P::request(&call, msg_id));
             }
-            Step::Done(value) => self.end(now, thread, Kind::Ok, value, None),
-            Step::Crash => self.end(now, thread, Kind::Info, None, None),
+            Step::Done(value) => self.end(now, thread, OpType::Ok, value, None),
+            Step::Crash => self.end(now, thread, OpType::Info, None, None),
         }
     }
 
@@ -210,7 +210,7 @@ impl<P: Payload> Run<P> {
     pub(super) fn answer(&mut self, now: Time, thread: usize, request: &'static str, reply: Reply) {
         let Some(invocation) = self.threads[thread].pending else { return };
         match reply {
-            Reply::Done(value) => self.end(now, thread, Kind::Ok, value, None),
+            Reply::Done(value) => self.end(now, thread, OpType::Ok, value, None),
             Reply::Error { code, text } => {
                 let (name, is_definite) = error_meaning(code);
                 let error = Value::Vector(vec![Value::keyword(name), text]);
@@ -218,7 +218,7 @@ impl<P: Payload> Run<P> {
             }
             Reply::Body(body) => {
                 let Op { function, ref value, is_final, .. } = *self.history.event(invocation);
-                let operation = Operation { function, value: value.clone(), is_final };
+                let operation = Invocation { function, value: value.clone(), is_final };
                 let process = self.threads[thread].process;
                 let caller = Caller { process, request, operation: &operation, history: &mut self.history };
                 match self.workload.answered(caller, &body) {
@@ -235,7 +235,7 @@ impl<P: Payload> Run<P> {
                             ("problems", Value::Str(malformed.0)),
                         ]);
                         let failure = OperationError::thrown(&message, data);
-                        self.end(now, thread, Kind::Info, None, Some(failure));
+                        self.end(now, thread, OpType::Info, None, Some(failure));
                     }
                 }
             }
@@ -246,7 +246,7 @@ impl<P: Payload> Run<P> {
     pub(super) fn complete_read(&mut self, now: Time, thread: usize, elements: &[Element]) {
         let process = Process::Client(self.threads[thread].process);
         let read = self.history.add_read(process, elements);
-        self.end(now, thread, Kind::Ok, Some(OpValue::Read(read)), None);
+        self.end(now, thread, OpType::Ok, Some(OpValue::Read(read)), None);
     }
 
     /// Completes an operation that has timed out.
@@ -259,19 +259,19 @@ impl<P: Payload> Run<P> {
         let Some(invocation) = self.threads[thread].pending else { return };
         let function = self.history.event(invocation).function;
         let (kind, failure) = match self.workload.errors() {
-            Errors::Recorded { idempotent } => {
+            ErrorPolicy::Recorded { idempotent } => {
                 let is_failure = is_definite || idempotent == Some(function);
-                let kind = if is_failure { Kind::Fail } else { Kind::Info };
+                let kind = if is_failure { OpType::Fail } else { OpType::Info };
                 (kind, Box::new(OperationError { exception: None, error }))
             }
-            Errors::Thrown => {
+            ErrorPolicy::Thrown => {
                 let node = &self.names[self.threads[thread].node.index()];
                 let message = match &error {
                     Value::Keyword(_) => format!("{node} did not answer {} in time", function.name()),
                     error => format!("{node} answered {} with {error}", function.name()),
                 };
                 let data = Value::record([("type", Value::keyword("rpc-error")), ("body", error)]);
-                (Kind::Info, OperationError::thrown(&message, data))
+                (OpType::Info, OperationError::thrown(&message, data))
             }
         };
         self.end(now, thread, kind, None, Some(failure));
@@ -282,13 +282,13 @@ impl<P: Payload> Run<P> {
         &mut self,
         now: Time,
         thread: usize,
-        kind: Kind,
+        kind: OpType,
         value: Option<OpValue>,
         failure: Option<Box<OperationError>>,
     ) {
         let Some(invocation) = self.threads[thread].pending.take() else { return };
         self.history.complete(self.relative(now), invocation, kind, value, failure);
-        if kind == Kind::Info {
+        if kind == OpType::Info {
             self.threads[thread].process += self.threads.len() as u32;
         }
         self.free_threads += 1;

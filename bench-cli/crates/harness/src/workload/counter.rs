@@ -18,24 +18,24 @@ pub(super) struct Counter {
 }
 
 impl Workload for Counter {
-    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
         loop {
             if rng.below(2) == 1 {
-                return (turn.first(), Operation::new(Function::Read, OpValue::Nil));
+                return (turn.first(), Invocation::new(Function::Read, OpValue::Nil));
             }
             let delta = rng.below(10) as i64 - 5;
             if self.shrinks || delta >= 0 {
-                return (turn.first(), Operation::new(Function::Add, Value::Int(delta).into()));
+                return (turn.first(), Invocation::new(Function::Add, Value::Int(delta).into()));
             }
         }
     }
 
-    fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Operation)> {
-        let read = Operation { is_final: true, ..Operation::new(Function::Read, OpValue::Nil) };
+    fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {
+        let read = Invocation { is_final: true, ..Invocation::new(Function::Read, OpValue::Nil) };
         (turn.done == 0).then_some((Duration::ZERO, read))
     }
 
-    fn begin(&mut self, _process: u32, operation: &Operation) -> Step {
+    fn begin(&mut self, _process: u32, operation: &Invocation) -> Step {
         Step::Ask(match int(&operation.value) {
             Some(delta) => Call::new("add", [("delta", json!(delta))]),
             None => Call::plain("read"),
@@ -51,8 +51,8 @@ impl Workload for Counter {
         Ok(Step::Done(Some(json::to_edn(value).into())))
     }
 
-    fn errors(&self) -> Errors {
-        Errors::Thrown
+    fn errors(&self) -> ErrorPolicy {
+        ErrorPolicy::Thrown
     }
 }
 
@@ -62,7 +62,7 @@ fn int(value: &OpValue) -> Option<i64> {
 
 /// The last reads that succeeded, each with its index.
 fn last_reads(history: &History) -> impl Iterator<Item = (u32, &Op)> {
-    (0..).zip(history.events()).filter(|(_, event)| event.is_final && event.kind == Kind::Ok)
+    (0..).zip(history.events()).filter(|(_, event)| event.is_final && event.kind == OpType::Ok)
 }
 
 /// Checks that each final read is the sum of all acknowledged additions and any of those whose outcome is
@@ -73,8 +73,8 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         let events = events.filter(move |event| event.function == Function::Add && event.kind == kind);
         events.filter_map(|event| int(&event.value))
     };
-    let mut possible = BTreeSet::from([additions(Kind::Ok).sum::<i64>()]);
-    for delta in additions(Kind::Info) {
+    let mut possible = BTreeSet::from([additions(OpType::Ok).sum::<i64>()]);
+    for delta in additions(OpType::Info) {
         possible.extend(possible.iter().map(|sum| sum + delta).collect::<Vec<i64>>());
     }
     let reads = || last_reads(history);
@@ -95,7 +95,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
 }
 
 /// The story of the first wrong read, with what each node's clients had added.
-fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<Story> {
+fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<Counterexample> {
     /// More nodes have too many sums by chance.
     const MOST_NODES: usize = 8;
     /// How many wrong reads are shown, and how many additions.
@@ -107,7 +107,7 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<S
     let (node, value) = (history.node_of(read.process), int(&read.value)?);
     let mut sums: BTreeMap<Cow<'_, str>, i64> = BTreeMap::new();
     for event in
-        history.events().iter().filter(|event| event.function == Function::Add && event.kind == Kind::Ok)
+        history.events().iter().filter(|event| event.function == Function::Add && event.kind == OpType::Ok)
     {
         *sums.entry(history.node_of(event.process)).or_default() += int(&event.value).unwrap_or_default();
     }
@@ -149,7 +149,7 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<S
     };
     let added = |op: &Op| int(&op.value).unwrap_or_default();
     let is_addition =
-        |(_, op): &(u32, &Op)| op.function == Function::Add && [Kind::Ok, Kind::Info].contains(&op.kind);
+        |(_, op): &(u32, &Op)| op.function == Function::Add && [OpType::Ok, OpType::Info].contains(&op.kind);
     let all: Vec<(u32, &Op)> = (0..).zip(history.events()).filter(is_addition).collect();
     let is_missing = |op: &Op| missing.iter().any(|name| **name == *history.node_of(op.process));
     let is_repeated = |op: &Op| added(op) != 0 && possible.contains(&(value - added(op)));
@@ -170,13 +170,13 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<S
             () if is_forgotten(op) => format!("without it, the sum is {value}"),
             () => String::new(),
         };
-        Moment::new(history, index, format!("add {}", added(op)), "ok").remark(remark)
+        WitnessOp::new(history, index, format!("add {}", added(op)), "ok").remark(remark)
     });
     let moments = wrong.iter().take(SHOWN).map(|&index| {
         let value = int(&history.event(index).value).unwrap_or_default();
         let off = possible.iter().map(|sum| value - sum).min_by_key(|off| off.abs()).unwrap_or_default();
         let side = if off > 0 { "above" } else { "below" };
-        Moment::new(history, index, "read, at the end", value.to_string())
+        WitnessOp::new(history, index, "read, at the end", value.to_string())
             .remark(format!("{} {side} the sum", off.abs()))
     });
     let mut values: Vec<(String, bool)> =
@@ -188,7 +188,11 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<S
     let details: [(&str, &dyn Display); 4] =
         [("node", &node), ("value", &value), ("accepted", &accepted), ("missing", &missing)];
     let others = wrong.len().saturating_sub(SHOWN);
-    Some(Story { others, picture, ..Story::new(name, &details, additions.chain(moments).collect()) })
+    Some(Counterexample {
+        others,
+        picture,
+        ..Counterexample::new(name, &details, additions.chain(moments).collect())
+    })
 }
 
 /// The sums as inclusive ranges.

@@ -7,12 +7,12 @@ use super::prelude::*;
 pub(super) struct Echo;
 
 impl Workload for Echo {
-    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
         let text = format!("Please echo {}", rng.below(128));
-        (turn.first(), Operation::new(Function::Echo, Value::Str(text).into()))
+        (turn.first(), Invocation::new(Function::Echo, Value::Str(text).into()))
     }
 
-    fn begin(&mut self, _process: u32, operation: &Operation) -> Step {
+    fn begin(&mut self, _process: u32, operation: &Invocation) -> Step {
         Step::Ask(Call::new("echo", [("echo", json::from_edn(operation.value.edn()))]))
     }
 
@@ -27,7 +27,7 @@ impl Workload for Echo {
 pub(super) fn check(history: &History) -> WorkloadResult {
     let (mut errors, mut first) = (Vec::new(), None);
     // A refused request keeps its text for a value, which is not a reply.
-    let has_ended = |event: &Op| matches!(event.kind, Kind::Ok | Kind::Fail);
+    let has_ended = |event: &Op| matches!(event.kind, OpType::Ok | OpType::Fail);
     for (index, event) in (0..).zip(history.events()).filter(|(_, event)| has_ended(event)) {
         let (sent, reply) = (history.event(event.invocation).value.edn(), event.value.edn());
         if reply.get(":echo") != Some(sent) {
@@ -41,10 +41,11 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     let story = first.map(|(index, event, sent, reply)| {
         let node = history.node_of(event.process);
         let received = reply.get(":echo").map_or("nothing".to_owned(), ToString::to_string);
-        let moments = vec![Moment::new(history, index, format!("echo {sent}"), &received)];
-        let name = if event.kind == Kind::Ok { "echo" } else { "refused-echo" };
-        let story = Story::new(name, &[("node", &node), ("sent", sent), ("received", &received)], moments);
-        Story { others: errors.len() - 1, subjects: vec![json::from_edn(sent)], ..story }
+        let moments = vec![WitnessOp::new(history, index, format!("echo {sent}"), &received)];
+        let name = if event.kind == OpType::Ok { "echo" } else { "refused-echo" };
+        let story =
+            Counterexample::new(name, &[("node", &node), ("sent", sent), ("received", &received)], moments);
+        Counterexample { others: errors.len() - 1, subjects: vec![json::from_edn(sent)], ..story }
     });
     WorkloadResult::new(validity, [("errors", Value::List(errors))]).with(story, None)
 }

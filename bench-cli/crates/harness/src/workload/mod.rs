@@ -22,7 +22,7 @@ pub(crate) use self::turn::Threads;
 pub use self::turn::Turn;
 use crate::checker::WorkloadResult;
 use crate::function::Function;
-use crate::history::{History, OpValue, Operation};
+use crate::history::{History, Invocation, OpValue};
 use crate::json::Object;
 use crate::payload::{Call, Malformed};
 use crate::rng_streams::RngStream;
@@ -37,17 +37,17 @@ pub trait Workload: fmt::Debug {
     }
 
     /// The next operation of the main phase, and the free thread that performs it.
-    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation);
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation);
 
     /// A thread's next operation after faults have ended and the network has been quiet, and how long the
     /// thread waits before it. Asked when the thread is free, until there is none. A workload that has none
     /// for `FinalTurn::default()` ends with the main phase.
-    fn last(&mut self, _turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Operation)> {
+    fn last(&mut self, _turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {
         None
     }
 
     /// What an operation begins with.
-    fn begin(&mut self, process: u32, operation: &Operation) -> Step;
+    fn begin(&mut self, process: u32, operation: &Invocation) -> Step;
 
     /// What follows a reply that is not an error.
     ///
@@ -56,8 +56,8 @@ pub trait Workload: fmt::Debug {
     fn answered(&mut self, caller: Caller<'_>, body: &Object) -> Result<Step, Malformed>;
 
     /// How a client handles errors.
-    fn errors(&self) -> Errors {
-        Errors::Recorded { idempotent: None }
+    fn errors(&self) -> ErrorPolicy {
+        ErrorPolicy::Recorded { idempotent: None }
     }
 
     /// How long a client waits for a reply.
@@ -101,14 +101,14 @@ pub struct Caller<'a> {
     /// The `type` of its request.
     pub request: &'static str,
     /// Its operation.
-    pub operation: &'a Operation,
+    pub operation: &'a Invocation,
     /// The history so far, which holds the elements of reads.
     pub history: &'a mut History,
 }
 
 /// What a workload's clients make of an error, or of no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Errors {
+pub enum ErrorPolicy {
     /// The history has the error. The operation fails if the error says so for certain, or if its function is
     /// idempotent. Otherwise its outcome is unknown.
     Recorded {

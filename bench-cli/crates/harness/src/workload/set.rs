@@ -35,26 +35,26 @@ impl Workload for Set {
         Some(Call::new("topology", [("topology", Json::Object(topology))]))
     }
 
-    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
         let is_read = std::mem::replace(&mut self.next_is_read, rng.below(2) == 1);
         let operation = if is_read {
-            Operation::new(Function::Read, OpValue::Nil)
+            Invocation::new(Function::Read, OpValue::Nil)
         } else {
             self.next_value += 1;
             let function = if self.topology.is_some() { Function::Broadcast } else { Function::Add };
-            Operation::new(function, OpValue::Element(Element::generated(self.next_value - 1)))
+            Invocation::new(function, OpValue::Element(Element::generated(self.next_value - 1)))
         };
         (turn.first(), operation)
     }
 
-    fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Operation)> {
+    fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {
         // As in Maelstrom, only `broadcast` marks these reads.
         let is_final = self.topology.is_some();
-        let read = Operation { is_final, ..Operation::new(Function::Read, OpValue::Nil) };
+        let read = Invocation { is_final, ..Invocation::new(Function::Read, OpValue::Nil) };
         (turn.done == 0).then_some((Duration::ZERO, read))
     }
 
-    fn begin(&mut self, _process: u32, operation: &Operation) -> Step {
+    fn begin(&mut self, _process: u32, operation: &Invocation) -> Step {
         Step::Ask(match operation.value {
             OpValue::Element(element) => {
                 let field = if self.topology.is_some() { "message" } else { "element" };
@@ -74,10 +74,10 @@ impl Workload for Set {
         Ok(Step::Done(Some(caller.history.set_read(caller.process, list))))
     }
 
-    fn errors(&self) -> Errors {
+    fn errors(&self) -> ErrorPolicy {
         match self.topology {
-            Some(_) => Errors::Recorded { idempotent: Some(Function::Read) },
-            None => Errors::Thrown,
+            Some(_) => ErrorPolicy::Recorded { idempotent: Some(Function::Read) },
+            None => ErrorPolicy::Thrown,
         }
     }
 }

@@ -15,11 +15,11 @@ const SHOWN: usize = 48;
 pub(super) struct UniqueIds;
 
 impl Workload for UniqueIds {
-    fn next(&mut self, turn: &Turn<'_>, _rng: &mut RngStream) -> (usize, Operation) {
-        (turn.first(), Operation::new(Function::Generate, OpValue::Nil))
+    fn next(&mut self, turn: &Turn<'_>, _rng: &mut RngStream) -> (usize, Invocation) {
+        (turn.first(), Invocation::new(Function::Generate, OpValue::Nil))
     }
 
-    fn begin(&mut self, _process: u32, _operation: &Operation) -> Step {
+    fn begin(&mut self, _process: u32, _operation: &Invocation) -> Step {
         Step::Ask(Call::plain("generate"))
     }
 
@@ -39,7 +39,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         let events = history.events().iter();
         events.filter(move |event| event.function == Function::Generate && event.kind == kind)
     };
-    let ids: Vec<&Value> = of_kind(Kind::Ok).map(|event| event.value.edn()).collect();
+    let ids: Vec<&Value> = of_kind(OpType::Ok).map(|event| event.value.edn()).collect();
     if ids.windows(2).any(|pair| !are_comparable(pair[0], pair[1])) {
         return WorkloadResult::unknown("ids of different types cannot be compared");
     }
@@ -59,7 +59,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     let least = ids.iter().copied().min_by(|a, b| compare(a, b)).cloned().unwrap_or(Value::Nil);
     let greatest = ids.iter().copied().max_by(|a, b| compare(a, b)).cloned().unwrap_or(Value::Nil);
     let details = [
-        ("attempted-count", count(of_kind(Kind::Invoke).count())),
+        ("attempted-count", count(of_kind(OpType::Invoke).count())),
         ("acknowledged-count", count(ids.len())),
         ("duplicated-count", count(duplicated_count)),
         ("duplicated", Value::Map(shown.collect())),
@@ -69,18 +69,18 @@ pub(super) fn check(history: &History) -> WorkloadResult {
 }
 
 /// The story of the first id that was given out again, as were so many `others`.
-fn story(history: &History, others: usize) -> Option<Story> {
+fn story(history: &History, others: usize) -> Option<Counterexample> {
     let mut given: FxHashMap<String, u32> = FxHashMap::default();
-    let mut answers = (0..).zip(history.events()).filter(|(_, event)| event.kind == Kind::Ok);
+    let mut answers = (0..).zip(history.events()).filter(|(_, event)| event.kind == OpType::Ok);
     let (first, second) = answers
         .find_map(|(index, event)| Some((given.insert(event.value.edn().to_string(), index)?, index)))?;
     let id = history.event(first).value.edn();
     let [node, other] = [first, second].map(|index| history.node_at(index));
     let name = if node == other { "same-id" } else { "same-id-elsewhere" };
-    let moment = |index| Moment::new(history, index, "generate", format!("id {id}"));
+    let moment = |index| WitnessOp::new(history, index, "generate", format!("id {id}"));
     let moments = vec![moment(first), moment(second).remark("the same id")];
-    let story = Story::new(name, &[("node", &node), ("other", &other), ("id", id)], moments);
-    Some(Story { others, subjects: vec![json::from_edn(id)], ..story })
+    let story = Counterexample::new(name, &[("node", &node), ("other", &other), ("id", id)], moments);
+    Some(Counterexample { others, subjects: vec![json::from_edn(id)], ..story })
 }
 
 /// Whether Clojure can order the two. It orders numbers of all kinds.

@@ -10,7 +10,7 @@ use super::layout::{self, Layout, MARGIN};
 use super::runs::{self, nothing_to_draw};
 use super::shapes::Point;
 use super::style::{INK, Look, MUTED, PALE};
-use bench_sweep::analysis::Figure;
+use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::effects::{Effects, Level, Main, Term};
 
 /// Panels per row. Further parameters appear only in the tables.
@@ -31,7 +31,7 @@ const MEDIAN_RADIUS: f64 = 2.0;
 pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
     let rows = Effects::all(series);
     let Some(first) = rows.first() else {
-        if series.iter().all(|series| series.figures(Figure::P50).is_empty()) {
+        if series.iter().all(|series| series.figures(Metric::P50).is_empty()) {
             bail!(nothing_to_draw(series));
         }
         bail!("fewer than two parameters vary");
@@ -86,12 +86,12 @@ fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
     indices
 }
 
-const fn title(figure: Figure) -> &'static str {
+const fn title(figure: Metric) -> &'static str {
     match figure {
-        Figure::MsgsPerOp => "messages per operation",
-        Figure::P50 => "median latency (ms)",
-        Figure::P95 => "95th percentile (ms)",
-        Figure::Max => "maximum latency (ms)",
+        Metric::MsgsPerOp => "messages per operation",
+        Metric::P50 => "median latency (ms)",
+        Metric::P95 => "95th percentile (ms)",
+        Metric::Max => "maximum latency (ms)",
     }
 }
 
@@ -129,7 +129,7 @@ impl EffectPanel<'_> {
             level.medians.iter().map(move |median| (x, *median))
         });
         let medians: Vec<Point> = medians.collect();
-        let medians = chart.thin(&medians, runs::points_per_group(Figure::LIMITED.len() * MAX_PANELS));
+        let medians = chart.thin(&medians, runs::points_per_group(Metric::LIMITED.len() * MAX_PANELS));
         chart.markers(medians, Look::solid(PALE), MEDIAN_RADIUS);
         let average = |(index, level)| (self.x(index, level), level.mean);
         let averages: Vec<Point> = self.main.levels.iter().enumerate().map(average).collect();

@@ -14,7 +14,7 @@ use super::multiples::multiples;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::style::{self, Look};
-use bench_sweep::analysis::{Figure, Series};
+use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::model::MessageModel;
 use bench_sweep::record::RunRecord;
 
@@ -102,7 +102,7 @@ struct MessageCurve<'a> {
 
 impl<'a> MessageCurve<'a> {
     fn new(series: &'a Series<'_>, look: Look) -> MessageCurve<'a> {
-        let runs = RunPoint::all(series, Figure::MsgsPerOp);
+        let runs = RunPoint::all(series, Metric::MsgsPerOp);
         MessageCurve { series, look, runs, model: series.message_model() }
     }
 

@@ -12,13 +12,13 @@ use super::page::Page;
 use super::runs::{self, RunPoint, note};
 use super::style::{self, Look};
 use bench_harness::plural::count;
-use bench_sweep::analysis::{Figure, Series};
+use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::record::RunRecord;
 
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (420, 420);
 /// The metric of each chart.
-const FIGURES: [Figure; 3] = [Figure::P50, Figure::Max, Figure::MsgsPerOp];
+const FIGURES: [Metric; 3] = [Metric::P50, Metric::Max, Metric::MsgsPerOp];
 
 /// Draws the named sweeps as SVG.
 ///
@@ -67,7 +67,7 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
 /// Returns the title and axes of each chart. The two latency charts share a y range, so that they can be
 /// compared. The y axes are logarithmic, so that one slow series does not flatten the others.
 fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes); FIGURES.len()] {
-    let values = |figures: &[Figure]| -> Vec<(f64, f64)> {
+    let values = |figures: &[Metric]| -> Vec<(f64, f64)> {
         let indices = (0..FIGURES.len()).filter(|&index| figures.contains(&FIGURES[index]));
         indices
             .flat_map(|index| curves.iter().flat_map(move |curve| &curve.charts[index]))
@@ -75,16 +75,16 @@ fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes)
             .collect()
     };
     let longest = values(&FIGURES).iter().map(|at| at.0).fold(0.0, f64::max);
-    let y = |figures: &[Figure]| Axis::logarithmic(values(figures).into_iter().map(|at| at.1));
+    let y = |figures: &[Metric]| Axis::logarithmic(values(figures).into_iter().map(|at| at.1));
     let name = Series::latency_name(std::slice::from_ref(curves[0].series));
     std::array::from_fn(|index| {
         let (title, y) = match FIGURES[index] {
-            figure @ Figure::MsgsPerOp => {
+            figure @ Metric::MsgsPerOp => {
                 ("messages per operation".to_owned(), y(&[figure]).titled(axes::MESSAGES))
             }
-            latency @ (Figure::P50 | Figure::P95 | Figure::Max) => (
+            latency @ (Metric::P50 | Metric::P95 | Metric::Max) => (
                 format!("{} {name}", latency.label()),
-                y(&[Figure::P50, Figure::Max]).titled(format!("{name} (ms)")),
+                y(&[Metric::P50, Metric::Max]).titled(format!("{name} (ms)")),
             ),
         };
         let left = MARGIN + axes::LEFT + index as i32 * (MARGIN + axes::LEFT + CHART.0);

@@ -7,7 +7,7 @@ use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::Point;
 use super::style::INK;
-use bench_sweep::analysis::{Advice, Figure, Series};
+use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::spec::Limits;
 
 /// The configuration with the fewest messages among those that meet the limits.
@@ -28,7 +28,7 @@ impl Recommended {
         for series in Series::by_settings(series) {
             for limits in limits {
                 let advice = Advice::on(&series, *limits);
-                let Some(best) = advice.best(Figure::MsgsPerOp) else { continue };
+                let Some(best) = advice.best(Metric::MsgsPerOp) else { continue };
                 let same = all.iter_mut().find(|one| one.series == best.series && one.x == best.x);
                 match (same, limits.name) {
                     (Some(_), "") => {}

@@ -4,7 +4,7 @@ use super::canvas::Note;
 use super::chart::Chart;
 use super::shapes::Point;
 use super::style::Look;
-use bench_sweep::analysis::{Figure, Series, names};
+use bench_sweep::analysis::{Metric, Series, names};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::run_name;
 use bench_sweep::stats::groups::{Group, Groups};
@@ -22,7 +22,7 @@ pub struct RunPoint<'a> {
 
 impl<'a> RunPoint<'a> {
     /// Returns the runs of a series whose `figure` is positive, as a logarithmic axis requires.
-    pub fn all(series: &'a Series<'_>, figure: Figure) -> Vec<RunPoint<'a>> {
+    pub fn all(series: &'a Series<'_>, figure: Metric) -> Vec<RunPoint<'a>> {
         let runs = series.runs(|record| figure.of(record).filter(|&value| value > 0.0));
         runs.map(|(at, record)| RunPoint { at, record }).collect()
     }

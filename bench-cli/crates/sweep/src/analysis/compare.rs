@@ -10,7 +10,7 @@
 //! that every timeout shares shows there first.
 //!
 //! Many tests find something by chance, so probabilities are corrected by Holm's method (Holm, *Scandinavian
-//! Journal of Statistics* 6 (1979), 65–70). The tests that answer the [`Question`] are few: one for each
+//! Journal of Statistics* 6 (1979), 65–70). The tests that answer the [`CompareOptions`] are few: one for each
 //! figure asked about, over all common timeouts. They are corrected among themselves, over all sweeps
 //! together. All others are exploratory, and are corrected together with each other: looking around does not
 //! weaken the answer. A difference is significant if its corrected probability is below [`SIGNIFICANCE`] and
@@ -19,7 +19,7 @@
 //!
 //! Means are compared, since that is what Welch's test is about; tables and plots of one sweep show medians.
 
-use super::figure::Figure;
+use super::metric::Metric;
 use super::series::{Point, Series};
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -34,28 +34,28 @@ pub const NEGLIGIBLE: f64 = 0.02;
 
 /// What a comparison is asked.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Question {
+pub struct CompareOptions {
     /// The figures that decide.
-    pub figures: Vec<Figure>,
+    pub figures: Vec<Metric>,
     /// Relative differences up to this one do not count.
     pub threshold: f64,
 }
 
-impl Default for Question {
+impl Default for CompareOptions {
     /// The figures that can be limited.
-    fn default() -> Question {
-        Question { figures: Figure::LIMITED.to_vec(), threshold: NEGLIGIBLE }
+    fn default() -> CompareOptions {
+        CompareOptions { figures: Metric::LIMITED.to_vec(), threshold: NEGLIGIBLE }
     }
 }
 
-impl Question {
+impl CompareOptions {
     /// The question that a sweep's limits ask: the limited figures, or the default ones without limits.
-    pub fn of_limits(limits: &[Limits], threshold: f64) -> Question {
-        let limited: Vec<Figure> =
+    pub fn of_limits(limits: &[Limits], threshold: f64) -> CompareOptions {
+        let limited: Vec<Metric> =
             limits.iter().flat_map(Limits::figures).map(|(figure, _)| figure).collect();
-        let asked: Vec<Figure> = Figure::ALL.into_iter().filter(|figure| limited.contains(figure)).collect();
-        let figures = if asked.is_empty() { Question::default().figures } else { asked };
-        Question { figures, threshold }
+        let asked: Vec<Metric> = Metric::ALL.into_iter().filter(|figure| limited.contains(figure)).collect();
+        let figures = if asked.is_empty() { CompareOptions::default().figures } else { asked };
+        CompareOptions { figures, threshold }
     }
 }
 
@@ -100,7 +100,7 @@ pub struct Difference {
     /// together.
     pub x: Option<f64>,
     /// The figure.
-    pub figure: Figure,
+    pub figure: Metric,
     /// Whether it answers the question.
     pub role: Role,
     /// How many runs there were before and after.
@@ -145,14 +145,14 @@ impl Difference {
 
 /// Compares each of the `others` with the baseline; the differences of each by themselves.
 pub fn compare(
-    question: &Question,
+    question: &CompareOptions,
     baseline: &[Series<'_>],
     others: &[Vec<Series<'_>>],
 ) -> Vec<Vec<Difference>> {
     let against = |other: &Vec<Series<'_>>| {
         let pairs = pairs(baseline, other);
         let differences = pairs.into_iter().flat_map(|(before, after)| {
-            Figure::ALL.into_iter().flat_map(move |figure| compare_figure(before, after, figure, question))
+            Metric::ALL.into_iter().flat_map(move |figure| compare_figure(before, after, figure, question))
         });
         differences.collect()
     };
@@ -248,7 +248,7 @@ pub(super) struct Pair {
 
 impl Pair {
     /// A figure of two series at each timeout that both have.
-    pub(super) fn all(before: &Series<'_>, after: &Series<'_>, figure: Figure) -> Vec<Pair> {
+    pub(super) fn all(before: &Series<'_>, after: &Series<'_>, figure: Metric) -> Vec<Pair> {
         let [before, after] = [before, after].map(|series| Groups::of(&series.figures(figure)));
         let pair = |before: &Group| {
             let after = after.as_slice().iter().find(|after| after.x == before.x)?;
@@ -261,8 +261,8 @@ impl Pair {
 fn compare_figure(
     before: &Series<'_>,
     after: &Series<'_>,
-    figure: Figure,
-    question: &Question,
+    figure: Metric,
+    question: &CompareOptions,
 ) -> Vec<Difference> {
     let pairs = Pair::all(before, after, figure);
     let series = name(before, after);
@@ -300,7 +300,7 @@ type Test = (f64, Option<f64>, Option<f64>);
 
 /// Welch's t test. Figures that are written in steps scatter by at least their rounding, which repetitions
 /// that happen to be equal hide.
-fn welch(pair: &Pair, figure: Figure) -> Test {
+fn welch(pair: &Pair, figure: Metric) -> Test {
     let (before, after) = (pair.before.mean(), pair.after.mean());
     let change = after - before;
     let before = figure.above_zero(before);
@@ -327,7 +327,7 @@ fn t_test(relative: f64, (change, error, degrees_of_freedom): (f64, f64, f64), s
 }
 
 /// The mean over all timeouts of ln(after) − ln(before), with the pooled scatter of the logarithms.
-fn overall(pairs: &[Pair], figure: Figure) -> Test {
+fn overall(pairs: &[Pair], figure: Metric) -> Test {
     let log = |y: &f64| figure.above_zero(*y).ln();
     let logs = |group: &Group| Group { x: group.x, ys: group.ys.iter().map(log).collect() };
     let pairs: Vec<(Group, Group)> =

@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use bench_test::options::value::Value;
 
-use super::figure::Figure;
+use super::metric::Metric;
 use super::series::Series;
 use crate::record::RunRecord;
 use crate::spec::{Parameter, RunSpec};
@@ -34,7 +34,7 @@ const MOST_COLUMNS: usize = 250;
 #[derive(Clone, Debug)]
 pub struct Effects {
     /// The figure.
-    pub figure: Figure,
+    pub figure: Metric,
     /// A main effect for each parameter that varies, in the order of [`Parameter::varying`].
     pub parameters: Vec<Main>,
     /// The parameters, then the pairs of them.
@@ -117,12 +117,12 @@ struct Design {
 impl Effects {
     /// The effects on each figure that can be limited, as far as there are any.
     pub fn all(series: &[Series<'_>]) -> Vec<Effects> {
-        Figure::LIMITED.into_iter().filter_map(|figure| Effects::of(series, figure)).collect()
+        Metric::LIMITED.into_iter().filter_map(|figure| Effects::of(series, figure)).collect()
     }
 
     /// The effects on `figure` in all runs of some series. `None` if fewer than two parameters vary among the
     /// ok runs, or a value has no logarithm.
-    pub fn of(series: &[Series<'_>], figure: Figure) -> Option<Effects> {
+    pub fn of(series: &[Series<'_>], figure: Metric) -> Option<Effects> {
         let records = series.iter().flat_map(|series| &series.records);
         let records: Vec<(&RunRecord, f64)> =
             records.filter_map(|&record| Some((record, figure.of(record)?))).collect();
@@ -231,7 +231,7 @@ fn median(cell: &[f64]) -> f64 {
     Spread::of(cell.iter().copied()).map_or(f64::NAN, |spread| spread.median)
 }
 
-fn logarithms(figure: Figure, cell: &[f64]) -> Group {
+fn logarithms(figure: Metric, cell: &[f64]) -> Group {
     Group { x: 0.0, ys: cell.iter().filter_map(|value| figure.logarithm(*value)).collect() }
 }
 
@@ -284,7 +284,7 @@ impl Design {
         self.cells.len() == self.counts.iter().product::<usize>() && sizes.all(|size| Some(size) == first)
     }
 
-    fn analysis_of_variance(&self, figure: Figure, parameters: Vec<Main>) -> Effects {
+    fn analysis_of_variance(&self, figure: Metric, parameters: Vec<Main>) -> Effects {
         let logs: Vec<Group> = self.cells.values().map(|cell| logarithms(figure, cell)).collect();
         let all = Group { x: 0.0, ys: logs.iter().flat_map(|group| group.ys.iter().copied()).collect() };
         let total = all.squares();
@@ -392,7 +392,7 @@ mod tests {
     }
 
     fn effects(records: &[RunRecord]) -> Effects {
-        Effects::of(&Series::group(records), Figure::MsgsPerOp).unwrap()
+        Effects::of(&Series::group(records), Metric::MsgsPerOp).unwrap()
     }
 
     /// The terms that are more than noise.
@@ -465,6 +465,6 @@ mod tests {
 
     #[test]
     fn one_parameter_is_not_analysed() {
-        assert!(Effects::of(&Series::group(&[example(50, 1), example(100, 1)]), Figure::Max).is_none());
+        assert!(Effects::of(&Series::group(&[example(50, 1), example(100, 1)]), Metric::Max).is_none());
     }
 }

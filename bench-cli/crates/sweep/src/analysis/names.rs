@@ -1,7 +1,7 @@
 //! How a run is described, and how sweeps differ.
 
 use bench_harness::settings::Settings;
-use bench_test::options::setting_table::{Setting, ValueKind};
+use bench_test::options::setting_table::{SettingDef, ValueKind};
 use bench_test::options::value::Value;
 
 use crate::record::{Quantile, RunRecord};
@@ -38,11 +38,11 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
         ["node_count", "rate", "time_limit", "latency", "latency_dist", "topology", "nemesis"];
     let records: Vec<&RunRecord> = records.into_iter().collect();
     let default = Settings::default();
-    let is_shown = |setting: &&Setting| {
+    let is_shown = |setting: &&SettingDef| {
         let differs = |record: &&RunRecord| (setting.get)(record.settings()) != (setting.get)(&default);
         ALWAYS.contains(&setting.name) || records.iter().any(differs)
     };
-    let values = |setting: &Setting| {
+    let values = |setting: &SettingDef| {
         let label = |record: &&RunRecord| match setting.kind {
             // A word alone does not say what it is of.
             ValueKind::Word => {
@@ -52,7 +52,7 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
         };
         distinct(records.iter().map(label)).join(" / ")
     };
-    Setting::ALL.iter().filter(is_shown).map(values).collect()
+    SettingDef::ALL.iter().filter(is_shown).map(values).collect()
 }
 
 /// A run and its figures, in a few short lines. `settings` are those that other runs do not share, in words.

@@ -17,7 +17,7 @@ use std::collections::{HashMap, HashSet};
 use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
 
-use super::figure::Figure;
+use super::metric::Metric;
 use super::series::{Point, Series};
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
@@ -42,10 +42,10 @@ impl FrontLatency {
     pub const ALL: [FrontLatency; 2] = [FrontLatency::Median, FrontLatency::Max];
 
     /// Its figure.
-    pub const fn figure(self) -> Figure {
+    pub const fn figure(self) -> Metric {
         match self {
-            FrontLatency::Median => Figure::P50,
-            FrontLatency::Max => Figure::Max,
+            FrontLatency::Median => Metric::P50,
+            FrontLatency::Max => Metric::Max,
         }
     }
 }
@@ -138,15 +138,15 @@ pub fn fronts(series: &[Series<'_>]) -> usize {
     runs.collect::<HashSet<_>>().len()
 }
 
-/// The values of each of [`Figure::LIMITED`] in the runs of one configuration: messages and both latencies.
+/// The values of each of [`Metric::LIMITED`] in the runs of one configuration: messages and both latencies.
 type Sample = [Vec<f64>; 3];
 
 /// The sample of these runs; `None` if one is not ok, or a figure has no logarithm.
 fn sample(runs: &[&RunRecord]) -> Option<Sample> {
-    let values = |figure: Figure| -> Option<Vec<f64>> {
+    let values = |figure: Metric| -> Option<Vec<f64>> {
         runs.iter().map(|run| figure.of(run).filter(|value| figure.logarithm(*value).is_some())).collect()
     };
-    let [messages, median, max] = Figure::LIMITED.map(values);
+    let [messages, median, max] = Metric::LIMITED.map(values);
     Some([messages?, median?, max?])
 }
 
@@ -183,14 +183,14 @@ struct Measure {
 }
 
 impl Measure {
-    /// That of the figure at this place of [`Figure::LIMITED`].
+    /// That of the figure at this place of [`Metric::LIMITED`].
     fn of(figure: usize, samples: &[Sample]) -> Measure {
         // Each configuration is tested against each other one in two figures.
         let tests = 2 * samples.len().saturating_sub(1).max(1);
         let error = (1.0 - CONFIDENCE) / tests as f64;
         let points = samples.iter().enumerate();
         let points = points.flat_map(|(place, of)| of[figure].iter().map(move |y| (place as f64, *y)));
-        let points = points.filter_map(|(place, y)| Some((place, Figure::LIMITED[figure].logarithm(y)?)));
+        let points = points.filter_map(|(place, y)| Some((place, Metric::LIMITED[figure].logarithm(y)?)));
         let groups = Groups::of(&points.collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
         let least = || {

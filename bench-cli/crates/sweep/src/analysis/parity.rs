@@ -5,7 +5,7 @@ use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
 
 use super::compare::{Pair, pairs};
-use super::figure::Figure;
+use super::metric::Metric;
 use super::series::Series;
 use crate::record::RunRecord;
 use crate::spec::Names;
@@ -34,7 +34,7 @@ pub struct MedianRatio<'a> {
     /// The first recorded run of the configuration.
     pub configuration: &'a RunRecord,
     /// The figure that is compared.
-    pub figure: Figure,
+    pub figure: Metric,
     /// Over the recorded runs.
     pub recorded: Spread,
     /// Over the engine's runs.
@@ -87,8 +87,8 @@ impl<'a> Parity<'a> {
         let [recorded, measured] = [recorded, measured].map(|records| Series::group_named(&names, records));
         let mut ratios = Vec::new();
         for (recorded, measured) in pairs(&recorded, &measured) {
-            for figure in Figure::ALL {
-                let limit = if figure == Figure::MsgsPerOp { tolerance.messages } else { tolerance.latency };
+            for figure in Metric::ALL {
+                let limit = if figure == Metric::MsgsPerOp { tolerance.messages } else { tolerance.latency };
                 let positive = |ys: &[f64]| ys.iter().map(|y| figure.above_zero(*y)).collect::<Vec<f64>>();
                 let ratio = |Pair { before, after }: Pair| {
                     Some(MedianRatio {
@@ -140,7 +140,7 @@ mod tests {
         let measured =
             [sample(200, 3.4, 600.0), sample(400, 2.0, 1_500.0), hub, failed(200, 1, Status::LostValues)];
         let all = Parity::of(&recorded, &measured).ratios;
-        assert_eq!(all.iter().map(|c| c.figure).collect::<Vec<_>>(), Figure::ALL);
+        assert_eq!(all.iter().map(|c| c.figure).collect::<Vec<_>>(), Metric::ALL);
         let p50 = &all[1];
         assert_eq!((p50.recorded.median, p50.runs), (710.0, (3, 1)));
         assert!((p50.ratio() - 600.0 / 710.0).abs() < 1e-12);

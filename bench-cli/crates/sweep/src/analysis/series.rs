@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use bench_harness::settings::WorkloadKind;
 use bench_test::options::durations::milliseconds;
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 use bench_test::options::value::{Number, Value};
 use node::StrategyKind;
 
 use super::conditions;
 use super::conditions::Conditions;
-use super::figure::Figure;
+use super::metric::Metric;
 use crate::model::{Cluster, LatencyModel, MessageModel};
 use crate::record::{Quantile, RunRecord};
 use crate::spec::names::distinct;
@@ -114,7 +114,7 @@ impl<'a> Series<'a> {
     }
 
     /// A figure of every usable run, with its place on the horizontal axis.
-    pub fn figures(&self, figure: Figure) -> Vec<(f64, f64)> {
+    pub fn figures(&self, figure: Metric) -> Vec<(f64, f64)> {
         self.runs(|record| figure.of(record)).map(|(at, _)| at).collect()
     }
 
@@ -182,7 +182,7 @@ fn place(axis: &Parameter, record: &RunRecord) -> Option<Number> {
 /// What series are sorted by: engine, settings, then strategies in the order of help texts, then other nodes,
 /// then the user's parameters.
 fn order(record: &RunRecord) -> impl Ord + use<> {
-    let settings = Setting::ALL.iter().map(|setting| in_order((setting.get)(record.settings())));
+    let settings = SettingDef::ALL.iter().map(|setting| in_order((setting.get)(record.settings())));
     let strategy = StrategyKind::ALL.iter().position(|strategy| Some(*strategy) == record.strategy());
     let parameters: Vec<_> =
         record.run.parameters.iter().map(|(name, value)| (name.clone(), in_order(value.clone()))).collect();

@@ -6,7 +6,7 @@ use anyhow::{Context as _, ensure};
 use bench_harness::plural::{are, count};
 use bench_test::options::usage::UsageError;
 
-use super::sweep::Recorded;
+use super::sweep::StoredSweep;
 use super::sweep::origin::Origin;
 use crate::analysis::advice::BestConfiguration;
 use crate::analysis::{Advice, Series};
@@ -17,7 +17,7 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 ///
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
-pub fn recommended(sweep: &Recorded, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
+pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
     let (series, csv) = (Series::group(&sweep.records), sweep.csv.display());
     ensure!(
         series.iter().all(|one| one.settings == series[0].settings),
@@ -40,7 +40,7 @@ pub fn recommended(sweep: &Recorded, limits: &[Limits]) -> anyhow::Result<Vec<Be
 ///
 /// # Errors
 /// If the sweep has no description, and its records do not say what arguments the node has at other timeouts.
-pub fn sweep_of(sweep: &Recorded, recommended: &[BestConfiguration]) -> anyhow::Result<SweepSpec> {
+pub fn sweep_of(sweep: &StoredSweep, recommended: &[BestConfiguration]) -> anyhow::Result<SweepSpec> {
     let series = Series::group(&sweep.records);
     let records = recommended.iter().flat_map(|best| best.assessed.runs(&series));
     let runs: Vec<&RunSpec> = records.map(|record| &record.run).collect();
@@ -56,7 +56,7 @@ pub fn sweep_of(sweep: &Recorded, recommended: &[BestConfiguration]) -> anyhow::
 ///
 /// # Errors
 /// If the files that say so cannot be read.
-pub fn is_another_build(sweep: &Recorded, directory: &Path) -> anyhow::Result<bool> {
+pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<bool> {
     let origins = Origin::read(&sweep.csv.with_file_name(""))?.zip(Origin::read(directory)?);
     Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(false)))
 }
@@ -65,7 +65,7 @@ pub fn is_another_build(sweep: &Recorded, directory: &Path) -> anyhow::Result<bo
 ///
 /// # Errors
 /// If there are such runs.
-pub fn refuse_older_runs(sweep: &Recorded, confirming: &Recorded) -> anyhow::Result<()> {
+pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> anyhow::Result<()> {
     let newest = sweep.records.iter().filter_map(|record| record.measured.started_at).max();
     let older = confirming.records.iter().filter(|record| record.measured.started_at < newest).count();
     ensure!(

@@ -10,7 +10,7 @@ use bench_test::text;
 use super::sweep::folder::{add_distributions, files_in, label, spec_in, write_spec};
 use super::sweep::origin::Origin;
 use super::sweep::{
-    CSV_FILE, Ended, SHARDS_FOLDER, differences, recorded, refuse_other_records, refuse_rebuilt,
+    CSV_FILE, SHARDS_FOLDER, SweepResult, differences, recorded, refuse_other_records, refuse_rebuilt,
 };
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
@@ -24,7 +24,7 @@ use crate::spec::{Names, Node, RunSpec, SweepSpec};
 #[derive(Clone, Debug)]
 pub struct Merged {
     /// The sweep, with its records in the order in which one machine would have made them.
-    pub sweep: Ended,
+    pub sweep: SweepResult,
     /// How many records were left out since another one is of the same run.
     pub doubled: usize,
     /// Files with a last line that was cut off in the writing, and its number; the line is not a record.
@@ -118,7 +118,7 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     let missing = missing(&spec, &plan, &records, division(&parts))?;
     let builds = origins.iter().map(|origin| &origin.build).collect::<HashSet<_>>().len();
     let torn = parts.iter().filter_map(|part| Some((part.folder.join(CSV_FILE), part.torn_line?))).collect();
-    let sweep = Ended { spec, records, planned: plan.len(), stopped: !missing.is_empty() };
+    let sweep = SweepResult { spec, records, planned: plan.len(), stopped: !missing.is_empty() };
     Ok(Merged { sweep, doubled, torn, missing, builds })
 }
 

@@ -9,7 +9,7 @@ use bench_test::options::engine::EngineKind;
 use bench_test::options::value::Value;
 use node::StrategyKind;
 
-use super::sweep::Recorded;
+use super::sweep::StoredSweep;
 use crate::record::{RunRecord, csv_file};
 use crate::spec::{Node, Parameter, RunSpec, SweepSpec};
 
@@ -64,7 +64,7 @@ impl Reference {
     /// # Errors
     /// If its CSV cannot be read.
     pub fn of_sweep(path: &Path) -> anyhow::Result<Reference> {
-        let Recorded { csv, records, spec, .. } = Recorded::read(path)?;
+        let StoredSweep { csv, records, spec, .. } = StoredSweep::read(path)?;
         let engine = records.first().map_or("", |record| record.run.engine.name());
         let runs = || records.iter().map(|record| &record.run);
         Ok(Reference {

@@ -47,7 +47,7 @@ pub struct Interrupted;
 
 /// A run that ended.
 #[derive(Clone, Debug)]
-pub struct Finished {
+pub struct EngineResult {
     /// Its outcome.
     pub outcome: Outcome,
     /// How late the engine's timers fired (99th percentile), if it says.
@@ -60,9 +60,9 @@ pub struct Finished {
     pub fallback: Option<String>,
 }
 
-impl From<Outcome> for Finished {
-    fn from(outcome: Outcome) -> Finished {
-        Finished { outcome, timer_p99: None, is_slow_start: false, distribution: None, fallback: None }
+impl From<Outcome> for EngineResult {
+    fn from(outcome: Outcome) -> EngineResult {
+        EngineResult { outcome, timer_p99: None, is_slow_start: false, distribution: None, fallback: None }
     }
 }
 
@@ -83,7 +83,7 @@ pub trait Execute: Send + Sync + 'static {
         request: RunRequest,
         progress: Progress,
         stop: StopSignal,
-    ) -> impl Future<Output = Result<Finished, Interrupted>> + Send;
+    ) -> impl Future<Output = Result<EngineResult, Interrupted>> + Send;
 }
 
 /// An engine, ready to execute runs.
@@ -180,7 +180,7 @@ impl Execute for Engine {
         request: RunRequest,
         progress: Progress,
         stop: StopSignal,
-    ) -> Result<Finished, Interrupted> {
+    ) -> Result<EngineResult, Interrupted> {
         if self.starts_process(&request.run) {
             self.run_process(request, progress, stop).await
         } else {

@@ -30,7 +30,7 @@ use node::StrategyKind;
 use crate::spec::RunSpec;
 pub use bench_harness::checker::Validity;
 pub use distribution::Distribution;
-pub use results::Figures;
+pub use results::Metrics;
 
 /// A run and what it measured: one line of `sweep.csv`.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,7 +49,7 @@ pub struct Measured {
     /// Why it is not ok, in one sentence; empty if it is.
     pub reason: String,
     /// What it measured, if it got that far.
-    pub figures: Option<Figures>,
+    pub figures: Option<Metrics>,
     /// The distribution of its stable latencies, if it is known. `sweep.csv` does not have it.
     pub distribution: Option<Distribution>,
     /// How late the engine's timers fired (99th percentile), if it says.
@@ -123,7 +123,7 @@ impl RunRecord {
     }
 
     /// The figures, whether they may be used or not.
-    pub fn figures(&self) -> Option<&Figures> {
+    pub fn figures(&self) -> Option<&Metrics> {
         self.measured.figures.as_ref()
     }
 
@@ -243,7 +243,7 @@ named!(Status, "status",
 pub struct Outcome {
     status: Status,
     reason: String,
-    figures: Option<Figures>,
+    figures: Option<Metrics>,
     transient: bool,
 }
 
@@ -253,7 +253,7 @@ impl Outcome {
     /// Final reads come this time of `recovery` after the last operation, so a value that one misses seems to
     /// take at least that long to become stable. So does one that a partition held up: then `missed` says how
     /// many values final reads missed. Without an answer, they count as lost.
-    pub fn of(figures: Figures, recovery: Duration, missed: impl FnOnce() -> Option<usize>) -> Outcome {
+    pub fn of(figures: Metrics, recovery: Duration, missed: impl FnOnce() -> Option<usize>) -> Outcome {
         let (status, reason) = match figures.validity {
             Validity::Invalid => (Status::Invalid, figures.complaint()),
             Validity::Unknown => (Status::Unknown, figures.complaint()),
@@ -309,7 +309,7 @@ impl Outcome {
     }
 
     /// What it measured, if it got that far. Not to be used for fits unless the status is [`Status::Ok`].
-    pub fn figures(&self) -> Option<&Figures> {
+    pub fn figures(&self) -> Option<&Metrics> {
         self.figures.as_ref()
     }
 }

@@ -22,7 +22,7 @@ const MAX_BYTES: u64 = 64 << 20;
 /// The figures of one run, as its checkers computed them. Value counts and stable latencies exist only for
 /// the broadcast workload.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Figures {
+pub struct Metrics {
     /// The verdict over all checkers.
     pub validity: Validity,
     /// One message for each checker whose verdict is not valid, except a failure that `lost_count` explains.
@@ -53,7 +53,7 @@ pub struct Figures {
     pub operation_latencies: Option<StableLatencies>,
 }
 
-impl Figures {
+impl Metrics {
     /// Explains in one sentence why the run is not valid.
     pub(super) fn complaint(&self) -> String {
         let mut parts = Vec::new();
@@ -73,7 +73,7 @@ impl Figures {
 ///
 /// # Errors
 /// If the file cannot be read, or is anything but the complete results of a run of this workload.
-pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Figures> {
+pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
     let shown = path.display();
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes));
@@ -95,7 +95,7 @@ pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Figures> {
 ///
 /// # Errors
 /// If `results` are not the complete results of a run of this workload.
-pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, String> {
+pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Metrics, String> {
     let Value::Map(_) = results else { return Err("it is not a map".to_owned()) };
     let validity = ResultField::new(results, &[":valid?"]).validity()?;
     if results.get(":workload").is_none()
@@ -109,13 +109,13 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
         };
         let reason = reason.trim_start_matches("Assert failed: ");
         let complaints = vec![format!("Maelstrom cannot check this run: {reason}")];
-        return Ok(Figures { validity, complaints, ..Figures::default() });
+        return Ok(Metrics { validity, complaints, ..Metrics::default() });
     }
     let count = |path: &[&str]| ResultField::new(results, path).count();
     let ratio = |path: &[&str]| ResultField::new(results, path).optional(ResultField::ratio);
     // Require the workload checker's verdict, to reject files that are not a run's results.
     ResultField::new(results, &[":workload", ":valid?"]).validity()?;
-    let mut figures = Figures {
+    let mut figures = Metrics {
         validity,
         operations: count(&[":stats", ":count"])?,
         fail_count: count(&[":stats", ":fail-count"])?,
@@ -123,7 +123,7 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Figures, Strin
         ok_fraction: ratio(&[":availability", ":ok-fraction"])?,
         msgs_per_op: ratio(&[":net", ":servers", ":msgs-per-op"])?,
         msgs_per_op_all: ratio(&[":net", ":all", ":msgs-per-op"])?,
-        ..Figures::default()
+        ..Metrics::default()
     };
     if workload.has_stable_latencies() {
         figures.attempt_count = count(&[":workload", ":attempt-count"])?;
@@ -224,7 +224,7 @@ fn complaints(results: &Value, has_lost_values: bool) -> Vec<String> {
     let checkers = results.entries().unwrap_or_default().iter();
     let mut complaints: Vec<String> = checkers
         .filter_map(|(name, result)| {
-            // `Figures::complaint` already reports lost values, which make the workload invalid.
+            // `Metrics::complaint` already reports lost values, which make the workload invalid.
             let is_explained = has_lost_values && *name == Value::Keyword("workload".into());
             let verdict = match result.get(":valid?")? {
                 Value::Bool(true) => return None,
@@ -262,7 +262,7 @@ fn shortened(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn parse(text: &str) -> Result<Figures, String> {
+    fn parse(text: &str) -> Result<Metrics, String> {
         figures(&results_edn::parse(text).unwrap(), WorkloadKind::Broadcast)
     }
 

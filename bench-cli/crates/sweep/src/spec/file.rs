@@ -12,7 +12,7 @@ use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::node::Node;
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 use bench_test::options::value_list::ValueList;
 use bench_test::text;
 use node::StrategyKind;
@@ -108,7 +108,7 @@ impl SpecFile {
     /// only other parameters.
     pub fn has_default_timeouts(&self) -> bool {
         let is_users = |name: &String| {
-            ![BATCH_TIMEOUT, STRATEGY].contains(&name.as_str()) && Setting::named(name).is_none()
+            ![BATCH_TIMEOUT, STRATEGY].contains(&name.as_str()) && SettingDef::named(name).is_none()
         };
         self.node.bin.is_none()
             || self.node.args.iter().any(|args| args.uses(BATCH_TIMEOUT))
@@ -169,7 +169,7 @@ impl SpecFile {
         }
         let runs = spec.outline().context("--node-args, --node-env")?;
         spec.axis = self.x.map(|name| Parameter::axis(&name, &runs)).transpose()?;
-        spec.refuse_impossible(&runs)?;
+        spec.ensure_runnable(&runs)?;
         Ok(spec)
     }
 

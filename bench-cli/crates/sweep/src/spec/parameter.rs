@@ -6,7 +6,7 @@ use anyhow::{Context as _, Error, bail, ensure};
 use bench_test::options::durations::DefaultUnit;
 use bench_test::options::list;
 use bench_test::options::list::Choice;
-use bench_test::options::setting_table::{Setting, ValueKind, spaced};
+use bench_test::options::setting_table::{SettingDef, ValueKind, spaced};
 use bench_test::options::value::Value;
 use node::StrategyKind;
 
@@ -23,7 +23,8 @@ pub const STRATEGY: &str = "strategy";
 pub(super) fn did_you_mean(name: &str) -> String {
     /// As similar as `nodes` and `node_count`. Parameters of users' own, such as `fanout`, are less so.
     const SIMILAR: f64 = 0.8;
-    let known = [BATCH_TIMEOUT, STRATEGY].into_iter().chain(Setting::ALL.iter().map(|setting| setting.name));
+    let known =
+        [BATCH_TIMEOUT, STRATEGY].into_iter().chain(SettingDef::ALL.iter().map(|setting| setting.name));
     let similarity = |known: &str| match known.contains(name.trim_end_matches('s')) {
         true => 1.0,
         false => strsim::jaro_winkler(known, name),
@@ -41,7 +42,7 @@ pub enum Parameter {
     /// The strategy of this repository's node.
     Strategy,
     /// Network, workload and faults.
-    Setting(&'static Setting),
+    Setting(&'static SettingDef),
     /// A parameter that the user added.
     User(String),
 }
@@ -71,7 +72,7 @@ impl Parameter {
             STRATEGY => return Ok(Parameter::Strategy),
             _ => {}
         }
-        if let Some(setting) = Setting::named(name) {
+        if let Some(setting) = SettingDef::named(name) {
             return Ok(Parameter::Setting(setting));
         }
         let plain = |c: char| c.is_ascii_alphanumeric() || c == '_';
@@ -147,7 +148,7 @@ impl Parameter {
         let built_in =
             built_in.into_iter().filter(|parameter| runs.iter().any(|run| parameter.of(run).is_some()));
         let users = users.into_iter().map(|name| Parameter::User(name.to_owned()));
-        built_in.chain(users).chain(Setting::ALL.iter().map(Parameter::Setting)).collect()
+        built_in.chain(users).chain(SettingDef::ALL.iter().map(Parameter::Setting)).collect()
     }
 
     /// Those of [`Parameter::all`] that do not have the same value in every run.

@@ -9,7 +9,7 @@ use bench_harness::settings::{Settings, WorkloadKind};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::node::Node;
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 use bench_test::options::value::Value;
 use node::StrategyKind;
 
@@ -60,12 +60,12 @@ pub struct Grid {
 impl Grid {
     /// The one point that has these settings and no other parameters, measured once.
     pub fn of(settings: &Settings) -> Grid {
-        let axis = |setting: &'static Setting| {
+        let axis = |setting: &'static SettingDef| {
             let parameter = Parameter::Setting(setting);
             let value = parameter.choice((setting.get)(settings));
             (parameter, vec![value])
         };
-        Grid { repetitions: 1, sample: None, axes: Setting::ALL.iter().map(axis).collect() }
+        Grid { repetitions: 1, sample: None, axes: SettingDef::ALL.iter().map(axis).collect() }
     }
 
     /// The values of a parameter; none if the node does not have it.
@@ -158,11 +158,11 @@ impl Grid {
 impl SweepSpec {
     /// Fails if the engine or the node lacks a setting of the sweep.
     pub fn ensure_settings_exist(&self) -> anyhow::Result<()> {
-        self.refuse_impossible(&self.outline()?)
+        self.ensure_runnable(&self.outline()?)
     }
 
     /// Refuses settings that the engine or the node does not have.
-    pub(super) fn refuse_impossible(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
+    pub(super) fn ensure_runnable(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
         let any = |is_such: fn(&Settings) -> bool| runs.iter().any(|run| is_such(&run.settings));
         if self.node == Node::Bundled && any(|settings| settings.workload != WorkloadKind::default()) {
             bail!(
@@ -171,7 +171,7 @@ impl SweepSpec {
             );
         }
         let default = Settings::default();
-        let lacked = Setting::ALL.iter().filter(|setting| !setting.engines.contains(&self.engine));
+        let lacked = SettingDef::ALL.iter().filter(|setting| !setting.engines.contains(&self.engine));
         for setting in lacked {
             if runs.iter().any(|run| (setting.get)(&run.settings) != (setting.get)(&default)) {
                 let engines: Vec<&str> = setting.engines.iter().map(|engine| engine.name()).collect();

@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 use super::failures::{Failures, failures, silenced};
 use super::stack_trace::ErrorReport;
 use crate::process::output_tail::OutputTail;
-use crate::wire::protocol_error::RefusedLine;
+use crate::wire::protocol_error::ProtocolError;
 
 /// How many lines are shown.
 const SHOWN: usize = 5;
@@ -25,7 +25,7 @@ type NodeTails = [(String, OutputTail)];
 
 /// What may explain everything else, a paragraph for each: errors that nodes reported, and lines after which
 /// nothing more was read from a node. Empty if there is nothing of this kind.
-pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, RefusedLine)]) -> String {
+pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, ProtocolError)]) -> String {
     let mut paragraphs = Vec::new();
     let errors = nodes.iter().filter_map(|(name, tail)| Some((name, ErrorReport::first(&tail.stderr)?)));
     let errors: Vec<_> = errors.collect();
@@ -34,7 +34,7 @@ pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, RefusedLi
         paragraphs.push(format!("{names} reported an error on STDERR: {first}"));
     }
     for (place, (_, line)) in refused.iter().enumerate() {
-        let is_same = |(_, other): &&(String, RefusedLine)| discriminant(other) == discriminant(line);
+        let is_same = |(_, other): &&(String, ProtocolError)| discriminant(other) == discriminant(line);
         if refused[..place].iter().any(|earlier| is_same(&earlier)) {
             continue;
         }
@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     /// The cause and the diagnosis of a node that does not answer a read, and wrote this.
-    fn said(tail: OutputTail, refused: &[(String, RefusedLine)]) -> [String; 2] {
+    fn said(tail: OutputTail, refused: &[(String, ProtocolError)]) -> [String; 2] {
         let events = "{:index 0, :time 0, :type :invoke, :process 0, :f :read, :value nil, :final? true}\n\
                       {:index 1, :time 1, :type :info, :process 0, :f :read, :value nil, :final? true, :error :net-timeout}";
         let mut history = history::file::read_edn_of(events, WorkloadKind::GCounter).expect("a history");
@@ -186,10 +186,10 @@ mod tests {
 
     #[test]
     fn a_line_that_ended_the_reading_is_the_cause() {
-        let line = |node: &str, line: RefusedLine| (node.to_owned(), line);
-        let late = || RefusedLine::Late("broadcast", std::time::Duration::from_secs(5));
+        let line = |node: &str, line: ProtocolError| (node.to_owned(), line);
+        let late = || ProtocolError::Late("broadcast", std::time::Duration::from_secs(5));
         let refused =
-            [line("n2", late()), line("n1", RefusedLine::NotJson("got 5".to_owned())), line("n1", late())];
+            [line("n2", late()), line("n1", ProtocolError::NotJson("got 5".to_owned())), line("n1", late())];
         let [cause, _] = said(stdout("got 5"), &refused);
         let paragraphs: Vec<&str> = cause.split("\n\n").collect();
         let [late, prints] = *paragraphs else { panic!("{cause}") };

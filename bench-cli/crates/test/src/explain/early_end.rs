@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bench_harness::address::{Address, NodeId};
-use bench_harness::checker::counterexample::{Story, list};
+use bench_harness::checker::counterexample::{Counterexample, list};
 use bench_harness::history::History;
 use bench_harness::network::Loss;
 
@@ -13,20 +13,23 @@ use crate::store::journal::Journal;
 pub const TOO_SHORT: &str = "run-too-short";
 
 /// The story of a value that nodes lacked, or another one if the value was still on its way to them.
-pub fn explain(history: &History, journal: &Journal, story: Story) -> Story {
+pub fn explain(history: &History, journal: &Journal, story: Counterexample) -> Counterexample {
     if !is_on_its_way(history, journal, &story) {
         return story;
     }
     let name = |event: u32| history.node_at(event);
     let lacking = list(story.lacking.iter().map(|&read| name(read)));
     let (node, value) = (name(story.moments[0].operation), &story.subjects[0]);
-    let words =
-        Story::new(TOO_SHORT, &[("node", &node), ("value", value), ("lacking", &lacking)], Vec::new());
-    Story { kind: words.kind, headline: words.headline, advice: words.advice, ..story }
+    let words = Counterexample::new(
+        TOO_SHORT,
+        &[("node", &node), ("value", value), ("lacking", &lacking)],
+        Vec::new(),
+    );
+    Counterexample { kind: words.kind, headline: words.headline, advice: words.advice, ..story }
 }
 
 /// Whether a set's value still reached new nodes when nodes without it were read for the last time.
-fn is_on_its_way(history: &History, journal: &Journal, story: &Story) -> bool {
+fn is_on_its_way(history: &History, journal: &Journal, story: &Counterexample) -> bool {
     let last_reads: BTreeMap<NodeId, u64> = story.lacking_nodes(history).collect();
     if story.lacking.iter().any(|&read| !history.event(read).is_final) {
         // The node has answered no read after the recovery.

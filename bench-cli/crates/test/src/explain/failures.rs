@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bench_harness::checker::counterexample::{error_in_words, problem};
 use bench_harness::checker::{Stats, Validity};
 use bench_harness::edn::Value;
-use bench_harness::history::{Function, History, Kind, Op, Process};
+use bench_harness::history::{Function, History, Op, OpType, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultPeriod;
 use bench_harness::settings::Fault;
@@ -41,7 +41,7 @@ fn never_done(history: &History) -> Vec<Function> {
 pub(crate) fn failures(history: &History) -> Vec<Failures> {
     let mut failures: BTreeMap<(Function, String), Failures> = BTreeMap::new();
     let (faults, never_done) = (timeline::periods(history), never_done(history));
-    for event in history.events().iter().filter(|event| matches!(event.kind, Kind::Fail | Kind::Info)) {
+    for event in history.events().iter().filter(|event| matches!(event.kind, OpType::Fail | OpType::Info)) {
         let (Some(failure), Process::Client(_)) = (&event.failure, event.process) else { continue };
         let (error, misunderstood) = if let Some((request, problems)) = failure.malformed_reply() {
             (format!("answered {request} with a malformed reply: {problems}"), Some(request.to_owned()))
@@ -70,7 +70,7 @@ pub(crate) fn silenced(history: &History) -> Vec<(&str, f64)> {
     /// How many requests such a node has not answered.
     const FEWEST: usize = 2;
     let faults = timeline::periods(history);
-    let completions = || history.events().iter().filter(|event| event.kind != Kind::Invoke);
+    let completions = || history.events().iter().filter(|event| event.kind != OpType::Invoke);
     let silenced = history.nodes().iter().filter_map(|node| {
         let mut own = completions().filter(|event| history.node_of(event.process) == **node).rev().peekable();
         let is_silence = |event: &&Op| event.is_time_out() && fault_during(&faults, history, event).is_none();

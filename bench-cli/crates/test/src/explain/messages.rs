@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bench_harness::address::{Address, NodeId};
-use bench_harness::checker::counterexample::{Story, list};
-use bench_harness::history::{Function, History, Kind, Op};
+use bench_harness::checker::counterexample::{Counterexample, list};
+use bench_harness::history::{Function, History, Op, OpType};
 use bench_harness::plural::{count, were};
 use bench_harness::settings::WorkloadKind;
 use serde_json::Value as Json;
@@ -18,7 +18,7 @@ use crate::store::journal::{Journal, Message, plain};
 const SHOWN: usize = 100;
 
 /// What the messages say about a fault, and where to look first.
-pub fn advice(history: &History, story: &Story, journal: Option<&Journal>) -> String {
+pub fn advice(history: &History, story: &Counterexample, journal: Option<&Journal>) -> String {
     let Some(journal) = journal else { return story.advice.clone() };
     let cause = match history.workload() {
         _ if !journal.is_complete() => None,
@@ -33,7 +33,7 @@ pub fn advice(history: &History, story: &Story, journal: Option<&Journal>) -> St
 }
 
 /// Who got what from whom, in words. Says that a message is missing only if all messages are known.
-fn in_words(history: &History, story: &Story, journal: &Journal) -> Option<String> {
+fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
     let names = history.nodes();
     let what = match (history.workload(), &*story.subjects) {
         _ if names.len() < 2 || story.kind == early_end::TOO_SHORT => return None,
@@ -108,7 +108,7 @@ fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
     let (done, refused): (Vec<&Message>, Vec<&Message>) = changes
         .filter(|message| message.reply.is_some())
         .partition(|message| message.reply.as_ref().is_some_and(|reply| reply.contains("cas_ok")));
-    let is_addition = |event: &&Op| event.function == Function::Add && event.kind == Kind::Ok;
+    let is_addition = |event: &&Op| event.function == Function::Add && event.kind == OpType::Ok;
     let additions = history.events().iter().filter(is_addition).count();
     (!refused.is_empty() && done.len() < additions).then(|| {
         format!(
@@ -122,7 +122,7 @@ fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
 
 /// Where a value was lost: the last message with it to each of the first nodes that lack it, or the write by
 /// which a service lost it.
-pub(crate) fn last_ones(history: &History, story: &Story, journal: &Journal) -> Vec<StoryLine> {
+pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Journal) -> Vec<StoryLine> {
     /// As many as the story has reads without the value.
     const SHOWN: usize = 2;
     let last = spread::last_messages(history, story, journal).into_iter().take(SHOWN).map(|last| StoryLine {

@@ -13,8 +13,8 @@ pub mod stack_trace;
 
 use std::fmt::Write as _;
 
-use bench_harness::checker::counterexample::{Diagram, Moment, Story, list};
-use bench_harness::history::{History, Kind};
+use bench_harness::checker::counterexample::{Counterexample, Diagram, WitnessOp, list};
+use bench_harness::history::{History, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultChange;
 use bench_harness::settings::{Fault, WorkloadKind};
@@ -50,12 +50,12 @@ struct StoryLine {
 }
 
 impl StoryLine {
-    fn of_moment(history: &History, moment: &Moment) -> StoryLine {
+    fn of_moment(history: &History, moment: &WitnessOp) -> StoryLine {
         let event = history.event(moment.operation);
         let node = history.nodes().first().map(|_| format!(" → {}", history.node_of(event.process)));
         StoryLine {
             began: history.began(moment.operation),
-            ended: (event.kind != Kind::Invoke).then_some(event.time),
+            ended: (event.kind != OpType::Invoke).then_some(event.time),
             who: format!("client {}{}", event.process, node.unwrap_or_default()),
             what: moment.request.clone(),
             answer: moment.answer.clone(),
@@ -86,19 +86,19 @@ impl StoryLine {
 }
 
 /// When a story begins, in nanoseconds.
-pub(crate) fn begin(history: &History, story: &Story, journal: Option<&Journal>) -> u64 {
+pub(crate) fn begin(history: &History, story: &Counterexample, journal: Option<&Journal>) -> u64 {
     proofs(history, story, journal).iter().map(|row| row.began).min().unwrap_or_default()
 }
 
 /// The operations of a story, and the messages that show where a value was lost.
-fn proofs(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<StoryLine> {
+fn proofs(history: &History, story: &Counterexample, journal: Option<&Journal>) -> Vec<StoryLine> {
     let operations = story.moments.iter().map(|moment| StoryLine::of_moment(history, moment));
     let messages = journal.into_iter().flat_map(|journal| messages::last_ones(history, story, journal));
     operations.chain(messages).collect()
 }
 
 /// The same, and between them the faults that were injected.
-fn rows(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<StoryLine> {
+fn rows(history: &History, story: &Counterexample, journal: Option<&Journal>) -> Vec<StoryLine> {
     let mut rows = proofs(history, story, journal);
     if story.picture != Diagram::Cycle {
         rows.sort_by_key(|row| row.began);
@@ -127,7 +127,7 @@ fn rows(history: &History, story: &Story, journal: Option<&Journal>) -> Vec<Stor
 
 /// The first story in at most 15 lines, with what the messages of the run say about it, and the names of the
 /// others. Empty if there is none.
-pub fn text(history: &History, stories: &[Story], journal: Option<&Journal>) -> String {
+pub fn text(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> String {
     let width = width();
     let Some((story, others)) = stories.split_first() else { return String::new() };
     let wrapped = |text: &str, indent: &str| -> Vec<String> {

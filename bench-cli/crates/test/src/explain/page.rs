@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use bench_harness::checker::counterexample::{Diagram, Story};
+use bench_harness::checker::counterexample::{Counterexample, Diagram};
 use bench_harness::history::History;
 
 use super::{StoryLine, advice, picture, rows};
@@ -12,7 +12,12 @@ use crate::output::markup::escape;
 use crate::store::journal::Journal;
 
 /// One fault, with its words if they are not on the page already.
-pub fn section(history: &History, story: &Story, journal: Option<&Journal>, with_words: bool) -> String {
+pub fn section(
+    history: &History,
+    story: &Counterexample,
+    journal: Option<&Journal>,
+    with_words: bool,
+) -> String {
     let rows = rows(history, story, journal);
     let picture = match &story.picture {
         // The messages over time show it.

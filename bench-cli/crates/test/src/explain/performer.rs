@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bench_harness::address::{Address, NodeId};
-use bench_harness::checker::counterexample::{Moment, Story};
+use bench_harness::checker::counterexample::{Counterexample, WitnessOp};
 use bench_harness::history::History;
 
 use super::seconds;
@@ -20,7 +20,7 @@ struct Performed<'a> {
 }
 
 /// Follows an operation from the node that was asked to the one that answered it in that node's place.
-fn performed<'a>(history: &'a History, journal: &Journal, moment: &Moment) -> Option<Performed<'a>> {
+fn performed<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) -> Option<Performed<'a>> {
     let names = history.nodes();
     let end = history.event(moment.operation);
     let asked = names.iter().position(|name| **name == *history.node_of(end.process))?;
@@ -49,7 +49,7 @@ fn performed<'a>(history: &'a History, journal: &Journal, moment: &Moment) -> Op
 }
 
 /// Who used an old state of a register or lost a write, and where to look first.
-pub(crate) fn in_words(history: &History, story: &Story, journal: &Journal) -> Option<String> {
+pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
     let [.., before, last] = &story.moments[..] else { return None };
     let performed = |moment| performed(history, journal, moment);
     let (before, last) = (performed(before)?, performed(last)?);
@@ -72,7 +72,8 @@ pub(crate) fn in_words(history: &History, story: &Story, journal: &Journal) -> O
         let since = asked.map_or(String::new(), |asked| format!(" since {}", seconds(asked)));
         words += &format!("{} answered by itself: it had asked no other node or service{since}. ", last.node);
     }
-    let advice = Story::new(kind, &[("node", &last.node), ("other", &before.node)], Vec::new()).advice;
+    let advice =
+        Counterexample::new(kind, &[("node", &last.node), ("other", &before.node)], Vec::new()).advice;
     Some(words + &advice)
 }
 

@@ -10,7 +10,7 @@ use crate::store::journal::Journal;
 
 /// Requests that nodes repeated too soon.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct HastyResends {
+pub struct PrematureRetries {
     /// Their share of all messages between nodes.
     pub share: f64,
     /// The sender and the receiver of one that is typical.
@@ -28,7 +28,7 @@ impl Journal {
     ///
     /// Nodes that pass on whatever they receive repeat themselves as well, but only when something arrives.
     /// Those are not meant here.
-    pub fn hasty_resends(&self, round_trip: Duration) -> Option<HastyResends> {
+    pub fn hasty_resends(&self, round_trip: Duration) -> Option<PrematureRetries> {
         /// The first messages show it.
         const MOST: usize = 50_000;
         const SMALLEST_SHARE: f64 = 0.2;
@@ -60,7 +60,7 @@ impl Journal {
         let share = hasty.len() as f64 / messages.len().max(1) as f64;
         hasty.sort_unstable();
         let &(after, link) = hasty.get(hasty.len() / 2)?;
-        (share >= SMALLEST_SHARE).then_some(HastyResends { share, link, after })
+        (share >= SMALLEST_SHARE).then_some(PrematureRetries { share, link, after })
     }
 }
 
@@ -87,7 +87,7 @@ mod tests {
 
     /// What is found if these messages take 100 ms each: the time in milliseconds, the sender, the receiver,
     /// and the value in it.
-    fn found(messages: impl IntoIterator<Item = (u64, u32, u32, u64)>) -> Option<HastyResends> {
+    fn found(messages: impl IntoIterator<Item = (u64, u32, u32, u64)>) -> Option<PrematureRetries> {
         let mut messages: Vec<_> = messages.into_iter().collect();
         messages.sort_unstable();
         let mut journal = Journal::default();

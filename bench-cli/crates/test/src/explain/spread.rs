@@ -1,7 +1,7 @@
 //! What became of a set's value on its way to a node that lacks it.
 
 use bench_harness::address::{Address, NodeId};
-use bench_harness::checker::counterexample::Story;
+use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
@@ -26,7 +26,7 @@ pub(crate) struct LastMessage<'a> {
 /// Those that had it first.
 pub(crate) fn last_messages<'a>(
     history: &'a History,
-    story: &'a Story,
+    story: &'a Counterexample,
     journal: &'a Journal,
 ) -> Vec<LastMessage<'a>> {
     if !journal.is_complete() {
@@ -53,7 +53,7 @@ pub(crate) fn last_messages<'a>(
 
 impl LastMessage<'_> {
     /// What is remarkable about the message.
-    pub(crate) fn remark(&self, story: &Story) -> String {
+    pub(crate) fn remark(&self, story: &Counterexample) -> String {
         let (LastMessage { node, message, .. }, value) = (self, &story.subjects[0]);
         match message.delivered {
             _ if !self.has_value => format!("the last one to {node}, without {value}"),
@@ -66,7 +66,7 @@ impl LastMessage<'_> {
 }
 
 /// What became of the value, and where to look first. `None` if the messages do not tell.
-pub(crate) fn in_words(history: &History, story: &Story, journal: &Journal) -> Option<String> {
+pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
     if story.kind == early_end::TOO_SHORT {
         return None;
     }

@@ -53,7 +53,7 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
         let found = match unit {
             _ if is_range => range(part, unit)?,
             Some(unit) => {
-                refuse_dash(part, ":STEP, such as :50")?;
+                ensure_no_dash_range(part, ":STEP, such as :50")?;
                 vec![Value::Duration(parse_duration(part, unit)?).into()]
             }
             None => vec![typed(part)?],
@@ -150,7 +150,7 @@ fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<impl It
 }
 
 /// Refuses `50-200`, which people write for a range. `hint` is what follows the ends if no step was typed.
-pub(crate) fn refuse_dash(text: &str, hint: &str) -> anyhow::Result<()> {
+pub(crate) fn ensure_no_dash_range(text: &str, hint: &str) -> anyhow::Result<()> {
     let is_value = |end: &str| end.starts_with(|c: char| c.is_ascii_digit());
     let (ends, step) =
         text.split_once(':').map_or((text, hint.to_owned()), |(ends, step)| (ends, format!(":{step}")));

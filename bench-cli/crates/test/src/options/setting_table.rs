@@ -1,10 +1,9 @@
 //! The table of settings: each of Maelstrom's options that a sweep can vary, defined once.
 //!
 //! The flags, the keys of `sweep.toml`, the CSV's columns, the names of series and the arguments of each
-//! run all come from here. A new setting is a field of [`Settings`] and an entry of [`Setting::ALL`];
+//! run all come from here. A new setting is a field of [`Settings`] and an entry of [`SettingDef::ALL`];
 //! nothing else has to know of it.
 
-use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use bench_harness::plural::count;
@@ -17,7 +16,7 @@ use super::{durations, list};
 
 /// One setting of a run.
 #[derive(Clone, Copy, Debug)]
-pub struct Setting {
+pub struct SettingDef {
     /// Its name in `sweep.toml`; with dashes, its flag.
     pub name: &'static str,
     /// Its column in the CSV.
@@ -110,9 +109,9 @@ macro_rules! setting {
         $name:literal: $kind:ident, $($place:ident).+, $read:expr, $label:expr,
         $help:literal $(, $field:ident: $other:expr)*
     ) => {
-        Setting {
+        SettingDef {
             $($field: $other,)*
-            ..Setting {
+            ..SettingDef {
                 name: $name,
                 column: $name,
                 unit: ValueKind::$kind.unit(),
@@ -162,10 +161,10 @@ impl ValueKind {
     }
 }
 
-impl Setting {
+impl SettingDef {
     /// Every setting, in the order in which a sweep varies them and names say them. A new one comes last, as
     /// its column does.
-    pub const ALL: &[Setting] = &[
+    pub const ALL: &[SettingDef] = &[
         setting!("node_count": Count, node_count, at_least_one, |text| counted(text, "node"),
             "Number of nodes"),
         setting!("concurrency": Word, concurrency, named, |text| counted(text, "client"),
@@ -222,8 +221,8 @@ impl Setting {
     ];
 
     /// The setting of this name.
-    pub fn named(name: &str) -> Option<&'static Setting> {
-        Setting::ALL.iter().find(|setting| setting.name == name)
+    pub fn named(name: &str) -> Option<&'static SettingDef> {
+        SettingDef::ALL.iter().find(|setting| setting.name == name)
     }
 
     /// Its flag, without the dashes in front.
@@ -260,7 +259,7 @@ impl Setting {
             _ => {
                 let read = list::choices(text, self.default_unit()).and_then(|choices| {
                     // Of durations the list has refused them.
-                    choices.iter().try_for_each(|choice| list::refuse_dash(&choice.text, ""))?;
+                    choices.iter().try_for_each(|choice| list::ensure_no_dash_range(&choice.text, ""))?;
                     Ok(choices)
                 });
                 let choices = read.map_err(|error| InvalidSetting(error.to_string()))?;
@@ -409,18 +408,18 @@ mod tests {
     #[test]
     fn names_are_for_people() {
         let settings = Settings::default();
-        let names: Vec<String> = Setting::ALL.iter().map(|setting| setting.label_of(&settings)).collect();
+        let names: Vec<String> = SettingDef::ALL.iter().map(|setting| setting.label_of(&settings)).collect();
         let said = "25 nodes, 1n clients, 100 op/s, 20 s, latency 100 ms, constant, grid, no faults, faults every 10 s, \
                     any availability, loss 0, duplication 0, idle machine, broadcast, \
                     10 keys, transactions up to 4, 16 per key, strict-serializable, 10 s of recovery";
         assert_eq!(names.join(", "), said);
-        let label = |name, text: &str| (Setting::named(name).unwrap().label)(text);
+        let label = |name, text: &str| (SettingDef::named(name).unwrap().label)(text);
         assert_eq!([label("node_count", "1"), label("concurrency", "1")], ["1 node", "1 client"]);
     }
 
     #[test]
     fn typed_values_read_back() {
-        for setting in Setting::ALL {
+        for setting in SettingDef::ALL {
             let text = setting.text_of(&Settings::default());
             let values = setting.parse_list(&text).unwrap();
             assert_eq!(values, [(setting.get)(&Settings::default())], "{}", setting.name);
@@ -438,7 +437,7 @@ mod tests {
             ("noise", "Idle"),
             ("concurrency", "1N"),
         ] {
-            let setting = Setting::named(name).unwrap();
+            let setting = SettingDef::named(name).unwrap();
             assert_eq!(setting.parse_list(list).unwrap(), [(setting.get)(&Settings::default())], "{name}");
         }
     }
@@ -457,7 +456,7 @@ mod tests {
             ("concurrency", "n", "such as 2n"),
             ("availability", "2", "between 0 and 1"),
         ] {
-            let error = Setting::named(name).unwrap().parse_list(text).unwrap_err().to_string();
+            let error = SettingDef::named(name).unwrap().parse_list(text).unwrap_err().to_string();
             assert!(error.contains(hint), "{name} {text}: {error}");
         }
     }

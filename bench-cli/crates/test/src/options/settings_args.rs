@@ -8,7 +8,7 @@ use bench_harness::settings::Settings;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 
 use crate::options::durations::{DefaultUnit, parse_duration};
-use crate::options::setting_table::Setting;
+use crate::options::setting_table::SettingDef;
 use crate::options::usage::UsageError;
 use crate::options::value_list::ValueList;
 
@@ -25,7 +25,7 @@ impl SettingsArgs {
     /// # Errors
     /// If a flag has several values.
     pub fn applied_to(&self, mut settings: Settings) -> anyhow::Result<Settings> {
-        for setting in Setting::ALL {
+        for setting in SettingDef::ALL {
             let Some(ValueList(text)) = self.given.get(setting.name) else { continue };
             match setting.parse_list(text)?.as_slice() {
                 [value] => setting.apply(&mut settings, value)?,
@@ -54,7 +54,7 @@ pub fn with_lists(arg: Arg) -> Arg {
 }
 
 /// A flag with its help, in a command with these defaults.
-pub fn described(arg: Arg, setting: &Setting, default: &Settings) -> Arg {
+pub fn described(arg: Arg, setting: &SettingDef, default: &Settings) -> Arg {
     let short = setting.help.split_once("; ").map_or(setting.help, |(short, _)| short);
     let with_default = |help: &str| format!("{help} [default: {}]", setting.text_of(default));
     arg.help(with_default(short)).long_help(with_default(setting.help))
@@ -68,7 +68,7 @@ impl FromArgMatches for SettingsArgs {
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        for setting in Setting::ALL {
+        for setting in SettingDef::ALL {
             if let Some(values) = matches.get_one::<ValueList>(setting.name) {
                 self.given.insert(setting.name.to_owned(), values.clone());
             }
@@ -79,7 +79,7 @@ impl FromArgMatches for SettingsArgs {
 
 impl Args for SettingsArgs {
     fn augment_args(command: Command) -> Command {
-        let flag = |setting: &'static Setting| {
+        let flag = |setting: &'static SettingDef| {
             let parser = move |text: &str| setting.parse_list(text).map(|_| ValueList(text.to_owned()));
             let arg = Arg::new(setting.name)
                 .long(setting.flag())
@@ -95,7 +95,7 @@ impl Args for SettingsArgs {
                 _ => arg,
             }
         };
-        command.next_help_heading(HEADING).args(Setting::ALL.iter().map(flag))
+        command.next_help_heading(HEADING).args(SettingDef::ALL.iter().map(flag))
     }
 
     fn augment_args_for_update(command: Command) -> Command {

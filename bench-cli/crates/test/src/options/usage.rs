@@ -2,7 +2,7 @@
 
 use bench_harness::settings::Settings;
 
-use crate::options::setting_table::Setting;
+use crate::options::setting_table::SettingDef;
 
 /// The name of this program in files.
 pub const PROGRAM: &str = "bench-cli";
@@ -26,12 +26,12 @@ impl UsageError {
 
 /// The flags that make a run in simulated time with these settings: those that are not at their defaults.
 pub fn setting_flags(settings: &Settings) -> Vec<String> {
-    flags_unlike(settings, &Settings::default())
+    differing_flags(settings, &Settings::default())
 }
 
 /// The flags of the settings that differ from `others`.
-pub fn flags_unlike(settings: &Settings, others: &Settings) -> Vec<String> {
-    let differing = Setting::ALL.iter().filter(|setting| (setting.get)(settings) != (setting.get)(others));
+pub fn differing_flags(settings: &Settings, others: &Settings) -> Vec<String> {
+    let differing = SettingDef::ALL.iter().filter(|setting| (setting.get)(settings) != (setting.get)(others));
     differing.flat_map(|setting| [format!("--{}", setting.flag()), setting.text_of(settings)]).collect()
 }
 

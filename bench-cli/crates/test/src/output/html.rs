@@ -41,12 +41,12 @@ pub fn prose(text: &str) -> String {
 }
 
 /// The most rows of a table: more are not read, and make a browser slow.
-pub const MOST_ROWS: usize = 1000;
+pub const MAX_ROWS: usize = 1000;
 
 /// How many of all rows a table has, as the end of its caption; empty if it has all.
 pub fn shown_of(all: usize, file: &str) -> String {
-    if all > MOST_ROWS {
-        format!(" ({MOST_ROWS} of {all}, evenly spaced; {file} has all)")
+    if all > MAX_ROWS {
+        format!(" ({MAX_ROWS} of {all}, evenly spaced; {file} has all)")
     } else {
         String::new()
     }
@@ -58,7 +58,7 @@ pub fn table(caption: &str, sheet: &Sheet) -> String {
         (0..).zip(&sheet.header).map(|(n, name)| (name.as_str(), !sheet.numbers.contains(&n))).collect();
     let caption = caption.to_owned() + &shown_of(sheet.rows.len(), "the summary");
     let mut html = open(&caption, "", &header);
-    for cells in evenly_spaced(sheet.rows.len(), MOST_ROWS).into_iter().map(|row| &sheet.rows[row]) {
+    for cells in evenly_spaced(sheet.rows.len(), MAX_ROWS).into_iter().map(|row| &sheet.rows[row]) {
         html.push_str("<tr>");
         for (column, cell) in cells.iter().enumerate() {
             let _ = match cell.split_once(" (") {

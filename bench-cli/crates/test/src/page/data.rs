@@ -4,9 +4,9 @@
 //! end, so only what follows the common beginning is written.
 
 use bench_harness::address::{Address, ClientId, NodeId};
-use bench_harness::checker::counterexample::Story;
+use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::checker::set_full;
-use bench_harness::history::{History, Kind, Op, OpValue, Process};
+use bench_harness::history::{History, Op, OpType, OpValue, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultPeriod;
 use bench_harness::network::Loss;
@@ -88,7 +88,12 @@ struct ShownMessage<'a> {
 }
 
 /// Appends the data as two elements that the script reads.
-pub(super) fn write(page: &mut String, history: &History, stories: &[Story], journal: Option<&Journal>) {
+pub(super) fn write(
+    page: &mut String,
+    history: &History,
+    stories: &[Counterexample],
+    journal: Option<&Journal>,
+) {
     let lanes = Lanes::of(history, journal);
     let mut messages = journal.map_or_else(|| asked(history, &lanes), |journal| sent(journal, &lanes));
     messages.sort_by_key(|message| message.sent);
@@ -255,14 +260,14 @@ fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
         let value = json::from_edn(&history::file::value(history, &event.value, usize::MAX));
         let name = event.function.name();
         let (from, to, body) = match event.kind {
-            Kind::Invoke => (client, node, json!({"type": name, "value": value})),
-            Kind::Ok => (node, client, json!({"type": format!("{name}_ok"), "value": value})),
-            Kind::Fail => {
+            OpType::Invoke => (client, node, json!({"type": name, "value": value})),
+            OpType::Ok => (node, client, json!({"type": format!("{name}_ok"), "value": value})),
+            OpType::Fail => {
                 let error = event.failure.as_ref().map(|failure| json::from_edn(&failure.error));
                 (node, client, json!({"type": "error", "text": error}))
             }
             // Nobody knows whether there was an answer.
-            Kind::Info => return None,
+            OpType::Info => return None,
         };
         let time = event.time;
         Some(ShownMessage {
@@ -281,16 +286,16 @@ fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
 fn operations(history: &History, lanes: &Lanes, end: u64) -> Vec<[u64; 4]> {
     let operation = |(event, completion): (&Op, Option<&Op>)| {
         let took = completion.map_or(end, |event| event.time).saturating_sub(event.time);
-        let kind = completion.map_or(Kind::Invoke, |event| event.kind);
+        let kind = completion.map_or(OpType::Invoke, |event| event.kind);
         Some([lanes.of_process(event.process)? as u64, event.time / 1000, took / 1000, kind as u64])
     };
     history.operations().filter_map(operation).collect()
 }
 
 /// The operations that prove a fault.
-fn marks(history: &History, stories: &[Story], lanes: &Lanes) -> Vec<(usize, u64, String)> {
+fn marks(history: &History, stories: &[Counterexample], lanes: &Lanes) -> Vec<(usize, u64, String)> {
     let moments = stories.iter().flat_map(|story| &story.moments);
-    let mark = |moment: &bench_harness::checker::counterexample::Moment| {
+    let mark = |moment: &bench_harness::checker::counterexample::WitnessOp| {
         let (event, begun) = (history.event(moment.operation), history.began(moment.operation));
         let words = [&*moment.request, &moment.answer, &moment.remark];
         let words: Vec<&str> = words.into_iter().filter(|words| !words.is_empty()).collect();
@@ -301,7 +306,7 @@ fn marks(history: &History, stories: &[Story], lanes: &Lanes) -> Vec<(usize, u64
 
 /// What is followed when the page opens, and from when on: the first fault or else the value that took
 /// longest to reach all nodes.
-fn first_view(history: &History, stories: &[Story], journal: Option<&Journal>) -> (String, u64) {
+fn first_view(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> (String, u64) {
     if let Some(story) = stories.first() {
         let followed: Vec<String> = story.subjects.iter().map(plain).collect();
         return (followed.join(" "), explain::begin(history, story, journal));

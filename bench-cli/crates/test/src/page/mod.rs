@@ -9,10 +9,10 @@ mod sent;
 use std::fmt::Write as _;
 
 use bench_harness::checker::Validity;
-use bench_harness::checker::counterexample::Story;
+use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
 
-pub use self::sent::Sent;
+pub use self::sent::Traffic;
 use crate::explain;
 use crate::output::html;
 use crate::output::html::prose;
@@ -31,9 +31,9 @@ pub struct RunPage<'a> {
     /// What clients and the nemesis did.
     pub history: &'a History,
     /// The faults that the checker has proved.
-    pub stories: &'a [Story],
+    pub stories: &'a [Counterexample],
     /// All messages, if they are known. The page is then next to the other files of the run.
-    pub sent: Option<&'a Sent<'a>>,
+    pub sent: Option<&'a Traffic<'a>>,
     /// The nodes' other problems, in lines.
     pub problems: &'a str,
 }

@@ -19,7 +19,7 @@ use crate::store::journal::{COUNTERS, Journal};
 
 /// The messages of a run, counted.
 #[derive(Debug)]
-pub struct Sent<'a> {
+pub struct Traffic<'a> {
     pub(super) journal: &'a Journal,
     nodes: &'a [String],
     /// The most frequent ones first.
@@ -90,11 +90,11 @@ fn kinds<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType<'a>> {
     kinds
 }
 
-impl<'a> Sent<'a> {
+impl<'a> Traffic<'a> {
     /// Counts the messages of a run.
-    pub fn of(history: &'a History, journal: &'a Journal) -> Sent<'a> {
+    pub fn of(history: &'a History, journal: &'a Journal) -> Traffic<'a> {
         let operations = Stats::of(history).invocations.max(1) as f64;
-        Sent { journal, nodes: history.nodes(), kinds: kinds(history, journal), operations }
+        Traffic { journal, nodes: history.nodes(), kinds: kinds(history, journal), operations }
     }
 
     /// Where the messages come from, if there are many: the three largest types in words. Empty if there are
@@ -140,10 +140,10 @@ impl MessageType<'_> {
 }
 
 /// The part of the page about this.
-pub(super) fn section(sent: &Sent<'_>) -> String {
+pub(super) fn section(sent: &Traffic<'_>) -> String {
     /// More types than a reader wants to see have their number in them.
     const MOST: usize = 20;
-    let Sent { journal, nodes, kinds, operations } = sent;
+    let Traffic { journal, nodes, kinds, operations } = sent;
     if kinds.is_empty() {
         return String::new();
     }
@@ -357,7 +357,7 @@ mod tests {
         };
         assert_eq!(kinds(&history, &journal), [kind("gossip", 3, 1, 2, 0), kind("gossip_ok", 2, 0, 0, 2)]);
         assert_eq!(
-            Sent::of(&history, &journal).in_words(),
+            Traffic::of(&history, &journal).in_words(),
             "The nodes sent 5.0 messages per operation. Most of them were:\n\
              - gossip: 3.0 per operation; 67 % brought only values that the receiver had; 33 % repeated an earlier one\n\
              - gossip_ok: 2.0 per operation, without any value\n"

@@ -31,10 +31,10 @@ use self::program::Unrunnable;
 use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
 use crate::runner::error::RunError;
-use crate::wire::protocol_error::RefusedLine;
+use crate::wire::protocol_error::ProtocolError;
 
 /// The longest line that is read as a message, in bytes. A read of ten million values fits.
-pub(crate) const LONGEST_LINE: usize = 128 << 20;
+pub(crate) const MAX_LINE_BYTES: usize = 128 << 20;
 /// On stderr, a longer line counts as several, in bytes.
 const LONGEST_STDERR_LINE: usize = 64 << 10;
 
@@ -44,7 +44,7 @@ pub(crate) struct NodeProcess {
     bin: PathBuf,
     stdout: Output,
     /// The line after which nothing more is read from stdout.
-    refused: Option<RefusedLine>,
+    refused: Option<ProtocolError>,
     stderr: Output,
     log: NodeLog,
 }
@@ -193,14 +193,14 @@ impl NodeProcess {
         self.stdout.whole_lines(usize::MAX)
     }
 
-    /// Whether the node has written more than [`LONGEST_LINE`] bytes without an end of line.
+    /// Whether the node has written more than [`MAX_LINE_BYTES`] bytes without an end of line.
     pub(crate) fn has_endless_line(&self) -> bool {
-        self.stdout.lines.unfinished().len() > LONGEST_LINE
+        self.stdout.lines.unfinished().len() > MAX_LINE_BYTES
     }
 
     /// Stops reading stdout after this line. The pipe stays open, so the node can write until the pipe is
     /// full, and then blocks.
-    pub(crate) fn stop_reading(&mut self, after: RefusedLine) {
+    pub(crate) fn stop_reading(&mut self, after: ProtocolError) {
         self.refused = Some(after);
         if let Execution::Simulated(process) = &mut self.execution {
             process.ignore_stdout();

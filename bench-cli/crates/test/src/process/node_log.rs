@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use crate::store::explain;
 
 /// How much of a node's stderr is kept, in bytes. The beginning shows how a failure started.
-pub const LONGEST_LOG: u64 = 64 << 20;
+pub const MAX_LOG_BYTES: u64 = 64 << 20;
 
 /// The note at the end of a truncated file.
 const CUT: &str = "\n[bench-cli keeps the first 64 MiB of a node's stderr; the rest is missing here]\n";
@@ -38,8 +38,8 @@ impl NodeLog {
     pub(crate) fn open(path: PathBuf) -> io::Result<NodeLog> {
         let file = File::options().append(true).create(true).open(&path)?;
         let length = file.metadata()?.len();
-        let is_cut = length > LONGEST_LOG;
-        Ok(NodeLog { file, path, room: LONGEST_LOG.saturating_sub(length), is_cut })
+        let is_cut = length > MAX_LOG_BYTES;
+        Ok(NodeLog { file, path, room: MAX_LOG_BYTES.saturating_sub(length), is_cut })
     }
 
     /// Appends `bytes` as they are.

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::explain::stack_trace::{ErrorReport, ReportStart, is_fatal_in_go};
-use crate::wire::protocol_error::RefusedLine;
+use crate::wire::protocol_error::ProtocolError;
 
 /// How many of the last lines of each stream are kept, as in Maelstrom.
 const KEPT_LINES: usize = 32;
@@ -23,7 +23,7 @@ pub struct OutputTail {
     /// The last lines on stderr.
     pub stderr: String,
     /// The line after which nothing more was read from stdout.
-    pub(crate) refused: Option<RefusedLine>,
+    pub(crate) refused: Option<ProtocolError>,
 }
 
 impl OutputTail {
@@ -46,7 +46,7 @@ impl OutputTail {
 
     /// What to do if the rest of the node's output is ignored.
     pub fn remedy(&self) -> Option<&'static str> {
-        self.refused.as_ref().map(RefusedLine::advice)
+        self.refused.as_ref().map(ProtocolError::advice)
     }
 
     /// The error that ended the node, if its runtime reported one: the decisive line and its place.

@@ -6,26 +6,26 @@ use std::str::FromStr;
 /// The node, and after how many outputs it is killed. They count from the first operation on. An output is a
 /// message or a change of a file on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OutputKill {
+pub struct CrashPoint {
     /// The node's name.
     pub node: String,
     /// How many outputs it makes before.
     pub outputs: u64,
 }
 
-impl fmt::Display for OutputKill {
+impl fmt::Display for CrashPoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.node, self.outputs)
     }
 }
 
-impl FromStr for OutputKill {
+impl FromStr for CrashPoint {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<OutputKill, String> {
+    fn from_str(text: &str) -> Result<CrashPoint, String> {
         let parts = text.rsplit_once(':').and_then(|(node, outputs)| Some((node, outputs.parse().ok()?)));
         let (node, outputs) = parts.ok_or("give a node and a number of outputs, such as n1:57")?;
-        Ok(OutputKill { node: node.to_owned(), outputs })
+        Ok(CrashPoint { node: node.to_owned(), outputs })
     }
 }
 
@@ -35,10 +35,10 @@ mod tests {
 
     #[test]
     fn it_reads_what_it_writes() {
-        let kill = OutputKill { node: "n1".to_owned(), outputs: 57 };
+        let kill = CrashPoint { node: "n1".to_owned(), outputs: 57 };
         assert_eq!((kill.to_string().as_str(), "n1:57".parse()), ("n1:57", Ok(kill.clone())));
         for text in ["n1", "57", "n1:", "n1:-1"] {
-            assert!(text.parse::<OutputKill>().unwrap_err().contains("n1:57"), "{text}");
+            assert!(text.parse::<CrashPoint>().unwrap_err().contains("n1:57"), "{text}");
         }
     }
 }

@@ -33,7 +33,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bench_harness::checker::Validity;
-use bench_harness::checker::counterexample::Story;
+use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::history::History;
 use bench_harness::results::Plots;
@@ -42,7 +42,7 @@ use bench_harness::{history, results, verdict};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use simtime::Machine;
 
-pub use self::crash_point::OutputKill;
+pub use self::crash_point::CrashPoint;
 pub use self::error::RunError;
 pub use self::lateness::Lateness;
 pub use self::repetition::Repetition;
@@ -52,7 +52,7 @@ use crate::options::engine::ClockKind;
 use crate::process::output_tail::OutputTail;
 use crate::process::{orphans, traced};
 use crate::store::Store;
-use crate::store::abort::Broken;
+use crate::store::abort::AbortReason;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, Verbosity};
 
@@ -73,7 +73,7 @@ pub const DATA_VARIABLE: &str = "DATA_DIR";
 
 /// The specification of one run.
 #[derive(Clone, Debug)]
-pub struct Spec {
+pub struct TestConfig {
     /// Network, workload and faults.
     pub settings: Settings,
     /// The nodes' names. Their number replaces the settings' node count.
@@ -87,7 +87,7 @@ pub struct Spec {
     /// The most operations of clients before the last ones.
     pub max_operations: Option<u64>,
     /// Kills a node at an exact point, in simulated time only.
-    pub output_kill: Option<OutputKill>,
+    pub output_kill: Option<CrashPoint>,
     /// The directory that holds `store/`.
     pub directory: PathBuf,
     /// What the terminal shows.
@@ -98,7 +98,7 @@ pub struct Spec {
 
 /// A run that has results.
 #[derive(Clone, Debug)]
-pub struct TestedRun {
+pub struct TestResult {
     /// The verdict of all checkers.
     pub validity: Validity,
     /// The content of `results.edn`.
@@ -112,7 +112,7 @@ pub struct TestedRun {
     /// How late messages were delivered.
     pub lateness: Lateness,
     /// The faults that the checker has proved.
-    pub stories: Vec<Story>,
+    pub stories: Vec<Counterexample>,
     /// A warning of a broken promise that the verdict lets pass, as Maelstrom's does.
     pub overlooked: Option<String>,
     /// What may explain everything else, such as an error that a node reported; empty if there is nothing.
@@ -125,10 +125,10 @@ pub struct TestedRun {
 #[derive(Debug)]
 pub struct ExecutedRun {
     /// The specification, with the clock that the run really had.
-    pub spec: Spec,
+    pub spec: TestConfig,
     /// Why the run fell back to real time, if it did.
     pub fallback: Option<String>,
-    pub result: Result<TestedRun, RunError>,
+    pub result: Result<TestResult, RunError>,
     /// The directory with the run's files, if there is one.
     directory: Option<PathBuf>,
 }
@@ -138,7 +138,7 @@ pub struct ExecutedRun {
 /// # Errors
 /// If the node cannot be run or dies, if files cannot be written, or if the run is interrupted. The store
 /// then has the history until that moment, but no `results.edn`.
-pub fn run(spec: &Spec) -> Result<TestedRun, RunError> {
+pub fn run(spec: &TestConfig) -> Result<TestResult, RunError> {
     execute(spec, &mut |_| ()).result
 }
 
@@ -146,7 +146,7 @@ pub fn run(spec: &Spec) -> Result<TestedRun, RunError> {
 ///
 /// If simulated time is specified, calls `on_clock` as soon as the clock is certain, with the reason if the
 /// run falls back. The run's lines appear on the terminal after that call.
-pub fn execute(spec: &Spec, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
+pub fn execute(spec: &TestConfig, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
     let (mut spec, mut fallback, mut directory) = (spec.clone(), None, None);
     let attempt = if spec.output_kill.is_none() { Attempt::First } else { Attempt::Only };
     let mut result = traced::on_machine(|machine| {
@@ -164,7 +164,7 @@ pub fn execute(spec: &Spec, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedR
 ///
 /// # Errors
 /// As for [`run`], and if the nodes cannot run in simulated time.
-pub fn run_as_specified(spec: &Spec) -> Result<TestedRun, RunError> {
+pub fn run_without_fallback(spec: &TestConfig) -> Result<TestResult, RunError> {
     traced::on_machine(|machine| run_once(spec, Attempt::Only, machine, &mut || (), &mut None))
 }
 
@@ -179,7 +179,11 @@ enum Attempt<'a> {
 }
 
 /// Rejects the failure of a run in which a node polled with large time steps, since those may be its cause.
-fn ensure_exact(spec: &Spec, machine: &Machine, has_failed: impl FnOnce() -> bool) -> Result<(), RunError> {
+fn ensure_exact(
+    spec: &TestConfig,
+    machine: &Machine,
+    has_failed: impl FnOnce() -> bool,
+) -> Result<(), RunError> {
     let Some(poller) = machine.first_poller().filter(|_| has_failed()) else { return Ok(()) };
     let reason = "it polls without sleeping, and the time steps for that may be why the run failed";
     Err(RunError::of_node(&spec.names[poller], simtime::Error::NotSimulated(reason.to_owned())))
@@ -188,12 +192,12 @@ fn ensure_exact(spec: &Spec, machine: &Machine, has_failed: impl FnOnce() -> boo
 /// Executes the run by the specified clock. Calls `on_simulated` once a simulated run cannot fall back any
 /// more. Sets `directory` once the history is there.
 fn run_once(
-    spec: &Spec,
+    spec: &TestConfig,
     attempt: Attempt<'_>,
     machine: &Machine,
     on_simulated: &mut dyn FnMut(),
     directory: &mut Option<PathBuf>,
-) -> Result<TestedRun, RunError> {
+) -> Result<TestResult, RunError> {
     allow_open_files();
     let store = Store::create(&spec.directory, spec.settings.workload)?;
     let spec = &with_data_folder(spec, &store)?;
@@ -239,7 +243,7 @@ fn run_once(
     if let Err(error) = &ran {
         log.quiet_line(&error.to_string())?;
         if !matches!(error, RunError::Interrupted(_)) {
-            store.write(METRICS_FILE, &Broken::from(error).to_edn().pretty())?;
+            store.write(METRICS_FILE, &AbortReason::from(error).to_edn().pretty())?;
         }
     }
     let ran = ran?;
@@ -254,12 +258,15 @@ fn run_once(
     let cause = diagnosis::cause(&history, &nodes, log.refused());
     let diagnosis = diagnosis::diagnose(&history, &report, &nodes);
     log.quiet_line(&format!("{cause}\n{diagnosis}"))?;
-    let explain = |story: Story| match log.refused() {
+    let explain = |story: Counterexample| match log.refused() {
         [] => early_end::explain(&history, &ran.journal, story),
-        _ => Story { advice: "This may follow from the messages that were not read.".to_owned(), ..story },
+        _ => Counterexample {
+            advice: "This may follow from the messages that were not read.".to_owned(),
+            ..story
+        },
     };
     let stories = report.workload.stories.iter().cloned().map(explain).collect();
-    Ok(TestedRun {
+    Ok(TestResult {
         validity: report.validity(),
         results,
         history,
@@ -274,7 +281,7 @@ fn run_once(
 }
 
 /// Gives nodes that are killed an empty folder for what must survive, unless the user has named one.
-fn with_data_folder(spec: &Spec, store: &Store) -> Result<Spec, RunError> {
+fn with_data_folder(spec: &TestConfig, store: &Store) -> Result<TestConfig, RunError> {
     let mut spec = spec.clone();
     let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill) || spec.output_kill.is_some();
     if is_killed && std::env::var_os(DATA_VARIABLE).is_none() {
@@ -295,7 +302,7 @@ fn allow_open_files() {
 
 /// The runner's measurements of itself, and what the run was checked for. They have a file of their own, so
 /// that `results.edn` has only Maelstrom's keys.
-fn runner_metrics(spec: &Spec, ran: &driver::Ran) -> Value {
+fn runner_metrics(spec: &TestConfig, ran: &driver::DriverStats) -> Value {
     let micros = |duration: Duration| Value::Int(duration.as_micros() as i64);
     let lateness = &ran.lateness;
     let delays = ran.counts.request_delays;

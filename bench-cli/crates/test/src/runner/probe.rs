@@ -15,7 +15,7 @@ use bench_harness::settings::{
 use simtime::Machine;
 
 pub use super::error::Refusal;
-use super::{RunError, Spec, driver};
+use super::{RunError, TestConfig, driver};
 use crate::explain::failures::unanswered;
 use crate::options::engine::ClockKind;
 use crate::process::orphans;
@@ -40,11 +40,11 @@ fn start<T>(
     names: &[String],
     settings: Settings,
     clock: ClockKind,
-    drive: impl Fn(&Spec, &Store, &mut Log, &Machine) -> T,
+    drive: impl Fn(&TestConfig, &Store, &mut Log, &Machine) -> T,
 ) -> io::Result<T> {
     let folder = tempfile::tempdir()?;
     let latency = Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
-    let spec = Spec {
+    let spec = TestConfig {
         settings: Settings { latency, ..settings },
         names: names.to_vec(),
         node: node.clone(),

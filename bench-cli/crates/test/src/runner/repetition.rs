@@ -11,7 +11,7 @@ use bench_harness::history::History;
 use rustix::process::Signal;
 use simtime::Machine;
 
-use super::{CaughtSignals, ExecutedRun, HISTORY_FILE, RunError, Spec, driver, with_data_folder};
+use super::{CaughtSignals, ExecutedRun, HISTORY_FILE, RunError, TestConfig, driver, with_data_folder};
 use crate::options::engine::ClockKind;
 use crate::process::orphans;
 use crate::process::traced::on_machine;
@@ -67,7 +67,7 @@ impl ExecutedRun {
 
     fn compare(&self, first: &Path, store: &Store, machine: &Machine) -> Result<Repetition, RunError> {
         let verbosity = Verbosity { silent: true, ..Verbosity::default() };
-        let spec = with_data_folder(&Spec { verbosity, ..self.spec.clone() }, store)?;
+        let spec = with_data_folder(&TestConfig { verbosity, ..self.spec.clone() }, store)?;
         let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
         let mut history = History::default();
         let deadline = Instant::now() + MAX_DURATION;

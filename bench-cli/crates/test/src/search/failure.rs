@@ -2,12 +2,12 @@
 
 use bench_harness::checker::Validity;
 use bench_harness::edn::Value;
-use bench_harness::history::{Kind, Op};
+use bench_harness::history::{Op, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::settings::Settings;
 
-use crate::runner::{RunError, TestedRun};
+use crate::runner::{RunError, TestResult};
 use crate::store::journal::Message;
 
 /// How a run failed.
@@ -37,7 +37,7 @@ pub(super) enum FailureKind {
 
 /// Whether values may still have spread when a run ended, or a node answered so late that the rest was not
 /// read.
-pub(super) fn needs_more_time(run: &TestedRun) -> bool {
+pub(super) fn needs_more_time(run: &TestResult) -> bool {
     let is_on_its_way = |message: &Message| message.lost.is_some_and(|(_, why)| why == Loss::Ended);
     !run.journal.is_complete()
         || run.history.workload().is_set() && run.journal.messages().iter().any(is_on_its_way)
@@ -45,7 +45,7 @@ pub(super) fn needs_more_time(run: &TestedRun) -> bool {
 
 impl Failure {
     /// How a run with these settings failed. `None` if it passed, or says nothing about the node.
-    pub(super) fn of(run: &Result<TestedRun, RunError>, settings: &Settings) -> Option<Failure> {
+    pub(super) fn of(run: &Result<TestResult, RunError>, settings: &Settings) -> Option<Failure> {
         let of_kind = |kind| Some(Failure { kind, operations: 0, faults: 0 });
         let finished = match run {
             Ok(finished) if finished.validity == Validity::Invalid || finished.overlooked.is_some() => {
@@ -57,7 +57,7 @@ impl Failure {
         };
         let time_limit = settings.time_limit.as_nanos() as u64;
         let is_operation =
-            |event: &&Op| event.kind == Kind::Invoke && !event.is_final && event.time <= time_limit;
+            |event: &&Op| event.kind == OpType::Invoke && !event.is_final && event.time <= time_limit;
         let operations = finished.history.events().iter().filter(is_operation).count();
         let faults = timeline::periods(&finished.history).len();
         let is_invalid = |part| finished.results.at(&[part, ":valid?"]) == Some(&Value::Bool(false));

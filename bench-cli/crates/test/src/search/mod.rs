@@ -25,7 +25,7 @@ pub use self::trial::Trial;
 use crate::options::engine::ClockKind;
 use crate::parallel::in_parallel;
 use crate::runner;
-use crate::runner::{CaughtSignals, RunError, Spec, TestedRun};
+use crate::runner::{CaughtSignals, RunError, TestConfig, TestResult};
 use crate::store::log::Verbosity;
 
 /// How long a failing run is made smaller at most.
@@ -60,29 +60,29 @@ pub struct Search {
 
 /// What a search has come to.
 #[derive(Debug)]
-pub struct EndedSearch {
+pub struct SearchResult {
     /// How many runs passed.
     pub passed: u64,
     /// How many runs failed, and passed when they were repeated.
     pub unsteady: u64,
     /// What failed.
-    pub found: Option<FoundFailure>,
+    pub found: Option<ShrunkFailure>,
     /// The signal that ended the search early.
     pub signal: Option<Signal>,
 }
 
 /// A run that fails.
 #[derive(Clone, Debug)]
-pub struct FoundFailure {
+pub struct ShrunkFailure {
     /// The run as it was found.
-    pub first: Failing,
+    pub first: FailedTrial,
     /// The smallest that fails in the same way.
-    pub smallest: Failing,
+    pub smallest: FailedTrial,
 }
 
 /// A run, and how it fails.
 #[derive(Clone, Debug)]
-pub struct Failing {
+pub struct FailedTrial {
     /// The run.
     pub trial: Trial,
     /// How it fails.
@@ -95,7 +95,7 @@ pub enum SearchStage<'a> {
     /// It looks for a run that fails.
     Search,
     /// It makes this smaller.
-    Reduce(&'a Failing),
+    Reduce(&'a FailedTrial),
 }
 
 /// What a trial has shown.
@@ -103,8 +103,8 @@ pub enum SearchStage<'a> {
 enum TrialOutcome {
     Passed,
     /// It failed, and then passed.
-    Unsteady,
-    Failed(Box<Failing>),
+    Flaky,
+    Failed(Box<FailedTrial>),
 }
 
 impl Search {
@@ -112,7 +112,7 @@ impl Search {
     ///
     /// # Errors
     /// If the program cannot be run, or not in simulated time, or if bench-cli cannot continue.
-    pub fn run(&self, watch: &mut dyn FnMut(SearchStage<'_>)) -> Result<EndedSearch, RunError> {
+    pub fn run(&self, watch: &mut dyn FnMut(SearchStage<'_>)) -> Result<SearchResult, RunError> {
         // Between two runs, too.
         let signals = CaughtSignals::catch()?;
         let began = Instant::now();
@@ -126,7 +126,7 @@ impl Search {
         let first = self.first_failing(trials, None, &mut |verdict| {
             match verdict {
                 TrialOutcome::Passed => passed += 1,
-                TrialOutcome::Unsteady => unsteady += 1,
+                TrialOutcome::Flaky => unsteady += 1,
                 TrialOutcome::Failed(_) => {}
             }
             watch(SearchStage::Search);
@@ -135,17 +135,17 @@ impl Search {
         let most = self.time.map_or(longest, |time| time.min(longest));
         let found = first.map(|first| {
             let smallest = self.reduce(&first, &|| continues(Some(most)), watch);
-            FoundFailure { first, smallest }
+            ShrunkFailure { first, smallest }
         });
-        Ok(EndedSearch { passed, unsteady, found, signal: signals.arrived() })
+        Ok(SearchResult { passed, unsteady, found, signal: signals.arrived() })
     }
 
     fn reduce(
         &self,
-        first: &Failing,
+        first: &FailedTrial,
         continues: &(dyn Fn() -> bool + Sync),
         watch: &mut dyn FnMut(SearchStage<'_>),
-    ) -> Failing {
+    ) -> FailedTrial {
         SEEDS.into_iter().fold(first.clone(), |smallest, seeds| {
             reduce(
                 smallest,
@@ -166,7 +166,7 @@ impl Search {
         trials: impl Iterator<Item = Trial> + Send,
         other: Option<&Failure>,
         watch: &mut dyn FnMut(&TrialOutcome),
-    ) -> Result<Option<Failing>, RunError> {
+    ) -> Result<Option<FailedTrial>, RunError> {
         let mut first = Ok(None);
         in_parallel(
             self.jobs.get(),
@@ -197,8 +197,8 @@ impl Search {
         };
         // Again, since nobody can repeat what depends on more than the seed.
         let again = self.failure(&trial)?.filter(|again| again.is_like(&failure));
-        Ok(again.map_or(TrialOutcome::Unsteady, |failure| {
-            TrialOutcome::Failed(Box::new(Failing { trial, failure }))
+        Ok(again.map_or(TrialOutcome::Flaky, |failure| {
+            TrialOutcome::Failed(Box::new(FailedTrial { trial, failure }))
         }))
     }
 
@@ -206,7 +206,7 @@ impl Search {
     fn failure(&self, trial: &Trial) -> Result<Option<Failure>, RunError> {
         let folder = scratch_folder()?;
         let spec = self.spec(trial, folder.path());
-        let run = runner::run_as_specified(&spec);
+        let run = runner::run_without_fallback(&spec);
         // In a slower network than the node must stand, it may just need more time than there is.
         let is_slower = trial.settings.latency.mean > self.settings.latency.mean;
         if is_slower && run.as_ref().is_ok_and(failure::needs_more_time) {
@@ -219,8 +219,8 @@ impl Search {
     }
 
     /// The trial as the runner has it, with its files in this directory.
-    pub fn spec(&self, trial: &Trial, directory: &Path) -> Spec {
-        Spec {
+    pub fn spec(&self, trial: &Trial, directory: &Path) -> TestConfig {
+        TestConfig {
             settings: trial.settings.clone(),
             names: node_names(trial.settings.node_count),
             node: self.node.clone(),
@@ -245,14 +245,14 @@ fn scratch_folder() -> io::Result<TempDir> {
     in_memory.map_or_else(tempfile::tempdir, Ok)
 }
 
-impl FoundFailure {
+impl ShrunkFailure {
     /// Whether a run fails like this one.
-    pub fn is_like(&self, run: Result<TestedRun, RunError>) -> bool {
+    pub fn is_like(&self, run: Result<TestResult, RunError>) -> bool {
         self.is_like_run(&run)
     }
 
-    pub fn is_like_run(&self, run: &Result<TestedRun, RunError>) -> bool {
-        let Failing { trial, failure } = &self.smallest;
+    pub fn is_like_run(&self, run: &Result<TestResult, RunError>) -> bool {
+        let FailedTrial { trial, failure } = &self.smallest;
         Failure::of(run, &trial.settings).is_some_and(|found| found.is_like(failure))
     }
 }

@@ -8,9 +8,9 @@ use bench_harness::settings::{
     Topology, WorkloadKind, node_names,
 };
 
-use super::{Failing, Search};
-use crate::options::setting_table::Setting;
-use crate::runner::OutputKill;
+use super::{FailedTrial, Search};
+use crate::options::setting_table::SettingDef;
+use crate::runner::CrashPoint;
 
 /// The largest cluster, unless the node count is given. More nodes take longer, and seldom show more.
 const MOST_NODES: usize = 5;
@@ -29,7 +29,7 @@ pub struct Trial {
     /// The most operations before the last ones.
     pub operations: Option<u64>,
     /// The node that is killed between two outputs.
-    pub output_kill: Option<OutputKill>,
+    pub output_kill: Option<CrashPoint>,
     /// The run's seed.
     pub seed: u64,
 }
@@ -112,13 +112,13 @@ impl Search {
             let operations = settings.rate * settings.time_limit.as_secs_f64() / settings.node_count as f64;
             let most = 1 + rng.below(3 * operations as u64);
             let node = node_names(settings.node_count).swap_remove(rng.index(settings.node_count));
-            trial.output_kill = Some(OutputKill { node, outputs: rng.below(most) });
+            trial.output_kill = Some(CrashPoint { node, outputs: rng.below(most) });
         }
     }
 
     /// Sets what each trial has.
     fn fix(&self, settings: &mut Settings) {
-        for setting in Setting::ALL.iter().filter(|setting| self.fixed.contains(setting.name)) {
+        for setting in SettingDef::ALL.iter().filter(|setting| self.fixed.contains(setting.name)) {
             let value = (setting.get)(&self.settings);
             setting.apply(settings, &value).expect("a value that was valid before");
         }
@@ -149,7 +149,7 @@ impl Search {
     }
 
     /// Trials with one thing less, the largest steps first.
-    pub(super) fn simpler(&self, Failing { trial, failure }: &Failing) -> Vec<Trial> {
+    pub(super) fn simpler(&self, FailedTrial { trial, failure }: &FailedTrial) -> Vec<Trial> {
         let mut trials: Vec<Trial> = Vec::new();
         // The same run with an earlier end is the one most likely to fail, too.
         let now = trial.operations.unwrap_or(failure.operations as u64);
@@ -205,7 +205,7 @@ impl Search {
 impl Trial {
     fn is_valid(&self) -> bool {
         let Settings { node_count, workload, .. } = &self.settings;
-        let exists = |kill: &OutputKill| node_names(*node_count).contains(&kill.node);
+        let exists = |kill: &CrashPoint| node_names(*node_count).contains(&kill.node);
         workload.validate(&self.settings).is_ok() && self.output_kill.as_ref().is_none_or(exists)
     }
 
@@ -217,7 +217,7 @@ impl Trial {
             // With fewer operations, the same moment comes earlier.
             let output_kill = self.output_kill.clone().map(|kill| match number {
                 0 => kill,
-                _ => OutputKill { outputs: rng.below(kill.outputs + 1), ..kill },
+                _ => CrashPoint { outputs: rng.below(kill.outputs + 1), ..kill },
             });
             Trial { output_kill, seed, ..self.clone() }
         })
@@ -226,7 +226,7 @@ impl Trial {
 
 /// Whether fewer keys make clients write to the same one more often.
 fn has_keys(settings: &Settings) -> bool {
-    Setting::named("key_count").is_some_and(|setting| setting.scope.includes(settings))
+    SettingDef::named("key_count").is_some_and(|setting| setting.scope.includes(settings))
 }
 
 /// One of the choices, which go from mild to wild: among more of them at a higher level.
@@ -277,7 +277,7 @@ mod tests {
         let nodes = |kind| {
             let trial = search.draw(0);
             assert_eq!(trial.settings.node_count, MOST_NODES);
-            let failing = Failing { trial, failure: Failure { kind, operations: 9, faults: 0 } };
+            let failing = FailedTrial { trial, failure: Failure { kind, operations: 9, faults: 0 } };
             search.simpler(&failing).iter().map(|trial| trial.settings.node_count).min()
         };
         assert_eq!([FailureKind::Crash, FailureKind::Invalid].map(nodes), [Some(MOST_NODES), Some(1)]);
@@ -288,7 +288,7 @@ mod tests {
         let search = search(WorkloadKind::TxnListAppend, Fault::ALL);
         for number in 0..200 {
             let failure = Failure { kind: FailureKind::Invalid, operations: 1_000, faults: 1 };
-            let mut failing = Failing { trial: search.draw(number), failure };
+            let mut failing = FailedTrial { trial: search.draw(number), failure };
             let mut steps = 0;
             while let Some(trial) = search.simpler(&failing).into_iter().next() {
                 failing.trial = trial;

@@ -6,20 +6,20 @@ use crate::runner::RunError;
 
 /// Why a run has no results.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken {
+pub struct AbortReason {
     /// The reason on one line.
     pub reason: String,
     /// Whether a node did not answer in the time that it had before the test.
     pub is_slow_start: bool,
 }
 
-impl From<&RunError> for Broken {
-    fn from(error: &RunError) -> Broken {
-        Broken { reason: on_one_line(&error.brief()), is_slow_start: error.is_slow_start() }
+impl From<&RunError> for AbortReason {
+    fn from(error: &RunError) -> AbortReason {
+        AbortReason { reason: on_one_line(&error.brief()), is_slow_start: error.is_slow_start() }
     }
 }
 
-impl Broken {
+impl AbortReason {
     /// Its form in [`METRICS_FILE`](crate::runner::METRICS_FILE).
     pub fn to_edn(&self) -> Value {
         let fields =
@@ -28,10 +28,10 @@ impl Broken {
     }
 
     /// What such a file says, unless the run has results.
-    pub fn read(metrics: &Value) -> Option<Broken> {
+    pub fn read(metrics: &Value) -> Option<AbortReason> {
         let Value::Str(reason) = metrics.at(&[":broke", ":reason"])? else { return None };
         let is_slow_start = metrics.at(&[":broke", ":slow-start"]) == Some(&Value::Bool(true));
-        Some(Broken { reason: reason.clone(), is_slow_start })
+        Some(AbortReason { reason: reason.clone(), is_slow_start })
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bench_harness::address::{Address, ClientId, NodeId};
-use bench_harness::checker::counterexample::Story;
+use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
 use bench_harness::network::{Loss, Lost};
 use bench_harness::payload::Payload;
@@ -142,7 +142,11 @@ impl Journal {
     }
 
     /// The messages about a fault while it happened: a value may have been used before, and be used later.
-    pub fn of_story<'a>(&'a self, history: &History, story: &'a Story) -> impl Iterator<Item = &'a Message> {
+    pub fn of_story<'a>(
+        &'a self,
+        history: &History,
+        story: &'a Counterexample,
+    ) -> impl Iterator<Item = &'a Message> {
         let operations = || story.moments.iter().map(|moment| moment.operation);
         let begin = operations().map(|index| history.began(index)).min().unwrap_or_default();
         let end = operations().map(|index| history.event(index).time).max().unwrap_or(u64::MAX);

@@ -10,7 +10,7 @@ use bench_harness::history::{History, Op};
 use jiff::ZonedDateTime;
 
 use crate::outln;
-use crate::wire::protocol_error::RefusedLine;
+use crate::wire::protocol_error::ProtocolError;
 
 /// What the terminal shows in addition to phases and warnings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,7 +50,7 @@ pub struct Log {
     pub(crate) verbosity: Verbosity,
     warnings: usize,
     last_warning: Option<String>,
-    refused: Vec<(String, RefusedLine)>,
+    refused: Vec<(String, ProtocolError)>,
     /// Lines for the terminal that wait for [`Log::release`].
     held: Option<Vec<String>>,
 }
@@ -91,12 +91,12 @@ impl Log {
     }
 
     /// The nodes whose stdout is no longer read, each with the reason.
-    pub fn refused(&self) -> &[(String, RefusedLine)] {
+    pub fn refused(&self) -> &[(String, ProtocolError)] {
         &self.refused
     }
 
     /// Warns that nothing more is read from a node.
-    pub fn refuse(&mut self, node: &str, line: &RefusedLine) -> io::Result<()> {
+    pub fn refuse(&mut self, node: &str, line: &ProtocolError) -> io::Result<()> {
         self.warn(&format!(
             "Node {node} {}\n{}\nAs under Maelstrom, nothing more is read from this node's STDOUT.",
             line.what(),

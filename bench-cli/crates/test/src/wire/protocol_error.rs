@@ -13,7 +13,7 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Why a line has no receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RefusedLine {
+pub enum ProtocolError {
     /// It is empty.
     Empty,
     /// It begins with a byte order mark.
@@ -36,65 +36,65 @@ pub enum RefusedLine {
     Unwanted(String),
 }
 
-impl RefusedLine {
+impl ProtocolError {
     /// Why the line is not a message.
-    pub fn because(line: &str, problem: &BadLine) -> RefusedLine {
+    pub fn because(line: &str, problem: &BadLine) -> ProtocolError {
         let shown = shortened(line);
         match problem {
-            _ if line.trim().is_empty() => RefusedLine::Empty,
-            _ if line.starts_with(BYTE_ORDER_MARK) => RefusedLine::ByteOrderMark,
-            BadLine::NotJson(NotJson::Syntax(error)) if error.is_eof() => RefusedLine::Unfinished(shown),
-            BadLine::NotJson(_) => RefusedLine::NotJson(shown),
-            BadLine::Malformed(reason) => RefusedLine::Malformed(reason.clone(), shown),
+            _ if line.trim().is_empty() => ProtocolError::Empty,
+            _ if line.starts_with(BYTE_ORDER_MARK) => ProtocolError::ByteOrderMark,
+            BadLine::NotJson(NotJson::Syntax(error)) if error.is_eof() => ProtocolError::Unfinished(shown),
+            BadLine::NotJson(_) => ProtocolError::NotJson(shown),
+            BadLine::Malformed(reason) => ProtocolError::Malformed(reason.clone(), shown),
         }
     }
 
     /// What the node did: a predicate.
     pub fn what(&self) -> String {
         match self {
-            RefusedLine::Empty => "printed an empty line to STDOUT".to_owned(),
-            RefusedLine::ByteOrderMark => {
+            ProtocolError::Empty => "printed an empty line to STDOUT".to_owned(),
+            ProtocolError::ByteOrderMark => {
                 "printed a byte order mark to STDOUT: an invisible character before the message".to_owned()
             }
-            RefusedLine::Unfinished(line) | RefusedLine::NotJson(line) => {
+            ProtocolError::Unfinished(line) | ProtocolError::NotJson(line) => {
                 format!("printed a line to STDOUT which was not well-formed JSON: {line}")
             }
-            RefusedLine::Malformed(reason, line) => {
+            ProtocolError::Malformed(reason, line) => {
                 format!("printed a malformed message to STDOUT ({reason}): {line}")
             }
-            RefusedLine::Sender(name) => format!("sent a message as {name:?}, which is not on the network"),
-            RefusedLine::Receiver(name, line) => {
+            ProtocolError::Sender(name) => format!("sent a message as {name:?}, which is not on the network"),
+            ProtocolError::Receiver(name, line) => {
                 format!("sent a message to {name:?}, which is not on the network: {line}")
             }
-            RefusedLine::Late(request, timeout) | RefusedLine::Resumed(request, timeout) => {
+            ProtocolError::Late(request, timeout) | ProtocolError::Resumed(request, timeout) => {
                 let timeout = humantime::format_duration(*timeout);
                 let stopped =
-                    if let RefusedLine::Resumed(..) = self { "was stopped by --nemesis, and " } else { "" };
+                    if let ProtocolError::Resumed(..) = self { "was stopped by --nemesis, and " } else { "" };
                 format!("{stopped}answered {request} after more than {timeout}, when its client had left")
             }
-            RefusedLine::Unwanted(line) => format!("sent a message to a client that had left: {line}"),
+            ProtocolError::Unwanted(line) => format!("sent a message to a client that had left: {line}"),
         }
     }
 
     /// What to do about it.
     pub fn advice(&self) -> &'static str {
         match self {
-            RefusedLine::Empty | RefusedLine::NotJson(_) => {
+            ProtocolError::Empty | ProtocolError::NotJson(_) => {
                 "Print only messages to STDOUT, and everything else to STDERR."
             }
-            RefusedLine::ByteOrderMark => "Write UTF-8 without it. In C#, that is new UTF8Encoding(false).",
-            RefusedLine::Unfinished(_) => {
+            ProtocolError::ByteOrderMark => "Write UTF-8 without it. In C#, that is new UTF8Encoding(false).",
+            ProtocolError::Unfinished(_) => {
                 "The line ends before its message does. Write each message as one line, with a newline only at its end."
             }
-            RefusedLine::Malformed(..) => {
+            ProtocolError::Malformed(..) => {
                 r#"A message has the form {"src": "n1", "dest": "c2", "body": {"type": …}}."#
             }
-            RefusedLine::Sender(_) | RefusedLine::Receiver(..) => {
+            ProtocolError::Sender(_) | ProtocolError::Receiver(..) => {
                 "The names of all nodes are in node_ids of init."
             }
-            RefusedLine::Late(..) => "Answer a client first, and wait for other nodes after that.",
-            RefusedLine::Resumed(..) => "That is no fault of the node. Give a shorter --nemesis-interval.",
-            RefusedLine::Unwanted(_) => "Answer each request once.",
+            ProtocolError::Late(..) => "Answer a client first, and wait for other nodes after that.",
+            ProtocolError::Resumed(..) => "That is no fault of the node. Give a shorter --nemesis-interval.",
+            ProtocolError::Unwanted(_) => "Answer each request once.",
         }
     }
 }
@@ -127,7 +127,8 @@ mod tests {
                 "has the form",
             ),
         ] {
-            let refused = RefusedLine::because(line, &message::parse_line(line).expect_err("not a message"));
+            let refused =
+                ProtocolError::because(line, &message::parse_line(line).expect_err("not a message"));
             assert!(refused.what().contains(what) && refused.advice().contains(advice), "{refused:?}");
         }
     }

@@ -4,7 +4,7 @@ use bench_harness::settings::{
 
 use super::*;
 
-pub fn parsed(line: &str) -> Result<Spec, String> {
+pub fn parsed(line: &str) -> Result<TestConfig, String> {
     let words = std::iter::once("test").chain(line.split_whitespace());
     TestArgs::try_parse_from(words)
         .map_err(|error| error.to_string())?

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::{Quantiles, SetFull, Stale, ValueState, check, summarise};
 use crate::checker::Validity;
 use crate::edn::Value;
-use crate::history::{Element, Function, History, Kind, Op, OpValue, Process};
+use crate::history::{Element, Function, History, Op, OpType, OpValue, Process};
 
 /// What jepsen does, word for word: one pass over the history that updates every value at every read.
 fn plain(history: &History) -> SetFull {
@@ -16,15 +16,15 @@ fn plain(history: &History) -> SetFull {
     for (index, event) in history.events().iter().enumerate() {
         let index = index as u32;
         match (&event.value, event.kind) {
-            (&OpValue::Element(element), Kind::Invoke) => {
+            (&OpValue::Element(element), OpType::Invoke) => {
                 states.insert(element, ValueState::added(element, index));
             }
-            (OpValue::Element(element), Kind::Ok) => {
+            (OpValue::Element(element), OpType::Ok) => {
                 if let Some(state) = states.get_mut(element) {
                     state.learn(index);
                 }
             }
-            (&OpValue::Read(read), Kind::Ok) => {
+            (&OpValue::Read(read), OpType::Ok) => {
                 let seen = history.values(read);
                 for (element, state) in &mut states {
                     if seen.contains(element) {
@@ -35,7 +35,7 @@ fn plain(history: &History) -> SetFull {
                     }
                 }
             }
-            (OpValue::Nil, Kind::Ok) => {
+            (OpValue::Nil, OpType::Ok) => {
                 for state in states.values_mut() {
                     state.last_absent = state.last_absent.max(event.invocation + 1);
                 }
@@ -115,22 +115,22 @@ fn history_of(steps: &[(u8, Step)]) -> History {
                         history.extend_log(log, [element]);
                     }
                 }
-                (Kind::Invoke, Function::Broadcast, OpValue::Element(element), index)
+                (OpType::Invoke, Function::Broadcast, OpValue::Element(element), index)
             }
-            (Step::Read, None) => (Kind::Invoke, Function::Read, OpValue::Nil, index),
+            (Step::Read, None) => (OpType::Invoke, Function::Read, OpValue::Nil, index),
             (Step::Succeed(list), Some((invocation, Function::Read, _))) => {
                 let value = read_value(&mut history, process, log, list);
-                (Kind::Ok, Function::Read, value, invocation)
+                (OpType::Ok, Function::Read, value, invocation)
             }
             (Step::Succeed(_), Some((invocation, function, value))) => {
-                (Kind::Ok, function, value, invocation)
+                (OpType::Ok, function, value, invocation)
             }
-            (Step::Fail, Some((invocation, function, value))) => (Kind::Fail, function, value, invocation),
-            (Step::Crash, Some((invocation, function, value))) => (Kind::Info, function, value, invocation),
+            (Step::Fail, Some((invocation, function, value))) => (OpType::Fail, function, value, invocation),
+            (Step::Crash, Some((invocation, function, value))) => (OpType::Info, function, value, invocation),
             _ => continue,
         };
-        pending[thread] = (kind == Kind::Invoke).then(|| (index, function, value.clone()));
-        if kind == Kind::Info {
+        pending[thread] = (kind == OpType::Invoke).then(|| (index, function, value.clone()));
+        if kind == OpType::Info {
             numbers[thread] += 5;
         }
         let time = time as u64 * 700_000;
@@ -170,12 +170,12 @@ proptest! {
 }
 
 /// A history of (milliseconds, process, kind, value or list).
-fn worked(events: &[(u64, u32, Kind, What)]) -> History {
+fn worked(events: &[(u64, u32, OpType, What)]) -> History {
     let mut history = History::default();
     let mut open = BTreeMap::new();
     for (ms, process, kind, what) in events {
         let index = history.next_index();
-        if *kind == Kind::Invoke {
+        if *kind == OpType::Invoke {
             open.insert(*process, index);
         }
         let client = Process::Client(*process);
@@ -208,7 +208,7 @@ enum What {
     Saw(&'static [i64]),
 }
 
-use Kind::{Invoke, Ok as Done};
+use OpType::{Invoke, Ok as Done};
 use What::{Add, Read, Saw};
 
 #[test]

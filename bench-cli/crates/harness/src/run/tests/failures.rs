@@ -5,10 +5,10 @@ use node::Time;
 use super::{Manner, Message, check, ms, run, settings, two_good_nodes};
 use crate::address::{Address, NodeId};
 use crate::checker::Validity;
-use crate::history::{Function, Kind, Process};
+use crate::history::{Function, OpType, Process};
 use crate::payload::{Call, Payload as _, Reply};
 use crate::run::clients::Owner;
-use crate::run::{RunPhase, SetupError, Unheard};
+use crate::run::{RunPhase, SetupError, Undeliverable};
 
 #[test]
 fn a_node_that_sends_nothing_loses_values() {
@@ -20,7 +20,7 @@ fn a_node_that_sends_nothing_loses_values() {
 #[test]
 fn reads_time_out_after_five_seconds_and_fail() {
     let outcome = run(settings(3), Manner::NoRead);
-    let failed = outcome.events(Kind::Fail, Function::Read);
+    let failed = outcome.events(OpType::Fail, Function::Read);
     assert!(failed.len() >= 6, "3 reads that block their clients, and 3 final ones");
     for event in failed {
         let invoked = &outcome.history().events()[event.invocation as usize];
@@ -35,7 +35,7 @@ fn reads_time_out_after_five_seconds_and_fail() {
 #[test]
 fn broadcasts_that_time_out_crash_their_process() {
     let outcome = run(settings(3), Manner::NoAck);
-    let unknown = outcome.events(Kind::Info, Function::Broadcast);
+    let unknown = outcome.events(OpType::Info, Function::Broadcast);
     assert!(unknown.len() >= 3);
     // The process that follows number p on the same thread is p + 3, with a client of its own.
     let next = outcome.history().events().iter().map(|event| event.process).max();
@@ -46,9 +46,10 @@ fn broadcasts_that_time_out_crash_their_process() {
 #[test]
 fn answers_after_the_time_out_are_ignored_but_counted() {
     let outcome = run(settings(3), Manner::Late);
-    assert!(outcome.events(Kind::Ok, Function::Read).is_empty());
+    assert!(outcome.events(OpType::Ok, Function::Read).is_empty());
     let counts = outcome.run.message_counts().clients;
-    let unanswered = outcome.events(Kind::Fail, Function::Read).iter().filter(|event| event.is_final).count();
+    let unanswered =
+        outcome.events(OpType::Fail, Function::Read).iter().filter(|event| event.is_final).count();
     // Final reads are answered after the run.
     let operations = check(&outcome).stats.invocations;
     assert_eq!(counts.sent, 2 * (operations + 6) - unanswered as u64);
@@ -58,12 +59,12 @@ fn answers_after_the_time_out_are_ignored_but_counted() {
 #[test]
 fn definite_errors_fail_and_others_leave_it_open() {
     let definite = run(settings(3), Manner::Error(11));
-    assert!(!definite.events(Kind::Fail, Function::Broadcast).is_empty());
-    let failure = definite.events(Kind::Fail, Function::Broadcast)[0].failure.clone();
+    assert!(!definite.events(OpType::Fail, Function::Broadcast).is_empty());
+    let failure = definite.events(OpType::Fail, Function::Broadcast)[0].failure.clone();
     assert_eq!(failure.expect("a failure").error.to_string(), "[:temporarily-unavailable \"no\"]");
     let indefinite = run(settings(3), Manner::Error(13));
-    assert!(indefinite.events(Kind::Fail, Function::Broadcast).is_empty());
-    assert!(!indefinite.events(Kind::Info, Function::Broadcast).is_empty());
+    assert!(indefinite.events(OpType::Fail, Function::Broadcast).is_empty());
+    assert!(!indefinite.events(OpType::Info, Function::Broadcast).is_empty());
 }
 
 #[test]
@@ -88,6 +89,6 @@ fn an_answer_is_late_if_its_client_has_left_after_the_time_out() {
         let answer = Message::Answer { to, reply: Reply::Done(None) };
         run.handle_message(now + ms(6_000), Address::Node(node), Address::Client(client), answer)
     };
-    assert_eq!(answer(1), Err(Unheard::Late { request: "read", timeout: ms(5_000) }));
-    assert_eq!(answer(2), Err(Unheard::NoClient(client)));
+    assert_eq!(answer(1), Err(Undeliverable::Late { request: "read", timeout: ms(5_000) }));
+    assert_eq!(answer(2), Err(Undeliverable::NoClient(client)));
 }

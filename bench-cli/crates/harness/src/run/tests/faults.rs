@@ -5,7 +5,7 @@ use node::Time;
 use super::{Manner, Message, answer, edn, ms, run, settings, two_good_nodes};
 use crate::address::{Address, ClientId, NodeId};
 use crate::generator::Due;
-use crate::history::{Function, Kind, Op, Process};
+use crate::history::{Function, Op, OpType, Process};
 use crate::nemesis::targets::Targets;
 use crate::run::{ProcessAction, Run};
 use crate::settings::{Faults, Nemesis, Settings};
@@ -20,7 +20,7 @@ fn partitions_heal_before_the_final_reads() {
     assert_eq!(faults.len() % 2, 0, "each fault is recorded when it is asked for and when it is done");
     let last = faults.last().expect("faults");
     assert_eq!(last.function, Function::StopPartition);
-    let first_final = outcome.events(Kind::Invoke, Function::Read).into_iter().find(|event| event.is_final);
+    let first_final = outcome.events(OpType::Invoke, Function::Read).into_iter().find(|event| event.is_final);
     let quiet = first_final.expect("final reads").time - last.time;
     assert_eq!(quiet, 10_000_000_000);
     let counts = outcome.run.message_counts().servers;

@@ -4,7 +4,7 @@ use node::Time;
 
 use super::{Manner, Message, check, ms, run, settings};
 use crate::address::{Address, ClientId, NodeId, Service};
-use crate::history::{Function, Kind};
+use crate::history::{Function, OpType};
 use crate::run::Run;
 use crate::settings::{Latency, LatencyDistribution, Settings};
 
@@ -12,7 +12,7 @@ use crate::settings::{Latency, LatencyDistribution, Settings};
 fn every_message_is_counted_once() {
     let outcome = run(settings(3), Manner::Good);
     let operations = check(&outcome).stats.invocations;
-    let broadcasts = outcome.events(Kind::Ok, Function::Broadcast).len() as u64;
+    let broadcasts = outcome.events(OpType::Ok, Function::Broadcast).len() as u64;
     let counts = outcome.run.message_counts();
     // A request and an answer for each operation, and for `init` and `topology` on each node.
     assert_eq!((counts.clients.sent, counts.clients.received), (2 * (operations + 6), 2 * (operations + 6)));

@@ -11,7 +11,7 @@ use node::Time;
 use serde_json::{Value as Json, json};
 
 use crate::address::{Address, NodeId};
-use crate::history::{Function, History, Kind, Op};
+use crate::history::{Function, History, Op, OpType};
 use crate::json::Object;
 use crate::payload::{Call, Payload, Reply};
 use crate::run::Run;
@@ -101,7 +101,7 @@ impl Outcome {
         self.run.history()
     }
 
-    fn events(&self, kind: Kind, function: Function) -> Vec<&Op> {
+    fn events(&self, kind: OpType, function: Function) -> Vec<&Op> {
         let wanted = |event: &&Op| event.kind == kind && event.function == function;
         self.history().events().iter().filter(wanted).collect()
     }

@@ -4,7 +4,7 @@ use node::Time;
 
 use super::{Manner, check, edn, ms, run, settings};
 use crate::checker::Validity;
-use crate::history::{Function, Kind, Op, Process};
+use crate::history::{Function, Op, OpType, Process};
 use crate::run::RunPhase;
 use crate::settings::{Concurrency, Faults, Latency, LatencyDistribution, Nemesis, Settings};
 use crate::verdict;
@@ -21,14 +21,14 @@ fn a_good_node_passes_in_time() {
     // The time limit and the recovery, as nothing else takes time here.
     assert!(outcome.end > Time::ZERO + ms(14_500) && outcome.end <= Time::ZERO + ms(15_000));
     let finals: Vec<&Op> =
-        outcome.events(Kind::Ok, Function::Read).into_iter().filter(|event| event.is_final).collect();
+        outcome.events(OpType::Ok, Function::Read).into_iter().filter(|event| event.is_final).collect();
     assert_eq!(finals.len(), 3);
 }
 
 #[test]
 fn turns_go_round_over_clients_and_one_more() {
     let outcome = run(settings(3), Manner::Good);
-    let invoked = outcome.history().events().iter().filter(|event| event.kind == Kind::Invoke);
+    let invoked = outcome.history().events().iter().filter(|event| event.kind == OpType::Invoke);
     let processes: Vec<Process> =
         invoked.filter(|event| !event.is_final).map(|event| event.process).take(9).collect();
     // As in the recorded histories: the nemesis's turn falls to the first client.

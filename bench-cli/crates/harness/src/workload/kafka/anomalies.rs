@@ -81,7 +81,7 @@ pub(super) struct Analysis {
 #[derive(Debug, Default)]
 struct LogEntry {
     /// Its `send`, and how that ended.
-    writer: Option<(u32, Kind)>,
+    writer: Option<(u32, OpType)>,
     /// The first poll that saw it.
     reader: Option<u32>,
     /// Its offsets, without repetitions.
@@ -148,7 +148,7 @@ impl KeyLog {
         let latest = read.max();
         let (mut unseen, mut lost) = (Vec::new(), Vec::new());
         for (&value, message) in self.messages.iter().filter(|(_, message)| message.reader.is_none()) {
-            let Some((writer, Kind::Ok)) = message.writer else { continue };
+            let Some((writer, OpType::Ok)) = message.writer else { continue };
             unseen.push(value);
             if let (Some((index, last)), Some((later_index, later_reader))) = (message.places, latest)
                 && last <= later_index
@@ -215,12 +215,12 @@ impl Analysis {
         for operation in &operations.all {
             let positions = positions.entry(operation.process).or_default();
             match &operation.action {
-                LogAction::Assign(keys) if operation.kind != Kind::Fail => {
+                LogAction::Assign(keys) if operation.kind != OpType::Fail => {
                     let keys: FxHashSet<usize> = keys.iter().copied().collect();
                     positions.polled.retain(|key, _| keys.contains(key));
                     positions.sent.retain(|key, _| keys.contains(key));
                 }
-                &LogAction::Send { key, value, .. } if operation.kind != Kind::Fail => {
+                &LogAction::Send { key, value, .. } if operation.kind != OpType::Fail => {
                     if let Some((last, before)) = positions.sent.insert(key, (value, operation.index)) {
                         let jump = logs[key].jump(last, value, &[before, operation.index]);
                         analysis.add("nonmonotonic-send", key, jump.filter(|jump| !jump.is_skip()));
@@ -277,7 +277,7 @@ impl Analysis {
         for &value in values {
             let writer = log.messages.get(&value).and_then(|message| message.writer);
             let (writer, kind) = writer.ok_or(Invented { key, value, reader })?;
-            if kind == Kind::Fail {
+            if kind == OpType::Fail {
                 self.add("G1a", key, [Anomaly::new(LogFault::Aborted, [value], [writer, reader])]);
             } else if history.event(writer).invocation > reader {
                 self.add("G1c-realtime", key, [Anomaly::new(LogFault::Early, [value], [writer, reader])]);

@@ -12,11 +12,15 @@ use crate::checker::counterexample::CAUSES_FIRST;
 use crate::workload::prelude::*;
 
 /// The stories of a history.
-pub(super) fn of(history: &History, operations: &LogOperations<'_>, analysis: &Analysis) -> Vec<Story> {
+pub(super) fn of(
+    history: &History,
+    operations: &LogOperations<'_>,
+    analysis: &Analysis,
+) -> Vec<Counterexample> {
     // The messages of the faults so far. Another fault of the same ones is a consequence.
     let mut told: BTreeSet<(usize, i64)> = BTreeSet::new();
     let about = |kind: &str| {
-        let teller = |key| Teller::new(history, operations, key);
+        let teller = |key| Explainer::new(history, operations, key);
         let (story, count) = if kind == "unseen" {
             let all =
                 analysis.unseen.iter().flat_map(|(key, values)| values.iter().map(|value| (*key, *value)));
@@ -37,7 +41,7 @@ pub(super) fn of(history: &History, operations: &LogOperations<'_>, analysis: &A
             let (key, first) = causes.iter().min_by_key(|(_, anomaly)| when(anomaly))?;
             (teller(*key).tell(first)?, causes.len())
         };
-        Some(Story { kind: kind.to_owned(), others: count - 1, ..story })
+        Some(Counterexample { kind: kind.to_owned(), others: count - 1, ..story })
     };
     merged(CAUSES_FIRST.lines().filter_map(about))
 }
@@ -48,12 +52,12 @@ pub(super) fn of_invented(
     operations: &LogOperations<'_>,
     invented: Invented,
     written: &Value,
-) -> Story {
+) -> Counterexample {
     let Invented { key, value, reader } = invented;
-    let teller = Teller::new(history, operations, key);
+    let teller = Explainer::new(history, operations, key);
     if written.as_int().is_none() {
-        let poll = Moment::new(history, reader, format!("poll {:?}", teller.name), written.to_string());
-        return Story::new(
+        let poll = WitnessOp::new(history, reader, format!("poll {:?}", teller.name), written.to_string());
+        return Counterexample::new(
             "odd-message",
             &[("node", &history.node_at(reader)), ("value", written)],
             vec![poll],
@@ -82,7 +86,7 @@ fn missed(anomaly: &Anomaly) -> &[i64] {
 }
 
 /// Tells what happened to one log.
-struct Teller<'a> {
+struct Explainer<'a> {
     history: &'a History,
     name: &'a str,
     /// The messages that operations sent and polled, in order.
@@ -98,8 +102,8 @@ struct Seen {
     is_sent: bool,
 }
 
-impl Teller<'_> {
-    fn new<'a>(history: &'a History, operations: &LogOperations<'a>, key: usize) -> Teller<'a> {
+impl Explainer<'_> {
+    fn new<'a>(history: &'a History, operations: &LogOperations<'a>, key: usize) -> Explainer<'a> {
         let mut seen = Vec::new();
         for &LogOperation { index, ref action, .. } in &operations.all {
             match action {
@@ -118,10 +122,10 @@ impl Teller<'_> {
                 _ => {}
             }
         }
-        Teller { history, name: operations.keys[key], seen }
+        Explainer { history, name: operations.keys[key], seen }
     }
 
-    fn tell(&self, anomaly: &Anomaly) -> Option<Story> {
+    fn tell(&self, anomaly: &Anomaly) -> Option<Counterexample> {
         Some(match (&anomaly.fault, &anomaly.values[..], &anomaly.operations[..]) {
             (LogFault::SharedOffset { offset, .. }, values, _) => self.shared(*offset, values)?,
             (LogFault::Repeated { offsets }, &[value], _) => self.repeated(value, offsets)?,
@@ -140,13 +144,13 @@ impl Teller<'_> {
     }
 
     /// The story of a message with two operations, about the node of the first.
-    fn pair(&self, name: &str, value: i64, [first, second]: [u32; 2], remark: &str) -> Story {
+    fn pair(&self, name: &str, value: i64, [first, second]: [u32; 2], remark: &str) -> Counterexample {
         let moments = vec![self.moment(first, value), self.moment(second, value).remark(remark)];
         self.story(name, &[("node", &self.history.node_at(first)), ("value", &value)], moments, &[value])
     }
 
     /// The story of an offset with several messages.
-    fn shared(&self, offset: i64, values: &[i64]) -> Option<Story> {
+    fn shared(&self, offset: i64, values: &[i64]) -> Option<Counterexample> {
         let first_at = |&value: &i64| {
             let index = self.find(true, offset, value).or_else(|| self.find(false, offset, value))?;
             Some((index, value))
@@ -174,7 +178,7 @@ impl Teller<'_> {
     }
 
     /// The story of a message that polls left out.
-    fn lost(&self, value: i64, writer: u32, later_reader: u32) -> Option<Story> {
+    fn lost(&self, value: i64, writer: u32, later_reader: u32) -> Option<Counterexample> {
         let offset = self.sent(writer)?;
         let later = || self.seen.iter().filter(|seen| !seen.is_sent && seen.offset > Some(offset));
         let reader = later().find(|seen| seen.index > writer).map_or(later_reader, |seen| seen.index);
@@ -189,7 +193,7 @@ impl Teller<'_> {
     }
 
     /// The story of a message with several offsets.
-    fn repeated(&self, value: i64, offsets: &[i64]) -> Option<Story> {
+    fn repeated(&self, value: i64, offsets: &[i64]) -> Option<Counterexample> {
         let sent = offsets.iter().find_map(|&offset| Some((self.find(true, offset, value)?, offset)));
         let polled = offsets.iter().filter_map(|&offset| Some((self.find(false, offset, value)?, offset)));
         let polled: Vec<(u32, i64)> = polled.collect();
@@ -218,7 +222,7 @@ impl Teller<'_> {
         delta: i64,
         skipped: &[i64],
         operations: &[u32],
-    ) -> Option<Story> {
+    ) -> Option<Counterexample> {
         let &last = operations.last()?;
         let missed = skipped.first().filter(|_| delta > 1).copied();
         let send = missed.and_then(|value| self.send_of(value));
@@ -228,7 +232,7 @@ impl Teller<'_> {
             None if first == second => ("returned-again", "again"),
             None => ("read-backwards", "back again"),
         };
-        let mut moments: Vec<Moment> = operations
+        let mut moments: Vec<WitnessOp> = operations
             .iter()
             .map(|&index| self.moment(index, if index == last { second } else { first }))
             .collect();
@@ -252,7 +256,7 @@ impl Teller<'_> {
     }
 
     /// The story of an acknowledged message at the end of a log that nobody polled.
-    fn unseen(&self, value: i64) -> Option<Story> {
+    fn unseen(&self, value: i64) -> Option<Counterexample> {
         let send = self.send_of(value)?;
         let last = self.seen.iter().rfind(|seen| !seen.is_sent);
         let last = last.map(|seen| self.moment(seen.index, seen.value));
@@ -267,12 +271,16 @@ impl Teller<'_> {
         &self,
         name: &str,
         details: &[(&str, &dyn Display)],
-        moments: Vec<Moment>,
+        moments: Vec<WitnessOp>,
         values: &[i64],
-    ) -> Story {
+    ) -> Counterexample {
         let log: (&str, &dyn Display) = ("log", &format!("log {:?}", self.name));
-        let story = Story::new(name, &[details, &[log]].concat(), moments);
-        Story { picture: self.picture(values), subjects: vec![json!(self.name), json!(values[0])], ..story }
+        let story = Counterexample::new(name, &[details, &[log]].concat(), moments);
+        Counterexample {
+            picture: self.picture(values),
+            subjects: vec![json!(self.name), json!(values[0])],
+            ..story
+        }
     }
 
     /// The offset that an operation got for its message, if it sent one and succeeded.
@@ -291,14 +299,14 @@ impl Teller<'_> {
     }
 
     /// An operation, with the messages near this one.
-    fn moment(&self, index: u32, near: i64) -> Moment {
+    fn moment(&self, index: u32, near: i64) -> WitnessOp {
         /// How many messages of a poll are shown.
         const SHOWN: usize = 4;
         let name = self.name;
         let list: Vec<&Seen> = self.seen.iter().filter(|seen| seen.index == index).collect();
         if let [Seen { is_sent: true, value, offset, .. }] = list[..] {
             let answer = format!("ok, offset {}", offset.unwrap_or_default());
-            return Moment::new(self.history, index, format!("send {value} to {name:?}"), answer);
+            return WitnessOp::new(self.history, index, format!("send {value} to {name:?}"), answer);
         }
         let place = list.iter().position(|seen| seen.value == near).unwrap_or_default();
         let start = place.saturating_sub(1).min(list.len().saturating_sub(SHOWN));
@@ -312,7 +320,7 @@ impl Teller<'_> {
         if end < list.len() {
             shown.push_str(", …");
         }
-        Moment::new(self.history, index, format!("poll {name:?}"), shown)
+        WitnessOp::new(self.history, index, format!("poll {name:?}"), shown)
     }
 
     /// The log around these messages, as all clients together saw it.

@@ -39,7 +39,7 @@ pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value 
     };
     // Of each process, the highest offset of each key, and when its last poll began.
     let mut processes: FxHashMap<u32, (FxHashMap<usize, i64>, Option<u64>)> = FxHashMap::default();
-    for operation in operations.all.iter().filter(|operation| operation.kind == Kind::Ok) {
+    for operation in operations.all.iter().filter(|operation| operation.kind == OpType::Ok) {
         let (offsets, last_poll) = processes.entry(operation.process).or_default();
         match &operation.action {
             LogAction::Assign(keys) => {

@@ -107,26 +107,26 @@ fn single<const N: usize>(micro_operation: [Value; N]) -> OpValue {
     Value::Vector(vec![Value::Vector(micro_operation.into())]).into()
 }
 
-fn poll() -> Operation {
-    Operation::new(Function::Poll, single([Value::keyword("poll")]))
+fn poll() -> Invocation {
+    Invocation::new(Function::Poll, single([Value::keyword("poll")]))
 }
 
 impl Workload for Kafka {
-    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
         if turn.now >= self.next_crash && rng.below(2) == 0 {
             let longest = LONGEST_WITHOUT_CRASH.as_nanos() as u64 / self.threads.len() as u64;
             self.next_crash = turn.now + Duration::from_nanos(rng.below(longest));
-            return (turn.first(), Operation::new(Function::Crash, OpValue::Nil));
+            return (turn.first(), Invocation::new(Function::Crash, OpValue::Nil));
         }
         let MicroOperation { key, written } = self.generator.micro_operation(rng);
         let key = key.to_string();
         let operation = if rng.below(64) == 0 {
             let is_catching_up = rng.below(3) == 0;
             let unseen = self.unseen.keys().filter(|other| is_catching_up && **other != key).cloned();
-            Operation::new(Function::Assign, keys(unseen.chain([key.clone()])))
+            Invocation::new(Function::Assign, keys(unseen.chain([key.clone()])))
         } else if let Some(value) = written {
             let send = single([Value::keyword("send"), Value::Str(key), Value::Int(value)]);
-            Operation::new(Function::Send, send)
+            Invocation::new(Function::Send, send)
         } else {
             poll()
         };
@@ -134,17 +134,17 @@ impl Workload for Kafka {
     }
 
     /// Each thread crashes, assigns all keys from their beginning, and polls until it has seen everything.
-    fn last(&mut self, turn: FinalTurn, rng: &mut RngStream) -> Option<(Duration, Operation)> {
+    fn last(&mut self, turn: FinalTurn, rng: &mut RngStream) -> Option<(Duration, Invocation)> {
         if self.known.is_empty() {
             return None;
         }
         let thread = &mut self.threads[turn.thread];
         match turn.done {
-            0 => Some((Duration::ZERO, Operation::new(Function::Crash, OpValue::Nil))),
+            0 => Some((Duration::ZERO, Invocation::new(Function::Crash, OpValue::Nil))),
             1 => {
                 thread.behind = self.known.clone();
-                let assign = Operation::new(Function::Assign, keys(self.known.keys().cloned()));
-                Some((Duration::ZERO, Operation { is_final: true, ..assign }))
+                let assign = Invocation::new(Function::Assign, keys(self.known.keys().cloned()));
+                Some((Duration::ZERO, Invocation { is_final: true, ..assign }))
             }
             done => {
                 let longest = if done == 2 { 0 } else { LONGEST_WITHOUT_POLL.as_nanos() as u64 };
@@ -155,7 +155,7 @@ impl Workload for Kafka {
         }
     }
 
-    fn begin(&mut self, process: u32, operation: &Operation) -> Step {
+    fn begin(&mut self, process: u32, operation: &Invocation) -> Step {
         let thread = self.thread(process);
         let value = json::from_edn(operation.value.edn());
         Step::Ask(match operation.function {
@@ -222,8 +222,8 @@ impl Workload for Kafka {
         }
     }
 
-    fn errors(&self) -> Errors {
-        Errors::Recorded { idempotent: Some(Function::Assign) }
+    fn errors(&self) -> ErrorPolicy {
+        ErrorPolicy::Recorded { idempotent: Some(Function::Assign) }
     }
 }
 
@@ -283,7 +283,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     types.sort_unstable();
     let names = Value::List(types.iter().copied().map(Value::keyword).collect());
     let mut causes = Vec::new();
-    for event in history.events().iter().filter(|event| event.kind == Kind::Info) {
+    for event in history.events().iter().filter(|event| event.kind == OpType::Info) {
         if let (Function::Send | Function::Poll, Some(failure)) = (event.function, &event.failure)
             && !causes.contains(&failure.error)
         {
@@ -395,7 +395,7 @@ fn unseen_messages(
 ) -> Value {
     const SHOWN: usize = 32;
     let is_answer = |function| matches!(function, Function::Send | Function::Poll);
-    let last = history.events().iter().rfind(|event| event.kind == Kind::Ok && is_answer(event.function));
+    let last = history.events().iter().rfind(|event| event.kind == OpType::Ok && is_answer(event.function));
     let by_key = |value: &dyn Fn(&[i64]) -> Value| {
         let mut named: Vec<(&str, &Vec<i64>)> =
             unseen.iter().map(|(key, values)| (operations.keys[*key], values)).collect();

@@ -20,7 +20,7 @@ pub(super) struct LogOperation {
     /// The index of its completion.
     pub(super) index: u32,
     pub(super) process: u32,
-    pub(super) kind: Kind,
+    pub(super) kind: OpType,
     pub(super) action: LogAction,
 }
 
@@ -41,7 +41,7 @@ impl<'a> LogOperations<'a> {
     pub(super) fn of(history: &'a History) -> LogOperations<'a> {
         let mut operations = LogOperations::default();
         let mut numbers = FxHashMap::default();
-        for (index, event) in (0..).zip(history.events()).filter(|(_, event)| event.kind != Kind::Invoke) {
+        for (index, event) in (0..).zip(history.events()).filter(|(_, event)| event.kind != OpType::Invoke) {
             let mut key = |name: &'a Value| {
                 let name = if let Value::Str(name) = name { name } else { "" };
                 *numbers.entry(name).or_insert_with(|| {

@@ -15,7 +15,7 @@ pub(super) fn of(
     operations: &[RegisterOp],
     impossible: u32,
     values: &[RegisterValue],
-) -> Option<Story> {
+) -> Option<Counterexample> {
     /// How many operations are shown if no few of them are a proof.
     const SHOWN: usize = 6;
     let line = history.event(impossible);
@@ -59,7 +59,7 @@ pub(super) fn of(
                 .rev()
                 .find(|done| !done.action.is_read() && done.end.is_some_and(|end| end < last.begin));
             let is_refused = |write: &&Op| {
-                write.function == Function::Write && write.kind == Kind::Fail && write.value == line.value
+                write.function == Function::Write && write.kind == OpType::Fail && write.value == line.value
             };
             match history.events().iter().find(is_refused) {
                 Some(refused) => {
@@ -77,7 +77,7 @@ pub(super) fn of(
             (name, vec![moment(written), newer, moment(&last).remark("the old value again")])
         }
         _ => {
-            let mut shown: Vec<Moment> =
+            let mut shown: Vec<WitnessOp> =
                 before[before.len().saturating_sub(SHOWN)..].iter().map(moment).collect();
             let possible = list(values.iter().map(|held| in_words(*held))).replace(" and ", " or ");
             shown.push(moment(&last).remark(format!("key {key} can only have held {possible}")));
@@ -96,7 +96,7 @@ pub(super) fn of(
     let details: [(&str, &dyn Display); 5] =
         [("what", &what), ("key", &key), ("old", &old), ("node", &node), ("other", &other)];
     let subjects = vec![json!(key), subject];
-    Some(Story { subjects, ..Story::new(name, &details, moments) })
+    Some(Counterexample { subjects, ..Counterexample::new(name, &details, moments) })
 }
 
 fn in_words(held: RegisterValue) -> String {
@@ -107,14 +107,14 @@ fn in_words(held: RegisterValue) -> String {
     }
 }
 
-fn moment(history: &History, index: u32) -> Moment {
+fn moment(history: &History, index: u32) -> WitnessOp {
     let line = history.event(index);
     let (key, value) = key_and_value(&line.value).unwrap_or((0, &Value::Nil));
     match (line.function, value) {
-        (Function::Read, value) => Moment::new(history, index, format!("read {key}"), value.to_string()),
+        (Function::Read, value) => WitnessOp::new(history, index, format!("read {key}"), value.to_string()),
         (Function::Cas, Value::Vector(pair)) if pair.len() == 2 => {
-            Moment::new(history, index, format!("cas {key} from {} to {}", pair[0], pair[1]), "ok")
+            WitnessOp::new(history, index, format!("cas {key} from {} to {}", pair[0], pair[1]), "ok")
         }
-        (_, value) => Moment::new(history, index, format!("write {value} to {key}"), "ok"),
+        (_, value) => WitnessOp::new(history, index, format!("write {value} to {key}"), "ok"),
     }
 }

@@ -70,7 +70,7 @@ impl LinKv {
 }
 
 impl Workload for LinKv {
-    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
         let thread = loop {
             let (group, half) = (rng.index(self.keys.len()), rng.index(2));
             let is_of_group = |thread: usize| thread / (2 * self.nodes) == group;
@@ -91,10 +91,10 @@ impl Workload for LinKv {
             }
         };
         let key = Value::Int(self.key(turn, thread));
-        (thread, Operation::new(function, Value::Vector(vec![key, value]).into()))
+        (thread, Invocation::new(function, Value::Vector(vec![key, value]).into()))
     }
 
-    fn begin(&mut self, _process: u32, operation: &Operation) -> Step {
+    fn begin(&mut self, _process: u32, operation: &Invocation) -> Step {
         let Some((key, value)) = key_and_value(&operation.value) else { return Step::Crash };
         let (key, value) = (json!(key), json::from_edn(value));
         Step::Ask(match operation.function {
@@ -114,8 +114,8 @@ impl Workload for LinKv {
         Ok(Step::Done(Some(Value::Vector(vec![key, json::to_edn(value)]).into())))
     }
 
-    fn errors(&self) -> Errors {
-        Errors::Recorded { idempotent: Some(Function::Read) }
+    fn errors(&self) -> ErrorPolicy {
+        ErrorPolicy::Recorded { idempotent: Some(Function::Read) }
     }
 
     fn timeout(&self) -> Duration {
@@ -182,7 +182,7 @@ fn vanished_key(history: &History) -> Option<String> {
     let mut written = BTreeMap::new();
     for event in history.events() {
         let Some((key, _)) = key_and_value(&event.value) else { continue };
-        if (event.function, event.kind) == (Function::Write, Kind::Ok) {
+        if (event.function, event.kind) == (Function::Write, OpType::Ok) {
             written.entry(key).or_insert(event.time);
         }
         let error = event.failure.as_ref().and_then(|failure| failure.cause().items()?.first());
@@ -205,15 +205,15 @@ fn vanished_key(history: &History) -> Option<String> {
 /// without a key gives an error: its index.
 fn operations_by_key(history: &History) -> Result<BTreeMap<i64, Vec<RegisterOp>>, u32> {
     let events = || (0..).zip(history.events()).filter(|(_, event)| event.process != Process::Nemesis);
-    let completions = events().filter(|(_, event)| event.kind != Kind::Invoke);
+    let completions = events().filter(|(_, event)| event.kind != OpType::Invoke);
     let ends: FxHashMap<u32, u32> = completions.map(|(index, event)| (event.invocation, index)).collect();
     let mut keys: BTreeMap<i64, Vec<RegisterOp>> = BTreeMap::new();
-    for (begin, event) in events().filter(|(_, event)| event.kind == Kind::Invoke) {
+    for (begin, event) in events().filter(|(_, event)| event.kind == OpType::Invoke) {
         let (key, _) = key_and_value(&event.value).ok_or(begin)?;
         let end = ends.get(&begin).copied();
         let last = end.map_or(event, |end| history.event(end));
-        let end = end.filter(|_| last.kind == Kind::Ok);
-        let happened = action(last).filter(|_| last.kind != Kind::Fail);
+        let end = end.filter(|_| last.kind == OpType::Ok);
+        let happened = action(last).filter(|_| last.kind != OpType::Fail);
         keys.entry(key).or_default().extend(happened.map(|action| RegisterOp { begin, end, action }));
     }
     Ok(keys)
@@ -245,7 +245,7 @@ fn proof(
 ) -> Vec<(&'static str, Value)> {
     let of_key = |line: &Op| key_and_value(&line.value).is_some_and(|(other, _)| other == key);
     let before = (0..).zip(&history.events()[..number as usize]);
-    let previous = before.filter(|(_, line)| line.kind == Kind::Ok && of_key(line)).last();
+    let previous = before.filter(|(_, line)| line.kind == OpType::Ok && of_key(line)).last();
     let state = |(held, running): (RegisterValue, Vec<u32>)| {
         let value = if let RegisterValue::Int(value) = held { Value::Int(value) } else { Value::Nil };
         let model = Value::Tagged("knossos.model.CASRegister", Box::new(Value::record([("value", value)])));

@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use adya::history::{Interner, Mop, Op as Transaction, OpType, ReadValue, Scalar};
+use adya::history::{Interner, Mop, Op as Transaction, OpType as AdyaOpType, ReadValue, Scalar};
 use adya::{Opts, Workload, model};
 use serde_json::Value as Json;
 
@@ -72,7 +72,7 @@ pub(in super::super) fn check(
         format!("transactions are not {models}; they would pass with --consistency-models {weaker}")
     });
     let count = |kind| transactions.ops.iter().filter(|op| op.kind == kind).count();
-    let is_refused = 2 * count(OpType::Ok) < count(OpType::Invoke);
+    let is_refused = 2 * count(AdyaOpType::Ok) < count(AdyaOpType::Invoke);
     let mismatch = mismatched_reply(history);
     WorkloadResult {
         overlooked: None,
@@ -121,7 +121,7 @@ fn details(
 fn empty_reads(history: &adya::History) -> Option<String> {
     /// With fewer reads or writes, a correct node may never be asked for a key that was written.
     const MIN_OPERATIONS: usize = 20;
-    let done = history.ops.iter().filter(|op| op.kind == OpType::Ok).flat_map(|op| &op.value);
+    let done = history.ops.iter().filter(|op| op.kind == AdyaOpType::Ok).flat_map(|op| &op.value);
     let (reads, writes): (Vec<&Mop>, Vec<&Mop>) = done.partition(|mop| matches!(mop, Mop::Read { .. }));
     let is_empty = |mop: &&Mop| match mop {
         Mop::Read { value: ReadValue::List(found), .. } => found.is_empty(),
@@ -142,7 +142,7 @@ fn mismatched_reply(history: &History) -> Option<String> {
     let same = |asked: &Value, answered: &Value| {
         asked == answered || is_read(asked) && is_read(answered) && key(asked) == key(answered)
     };
-    let mut answers = history.events().iter().filter(|event| event.kind == Kind::Ok);
+    let mut answers = history.events().iter().filter(|event| event.kind == OpType::Ok);
     answers.find_map(|event| {
         let (asked, answered) = (history.event(event.invocation).value.edn(), event.value.edn());
         let is_same = asked.items().zip(answered.items()).is_some_and(|(one, other)| {
@@ -175,10 +175,10 @@ fn transactions(store: KeyType, history: &History) -> Result<adya::History, usiz
         Ok(Transaction {
             index: index as u64,
             kind: match event.kind {
-                Kind::Invoke => OpType::Invoke,
-                Kind::Ok => OpType::Ok,
-                Kind::Fail => OpType::Fail,
-                Kind::Info => OpType::Info,
+                OpType::Invoke => AdyaOpType::Invoke,
+                OpType::Ok => AdyaOpType::Ok,
+                OpType::Fail => AdyaOpType::Fail,
+                OpType::Info => AdyaOpType::Info,
             },
             process: Some(i64::from(process)),
             value: items

@@ -9,7 +9,7 @@ use crate::checker::counterexample::CAUSES_FIRST;
 use crate::workload::prelude::*;
 
 /// The stories of a history.
-pub(super) fn of(history: &History, anomalies: &BTreeMap<String, Vec<adya::Anomaly>>) -> Vec<Story> {
+pub(super) fn of(history: &History, anomalies: &BTreeMap<String, Vec<adya::Anomaly>>) -> Vec<Counterexample> {
     let size = |anomaly: &&adya::Anomaly| (anomaly.ops.len(), anomaly.ops.iter().max().copied());
     let mut kinds: Vec<(usize, &Vec<adya::Anomaly>)> = Vec::new();
     for found in anomalies.values() {
@@ -28,7 +28,7 @@ pub(super) fn of(history: &History, anomalies: &BTreeMap<String, Vec<adya::Anoma
         };
         let causes: Vec<&adya::Anomaly> = found.iter().filter(is_cause).collect();
         let first = causes.iter().copied().min_by_key(size)?;
-        Some(Story { others: causes.len() - 1, ..story(history, first, base(first)) })
+        Some(Counterexample { others: causes.len() - 1, ..story(history, first, base(first)) })
     });
     merged(stories)
 }
@@ -51,7 +51,7 @@ struct CycleStep {
     why: String,
 }
 
-fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Story {
+fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexample {
     let began = |index: u32| history.event(index).invocation;
     let steps: Vec<CycleStep> = serde_json::from_value(anomaly.detail["steps"].clone()).unwrap_or_default();
     let mut operations: Vec<u32> = anomaly.ops.iter().map(|&index| index as u32).collect();
@@ -75,7 +75,7 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Story {
         let step = steps.iter().find(|step| step.from == index);
         moment(history, index, number, operations.len()).remark(step.map(reason).unwrap_or_default())
     };
-    let moments: Vec<Moment> = (1..).zip(&operations).map(moment).collect();
+    let moments: Vec<WitnessOp> = (1..).zip(&operations).map(moment).collect();
     let step_of = |relation: &str| steps.iter().find(|step| step.rel == relation);
     let (in_time, missed) = (step_of("realtime"), step_of("rw"));
     let missed_key = missed.and_then(key_of);
@@ -122,11 +122,11 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Story {
     };
     let detail = |name: &str| anomaly.detail.get(name).filter(|value| !value.is_null()).cloned();
     let key = detail("key").or_else(|| detail("mop").map(|mop| mop[1].clone()));
-    Story {
+    Counterexample {
         kind: anomaly.kind.clone(),
         picture: if steps.is_empty() { Diagram::Timeline } else { Diagram::Cycle },
         subjects: key.into_iter().chain(detail("element").or(gone)).collect(),
-        ..Story::new(name, &[("what", &sentence)], moments)
+        ..Counterexample::new(name, &[("what", &sentence)], moments)
     }
 }
 
@@ -175,7 +175,7 @@ fn readers(history: &History, detail: &Json) -> Vec<u32> {
         let wanted = Value::Vector(vec![Value::keyword("r"), key.clone(), wanted]);
         (0..).zip(history.events()).find(|(_, event)| {
             let mut items = event.value.edn().items().into_iter().flatten();
-            event.kind == Kind::Ok && items.any(|item| *item == wanted)
+            event.kind == OpType::Ok && items.any(|item| *item == wanted)
         })
     };
     seen.filter_map(read).map(|(index, _)| index).collect()
@@ -217,7 +217,7 @@ fn renamed(text: &str, operations: &[u32]) -> String {
 }
 
 /// A transaction: what it was to do, and what its reads found.
-pub(super) fn moment(history: &History, index: u32, number: usize, all: usize) -> Moment {
+pub(super) fn moment(history: &History, index: u32, number: usize, all: usize) -> WitnessOp {
     let (mut asked, mut found) = (Vec::new(), Vec::new());
     for item in history.event(index).value.edn().items().into_iter().flatten().filter_map(Value::items) {
         let [function, key, value] = item else { continue };
@@ -232,7 +232,7 @@ pub(super) fn moment(history: &History, index: u32, number: usize, all: usize) -
     }
     let name = if all > 1 { format!("T{number}: ") } else { String::new() };
     let answer = if found.is_empty() { "ok".to_owned() } else { found.join(", ") };
-    Moment::new(history, index, name + &asked.join(", "), answer)
+    WitnessOp::new(history, index, name + &asked.join(", "), answer)
 }
 
 /// What a read found; of a long list, the end.

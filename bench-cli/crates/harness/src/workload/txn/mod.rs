@@ -72,12 +72,12 @@ impl Transactions {
 }
 
 impl Workload for Transactions {
-    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Operation) {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
         let transaction = self.store.request(&self.generator.transaction(rng));
-        (turn.first(), Operation::new(Function::Txn, transaction.into()))
+        (turn.first(), Invocation::new(Function::Txn, transaction.into()))
     }
 
-    fn begin(&mut self, _process: u32, operation: &Operation) -> Step {
+    fn begin(&mut self, _process: u32, operation: &Invocation) -> Step {
         Step::Ask(Call::new("txn", [("txn", json::from_edn(operation.value.edn()))]))
     }
 

@@ -41,7 +41,7 @@ pub(super) fn verdict(
     };
     let node = history.node_at(index);
     let details: [(&str, &dyn Display); 3] = [("node", &node), ("key", show(key)), ("found", show(found))];
-    let story = Story::new(name, &details, vec![explain::moment(history, index, 1, 1)]);
+    let story = Counterexample::new(name, &details, vec![explain::moment(history, index, 1, 1)]);
     let reason = reason + "; Maelstrom does not check such transactions";
     Some(WorkloadResult::unknown(&reason).with([story], [reason]))
 }

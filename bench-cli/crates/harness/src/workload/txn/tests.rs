@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::{ConsistencyModels, KeyType, MicroOperation, TxnGenerator, check};
 use crate::checker::{Validity, WorkloadResult};
 use crate::edn::Value;
-use crate::history::{Function, History, Kind, Op, Process};
+use crate::history::{Function, History, Op, OpType, Process};
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::Settings;
 
@@ -36,7 +36,7 @@ impl Recorder {
     }
 
     /// Records an event, of the operation that began with `invocation`.
-    fn push(&mut self, process: u32, kind: Kind, value: Value, invocation: Option<u32>) -> u32 {
+    fn push(&mut self, process: u32, kind: OpType, value: Value, invocation: Option<u32>) -> u32 {
         let index = self.0.next_index();
         self.0.push(Op {
             time: u64::from(index) * 1_000,
@@ -52,8 +52,8 @@ impl Recorder {
     }
 
     /// Records a transaction during which nothing else happens.
-    fn alone(&mut self, process: u32, kind: Kind, value: Value) {
-        let invocation = self.push(process, Kind::Invoke, value.clone(), None);
+    fn alone(&mut self, process: u32, kind: OpType, value: Value) {
+        let invocation = self.push(process, OpType::Invoke, value.clone(), None);
         self.push(process, kind, value, Some(invocation));
     }
 }
@@ -74,17 +74,17 @@ impl Fault {
         let first = perform(store, &[read, write(1_001)], state);
         match self {
             Fault::StaleRead => {
-                recorder.alone(100, Kind::Ok, first);
-                recorder.alone(101, Kind::Ok, perform(store, &[read], &mut before.clone()));
+                recorder.alone(100, OpType::Ok, first);
+                recorder.alone(101, OpType::Ok, perform(store, &[read], &mut before.clone()));
             }
             Fault::LostUpdate => {
-                recorder.alone(100, Kind::Ok, first);
+                recorder.alone(100, OpType::Ok, first);
                 *state = before;
-                recorder.alone(101, Kind::Ok, perform(store, &[read, write(1_002)], state));
+                recorder.alone(101, OpType::Ok, perform(store, &[read, write(1_002)], state));
             }
             Fault::DirtyRead => {
-                recorder.alone(100, Kind::Fail, first);
-                recorder.alone(101, Kind::Ok, perform(store, &[read], state));
+                recorder.alone(100, OpType::Fail, first);
+                recorder.alone(101, OpType::Ok, perform(store, &[read], state));
                 *state = before;
             }
         }
@@ -125,7 +125,7 @@ fn history(store: KeyType, seed: u64, fault: Option<Fault>) -> History {
             None => {
                 let transaction = generator.transaction(&mut rng);
                 let asked = store.request(&transaction);
-                Some((recorder.push(process, Kind::Invoke, asked, None), transaction, None))
+                Some((recorder.push(process, OpType::Invoke, asked, None), transaction, None))
             }
             Some((invocation, transaction, None)) if rng.chance(0.9) => {
                 let done = perform(store, &transaction, &mut state);
@@ -134,12 +134,12 @@ fn history(store: KeyType, seed: u64, fault: Option<Fault>) -> History {
             Some((invocation, transaction, done)) => {
                 // A client that got no reply does not know whether the transaction happened.
                 let (kind, value) = match done {
-                    Some(done) if rng.chance(0.9) => (Kind::Ok, done),
-                    Some(_) => (Kind::Info, store.request(&transaction)),
-                    None => (Kind::Fail, store.request(&transaction)),
+                    Some(done) if rng.chance(0.9) => (OpType::Ok, done),
+                    Some(_) => (OpType::Info, store.request(&transaction)),
+                    None => (OpType::Fail, store.request(&transaction)),
                 };
                 recorder.push(process, kind, value, Some(invocation));
-                processes[client] += if kind == Kind::Info { CLIENTS as u32 } else { 0 };
+                processes[client] += if kind == OpType::Info { CLIENTS as u32 } else { 0 };
                 None
             }
         };
@@ -191,7 +191,7 @@ fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
             None => {
                 let transaction = generator.transaction(&mut rng);
                 let asked = store.request(&transaction);
-                Some((recorder.push(client as u32, Kind::Invoke, asked, None), transaction))
+                Some((recorder.push(client as u32, OpType::Invoke, asked, None), transaction))
             }
             Some((invocation, transaction)) => {
                 let mut newest = past.last().expect("a state").clone();
@@ -200,7 +200,7 @@ fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
                 let found = perform(store, &transaction, &mut seen);
                 perform(store, &transaction, &mut newest);
                 past.push(newest);
-                let completion = recorder.push(client as u32, Kind::Ok, found.clone(), Some(invocation));
+                let completion = recorder.push(client as u32, OpType::Ok, found.clone(), Some(invocation));
                 completed.push((invocation, completion, transaction, found));
                 None
             }
@@ -208,7 +208,7 @@ fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
     }
     let all = [0, 1].map(|key| MicroOperation { key, written: None });
     let found = perform(store, &all, past.last_mut().expect("a state"));
-    recorder.alone(3, Kind::Ok, found.clone());
+    recorder.alone(3, OpType::Ok, found.clone());
     let end = recorder.0.next_index();
     completed.push((end - 2, end - 1, all.into(), found));
     (recorder.0, completed)
@@ -265,8 +265,8 @@ fn on_one_key(store: KeyType, text: &str) -> Value {
 fn verdict_on(store: KeyType, transactions: &[(&str, &str)]) -> WorkloadResult {
     let mut recorder = Recorder::new();
     for (asked, got) in transactions {
-        let invocation = recorder.push(0, Kind::Invoke, on_one_key(store, asked), None);
-        recorder.push(0, Kind::Ok, on_one_key(store, got), Some(invocation));
+        let invocation = recorder.push(0, OpType::Invoke, on_one_key(store, asked), None);
+        recorder.push(0, OpType::Ok, on_one_key(store, got), Some(invocation));
     }
     verdict(store, &recorder.0)
 }
@@ -312,7 +312,7 @@ fn reads_that_never_find_anything_are_mentioned() {
     let mut recorder = Recorder::new();
     for value in 1..=30 {
         let transaction = [None, Some(value)].map(|written| MicroOperation { key: 0, written });
-        recorder.alone(0, Kind::Ok, KeyType::Registers.request(&transaction));
+        recorder.alone(0, OpType::Ok, KeyType::Registers.request(&transaction));
     }
     let verdict = check(KeyType::Registers, &recorder.0, &"read-uncommitted".parse().unwrap());
     assert_eq!(verdict.validity, Validity::Valid);
@@ -337,9 +337,9 @@ fn any_history_gets_a_verdict() {
                 store.item(&MicroOperation { key: rng.below(2) as i64, written }, read.clone())
             });
             let transaction = Value::Vector(operations.collect());
-            let kind = [Kind::Ok, Kind::Ok, Kind::Fail, Kind::Info][rng.index(4)];
+            let kind = [OpType::Ok, OpType::Ok, OpType::Fail, OpType::Info][rng.index(4)];
             invocations[process] = match invocations[process] {
-                None => Some(recorder.push(process as u32, Kind::Invoke, transaction, None)),
+                None => Some(recorder.push(process as u32, OpType::Invoke, transaction, None)),
                 invocation => {
                     recorder.push(process as u32, kind, transaction, invocation);
                     None

@@ -12,7 +12,7 @@ use crate::plot::shapes::Point;
 use crate::plot::style;
 use crate::plot::style::Look;
 use bench_sweep::analysis::pareto::{FrontLatency, Fronts, Standing};
-use bench_sweep::analysis::{Figure, Series};
+use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::stats::median::Spread;
 use bench_test::spacing::evenly_spaced;
@@ -37,7 +37,7 @@ impl<'a> FrontierCurve<'a> {
         let is_drawn = |record: &&RunRecord| {
             let has_latencies = FrontLatency::ALL.iter().all(|latency| latency.figure().of(record).is_some());
             // A logarithmic axis cannot show 0 messages.
-            let has_messages = Figure::MsgsPerOp.of(record).is_some_and(|messages| messages > 0.0);
+            let has_messages = Metric::MsgsPerOp.of(record).is_some_and(|messages| messages > 0.0);
             has_latencies && has_messages && series.x(record).is_some()
         };
         let runs = series.records.iter().copied().filter(is_drawn).collect();

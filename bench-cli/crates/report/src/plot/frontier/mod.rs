@@ -24,7 +24,7 @@ use super::style::{self, INK, Look, MUTED};
 use bench_sweep::analysis::pareto;
 use bench_sweep::analysis::pareto::{FrontLatency, Fronts};
 use bench_sweep::analysis::published::{Published, best_known};
-use bench_sweep::analysis::{Figure, Series};
+use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::model::Cluster;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::limits::Limits;
@@ -90,8 +90,8 @@ trait PanelLatency {
 impl PanelLatency for FrontLatency {
     /// Returns a run's `(latency, messages)`. A latency of 0 becomes 1 ms, because the axis is logarithmic.
     fn at(self, run: &RunRecord) -> (f64, f64) {
-        let value = |figure: Figure| figure.of(run).unwrap_or_default();
-        (value(self.figure()).max(1.0), value(Figure::MsgsPerOp))
+        let value = |figure: Metric| figure.of(run).unwrap_or_default();
+        (value(self.figure()).max(1.0), value(Metric::MsgsPerOp))
     }
 
     fn published(self, one: &Published) -> f64 {

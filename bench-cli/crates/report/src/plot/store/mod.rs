@@ -17,7 +17,7 @@ use self::operations::{TimedOperation, Timeline};
 use super::axes::Axis;
 use super::style::{self, Colour, Look, Marker};
 use bench_harness::checker::set_full::quantile;
-use bench_harness::history::{Function, History, Kind};
+use bench_harness::history::{Function, History, OpType};
 use bench_sweep::record::Quantile;
 
 /// Keeps the logarithmic axis above 0; in milliseconds.
@@ -94,15 +94,15 @@ fn by_outcome(
     is_joined: bool,
     points: impl Fn(&[&TimedOperation]) -> Points,
 ) -> Vec<TimeCurve> {
-    let mut groups: BTreeMap<(Function, Kind), Vec<&TimedOperation>> = BTreeMap::new();
+    let mut groups: BTreeMap<(Function, OpType), Vec<&TimedOperation>> = BTreeMap::new();
     for operation in &operations.clients {
         groups.entry((operation.function, operation.outcome)).or_default().push(operation);
     }
-    let curve = |((function, outcome), group): ((Function, Kind), Vec<&TimedOperation>)| {
+    let curve = |((function, outcome), group): ((Function, OpType), Vec<&TimedOperation>)| {
         let colour = match outcome {
-            Kind::Ok => Colour(0x81, 0xbf, 0xfc),
-            Kind::Fail => Colour(0xff, 0x1e, 0x90),
-            Kind::Info | Kind::Invoke => Colour(0xff, 0xa4, 0x00),
+            OpType::Ok => Colour(0x81, 0xbf, 0xfc),
+            OpType::Fail => Colour(0xff, 0x1e, 0x90),
+            OpType::Info | OpType::Invoke => Colour(0xff, 0xa4, 0x00),
         };
         let look = Look { colour, marker: marker(function), dash: None };
         let name = format!("{} {}", function.name(), outcome.name());

@@ -1,7 +1,7 @@
 //! Extracts from a history the times of client operations and faults.
 
 use crate::plot::style::Colour;
-use bench_harness::history::{Function, History, Kind};
+use bench_harness::history::{Function, History, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
 
@@ -13,7 +13,7 @@ const SECOND: f64 = 1e9;
 pub(super) struct TimedOperation {
     pub(super) function: Function,
     /// `Ok`, `Fail` or `Info`; `Invoke` if the operation never completed.
-    pub(super) outcome: Kind,
+    pub(super) outcome: OpType,
     /// The invocation time in seconds.
     pub(super) invoked: f64,
     /// The completion time in seconds.

@@ -1,7 +1,7 @@
 //! An assessed configuration in words.
 
 use super::{Assessed, Predicted};
-use crate::analysis::figure::Figure;
+use crate::analysis::metric::Metric;
 
 /// A configuration and what one more run of it should measure.
 pub fn describe(assessed: &Assessed) -> String {
@@ -12,7 +12,7 @@ pub fn describe(assessed: &Assessed) -> String {
 /// may be many times as wide; a wide one is left out.
 pub fn expected(assessed: &Assessed) -> String {
     const WIDE: f64 = 0.2;
-    let figures = || Figure::LIMITED.into_iter();
+    let figures = || Metric::LIMITED.into_iter();
     let is_wide = |figure| {
         let predicted = assessed.figure(figure);
         predicted.is_some_and(|one| one.margin.is_some_and(|margin| margin > WIDE * one.mean))
@@ -22,8 +22,8 @@ pub fn expected(assessed: &Assessed) -> String {
         let Predicted { mean, margin } = assessed.figure(figure)?;
         let margin = margin.filter(|_| is_known);
         let shown = match (figure, margin) {
-            (Figure::MsgsPerOp, Some(margin)) => format!("{mean:.2} ± {margin:.2} msgs/op"),
-            (Figure::MsgsPerOp, None) => format!("{mean:.2} msgs/op"),
+            (Metric::MsgsPerOp, Some(margin)) => format!("{mean:.2} ± {margin:.2} msgs/op"),
+            (Metric::MsgsPerOp, None) => format!("{mean:.2} msgs/op"),
             (_, Some(margin)) => format!("{} {mean:.0} ± {margin:.0} ms", figure.label()),
             (_, None) => format!("{} {mean:.0} ms", figure.label()),
         };

@@ -7,13 +7,13 @@ mod verdict;
 pub use next_sweep::NextSweep;
 pub use verdict::{Assessed, PROOF, Predicted, Verdict, assess, is_evidence};
 
-use super::figure::Figure;
+use super::metric::Metric;
 use super::series::Series;
 use crate::spec::{Limits, Parameter};
 use next_sweep::next_sweep;
 
 /// The figures of which a recommended configuration has the least, and what it is best for in words.
-const AIMS: [(Figure, &str); 2] = [(Figure::MsgsPerOp, "fewest messages"), (Figure::Max, "lowest latency")];
+const AIMS: [(Metric, &str); 2] = [(Metric::MsgsPerOp, "fewest messages"), (Metric::Max, "lowest latency")];
 
 /// A configuration that a sweep recommends.
 #[derive(Clone, Debug, PartialEq)]
@@ -48,7 +48,7 @@ impl Advice {
         if series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
             return advice;
         }
-        let best = advice.best(Figure::MsgsPerOp).map(|best| best.series.clone());
+        let best = advice.best(Metric::MsgsPerOp).map(|best| best.series.clone());
         let of_series = advice.assessed.chunk_by(|a, b| a.series == b.series);
         let worth_it =
             of_series.filter(|assessed| best.as_ref().is_none_or(|best| *best == assessed[0].series));
@@ -71,7 +71,7 @@ impl Advice {
     }
 
     /// Of the timeouts that reliably meet the limits, the one with the least `figure`.
-    pub fn best(&self, figure: Figure) -> Option<&Assessed> {
+    pub fn best(&self, figure: Metric) -> Option<&Assessed> {
         let value =
             |assessed: &&Assessed| assessed.figure(figure).map_or(f64::INFINITY, |predicted| predicted.mean);
         self.meeting().min_by(|a, b| value(a).total_cmp(&value(b)))
@@ -112,10 +112,10 @@ mod tests {
             verdicts(&advice),
             [(100, Verdict::Pass), (300, Verdict::Pass), (380, Verdict::Unclear), (800, Verdict::Fail)]
         );
-        let max = advice.assessed[1].figure(Figure::Max).unwrap();
+        let max = advice.assessed[1].figure(Metric::Max).unwrap();
         // R: 500 * qt(1 - 0.05/3, 6) * 0.02 * sqrt(1 + 1/3), less the rounding to whole milliseconds
         assert!((max.margin.unwrap() - 31.72).abs() < 0.15, "{max:?}");
-        assert_eq!(advice.best(Figure::Max).unwrap().timeout_ms(), 100);
+        assert_eq!(advice.best(Metric::Max).unwrap().timeout_ms(), 100);
     }
 
     #[test]
@@ -244,7 +244,7 @@ mod tests {
             .map(|(timeout, repetition)| with_max(timeout, repetition, max(timeout, repetition)))
             .collect();
         let margin =
-            |place: usize| advice(&records).assessed[place].figure(Figure::Max).unwrap().margin.unwrap();
+            |place: usize| advice(&records).assessed[place].figure(Metric::Max).unwrap().margin.unwrap();
         // R: sd(c(380, 420, 420)) * qt(1 - 0.05/3, 6) * sqrt(1 + 1/3)
         assert!((margin(1) - 73.26).abs() < 0.05, "{}", margin(1));
         assert!(margin(0) < margin(1));
@@ -254,7 +254,7 @@ mod tests {
     fn equal_repetitions_still_scatter_by_their_rounding() {
         let records: Vec<RunRecord> = (1..=4).map(|repetition| example(100, repetition)).collect();
         let advice = advice(&records);
-        let max = advice.assessed[0].figure(Figure::Max).unwrap();
+        let max = advice.assessed[0].figure(Metric::Max).unwrap();
         // R: sqrt(1/12) * qt(1 - 0.05/3, 3) * sqrt(1 + 1/4)
         assert!((max.margin.unwrap() - 1.199).abs() < 0.01, "{max:?}");
     }
@@ -266,8 +266,8 @@ mod tests {
             record.figures_mut().msgs_per_op = Some(300.0 / record.batch_timeout_ms().unwrap() as f64);
         }
         let advice = advice(&records);
-        assert_eq!(advice.best(Figure::MsgsPerOp).unwrap().timeout_ms(), 300);
-        assert_eq!(advice.best(Figure::P50).unwrap().timeout_ms(), 100);
+        assert_eq!(advice.best(Metric::MsgsPerOp).unwrap().timeout_ms(), 300);
+        assert_eq!(advice.best(Metric::P50).unwrap().timeout_ms(), 100);
     }
 
     #[test]

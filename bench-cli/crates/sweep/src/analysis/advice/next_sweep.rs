@@ -3,7 +3,7 @@
 use bench_test::spacing::round_down;
 
 use super::verdict::{Assessed, Verdict};
-use crate::analysis::figure::Figure;
+use crate::analysis::metric::Metric;
 use crate::spec::Limits;
 
 /// Runs that would make an unclear verdict clear, or find a better timeout.
@@ -63,7 +63,7 @@ fn longer(own: &[Assessed], limits: &Limits) -> Vec<u64> {
 /// Timeouts below the shortest one if that is too slow.
 fn shorter(own: &[Assessed], limits: &Limits) -> Vec<u64> {
     let is_slow = |shortest: &&Assessed| {
-        let mut latencies = limits.figures().into_iter().filter(|(figure, _)| *figure != Figure::MsgsPerOp);
+        let mut latencies = limits.figures().into_iter().filter(|(figure, _)| *figure != Metric::MsgsPerOp);
         latencies
             .any(|(figure, limit)| shortest.figure(figure).is_some_and(|predicted| predicted.mean >= limit))
     };

@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use bench_harness::named;
 
-use crate::analysis::figure::Figure;
+use crate::analysis::metric::Metric;
 use crate::analysis::series::{Point, Series};
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -59,8 +59,8 @@ pub struct Assessed {
     /// The verdict.
     pub verdict: Verdict,
     /// Each figure's mean over ok runs and half the width of its prediction interval, in the order of
-    /// [`Figure::ALL`]; no width without repetitions.
-    pub figures: [Option<Predicted>; Figure::ALL.len()],
+    /// [`Metric::ALL`]; no width without repetitions.
+    pub figures: [Option<Predicted>; Metric::ALL.len()],
 }
 
 /// What a further run should measure.
@@ -90,7 +90,7 @@ impl Assessed {
     }
 
     /// A figure's prediction.
-    pub fn figure(&self, figure: Figure) -> Option<Predicted> {
+    pub fn figure(&self, figure: Metric) -> Option<Predicted> {
         self.figures[figure as usize]
     }
 }
@@ -128,14 +128,14 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
         here.iter().copied().filter(move |record| all || is_evidence(record))
     });
     let evidence = Series { records: evidence.collect(), ..series.clone() };
-    let samples = Figure::ALL.map(|figure| Groups::of(&evidence.figures(figure)));
+    let samples = Metric::ALL.map(|figure| Groups::of(&evidence.figures(figure)));
     let tails = limits.figures().len().max(1) as f64;
     series
         .by_x()
         .into_iter()
         .map(|point| {
             let timeout = point.x;
-            let figures = Figure::ALL.map(|figure| {
+            let figures = Metric::ALL.map(|figure| {
                 let nearby = samples[figure as usize].around(timeout);
                 predict(&nearby, timeout, (1.0 - CONFIDENCE) / tails, figure.resolution())
             });
@@ -173,7 +173,7 @@ fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<
 }
 
 fn verdict(figures: &[Option<Predicted>], limits: &Limits) -> Verdict {
-    let of_limit = |(figure, limit): (Figure, f64)| match figures[figure as usize] {
+    let of_limit = |(figure, limit): (Metric, f64)| match figures[figure as usize] {
         None => Verdict::Unclear,
         Some(Predicted { mean, margin: None }) if mean >= limit => Verdict::Fail,
         Some(Predicted { margin: None, .. }) => Verdict::Unclear,

@@ -14,7 +14,7 @@ fn difference(p: f64) -> Difference {
     Difference {
         series: String::new(),
         x: None,
-        figure: Figure::Max,
+        figure: Metric::Max,
         role: Role::Primary,
         runs: (3, 3),
         means: None,
@@ -30,7 +30,7 @@ fn difference(p: f64) -> Difference {
 fn welch_is_r_s() {
     let before = Group { x: 1.0, ys: vec![812.0, 830.0, 799.0, 805.0, 820.0] };
     let after = Group { x: 1.0, ys: vec![893.0, 911.0, 902.0, 880.0, 915.0] };
-    let (relative, margin, p) = welch(&Pair { before, after }, Figure::Max);
+    let (relative, margin, p) = welch(&Pair { before, after }, Metric::Max);
     assert!((relative * 813.2 - 87.0).abs() < 1e-9);
     assert!((margin.unwrap() * 813.2 - (106.34580006071322 - 67.65419993928677) / 2.0).abs() < 1e-6);
     assert!((p.unwrap() / 7.311335806979552e-06 - 1.0).abs() < 1e-6, "{p:?}");
@@ -70,7 +70,7 @@ fn sweep(scale: f64, seed: u64) -> Vec<RunRecord> {
 }
 
 fn differences(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
-    compare(&Question::default(), &Series::group(before), &[Series::group(after)]).remove(0)
+    compare(&CompareOptions::default(), &Series::group(before), &[Series::group(after)]).remove(0)
 }
 
 fn regressions(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
@@ -88,7 +88,7 @@ fn two_sweeps_of_the_same_are_silent() {
 fn a_slowdown_of_a_tenth_is_found_in_every_latency() {
     for seed in 0..200 {
         let found = regressions(&sweep(1.0, 2 * seed), &sweep(1.1, 2 * seed + 1));
-        for figure in [Figure::P50, Figure::P95, Figure::Max] {
+        for figure in [Metric::P50, Metric::P95, Metric::Max] {
             let overall = |one: &&Difference| (one.x, one.figure) == (None, figure);
             let change = found.iter().find(overall).map(|one| (one.relative, one.margin));
             let Some((relative, Some(margin))) = change else { panic!("seed {seed}: {found:?}") };
@@ -105,13 +105,13 @@ fn looking_around_does_not_weaken_the_answer() {
     let (before, after) = (sweep(1.0, 1), sweep(1.42, 2));
     let found = differences(&before, &after);
     let primary: Vec<&Difference> = found.iter().filter(|one| one.is_primary()).collect();
-    let asked: Vec<(Option<f64>, Figure)> = primary.iter().map(|one| (one.x, one.figure)).collect();
-    let all = [Figure::MsgsPerOp, Figure::P50, Figure::Max].map(|figure| (None, figure));
+    let asked: Vec<(Option<f64>, Metric)> = primary.iter().map(|one| (one.x, one.figure)).collect();
+    let all = [Metric::MsgsPerOp, Metric::P50, Metric::Max].map(|figure| (None, figure));
     assert_eq!((asked, found.len()), (all.to_vec(), 4 * 7));
     let latency = &primary[1];
     assert_eq!((latency.conclusion, latency.runs), (Conclusion::Worse, (18, 18)));
     // Corrected for three tests, not for 28.
-    let median = Question { figures: vec![Figure::P50], ..Question::default() };
+    let median = CompareOptions { figures: vec![Metric::P50], ..CompareOptions::default() };
     let alone = compare(&median, &Series::group(&before), &[Series::group(&after)]).remove(0);
     let alone = alone.iter().find(|one| one.is_primary()).unwrap();
     assert!(latency.p.unwrap() <= 3.0 * alone.p.unwrap());
@@ -120,11 +120,11 @@ fn looking_around_does_not_weaken_the_answer() {
 #[test]
 fn limits_and_the_threshold_are_the_question() {
     let limits = [Limits { max: Some(Duration::from_secs(1)), ..Limits::default() }];
-    assert_eq!(Question::of_limits(&limits, 0.05).figures, [Figure::Max]);
-    assert_eq!(Question::of_limits(&[], NEGLIGIBLE), Question::default());
+    assert_eq!(CompareOptions::of_limits(&limits, 0.05).figures, [Metric::Max]);
+    assert_eq!(CompareOptions::of_limits(&[], NEGLIGIBLE), CompareOptions::default());
     let (before, after) = (sweep(1.0, 1), sweep(1.1, 2));
     let with = |threshold| {
-        let question = Question { threshold, ..Question::default() };
+        let question = CompareOptions { threshold, ..CompareOptions::default() };
         let found = compare(&question, &Series::group(&before), &[Series::group(&after)]).remove(0);
         found.iter().filter(|one| one.is_regression()).count()
     };
@@ -156,7 +156,7 @@ fn single_runs_are_compared_without_a_verdict() {
 fn every_sweep_is_compared_with_the_first_and_all_count_for_the_correction() {
     let [first, same, slow] = [sweep(1.0, 1), sweep(1.0, 2), sweep(1.2, 3)];
     let groups = |records| Series::group(records);
-    let both = compare(&Question::default(), &groups(&first), &[groups(&same), groups(&slow)]);
+    let both = compare(&CompareOptions::default(), &groups(&first), &[groups(&same), groups(&slow)]);
     assert!(!both[0].iter().any(Difference::is_significant));
     assert!(both[1].iter().any(Difference::is_regression));
     let alone = differences(&first, &slow);
@@ -194,7 +194,7 @@ fn equal_repetitions_still_scatter_by_their_rounding() {
     let records = |max| [1, 2].map(|repetition| with_max(100, repetition, max));
     let (before, after) = (records(40), records(41));
     let found = differences(&before, &after);
-    let max = found.iter().find(|one| one.figure == Figure::Max).unwrap();
+    let max = found.iter().find(|one| one.figure == Metric::Max).unwrap();
     assert!(max.p.unwrap() > 0.05, "{max:?}");
 }
 

@@ -16,7 +16,7 @@ use crate::spec::{Node, Parameter, RunSpec, SweepSpec};
 /// Faults that would make every run fail.
 #[derive(Debug, thiserror::Error)]
 #[error("every run would fail:\n{}\n{others}--skip-preflight starts the runs anyway", shown(.faults))]
-pub struct WouldFail {
+pub struct PreflightError {
     faults: Vec<Finding>,
     /// What works without them.
     others: &'static str,
@@ -30,7 +30,7 @@ fn shown(findings: &[Finding]) -> String {
 ///
 /// # Errors
 /// If the sweep needs it.
-pub fn refuse_impossible(spec: &SweepSpec) -> anyhow::Result<()> {
+pub fn ensure_runnable(spec: &SweepSpec) -> anyhow::Result<()> {
     spec.refuse_idle_settings().map_err(|error| UsageError::caused_by(&error))?;
     if spec.engine != EngineKind::Simulated || spec.node != Node::Bundled {
         return Ok(());
@@ -97,7 +97,7 @@ pub(super) async fn check(
         findings.push(preflight::node::check(&node, run.settings.node_count).await);
     }
     let (faults, mut notes): (Vec<Finding>, Vec<Finding>) = findings.into_iter().partition(Finding::is_fault);
-    ensure!(faults.is_empty(), WouldFail { faults, others });
+    ensure!(faults.is_empty(), PreflightError { faults, others });
     notes.retain(|finding| finding.severity == Severity::Note);
     Ok(notes)
 }

@@ -43,7 +43,7 @@ pub fn shard_folder(folder: &Path, shard: Shard) -> PathBuf {
 
 /// A sweep that was made before.
 #[derive(Clone, Debug)]
-pub struct Recorded {
+pub struct StoredSweep {
     /// Its records' file.
     pub csv: PathBuf,
     /// Its records, in the order in which the runs ended.
@@ -56,13 +56,13 @@ pub struct Recorded {
     pub unread_latencies: usize,
 }
 
-impl Recorded {
+impl StoredSweep {
     /// Reads a sweep, given by its folder or by its CSV.
     ///
     /// # Errors
     /// If the CSV or the description cannot be read.
-    pub fn read(path: &Path) -> anyhow::Result<Recorded> {
-        let mut recorded = Recorded::rows(path)?;
+    pub fn read(path: &Path) -> anyhow::Result<StoredSweep> {
+        let mut recorded = StoredSweep::rows(path)?;
         let folder = recorded.csv.parent().unwrap_or(Path::new("."));
         recorded.unread_latencies = add_distributions(&mut recorded.records, folder);
         Ok(recorded)
@@ -71,8 +71,8 @@ impl Recorded {
     /// The same without the distributions of latencies, which are twice as long as the CSV.
     ///
     /// # Errors
-    /// As [`Recorded::read`].
-    pub fn rows(path: &Path) -> anyhow::Result<Recorded> {
+    /// As [`StoredSweep::read`].
+    pub fn rows(path: &Path) -> anyhow::Result<StoredSweep> {
         let csv = csv_of(path);
         ensure!(
             path.exists(),
@@ -89,7 +89,7 @@ impl Recorded {
         if let Some(spec) = &spec {
             label(&mut records, spec);
         }
-        Ok(Recorded { csv, records, spec, torn_line, unread_latencies: 0 })
+        Ok(StoredSweep { csv, records, spec, torn_line, unread_latencies: 0 })
     }
 
     /// What is odd about its file, in sentences.
@@ -127,7 +127,7 @@ impl Recorded {
 ///
 /// # Errors
 /// If there are some; the message names them.
-pub fn refuse_others_files(folder: &Path, parts: &[PathBuf]) -> anyhow::Result<()> {
+pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result<()> {
     let mut others = others_files(folder);
     for part in parts {
         if ![CSV_FILE, SPEC_FILE, ORIGIN_FILE].iter().any(|name| part.join(name).is_file()) {

@@ -24,8 +24,8 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use bench_test::options::engine::EngineKind;
 
-pub use self::checks::refuse_impossible;
-pub use self::folder::{CSV_FILE, RUNS_FOLDER, Recorded, SHARDS_FOLDER};
+pub use self::checks::ensure_runnable;
+pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 pub use self::prepared::left;
@@ -107,7 +107,7 @@ impl Observer for () {
 
 /// A sweep that has ended.
 #[derive(Clone, Debug)]
-pub struct Ended {
+pub struct SweepResult {
     /// Its description, as it is in its folder.
     pub spec: SweepSpec,
     /// The records in its CSV, those of earlier runs included.
@@ -147,7 +147,7 @@ pub fn validate(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
 /// # Errors
 /// If something that it needs does not exist.
 pub fn validate_chosen(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
-    checks::refuse_impossible(spec)?;
+    checks::ensure_runnable(spec)?;
     Engine::new(spec.engine, &options.programs)?;
     options.programs.node_command(&spec.first_run()?).map(drop)
 }
@@ -189,7 +189,7 @@ pub fn extended(spec: &SweepSpec, directory: &Path) -> anyhow::Result<SweepSpec>
 /// # Errors
 /// If something that it needs does not exist, what is in the directory is of another sweep
 /// ([`CannotResume`]), or results cannot be written. The records that were written before are safe.
-pub fn run(spec: &SweepSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<Ended> {
+pub fn run(spec: &SweepSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<SweepResult> {
     run_chosen(spec, None, options, observer)
 }
 
@@ -203,7 +203,7 @@ pub fn run_chosen(
     chosen: Option<Vec<RunSpec>>,
     options: &Options,
     observer: &mut impl Observer,
-) -> anyhow::Result<Ended> {
+) -> anyhow::Result<SweepResult> {
     let planned = match &chosen {
         Some(runs) => {
             validate_chosen(spec, options)?;
@@ -241,7 +241,7 @@ impl Prepared {
         start_cost: Duration,
         options: &Options,
         observer: &mut impl Observer,
-    ) -> anyhow::Result<Ended> {
+    ) -> anyhow::Result<SweepResult> {
         let Work { spec, remaining: Remaining { runs, tried, done }, planned, .. } = self.work;
         let jobs = options.jobs_of(&engine, &spec.node);
         self.warnings.iter().try_for_each(|warning| observer.on(Event::Warned(warning)))?;
@@ -274,7 +274,7 @@ impl Prepared {
             options.measured_jobs.set(jobs);
         }
         let stopped = options.stop.current() != Stop::No;
-        Ok(Ended { spec, records, planned, stopped })
+        Ok(SweepResult { spec, records, planned, stopped })
     }
 }
 

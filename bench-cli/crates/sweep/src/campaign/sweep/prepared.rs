@@ -69,7 +69,7 @@ fn refuse_files(options: &Options) -> anyhow::Result<()> {
         );
     }
     if *existing == Existing::Replace {
-        return folder::refuse_others_files(directory, &[]);
+        return folder::ensure_owned_by_sweep(directory, &[]);
     }
     let runs = directory.join(RUNS_FOLDER);
     if directory.join(CSV_FILE).exists() {

@@ -12,7 +12,7 @@ use bench_test::page::RunPage;
 
 use super::scheduler::{Completed, Events, Job};
 use super::{Event, Observer, Options, VERSION};
-use crate::engine::Finished;
+use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
@@ -99,7 +99,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
 impl<O> Recorder<'_, O> {
     /// The measurements of a run.
     fn measured(&self, job: &Job, completed: &Completed) -> Measured {
-        let Finished { outcome, timer_p99, distribution, fallback, .. } = &completed.finished;
+        let EngineResult { outcome, timer_p99, distribution, fallback, .. } = &completed.finished;
         Measured {
             status: outcome.status(),
             reason: Outcome::reason(outcome).to_owned(),

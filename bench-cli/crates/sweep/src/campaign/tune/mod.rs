@@ -29,10 +29,10 @@ use self::budget::busy_time;
 use self::race::{Next, Race};
 use self::space::Space;
 use super::sweep;
-use super::sweep::{CSV_FILE, Ended, Event, Existing, Observer, Options, Recorded, folder};
+use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, StoredSweep, SweepResult, folder};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
-use crate::analysis::{Advice, Figure, Series, Warning};
+use crate::analysis::{Advice, Metric, Series, Warning};
 use crate::engine::Engine;
 use crate::record::{RunRecord, csv_file};
 use crate::spec::{Limits, Node, RunSpec, SweepSpec};
@@ -46,7 +46,7 @@ pub struct TuneSpec {
     /// What runs must stay below.
     pub limits: Limits,
     /// The figure to minimise within the limits.
-    pub minimize: Figure,
+    pub minimize: Metric,
     /// What the runs may cost, those of checks included; `None` for as much as it takes.
     pub budget: Option<Budget>,
 }
@@ -72,7 +72,7 @@ pub struct TuneResult {
     /// How many configurations were tried.
     pub tried: usize,
     /// The search as a sweep: all values that it tried, and all of its runs.
-    pub searched: Ended,
+    pub searched: SweepResult,
     /// Runs of checks.
     pub checks: usize,
 }
@@ -342,7 +342,7 @@ impl Tuner<'_> {
         let wanted: Vec<RunSpec> = runs.iter().map(RunSpec::identity).collect();
         let earlier = if self.resumes() { Vec::new() } else { self.earlier_checks()? };
         if !self.resumes() {
-            folder::refuse_others_files(&self.options.directory, &earlier)?;
+            folder::ensure_owned_by_sweep(&self.options.directory, &earlier)?;
         }
         let ended = sweep::run_chosen(&self.tried()?, Some(runs), &self.options, observer)?;
         // The first sweep in the folder has looked at the node, and replaced an earlier search.
@@ -450,7 +450,7 @@ impl Tuner<'_> {
     /// The fraction by which the worst of some runs is over a limit: 0 if none is, infinite if one failed.
     fn missed_by(&self, records: &[RunRecord]) -> f64 {
         let over = |record: &RunRecord| {
-            let ratio = |(figure, limit): (Figure, f64)| {
+            let ratio = |(figure, limit): (Metric, f64)| {
                 figure.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0)
             };
             let failed = if record.is_ok() { 0.0 } else { f64::INFINITY };
@@ -490,13 +490,13 @@ impl Tuner<'_> {
     }
 
     /// The search as a sweep that has ended.
-    fn ended(&self, ending: Ending) -> anyhow::Result<Ended> {
+    fn ended(&self, ending: Ending) -> anyhow::Result<SweepResult> {
         let stopped = ending == Ending::Interrupted;
         let spec = self.tried()?;
         let records = match self.resumes() && self.options.directory.join(CSV_FILE).exists() {
-            true => Recorded::read(&self.options.directory)?.records,
+            true => StoredSweep::read(&self.options.directory)?.records,
             false => Vec::new(),
         };
-        Ok(Ended { planned: records.len(), spec, records, stopped })
+        Ok(SweepResult { planned: records.len(), spec, records, stopped })
     }
 }

@@ -25,7 +25,7 @@ use bench_test::options::list::Choice;
 
 use super::space::{Configuration, Space};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
-use crate::analysis::{Advice, Figure, Series};
+use crate::analysis::{Advice, Metric, Series};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 use crate::stats::distribution::t_quantile;
@@ -76,7 +76,7 @@ pub(super) enum Next {
 pub(super) struct Race {
     pub space: Space,
     limits: Limits,
-    figure: Figure,
+    figure: Metric,
     /// Runs of a candidate at most. One that is unclear then is left so: it is chance whether a run meets.
     most: u32,
     pub candidates: Vec<Candidate>,
@@ -92,7 +92,7 @@ struct RunScatter {
 }
 
 impl Race {
-    pub(super) fn new(space: Space, limits: Limits, figure: Figure, most: u32) -> Race {
+    pub(super) fn new(space: Space, limits: Limits, figure: Metric, most: u32) -> Race {
         let (candidates, places) = (Vec::new(), HashMap::new());
         Race { space, limits, figure, most, candidates, places, noise: None }
     }
@@ -350,7 +350,7 @@ impl Race {
     /// failed runs.
     fn excess(&self, place: usize) -> f64 {
         let Some(assessed) = &self.candidates[place].assessed else { return f64::INFINITY };
-        let ratio = |(figure, limit): (Figure, f64)| {
+        let ratio = |(figure, limit): (Metric, f64)| {
             assessed.figure(figure).map_or(f64::INFINITY, |predicted| predicted.mean / limit)
         };
         self.limits.figures().into_iter().map(ratio).fold(0.0, f64::max)
@@ -388,7 +388,7 @@ mod tests {
     fn race(limits: Limits, figures: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
         let timeouts = [0, 100, 200, 400, 800, 1600].map(Duration::from_millis);
         let sweep = SweepSpec::bundled(EngineKind::Simulated, &StrategyKind::ALL, &timeouts);
-        let mut race = Race::new(Space::of(&sweep), limits, Figure::MsgsPerOp, 20);
+        let mut race = Race::new(Space::of(&sweep), limits, Metric::MsgsPerOp, 20);
         let mut next = Next::Try(race.space.coarse(100));
         loop {
             let wanted: Vec<(usize, u32)> = match next {

@@ -3,11 +3,12 @@
 use std::ffi::OsString;
 
 use bench_harness::settings::{NodeCommand, Settings};
-use bench_test::options::setting_table::Setting;
+use bench_test::options::setting_table::SettingDef;
 
 /// The arguments of `maelstrom test` for these settings, up to the node's own.
 pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
-    let options = Setting::ALL.iter().filter_map(|setting| Some((setting.flag(), setting.option(settings)?)));
+    let options =
+        SettingDef::ALL.iter().filter_map(|setting| Some((setting.flag(), setting.option(settings)?)));
     let words = options.flat_map(|(flag, value)| [format!("--{flag}"), value]);
     std::iter::once("test".to_owned()).chain(words).map(OsString::from).collect()
 }
@@ -68,7 +69,7 @@ mod tests {
     #[test]
     fn each_setting_that_is_recorded_reaches_the_run_or_is_refused() {
         let mut passed = 0;
-        for setting in Setting::ALL {
+        for setting in SettingDef::ALL {
             let other = match setting.name {
                 "concurrency" => "4n",
                 "latency_dist" => "uniform",

@@ -15,7 +15,7 @@ use bench_harness::settings::Settings;
 use bench_harness::{checker, edn, history, verdict};
 use bench_test::explain::failures::unanswered;
 use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE, METRICS_FILE};
-use bench_test::store::abort::{Broken, on_one_line};
+use bench_test::store::abort::{AbortReason, on_one_line};
 
 use crate::engine::locate::java_complaint;
 use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
@@ -64,8 +64,8 @@ impl RunFiles {
     }
 
     /// How our runner's run broke, if it did.
-    fn broken(&self) -> Option<Broken> {
-        Broken::read(&self.metrics()?)
+    fn broken(&self) -> Option<AbortReason> {
+        AbortReason::read(&self.metrics()?)
     }
 
     /// Why the run has no results: what our runner says, or else what Maelstrom printed.

@@ -9,7 +9,7 @@
 //! such a run is a result like any other and counts in the pass rate.
 
 use bench_harness::edn::Value;
-use bench_harness::history::{History, Kind, Process};
+use bench_harness::history::{History, OpType, Process};
 use bench_harness::settings::{Settings, WorkloadKind};
 
 use super::exit_outcome::RunFiles;
@@ -36,7 +36,7 @@ pub(super) fn count(files: &RunFiles, settings: &Settings) -> Option<i64> {
 /// Whether every operation timed out.
 fn all_timed_out(history: &History) -> bool {
     let of_clients = history.events().iter().filter(|event| event.process != Process::Nemesis);
-    let mut ended = of_clients.filter(|event| event.kind != Kind::Invoke);
+    let mut ended = of_clients.filter(|event| event.kind != OpType::Invoke);
     ended.all(|event| event.is_time_out())
 }
 

@@ -22,7 +22,7 @@ use exit_outcome::RunFiles;
 use phases::PhaseReader;
 use tokio::process::Command;
 
-use super::{Engine, Finished, Interrupted, Phase, Progress, RunRequest, StopSignal};
+use super::{Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::process::{Exit, supervise};
@@ -94,7 +94,7 @@ impl Engine {
         request: RunRequest,
         progress: Progress,
         stop: StopSignal,
-    ) -> Result<Finished, Interrupted> {
+    ) -> Result<EngineResult, Interrupted> {
         self.outcome(&request, progress, stop).await.unwrap_or_else(|error| {
             let reason = format!("cannot run {}: {error}", self.program.display());
             Ok(Outcome::failed(Status::RunnerFailed, reason).into())
@@ -106,7 +106,7 @@ impl Engine {
         request: &RunRequest,
         progress: Progress,
         stop: StopSignal,
-    ) -> io::Result<Result<Finished, Interrupted>> {
+    ) -> io::Result<Result<EngineResult, Interrupted>> {
         let command = self.command(request)?;
         let log = request.directory.join(LOG_FILE);
         let mut phases = PhaseReader::open(&log)?;
@@ -128,7 +128,7 @@ impl Engine {
                     "killed after {} s without ending; --run-timeout sets another limit",
                     request.deadline.as_secs()
                 );
-                return Ok(Ok(Finished { fallback, ..Outcome::failed(Status::TimedOut, reason).into() }));
+                return Ok(Ok(EngineResult { fallback, ..Outcome::failed(Status::TimedOut, reason).into() }));
             }
         };
         let output = exit_outcome::tail(&log)?;
@@ -137,7 +137,7 @@ impl Engine {
         if outcome.status() != Status::Ok {
             exit_outcome::head_log(&log, &outcome)?;
         }
-        Ok(Ok(Finished {
+        Ok(Ok(EngineResult {
             distribution: exit_outcome::distribution(&outcome, &files),
             timer_p99: files.timer_p99(),
             is_slow_start: outcome.figures().is_none() && files.is_slow_start(&output),

@@ -18,7 +18,7 @@ pub(super) struct PhaseReader {
 
 impl PhaseReader {
     /// Lines of more bytes do not announce phases, and are dropped.
-    const LONGEST_LINE: usize = 64 << 10;
+    const MAX_LINE_BYTES: usize = 64 << 10;
 
     pub(super) fn open(log: &Path) -> io::Result<PhaseReader> {
         Ok(PhaseReader { log: File::open(log)?, partial: Vec::new() })
@@ -30,7 +30,7 @@ impl PhaseReader {
         let end = self.partial.iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1);
         let phase = String::from_utf8_lossy(&self.partial[..end]).lines().filter_map(phase_of).next_back();
         self.partial.drain(..end);
-        if self.partial.len() > Self::LONGEST_LINE {
+        if self.partial.len() > Self::MAX_LINE_BYTES {
             self.partial.clear();
         }
         phase

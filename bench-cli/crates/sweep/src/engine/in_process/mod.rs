@@ -22,7 +22,7 @@ mod simulation;
 use bench_harness::checker;
 
 pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
-use super::{Finished, Interrupted, Phase, Progress, RunRequest};
+use super::{EngineResult, Interrupted, Phase, Progress, RunRequest};
 use crate::record::{Distribution, Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::stop::{Stop, StopSignal};
@@ -35,7 +35,7 @@ pub(super) async fn execute(
     request: RunRequest,
     progress: Progress,
     stop: StopSignal,
-) -> Result<Finished, Interrupted> {
+) -> Result<EngineResult, Interrupted> {
     if stop.current() != Stop::No {
         return Err(Interrupted);
     }
@@ -52,7 +52,7 @@ pub(super) async fn execute(
 }
 
 /// Executes one run, and condenses it to what a sweep records.
-fn record(spec: &RunSpec, config: node::Config) -> Finished {
+fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     let RunSpec { settings, seed, .. } = spec;
     let finished = match run(settings, config, seed.unwrap_or_default()) {
         Ok(finished) => finished,
@@ -64,7 +64,7 @@ fn record(spec: &RunSpec, config: node::Config) -> Finished {
     if outcome.status() == Status::Ok {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
-        return Finished { distribution, ..outcome.into() };
+        return EngineResult { distribution, ..outcome.into() };
     }
     match checker::missing_values(history, settings.client_count(), settings.node_count) {
         Some(missing) => outcome.explained(&missing).into(),
@@ -77,14 +77,14 @@ mod tests {
     use std::time::Duration;
 
     use bench_harness::checker::Validity;
-    use bench_harness::history::Kind;
+    use bench_harness::history::OpType;
     use bench_harness::results;
     use bench_harness::results::Plots;
     use bench_harness::settings::{Availability, Faults, Latency, LatencyDistribution, Nemesis, Settings};
     use node::StrategyKind;
 
     use super::*;
-    use crate::record::Figures;
+    use crate::record::Metrics;
 
     fn config(strategy: StrategyKind, batch_timeout_ms: u64) -> node::Config {
         node::Config { strategy, batch_timeout: Duration::from_millis(batch_timeout_ms) }
@@ -111,10 +111,11 @@ mod tests {
         let settings = Settings { node_count: 3, rate: 5.0, latency, time_limit, ..Settings::default() };
         let finished = run(&settings, config(StrategyKind::Direct, 100), 1).unwrap();
         let events = finished.history.events();
-        let gave_up =
-            events.iter().filter(|event| matches!(event.kind, Kind::Info | Kind::Fail) && !event.is_final);
+        let gave_up = events
+            .iter()
+            .filter(|event| matches!(event.kind, OpType::Info | OpType::Fail) && !event.is_final);
         assert!(gave_up.count() > 0);
-        let final_answers = events.iter().filter(|event| event.kind == Kind::Ok && event.is_final);
+        let final_answers = events.iter().filter(|event| event.kind == OpType::Ok && event.is_final);
         assert!(final_answers.count() < 3);
     }
 
@@ -148,7 +149,7 @@ mod tests {
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(file.path(), printed).unwrap();
             let read = crate::record::results::read(file.path(), settings.workload).unwrap();
-            assert_eq!(Figures { operation_latencies: None, ..finished.figures() }, read);
+            assert_eq!(Metrics { operation_latencies: None, ..finished.figures() }, read);
         }
     }
 }

@@ -22,7 +22,7 @@ use super::payload::TypedBody;
 use super::pipes::{Outbound, Pipes};
 use super::processes::{Inbound, Processes};
 use crate::record;
-use crate::record::{Figures, StableLatencies};
+use crate::record::{Metrics, StableLatencies};
 
 /// A run that has ended.
 #[derive(Debug)]
@@ -39,12 +39,12 @@ pub struct SimulatedRun {
 
 impl SimulatedRun {
     /// The run's figures, read from its results as those of any other run.
-    pub fn figures(&self) -> Figures {
+    pub fn figures(&self) -> Metrics {
         let SimulatedRun { history, counts, report, .. } = self;
         let results = results::results(history, *counts, report, Plots::Skipped);
         let figures = record::results::figures(&results, history.workload());
         let figures = figures.expect("results have the figures that are read from them");
-        Figures { operation_latencies: StableLatencies::of_operations(history), ..figures }
+        Metrics { operation_latencies: StableLatencies::of_operations(history), ..figures }
     }
 }
 

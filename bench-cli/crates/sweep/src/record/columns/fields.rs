@@ -9,7 +9,7 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
-use crate::record::{Figures, RunRecord, Validity};
+use crate::record::{Metrics, RunRecord, Validity};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 
@@ -224,6 +224,6 @@ fn optional<T: Field>(text: &str, set: impl FnOnce(T)) -> Result<(), String> {
     if text.is_empty() { Ok(()) } else { T::read(text).map(set) }
 }
 
-fn figures_of(record: &mut RunRecord) -> &mut Figures {
+fn figures_of(record: &mut RunRecord) -> &mut Metrics {
     record.measured.figures.get_or_insert_default()
 }

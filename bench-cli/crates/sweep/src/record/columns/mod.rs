@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
-use bench_test::options::setting_table::{Setting, ValueKind};
+use bench_test::options::setting_table::{SettingDef, ValueKind};
 use bench_test::options::value::Value;
 
 use super::cell::number;
@@ -36,7 +36,7 @@ enum Access {
     /// A figure, or what was run.
     Field { write: fn(&RunRecord) -> Cell, read: fn(&mut RunRecord, &str) -> Result<(), String> },
     /// A setting.
-    Setting(&'static Setting),
+    Setting(&'static SettingDef),
 }
 
 impl Column {
@@ -74,7 +74,7 @@ impl Column {
 }
 
 /// A number in the unit that the column's name says.
-fn setting_cell(setting: &Setting, settings: &Settings) -> Cell {
+fn setting_cell(setting: &SettingDef, settings: &Settings) -> Cell {
     let value = (setting.get)(settings);
     if setting.left_empty == Some(setting.text(&value).as_str()) {
         return Cell::Text(String::new());
@@ -94,14 +94,14 @@ fn setting_cell(setting: &Setting, settings: &Settings) -> Cell {
 
 /// All columns, in order.
 pub fn all() -> &'static [Column] {
-    static ALL: LazyLock<Vec<Column>> = LazyLock::new(|| in_order(Setting::ALL));
+    static ALL: LazyLock<Vec<Column>> = LazyLock::new(|| in_order(SettingDef::ALL));
     &ALL
 }
 
 /// The columns of a version with these settings. Those that were released keep their places, so the column of
 /// a new setting comes last.
-fn in_order(settings: &'static [Setting]) -> Vec<Column> {
-    let column = |setting: &'static Setting| Column {
+fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
+    let column = |setting: &'static SettingDef| Column {
         name: setting.column,
         unit: setting.unit,
         access: Access::Setting(setting),
@@ -213,9 +213,9 @@ mod tests {
 
     #[test]
     fn the_column_of_a_new_setting_comes_last() {
-        let mut new = Setting::ALL[0];
+        let mut new = SettingDef::ALL[0];
         new.column = "new";
-        let settings = [Setting::ALL, &[new]].concat();
+        let settings = [SettingDef::ALL, &[new]].concat();
         let names = |columns: &[Column]| columns.iter().map(|column| column.name).collect::<Vec<_>>();
         assert_eq!(names(&in_order(settings.leak())), [names(all()), vec!["new"]].concat());
     }

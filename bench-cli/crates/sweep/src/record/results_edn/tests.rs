@@ -3,7 +3,6 @@ use std::path::{Path, PathBuf};
 
 use clojure_reader::edn::{Edn as Oracle, read_string};
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 use super::*;
 
@@ -162,12 +161,7 @@ fn matches_oracle(value: &Value, oracle: &Oracle) -> bool {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig {
-        cases: 2_000,
-        rng_seed: RngSeed::Fixed(1),
-        failure_persistence: None,
-        ..ProptestConfig::default()
-    })]
+    #![proptest_config(crate::props::config(2000))]
 
     #[test]
     fn documents_give_the_values_of_clojure_reader(text in documents()) {

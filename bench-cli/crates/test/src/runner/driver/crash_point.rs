@@ -7,7 +7,7 @@ use crate::runner::error::RunError;
 
 impl Driver<'_> {
     /// Whether the node may be killed between two outputs.
-    pub(super) fn is_fragile(&self, node: NodeId) -> bool {
+    pub(super) fn has_crash_point(&self, node: NodeId) -> bool {
         self.spec.output_kill.as_ref().is_some_and(|kill| kill.node == self.names.of(node))
     }
 

@@ -28,11 +28,11 @@ use super::flood::FloodGuard;
 use super::lateness::Lateness;
 use super::nodes::Nodes;
 use super::signals::CaughtSignals;
-use super::{Spec, message_storm};
-use crate::process::node_log::{LONGEST_LOG, LogWrite};
+use super::{TestConfig, message_storm};
+use crate::process::node_log::{LogWrite, MAX_LOG_BYTES};
 use crate::process::output_tail::OutputTail;
 use crate::process::traced::Start;
-use crate::process::{Host, LONGEST_LINE, NodeProcess};
+use crate::process::{Host, MAX_LINE_BYTES, NodeProcess};
 use crate::store::Store;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
@@ -45,7 +45,7 @@ const CONGESTION: usize = 1 << 20;
 
 /// What else is known of a completed run than its history.
 #[derive(Debug)]
-pub(super) struct Ran {
+pub(super) struct DriverStats {
     pub(super) counts: MessageCounts,
     pub(super) lateness: Lateness,
     /// From the first node's launch to the first operation.
@@ -61,13 +61,13 @@ pub(super) struct Ran {
 /// Runs the nodes and the harness to the end of the run. `history` becomes that of the run, even if the run
 /// fails. No process of the run is left when this returns. The run ends with an error at `deadline`.
 pub(super) fn drive(
-    spec: &Spec,
+    spec: &TestConfig,
     store: &Store,
     log: &mut Log,
     history: &mut History,
     deadline: Option<Instant>,
     machine: &Machine,
-) -> Result<Ran, RunError> {
+) -> Result<DriverStats, RunError> {
     let mut driver = Driver::new(spec, store, log, machine, Some(CaughtSignals::catch()?))?;
     driver.deadline = deadline;
     let cpu = cpu_time();
@@ -80,7 +80,7 @@ pub(super) fn drive(
     journal.complete(&mut run, now, |Body(text)| text);
     let counts = run.message_counts();
     *history = run.into_history();
-    Ok(Ran { counts, lateness: Lateness::of(lateness), set_up: outcome?, cpu, output_tails, journal })
+    Ok(DriverStats { counts, lateness: Lateness::of(lateness), set_up: outcome?, cpu, output_tails, journal })
 }
 
 /// Launches the first node alone and waits until it is initialised. Returns how long that took. No process
@@ -88,7 +88,7 @@ pub(super) fn drive(
 ///
 /// Signals are not caught: they end this process.
 pub(super) fn initialise_first(
-    spec: &Spec,
+    spec: &TestConfig,
     store: &Store,
     log: &mut Log,
     machine: &Machine,
@@ -110,7 +110,7 @@ pub(super) fn initialise_first(
 /// Runs the nodes and the harness until the operations of the main phase have ended. Returns their history.
 /// No process is left when this returns.
 pub(super) fn drive_main_phase(
-    spec: &Spec,
+    spec: &TestConfig,
     store: &Store,
     log: &mut Log,
     machine: &Machine,
@@ -122,7 +122,7 @@ pub(super) fn drive_main_phase(
 }
 
 struct Driver<'a> {
-    spec: &'a Spec,
+    spec: &'a TestConfig,
     /// The node's program. The path is absolute, because nodes run in another directory.
     bin: PathBuf,
     node_logs: PathBuf,
@@ -150,7 +150,7 @@ struct Driver<'a> {
 
 impl<'a> Driver<'a> {
     fn new(
-        spec: &'a Spec,
+        spec: &'a TestConfig,
         store: &Store,
         log: &'a mut Log,
         machine: &Machine,
@@ -207,7 +207,7 @@ impl<'a> Driver<'a> {
         let host = match self.clock {
             Clock::Real(_) => Host::Real,
             Clock::Simulated(_) => {
-                let (noise, counts_outputs) = (self.spec.settings.noise, self.is_fragile(node));
+                let (noise, counts_outputs) = (self.spec.settings.noise, self.has_crash_point(node));
                 let count = self.spec.names.len();
                 let competitors = if self.starts > count as u64 { 1 } else { count };
                 let start = Start {
@@ -437,7 +437,7 @@ impl<'a> Driver<'a> {
             self.check_signals()?;
         }
         if self.nodes.process(node).has_endless_line() {
-            let (node, limit) = (self.names.of(node), LONGEST_LINE >> 20);
+            let (node, limit) = (self.names.of(node), MAX_LINE_BYTES >> 20);
             let what = format!("node {node} wrote a line of more than {limit} MiB");
             return Err(RunError::Limit { what });
         }
@@ -453,7 +453,7 @@ impl<'a> Driver<'a> {
             }
         }
         if write == LogWrite::Truncated {
-            let (node, limit) = (self.names.of(node), LONGEST_LOG >> 20);
+            let (node, limit) = (self.names.of(node), MAX_LOG_BYTES >> 20);
             self.log.warn(&format!(
                 "Node {node} has written more than {limit} MiB to STDERR; its log holds the first of it"
             ))?;
@@ -464,7 +464,7 @@ impl<'a> Driver<'a> {
     /// Ends the run if one of these nodes has ended.
     fn check_alive(&mut self, nodes: impl IntoIterator<Item = NodeId>) -> Result<(), RunError> {
         for node in nodes {
-            if self.is_fragile(node) && self.nodes.process(node).is_killed() {
+            if self.has_crash_point(node) && self.nodes.process(node).is_killed() {
                 self.end_between_outputs(node)?;
             } else if let Some(end) = self.nodes.process(node).end() {
                 // Its last lines may still be in the pipes.

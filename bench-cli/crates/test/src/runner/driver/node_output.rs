@@ -1,14 +1,14 @@
 //! Handling of the lines that nodes write to stdout.
 
 use bench_harness::address::{Address, NodeId};
-use bench_harness::run::Unheard;
+use bench_harness::run::Undeliverable;
 use node::Time;
 
 use super::Driver;
 use crate::explain::failures::was_stopped;
 use crate::runner::error::RunError;
 use crate::wire::message;
-use crate::wire::protocol_error::RefusedLine;
+use crate::wire::protocol_error::ProtocolError;
 pub(super) use crate::wire::protocol_error::shortened;
 
 impl Driver<'_> {
@@ -19,19 +19,19 @@ impl Driver<'_> {
         now: Time,
         id: NodeId,
         line: &str,
-    ) -> Result<Option<RefusedLine>, RunError> {
+    ) -> Result<Option<ProtocolError>, RunError> {
         let message = match message::parse_line(line) {
             Ok(message) => message,
-            Err(problem) => return Ok(Some(RefusedLine::because(line, &problem))),
+            Err(problem) => return Ok(Some(ProtocolError::because(line, &problem))),
         };
         if self.log.verbosity.sends {
             self.log.line(&format!(":send {}", shortened(line)))?;
         }
         let Some(src) = self.names.address(&message.src) else {
-            return Ok(Some(RefusedLine::Sender(message.src.into_owned())));
+            return Ok(Some(ProtocolError::Sender(message.src.into_owned())));
         };
         let Some(dest) = self.names.address(&message.dest) else {
-            return Ok(Some(RefusedLine::Receiver(message.dest.into_owned(), shortened(line))));
+            return Ok(Some(ProtocolError::Receiver(message.dest.into_owned(), shortened(line))));
         };
         self.flood.count_sent(&self.names, id, dest, line.len())?;
         if let Address::Client(_) = dest {
@@ -40,21 +40,21 @@ impl Driver<'_> {
         let node = self.names.of(id);
         Ok(match self.run.handle_message(now, src, dest, message.body) {
             Ok(()) => None,
-            Err(error @ Unheard::NoAnswer { .. }) => {
+            Err(error @ Undeliverable::NoAnswer { .. }) => {
                 self.log.warn(&format!(
                     "Node {node} answered nothing that the client has asked; {error}:\n{}",
                     shortened(line)
                 ))?;
                 None
             }
-            Err(Unheard::Late { request, timeout }) => {
+            Err(Undeliverable::Late { request, timeout }) => {
                 let sent = self.run.relative(now).saturating_sub(timeout.as_nanos() as u64);
                 Some(match was_stopped(self.run.history(), node, sent) {
-                    true => RefusedLine::Resumed(request, timeout),
-                    false => RefusedLine::Late(request, timeout),
+                    true => ProtocolError::Resumed(request, timeout),
+                    false => ProtocolError::Late(request, timeout),
                 })
             }
-            Err(Unheard::NoClient(_)) => Some(RefusedLine::Unwanted(shortened(line))),
+            Err(Undeliverable::NoClient(_)) => Some(ProtocolError::Unwanted(shortened(line))),
         })
     }
 }

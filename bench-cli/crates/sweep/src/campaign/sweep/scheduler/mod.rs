@@ -21,7 +21,7 @@ use tokio::task::{Id, JoinError, JoinSet};
 use self::jobs::affordable;
 pub use self::jobs::{Jobs, Pace};
 use super::Event;
-use crate::engine::{Execute, Finished, Interrupted, Phase, Progress, RunRequest};
+use crate::engine::{EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
 use crate::preflight::machine;
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
@@ -36,7 +36,7 @@ const MAX_ATTEMPTS: u32 = 3;
 #[derive(Clone, Debug)]
 pub(super) struct Completed {
     /// What the engine gave back.
-    pub finished: Finished,
+    pub finished: EngineResult,
     /// The wall-clock time of its start.
     pub started_at: jiff::Timestamp,
     /// How long it took.
@@ -148,7 +148,7 @@ struct Scheduler<'a, E> {
     schedule: &'a Schedule,
     stop: StopSignal,
     phases: mpsc::UnboundedSender<(usize, Phase)>,
-    tasks: JoinSet<Result<Finished, Interrupted>>,
+    tasks: JoinSet<Result<EngineResult, Interrupted>>,
     running: HashMap<Id, Started>,
     jobs: Jobs,
     /// How often all runs have ended, and some were repeated.
@@ -203,7 +203,7 @@ impl<E: Execute> Scheduler<'_, E> {
 
     fn ended(
         &mut self,
-        ended: Result<(Id, Result<Finished, Interrupted>), JoinError>,
+        ended: Result<(Id, Result<EngineResult, Interrupted>), JoinError>,
         jobs: &[Job],
         events: &mut impl Events,
     ) -> anyhow::Result<()> {

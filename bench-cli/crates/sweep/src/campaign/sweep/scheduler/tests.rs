@@ -30,7 +30,7 @@ impl Execute for Mock {
         request: RunRequest,
         progress: Progress,
         mut stop: StopSignal,
-    ) -> Result<Finished, Interrupted> {
+    ) -> Result<EngineResult, Interrupted> {
         {
             let mut running = self.running.lock().unwrap();
             running.0 += 1;
@@ -59,7 +59,7 @@ impl Execute for Mock {
             let late = Duration::from_millis(if running.0 > 2 || ms == 89 { 50 } else { 0 });
             running.0 -= 1;
             let outcome = Outcome::failed(Status::Invalid, "in time or not");
-            return Ok(Finished { timer_p99: Some(late), ..outcome.into() });
+            return Ok(EngineResult { timer_p99: Some(late), ..outcome.into() });
         }
         let ended = tokio::select! {
             () = stop.at_least(Stop::Soon) => Err(Interrupted),

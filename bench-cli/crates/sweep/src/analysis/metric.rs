@@ -9,7 +9,7 @@ use crate::spec::Limits;
 
 /// One of a run's figures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Figure {
+pub enum Metric {
     /// Messages between nodes per operation.
     MsgsPerOp,
     /// The median stable latency, in milliseconds.
@@ -20,20 +20,20 @@ pub enum Figure {
     Max,
 }
 
-impl Figure {
+impl Metric {
     /// Every figure, in the order of tables.
-    pub const ALL: [Figure; 4] = [Figure::MsgsPerOp, Figure::P50, Figure::P95, Figure::Max];
+    pub const ALL: [Metric; 4] = [Metric::MsgsPerOp, Metric::P50, Metric::P95, Metric::Max];
 
     /// Those that can be limited.
-    pub const LIMITED: [Figure; 3] = [Figure::MsgsPerOp, Figure::P50, Figure::Max];
+    pub const LIMITED: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
     /// Its short name.
     pub const fn label(self) -> &'static str {
         match self {
-            Figure::MsgsPerOp => "msgs/op",
-            Figure::P50 => "median",
-            Figure::P95 => "p95",
-            Figure::Max => "max",
+            Metric::MsgsPerOp => "msgs/op",
+            Metric::P50 => "median",
+            Metric::P95 => "p95",
+            Metric::Max => "max",
         }
     }
 
@@ -41,18 +41,18 @@ impl Figure {
     pub fn of(self, record: &RunRecord) -> Option<f64> {
         let latency = |quantile| record.latency(quantile).map(milliseconds);
         match self {
-            Figure::MsgsPerOp => record.msgs_per_op().filter(|_| record.is_ok()),
-            Figure::P50 => latency(Quantile::P50),
-            Figure::P95 => latency(Quantile::P95),
-            Figure::Max => latency(Quantile::Max),
+            Metric::MsgsPerOp => record.msgs_per_op().filter(|_| record.is_ok()),
+            Metric::P50 => latency(Quantile::P50),
+            Metric::P95 => latency(Quantile::P95),
+            Metric::Max => latency(Quantile::Max),
         }
     }
 
     /// The smallest difference that it can show: Maelstrom writes latencies in whole milliseconds.
     pub const fn resolution(self) -> f64 {
         match self {
-            Figure::MsgsPerOp => 0.0,
-            Figure::P50 | Figure::P95 | Figure::Max => 1.0,
+            Metric::MsgsPerOp => 0.0,
+            Metric::P50 | Metric::P95 | Metric::Max => 1.0,
         }
     }
 
@@ -72,25 +72,25 @@ impl Figure {
     /// How many decimals of its values are worth showing.
     pub const fn decimals(self) -> usize {
         match self {
-            Figure::MsgsPerOp => 2,
-            Figure::P50 | Figure::P95 | Figure::Max => 0,
+            Metric::MsgsPerOp => 2,
+            Metric::P50 | Metric::P95 | Metric::Max => 0,
         }
     }
 
     /// A value with its unit.
     pub fn show(self, value: f64) -> String {
         match self {
-            Figure::MsgsPerOp => format!("{value:.2}"),
-            Figure::P50 | Figure::P95 | Figure::Max => format!("{value:.0} ms"),
+            Metric::MsgsPerOp => format!("{value:.2}"),
+            Metric::P50 | Metric::P95 | Metric::Max => format!("{value:.0} ms"),
         }
     }
 }
 
 impl Limits {
     /// The limited figures, each with its limit in the figure's unit.
-    pub fn figures(&self) -> Vec<(Figure, f64)> {
+    pub fn figures(&self) -> Vec<(Metric, f64)> {
         let ms = |limit: Option<Duration>| limit.map(milliseconds);
-        [(Figure::MsgsPerOp, self.msgs_per_op), (Figure::P50, ms(self.median)), (Figure::Max, ms(self.max))]
+        [(Metric::MsgsPerOp, self.msgs_per_op), (Metric::P50, ms(self.median)), (Metric::Max, ms(self.max))]
             .into_iter()
             .filter_map(|(figure, limit)| Some((figure, limit?)))
             .collect()
@@ -98,13 +98,13 @@ impl Limits {
 
     /// Whether `record` is an ok run below every limit. A run that failed, or lacks a limited figure, is not.
     pub fn are_met_by(&self, record: &RunRecord) -> bool {
-        let below = |(figure, limit): (Figure, f64)| figure.of(record).is_some_and(|value| value < limit);
+        let below = |(figure, limit): (Metric, f64)| figure.of(record).is_some_and(|value| value < limit);
         record.is_ok() && self.figures().into_iter().all(below)
     }
 
     /// Whether some figure of `record` is at or above its limit. A run without figures exceeds nothing.
     pub fn are_exceeded_by(&self, record: &RunRecord) -> bool {
-        let reached = |(figure, limit): (Figure, f64)| figure.of(record).is_some_and(|value| value >= limit);
+        let reached = |(figure, limit): (Metric, f64)| figure.of(record).is_some_and(|value| value >= limit);
         self.figures().into_iter().any(reached)
     }
 }
