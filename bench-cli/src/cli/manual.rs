@@ -8,8 +8,8 @@ use bench_test::output::terminal;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
 
+use super::Cli;
 use super::output::invocation;
-use super::{Cli, test};
 
 /// Print shell completions
 #[derive(Clone, Debug, Args)]
@@ -70,7 +70,7 @@ fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
 /// which have parsers of their own.
 fn program() -> clap::Command {
     let own_parser = |command: &clap::Command| match command.get_name() {
-        "test" => Some(test::TestArgs::command().name("test")),
+        "test" => Some(bench_test::options::test_args::TestArgs::command().name("test")),
         "node" => Some(node::command::command().name("node")),
         _ => None,
     };

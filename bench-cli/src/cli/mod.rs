@@ -27,6 +27,7 @@ pub mod test;
 pub mod tune;
 mod usage;
 
+use bench_test::options::test_args::HELP_WIDTH;
 use std::process::ExitCode;
 
 use bench_sweep::engine::programs;
@@ -40,9 +41,6 @@ pub use self::flags::limits;
 use self::output::invocation;
 #[doc(hidden)]
 pub use bench_test::options::settings_args as settings;
-
-/// Help is at most so many columns wide.
-const HELP_WIDTH: usize = 100;
 
 /// Test nodes as Maelstrom does, and find the best values of their parameters
 #[derive(Debug, Parser)]
@@ -104,6 +102,7 @@ enum Command {
 /// Runs the command line and prints its errors. The exit status is 0 for done, 1 for failed, 2 for wrong
 /// usage and 130 for interrupted. `test` and `check` have Maelstrom's own.
 pub fn run() -> ExitCode {
+    // This dispatches `test` and `node`, which parse their own flags.
     if let Some(status) = run_as_child() {
         return status;
     }
@@ -133,32 +132,31 @@ pub fn run() -> ExitCode {
     })
 }
 
-/// Does the work for which a sweep starts its own program: as a node, as the embedded runner, or to end nodes
-/// that are left over. `None` if this process was not started for that.
+/// Handles the invocations by which a sweep starts its own executable: as a node, as the runner (`test`), or as
+/// the guard that kills leftover nodes. Returns `None` for any other command line.
 ///
-/// Sweeps start the program that they are in only if it has called this. A program that uses this library
-/// calls it first in `main`, and returns the status if there is one:
+/// A sweep re-executes the current program only if that has called this function. A program that uses this
+/// library calls it first in `main`, and returns the status if there is one:
 ///
 /// ```standalone_crate
 /// use std::process::ExitCode;
 /// use std::time::Duration;
 ///
-/// use bench_cli::campaign::sweep::{self, Options};
-/// use bench_cli::spec::{EngineKind, SweepSpec};
+/// use bench_cli::sweep::{self, EngineKind, Options, StrategyKind, SweepSpec};
 ///
 /// fn main() -> anyhow::Result<ExitCode> {
 ///     if let Some(status) = bench_cli::cli::run_as_child() {
 ///         return Ok(status);
 ///     }
 ///     let timeout = Duration::from_millis(50);
-///     let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[node::StrategyKind::Hub], &[timeout]);
+///     let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &[timeout]);
 ///     spec.grid.repetitions = 1;
 ///     for (setting, value) in [("node_count", "2"), ("time_limit", "1s"), ("recovery", "2s")] {
 ///         spec.grid.give(setting, value)?;
 ///     }
 ///     let folder = tempfile::tempdir()?;
-///     let ended = sweep::run(&spec, &Options::new(folder.path())?, &mut ())?;
-///     assert!(ended.records[0].is_ok());
+///     let result = sweep::run(&spec, &Options::new(folder.path())?, &mut ())?;
+///     assert!(result.records[0].is_ok());
 ///     Ok(ExitCode::SUCCESS)
 /// }
 /// ```
@@ -185,7 +183,7 @@ pub fn run_as_child() -> Option<ExitCode> {
     })
 }
 
-/// Does work that starts processes under a guard, which ends them if this process is killed.
+/// Runs `work` with a guard process, which kills the nodes if this process gets SIGKILL.
 fn guarded<T>(work: impl FnOnce() -> T) -> T {
     let guard = std::env::current_exe().and_then(|program| Guard::start(&program));
     if let Err(error) = &guard {

@@ -10,10 +10,9 @@ use bench_test::process::program::{build_instead, is_executable, on_path};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-/// The exit status of a command that cannot be executed as it was typed.
 const WRONG_USAGE: u8 = 2;
 
-/// The same error with a tip, if an argument that nothing takes may be the rest of a value with a space.
+/// Adds a tip to the error if the unexpected argument may be the rest of an unquoted value with a space.
 pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
     let stray = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(argument)) if !argument.starts_with('-') => argument.clone(),
@@ -30,7 +29,7 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         } else if let Some((bin, rest)) = bin.and_then(|bin| node_command(bin, &[stray])) {
             format!("--bin takes one file; write --bin {bin} --node-args {}", shell::quote(&rest))
         } else {
-            "lists and durations have no spaces, such as 50,100 or 5min; quote other values that have"
+            "lists and durations have no spaces, such as 50,100 or 5min; quote other values that contain spaces"
                 .to_owned()
         };
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
@@ -38,7 +37,7 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
     error
 }
 
-/// What to type instead, if `--bin` of `test` got a command and not a file.
+/// Suggests the right flags if `--bin` of `test` got a command instead of a file.
 pub(super) fn advice(bin: &str, args: &[String]) -> Option<String> {
     let command = std::iter::once(bin).chain(args.iter().map(String::as_str)).collect::<Vec<_>>().join(" ");
     if let Some(build) = build_instead(&command) {
@@ -51,9 +50,9 @@ pub(super) fn advice(bin: &str, args: &[String]) -> Option<String> {
     ))
 }
 
-/// The program and the arguments of a node that was given as a command, such as `python3 node.py`, each as
-/// typed in a shell. Their paths are whole, since `PATH` is not searched and nodes run in another folder.
-/// `None` if `bin` is a file, or there is no such command.
+/// Splits a node given as a command, such as `python3 node.py`, into its program and its arguments, both
+/// shell-quoted. Paths are made absolute, since `PATH` is not searched and nodes run in another
+/// folder. Returns `None` if `bin` is a file, or there is no such command.
 pub(super) fn node_command(bin: &str, more: &[String]) -> Option<(String, String)> {
     let words = shlex::split(bin).filter(|_| !Path::new(bin).exists())?;
     let (program, rest) = words.split_first()?;
@@ -69,7 +68,7 @@ pub(super) fn node_command(bin: &str, more: &[String]) -> Option<(String, String
 }
 
 /// Warns of words that begin with a wrong dash, such as `-jobs` or `–jobs` from a web page, if the command
-/// has this long flag. `test` would give them to the node. `flags` returns those of a command.
+/// has this long flag. `test` would give them to the node. `flags` lists a command's long flags.
 pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
     let words: Vec<String> =
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
@@ -78,10 +77,10 @@ pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
     }
 }
 
-/// The words with a wrong dash, and the flags that are meant. `flags` returns those of a command.
+/// Pairs each word that has a wrong dash with the flag that was meant. `flags` lists a command's long flags.
 fn with_wrong_dash(words: &[String], flags: impl Fn(&str) -> Vec<String>) -> Vec<(&str, &str)> {
     const DASHES: [char; 7] = ['-', '\u{2010}', '\u{2011}', '\u{2012}', '–', '—', '−'];
-    // What follows is for the node.
+    // Arguments after `--` belong to the node.
     let own = words.iter().take_while(|word| *word != "--").zip(words.iter().skip(1));
     let own = own.filter(|(before, _)| *before != "--node-args").map(|(_, word)| word.as_str());
     let dashed = own.filter_map(|word| {
@@ -97,12 +96,12 @@ fn with_wrong_dash(words: &[String], flags: impl Fn(&str) -> Vec<String>) -> Vec
     dashed
 }
 
-/// The exit status of a command that failed.
+/// Maps an error to an exit status: 2 for a usage error, else 1.
 pub(super) fn exit_status(error: &anyhow::Error) -> ExitCode {
     if error.is::<UsageError>() { ExitCode::from(WRONG_USAGE) } else { ExitCode::FAILURE }
 }
 
-/// The parser of a flag that takes one of these names, each with what it stands for.
+/// Returns a clap parser that maps each of the given names to its value.
 pub(super) fn one_of<T: Copy + Send + Sync + 'static>(
     all: &'static [(&'static str, T)],
 ) -> impl TypedValueParser<Value = T> {

@@ -1,9 +1,8 @@
-//! `bench-cli soak`: searches random simulated runs for faults of a node.
+//! `bench-cli soak`: searches simulated runs for one that breaks a node.
 
-mod program;
+mod search;
 
-use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use bench_test::options::search_args::SearchArgs;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
@@ -13,26 +12,22 @@ use bench_sweep::campaign::bundled_soak;
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_sweep::spec::parameter::strategy;
 use bench_sweep::stats::median::Spread;
-use bench_test::options::durations::DefaultUnit;
-use bench_test::options::setting_table::SettingDef;
-use bench_test::options::settings_args::{SettingsArgs, positive};
+use bench_test::outln;
 use bench_test::output::sheet::Sheet;
-use bench_test::{outln, parallel};
-use clap::{Arg, ArgAction, Args};
+use clap::{ArgAction, Args};
 use indicatif::{ProgressBar, ProgressStyle};
 use node::StrategyKind;
 
-pub use self::program::search_node;
 use super::output;
 use super::output::invocation;
+#[doc(hidden)]
+pub use bench_test::search_node;
 
 /// Search for a run that breaks a node
 ///
-/// Each run has other latencies and faults, and another order of threads.
+/// Runs differ in their latencies, faults and thread schedules.
 #[derive(Clone, Debug, Args)]
-#[command(
-    mut_args(of_programs),
-    after_help = "Examples:
+#[command(after_help = "Examples:
   bench-cli soak --bin ./my-node -w kafka
   bench-cli soak --bin ./my-node --challenge 5b --for 1m
   bench-cli soak --bin ./my-node -w lin-kv --node-count 3 --nemesis kill,pause
@@ -44,60 +39,29 @@ soak reduces a failing run to a smaller one that fails in the same way, and prin
 The runs have the faults that the node's challenge has. --nemesis, --loss and --duplication name others. The value of any \
 other flag is the same in all runs.
 
-Exit status: 0 if no run fails; 1 if one does; 2 if the flags are wrong; 130 if interrupted."
-)]
+Exit status: 0 if no run fails; 1 if one does; 2 if the flags are wrong; 130 if interrupted.")]
 pub struct SoakArgs {
-    /// Program that runs as a node
-    #[arg(long, value_name = "FILE", conflicts_with = "strategy")]
-    bin: Option<PathBuf>,
-    /// Challenge of Gossip Glomers that the node solves, such as 5b
-    #[arg(long, value_name = "NAME", requires = "bin")]
-    challenge: Option<String>,
-    /// How long to search [default with --bin: 5m]
-    #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
-    time: Option<Duration>,
-    /// Number of runs [default: 10000 without --bin and --for]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    runs: Option<u64>,
-    /// Seed of the first run; each further run has the next one
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    seed: u64,
     /// Strategies of the bundled node to choose from [default: all]
     #[arg(long, value_name = "LIST", value_delimiter = ',', action = ArgAction::Set, value_parser = strategy)]
+    #[arg(conflicts_with = "bin", display_order = 100)]
     strategy: Vec<StrategyKind>,
-    /// Number of parallel runs [default: one per core]
-    #[arg(long, value_name = "N")]
-    jobs: Option<NonZeroUsize>,
     #[command(flatten)]
-    settings: SettingsArgs,
-    /// Arguments of the node, after --
-    #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "bin")]
-    node_args: Vec<String>,
-}
-
-impl SoakArgs {
-    fn jobs(&self) -> NonZeroUsize {
-        self.jobs.unwrap_or_else(parallel::cores)
-    }
-}
-
-/// The search chooses the settings of the bundled node, and those of other nodes that no flag gives.
-fn of_programs(arg: Arg) -> Arg {
-    match SettingDef::named(arg.get_id().as_str()) {
-        Some(setting) => arg.help(setting.help).long_help(None).requires("bin"),
-        None => arg,
-    }
+    search: SearchArgs,
 }
 
 /// Runs the command; the exit status is 1 if a run failed.
 ///
 /// # Errors
-/// If a program cannot be searched.
+/// If the flags are wrong, or the node cannot run in simulated time.
 pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
-    if let Some(bin) = &args.bin {
-        return program::run(args, bin);
-    }
     let strategies = if args.strategy.is_empty() { &StrategyKind::ALL[..] } else { &args.strategy };
+    match &args.search.bin {
+        Some(bin) => search::run(&args.search, bin),
+        None => Ok(soak_bundled_node(&args.search, strategies)),
+    }
+}
+
+fn soak_bundled_node(args: &SearchArgs, strategies: &[StrategyKind]) -> ExitCode {
     let started = Instant::now();
     let runs = args.runs.unwrap_or(if args.time.is_some() { u64::MAX } else { 10_000 });
     let numbers = args.seed..args.seed.saturating_add(runs);
@@ -119,10 +83,10 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
     outln!("{}", table(&passed).text(0, output::width()));
     if let Some((case, failure)) = failed {
         report(&case, &failure);
-        return Ok(ExitCode::FAILURE);
+        return ExitCode::FAILURE;
     }
     outln!("{} clean in {:.1} s", count(passed.len(), "run"), started.elapsed().as_secs_f64());
-    Ok(ExitCode::SUCCESS)
+    ExitCode::SUCCESS
 }
 
 fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {

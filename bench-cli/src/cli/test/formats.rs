@@ -1,192 +1,96 @@
-//! `--format json` and `--format junit`: what programs read of a test.
+//! A test as JSON lines or as a JUnit report.
 
-use std::time::Instant;
-
-use bench_harness::checker::Validity;
-use bench_harness::checker::counterexample::WitnessOp;
-use bench_harness::history::History;
-use bench_test::options::engine::ClockKind;
 use bench_test::options::usage::PROGRAM;
-use bench_test::output::markup::escape;
-use bench_test::page::FILE;
-use bench_test::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, TestConfig, TestResult};
-use bench_test::{errln, out, outln, runner};
-use clap::ValueEnum;
+use bench_test::plan::{Observer, RunReport, TestPlan, Verdict};
+use bench_test::runner::{Repetition, TestConfig};
+use bench_test::{errln, out};
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use serde_json::{Value as Json, json};
 
-use super::{
-    CRASHED, PlannedTest, command, explained, interrupted_status, repeat_advice, with_address_notice,
-    write_page,
-};
+use super::with_address_notice;
 
-/// How a test prints its result.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum TestFormat {
-    /// For people.
-    Text,
-    /// One JSON object for each run.
-    Json,
-    /// A report in the XML that CI servers read.
-    Junit,
+/// Runs the plan silently, then prints all runs in one format. Returns the exit status.
+pub(super) fn run(mut plan: TestPlan, format: fn(&[RunReport]) -> String) -> u8 {
+    plan.cases.iter_mut().for_each(|case| case.config.verbosity.silent = true);
+    let report = plan.run(&mut Warnings);
+    if report.runs.iter().all(|run| run.signal.is_none()) {
+        out!("{}", format(&report.runs));
+    }
+    report.exit_status()
 }
 
-/// The result of one run.
-#[derive(Default)]
-struct Tested {
-    name: String,
-    seed: u64,
-    seconds: f64,
-    status: u8,
-    /// What is wrong, in a line; empty if nothing is.
-    fault: String,
-    explanation: String,
-    operations: Vec<Json>,
-    directory: Option<String>,
-    repeat: String,
-    /// Whether `repeat` repeats the run; `None` for a run that passed.
-    repetition: Option<Repetition>,
-    clock: ClockKind,
-    /// Why the run fell back to real time.
-    fallback: Option<String>,
-}
+/// Prints warnings on stderr, since stdout is for programs.
+struct Warnings;
 
-/// Executes tests until a run fails, and prints all results. Returns the exit status.
-pub(super) fn print(tests: &[PlannedTest]) -> u8 {
-    let mut all: Vec<Tested> = Vec::new();
-    for (test, mut spec) in tests.iter().flat_map(|test| test.runs().map(move |spec| (test, spec))) {
-        spec.verbosity.silent = true;
-        let began = Instant::now();
-        let run = runner::execute(&spec, &mut |fallback| {
-            if fallback.is_none() {
-                with_address_notice(|notice| errln!("warning: {notice}"));
-            }
-        });
-        let mut tested = Tested::new(test, &run);
-        match &run.result {
-            Ok(finished) => tested.describe(test, &run.spec, finished),
-            Err(RunError::Interrupted(signal)) => return 128 + signal.as_raw() as u8,
-            Err(error) => {
-                tested.status = if error.is_runners() { FAILED_STATUS } else { CRASHED };
-                let folder = spec.directory.join("store/latest").canonicalize().ok();
-                tested.directory =
-                    folder.filter(|_| !error.is_runners()).map(|path| path.display().to_string());
-                tested.explanation = error.to_string();
-                tested.fault = tested.explanation.lines().next().unwrap_or_default().to_owned();
-            }
-        }
-        tested.seconds = began.elapsed().as_secs_f64();
-        let status = tested.status;
-        tested.repetition = (status != 0).then(|| run.check_repetition());
-        if let Some(status) = tested.repetition.and_then(interrupted_status) {
-            return status;
-        }
-        all.push(tested);
-        if status != 0 {
-            break;
-        }
-    }
-    if tests.iter().any(|test| test.format == TestFormat::Json) {
-        all.iter().for_each(|tested| outln!("{}", tested.json()));
-    } else {
-        out!("{}", junit(&all));
-    }
-    all.last().map_or(0, |tested| tested.status)
-}
-
-impl Tested {
-    fn new(test: &PlannedTest, run: &ExecutedRun) -> Tested {
-        let words: Vec<_> = test.arguments.iter().map(|word| word.to_string_lossy()).collect();
-        Tested {
-            name: words.join(" "),
-            seed: run.spec.seed,
-            repeat: command(&run.spec, PROGRAM),
-            clock: run.spec.clock,
-            fallback: run.fallback.clone(),
-            ..Tested::default()
+impl Observer for Warnings {
+    fn clock_decided(&mut self, _config: &TestConfig, fallback: Option<&str>) {
+        if fallback.is_none() {
+            with_address_notice(|notice| errln!("warning: {notice}"));
         }
     }
 
-    fn describe(&mut self, test: &PlannedTest, spec: &TestConfig, finished: &TestResult) {
-        // The results do not depend on the page.
-        if let Err(error) = write_page(spec, finished) {
-            log::warn!("{} cannot be written: {error}", FILE);
+    fn run_finished(&mut self, report: &RunReport) {
+        if let Some(Err(error)) = &report.page {
+            errln!("warning: {error}");
         }
-        self.status = finished.validity.exit_status();
-        self.explanation = explained(spec, finished);
-        self.directory = Some(finished.directory.display().to_string());
-        if let Some(story) = finished.stories.first() {
-            self.fault.clone_from(&story.headline);
-            self.operations =
-                story.moments.iter().map(|moment| operation(&finished.history, moment)).collect();
-        } else if self.status != 0 {
-            // Neither a heading nor the mark of a list.
-            let first = self.explanation.lines().find(|line| !line.is_empty() && !line.ends_with(':'));
-            self.fault = first.unwrap_or("the run is not valid").trim_start_matches("- ").to_owned();
-        } else if let Some((false, words)) = test.verdict(finished) {
-            self.status = Validity::Invalid.exit_status();
-            self.fault = words;
-            self.repeat = test.command(spec, PROGRAM);
-        }
-    }
-
-    fn json(&self) -> Json {
-        let repeats = match self.repetition {
-            Some(Repetition::Exact) => Some(true),
-            Some(Repetition::Differs | Repetition::RealTime) => Some(false),
-            Some(Repetition::Unchecked | Repetition::Interrupted(_)) | None => None,
-        };
-        json!({
-            "test": self.name,
-            "seed": self.seed,
-            "seconds": self.seconds,
-            "exit_status": self.status,
-            "fault": (!self.fault.is_empty()).then_some(&self.fault),
-            "operations": self.operations,
-            "explanation": self.explanation,
-            "directory": self.directory,
-            "repeat": self.repeat,
-            "repeats": repeats,
-            "clock": self.clock.name(),
-            "fallback": self.fallback,
-        })
     }
 }
 
-/// An operation that proves a fault.
-fn operation(history: &History, moment: &WitnessOp) -> Json {
+pub(super) fn json_lines(runs: &[RunReport]) -> String {
+    runs.iter().map(|run| format!("{}\n", json(run))).collect()
+}
+
+fn json(run: &RunReport) -> Json {
+    let repeats = match run.repetition {
+        Some(Repetition::Exact) => Some(true),
+        Some(Repetition::Differs | Repetition::RealTime) => Some(false),
+        Some(Repetition::Unchecked | Repetition::Interrupted(_)) | None => None,
+    };
     json!({
-        "seconds": history.began(moment.operation) as f64 / 1e9,
-        "node": history.node_at(moment.operation),
-        "request": moment.request,
-        "answer": moment.answer,
-        "remark": moment.remark,
+        "test": run.case.name,
+        "seed": run.case.config.seed,
+        "seconds": run.elapsed.as_secs_f64(),
+        "exit_status": run.exit_status(),
+        "fault": (!run.headline.is_empty()).then_some(&run.headline),
+        "operations": run.witnesses,
+        "explanation": run.explanation,
+        "directory": run.directory.as_ref().map(|path| path.display().to_string()),
+        "repeat": run.command(PROGRAM),
+        "repeats": repeats,
+        "clock": run.case.config.clock.name(),
+        "fallback": run.fallback,
     })
 }
 
-/// All results as a test suite. Characters that XML does not have become spaces.
-fn junit(all: &[Tested]) -> String {
-    let text = |text: &str| {
-        let is_written = |c: char| !c.is_control() || matches!(c, '\n' | '\t');
-        escape(&text.replace(|c: char| !is_written(c), " "))
-    };
-    let failures = all.iter().filter(|tested| tested.status != 0).count();
-    let mut out = format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"bench-cli\" tests=\"{}\" failures=\"{failures}\">\n",
-        all.len()
-    );
-    for Tested { name, seconds, status, fault, explanation, repeat, repetition, fallback, .. } in all {
-        out += &format!("<testcase classname=\"bench-cli\" name=\"{}\" time=\"{seconds:.3}\">", text(name));
-        if *status != 0 {
-            let advice = repeat_advice(repetition.unwrap_or(Repetition::Unchecked), repeat);
-            let body = format!("{explanation}\n\n{advice}");
-            out += &format!("<failure message=\"{}\">{}</failure>", text(fault), text(&body));
-        }
-        if let Some(reason) = fallback {
-            out += &format!("<system-out>Nodes ran in real time, since {}</system-out>", text(reason));
-        }
-        out += "</testcase>\n";
+pub(super) fn junit(runs: &[RunReport]) -> String {
+    junit_document(runs.iter().map(junit_case))
+}
+
+fn junit_case(run: &RunReport) -> TestCase {
+    let mut status = TestCaseStatus::success();
+    if run.verdict != Verdict::Passed {
+        status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+        status.set_message(run.headline.as_str());
+        status.set_description(format!("{}\n\n{}", run.explanation, run.repeat_advice(PROGRAM)));
     }
-    out + "</testsuite>\n"
+    let mut case = TestCase::new(run.case.name.as_str(), status);
+    case.set_classname(PROGRAM).set_time(run.elapsed);
+    if let Some(reason) = &run.fallback {
+        case.set_system_out(format!("Nodes ran in real time, since {reason}"));
+    }
+    case
+}
+
+/// Serializes one test suite. Its element is the root, without `<testsuites>`, as users' scripts expect.
+fn junit_document(cases: impl IntoIterator<Item = TestCase>) -> String {
+    let mut suite = TestSuite::new(PROGRAM);
+    suite.add_test_cases(cases);
+    let mut report = Report::new(PROGRAM);
+    report.add_test_suite(suite);
+    let xml = report.to_string().expect("a string accepts any report");
+    let start = xml.find("<testsuite ").expect("the report has a suite");
+    let end = xml.rfind("</testsuites>").expect("the report is closed");
+    format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}", &xml[start..end])
 }
 
 #[cfg(test)]
@@ -194,28 +98,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_keeps_what_nodes_wrote_as_text() {
-        let tested = Tested {
-            name: "-w echo".to_owned(),
-            seed: 7,
-            seconds: 1.5,
-            status: 1,
-            fault: "n0 wrote \"</failure>\"".to_owned(),
-            explanation: "a\u{1b}[0m & b".to_owned(),
-            operations: Vec::new(),
-            directory: None,
-            repeat: "bench-cli test".to_owned(),
-            ..Tested::default()
-        };
-        assert_eq!(tested.json()["fault"], "n0 wrote \"</failure>\"");
-        let report = junit(&[tested]);
-        assert!(
-            report.contains("message=\"n0 wrote &quot;&lt;/failure&gt;&quot;\">a [0m &amp; b"),
-            "{report}"
-        );
-        assert!(
-            report.contains("tests=\"1\" failures=\"1\"") && report.contains("time=\"1.500\""),
-            "{report}"
-        );
+    fn junit_escapes_what_nodes_wrote() {
+        let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+        status.set_message("n0 wrote \"</failure>\"").set_description("a\u{1b}[0m & b\0");
+        let xml = junit_document([TestCase::new("-w echo", status)]);
+        assert!(xml.contains("message=\"n0 wrote &quot;&lt;/failure&gt;&quot;\">a &amp; b<"), "{xml}");
+        assert!(xml.contains("?>\n<testsuite name=\"bench-cli\" tests=\"1\""), "{xml}");
+        assert!(xml.contains("failures=\"1\"") && xml.ends_with("</testsuite>\n"), "{xml}");
     }
 }

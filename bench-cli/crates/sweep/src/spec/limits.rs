@@ -1,5 +1,6 @@
 //! Limits that a user wants runs to stay below: those of Gossip Glomers' challenges, or own ones.
 
+use bench_test::challenge::EfficiencyLimits;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
@@ -24,12 +25,14 @@ pub struct Limits {
 
 impl Limits {
     /// Those of challenges 3d and 3e.
-    pub const CHALLENGES: [Limits; 2] =
-        [Limits::of_challenge("3d", 30.0, [400, 600]), Limits::of_challenge("3e", 20.0, [1_000, 2_000])];
+    pub const CHALLENGES: [Limits; 2] = [
+        Limits::from_challenge("3d", EfficiencyLimits::CHALLENGE_3D),
+        Limits::from_challenge("3e", EfficiencyLimits::CHALLENGE_3E),
+    ];
 
-    const fn of_challenge(name: &'static str, msgs_per_op: f64, [median, max]: [u64; 2]) -> Limits {
-        let (median, max) = (Duration::from_millis(median), Duration::from_millis(max));
-        Limits { name, msgs_per_op: Some(msgs_per_op), median: Some(median), max: Some(max) }
+    const fn from_challenge(name: &'static str, limits: EfficiencyLimits) -> Limits {
+        let EfficiencyLimits { msgs_per_op, median_latency, max_latency } = limits;
+        Limits { name, msgs_per_op: Some(msgs_per_op), median: Some(median_latency), max: Some(max_latency) }
     }
 
     /// Whether nothing is limited.

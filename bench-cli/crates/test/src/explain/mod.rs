@@ -7,6 +7,7 @@ mod messages;
 mod page;
 mod performer;
 mod picture;
+pub mod problems;
 pub mod retries;
 mod spread;
 pub mod stack_trace;

@@ -23,6 +23,7 @@ mod driver;
 pub mod error;
 pub mod flood;
 pub mod lateness;
+mod measurements;
 pub mod message_storm;
 mod nodes;
 pub mod probe;
@@ -45,6 +46,7 @@ use simtime::Machine;
 pub use self::crash_point::CrashPoint;
 pub use self::error::RunError;
 pub use self::lateness::Lateness;
+pub use self::measurements::Measurements;
 pub use self::repetition::Repetition;
 pub use self::signals::CaughtSignals;
 use crate::explain::{diagnosis, early_end};
@@ -129,6 +131,7 @@ pub struct ExecutedRun {
     /// Why the run fell back to real time, if it did.
     pub fallback: Option<String>,
     pub result: Result<TestResult, RunError>,
+    pub measurements: Measurements,
     /// The directory with the run's files, if there is one.
     directory: Option<PathBuf>,
 }
@@ -147,17 +150,16 @@ pub fn run(spec: &TestConfig) -> Result<TestResult, RunError> {
 /// If simulated time is specified, calls `on_clock` as soon as the clock is certain, with the reason if the
 /// run falls back. The run's lines appear on the terminal after that call.
 pub fn execute(spec: &TestConfig, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
-    let (mut spec, mut fallback, mut directory) = (spec.clone(), None, None);
+    let (mut spec, mut fallback, mut output) = (spec.clone(), None, RunOutput::default());
     let attempt = if spec.output_kill.is_none() { Attempt::First } else { Attempt::Only };
-    let mut result = traced::on_machine(|machine| {
-        run_once(&spec, attempt, machine, &mut || on_clock(None), &mut directory)
-    });
+    let mut result =
+        traced::on_machine(|machine| run_once(&spec, attempt, machine, &mut || on_clock(None), &mut output));
     if let (Err(RunError::NotSimulated(reason)), Attempt::First) = (&result, attempt) {
         on_clock(Some(reason));
         (spec.clock, fallback) = (ClockKind::Real, Some(reason.clone()));
-        result = run_once(&spec, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut directory);
+        result = run_once(&spec, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut output);
     }
-    ExecutedRun { spec, fallback, result, directory }
+    ExecutedRun { spec, fallback, result, measurements: output.measurements, directory: output.directory }
 }
 
 /// The same for nodes that must run in simulated time, if that is specified.
@@ -165,7 +167,17 @@ pub fn execute(spec: &TestConfig, on_clock: &mut dyn FnMut(Option<&str>)) -> Exe
 /// # Errors
 /// As for [`run`], and if the nodes cannot run in simulated time.
 pub fn run_without_fallback(spec: &TestConfig) -> Result<TestResult, RunError> {
-    traced::on_machine(|machine| run_once(spec, Attempt::Only, machine, &mut || (), &mut None))
+    traced::on_machine(|machine| {
+        run_once(spec, Attempt::Only, machine, &mut || (), &mut RunOutput::default())
+    })
+}
+
+/// What a run yields besides its result.
+#[derive(Default)]
+struct RunOutput {
+    /// Set as soon as the history is written.
+    directory: Option<PathBuf>,
+    measurements: Measurements,
 }
 
 #[derive(Clone, Copy)]
@@ -196,7 +208,7 @@ fn run_once(
     attempt: Attempt<'_>,
     machine: &Machine,
     on_simulated: &mut dyn FnMut(),
-    directory: &mut Option<PathBuf>,
+    output: &mut RunOutput,
 ) -> Result<TestResult, RunError> {
     allow_open_files();
     let store = Store::create(&spec.directory, spec.settings.workload)?;
@@ -238,7 +250,7 @@ fn run_once(
     }
     log.release();
     store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
-    *directory = Some(store.path().to_owned());
+    output.directory = Some(store.path().to_owned());
     store.write_with("history.txt", |out| history::file::write_text(&history, out))?;
     if let Err(error) = &ran {
         log.quiet_line(&error.to_string())?;
@@ -248,6 +260,7 @@ fn run_once(
     }
     let ran = ran?;
     let report = verdict::check(&history, &spec.settings);
+    output.measurements = Measurements::new(&report, &ran.counts);
     let results = results::results(&history, ran.counts, &report, spec.plots);
     let text = results.pretty();
     store.write(METRICS_FILE, &runner_metrics(spec, &ran).pretty())?;

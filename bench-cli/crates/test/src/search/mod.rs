@@ -7,6 +7,7 @@ mod failure;
 pub mod shrink;
 mod trial;
 
+use crate::plan::{TestCase, TestPlan};
 use std::collections::BTreeSet;
 use std::io;
 use std::num::NonZeroUsize;
@@ -216,6 +217,13 @@ impl Search {
             None => run.map(|_| None),
             failure => Ok(failure),
         }
+    }
+
+    /// Returns the plan that runs a failing trial once more, to keep its files in `directory`.
+    pub fn plan(&self, failed: &FailedTrial, directory: &Path) -> TestPlan {
+        let strict = failed.failure.kind == failure::FailureKind::Overlooked;
+        let case = TestCase { strict, ..TestCase::new(self.spec(&failed.trial, directory)) };
+        TestPlan { cases: vec![case], pages_for_passing_runs: false }
     }
 
     /// The trial as the runner has it, with its files in this directory.

@@ -3,6 +3,8 @@
 pub mod abort;
 pub mod journal;
 pub mod log;
+pub mod maelstrom_log;
+pub mod recorded;
 
 use std::fs::File;
 use std::io::{BufWriter, Write};

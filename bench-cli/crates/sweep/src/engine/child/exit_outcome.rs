@@ -1,9 +1,10 @@
 //! The outcome of a run whose process has ended, from its exit status, its files and the end of its output.
 
+use bench_test::store::maelstrom_log::crash_in;
 use std::cell::OnceCell;
 use std::fs::File;
 use std::io;
-use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
+use std::io::{Read as _, Write as _};
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
@@ -19,9 +20,6 @@ use bench_test::store::abort::{AbortReason, on_one_line};
 
 use crate::engine::locate::java_complaint;
 use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
-
-/// How many bytes at the end of a log are searched for the reason of a failure.
-const TAIL_BYTES: u64 = 256 << 10;
 
 /// The messages of a JVM that is out of memory, or cannot get any.
 const LACKS_MEMORY: [&str; 3] =
@@ -186,44 +184,10 @@ pub(super) fn head_log(log: &Path, outcome: &Outcome) -> io::Result<()> {
     std::fs::rename(headed, log)
 }
 
-/// The end of a log. Replaces bytes that are not UTF-8, because a node may print anything.
-pub(super) fn tail(log: &Path) -> io::Result<String> {
-    let mut file = File::open(log)?;
-    let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
-    let mut bytes = Vec::new();
-    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
-}
-
 /// The reason for the failure in a log: the last reported crash, or the last line.
 fn failure_reason(log: &str) -> String {
     let last = || log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("it printed nothing");
     crash_in(log).unwrap_or_else(|| on_one_line(last()))
-}
-
-/// How the run of Maelstrom broke that has this log, if it did.
-pub fn reported_crash(log: &Path) -> Option<String> {
-    crash_in(&tail(log).ok()?.replace("\r\n", "\n"))
-}
-
-/// The last reported crash.
-fn crash_in(log: &str) -> Option<String> {
-    log.rsplit_once("Test crashed!\n").map(|(_, report)| on_one_line(&crash_message(report)))
-}
-
-/// The message of a crash report, with the stderr of a node that crashed.
-fn crash_message(report: &str) -> String {
-    let message = report.lines().next().unwrap_or_default();
-    // "clojure.lang.ExceptionInfo: Node n1 crashed with …"
-    let message = match message.split_once(": ") {
-        Some((class, message)) if class.ends_with("Exception") || class.ends_with("ExceptionInfo") => message,
-        _ => message,
-    };
-    let Some((headline, _)) = message.split_once(" Before crashing,") else { return message.to_owned() };
-    let stderr = report.split_once("And to STDERR:").map_or("", |(_, text)| text);
-    let stderr = stderr.split("Full STDERR").next().unwrap_or_default().trim();
-    format!("{headline} It wrote to stderr: {}", if stderr.is_empty() { "nothing" } else { stderr })
 }
 
 #[cfg(test)]

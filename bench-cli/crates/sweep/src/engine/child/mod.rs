@@ -5,6 +5,7 @@ mod exit_outcome;
 mod lost_replies;
 mod phases;
 
+use bench_test::store::maelstrom_log;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
@@ -26,7 +27,6 @@ use super::{Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, Stop
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::process::{Exit, supervise};
-pub use exit_outcome::reported_crash;
 
 /// The file in a run's directory with the process's output.
 pub const LOG_FILE: &str = "log.txt";
@@ -131,7 +131,7 @@ impl Engine {
                 return Ok(Ok(EngineResult { fallback, ..Outcome::failed(Status::TimedOut, reason).into() }));
             }
         };
-        let output = exit_outcome::tail(&log)?;
+        let output = maelstrom_log::tail(&log)?;
         let outcome = exit_outcome::of(status, &files, &output, &request.run.settings);
         let outcome = self.excused(outcome, &files, &request.run.settings);
         if outcome.status() != Status::Ok {

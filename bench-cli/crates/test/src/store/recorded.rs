@@ -1,4 +1,4 @@
-//! Finds a recorded run, and what its folder says about it.
+//! Reads the folder of a finished run, whether Maelstrom or our runner wrote it.
 
 use std::fs;
 use std::fs::File;
@@ -6,24 +6,24 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use crate::runner::METRICS_FILE;
+use crate::store::abort::AbortReason;
+use crate::store::maelstrom_log::reported_crash;
+use crate::text;
 use anyhow::{Context as _, bail};
 use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
 use bench_harness::{edn, history};
-use bench_sweep::engine::child::reported_crash;
-use bench_test::runner::METRICS_FILE;
-use bench_test::store::abort::AbortReason;
-use bench_test::text;
 
-/// A recorded run: its history, and the folder of that.
-pub(super) struct RecordedRun {
+pub struct RecordedRun {
     folder: PathBuf,
-    /// The flags of Maelstrom's run, and what our runner checked it for.
+    /// The arguments of `maelstrom test`. Empty if our runner wrote the folder.
     command: Vec<String>,
+    /// The content of `embedded.edn`, which only our runner writes.
     embedded: Option<edn::Value>,
-    pub(super) history: History,
-    /// How the run broke, if it did. Maelstrom then has a history, but no results.
-    pub(super) crash: Option<String>,
+    pub history: History,
+    /// Why the run was aborted. An aborted run has no results.
+    pub crash: Option<String>,
 }
 
 impl RecordedRun {
@@ -31,7 +31,7 @@ impl RecordedRun {
     ///
     /// # Errors
     /// If there is no history, or it has another workload.
-    pub(super) fn read(path: &Path, workload: Option<WorkloadKind>) -> anyhow::Result<RecordedRun> {
+    pub fn read(path: &Path, workload: Option<WorkloadKind>) -> anyhow::Result<RecordedRun> {
         let file = if path.is_dir() { folder_of_run(path).join("history.edn") } else { path.to_owned() };
         let folder = file.parent().unwrap_or(Path::new("")).to_owned();
         let mut run = RecordedRun {
@@ -78,15 +78,15 @@ impl RecordedRun {
         Ok(history)
     }
 
-    /// The workload that the run's command or the name of its folder has.
+    /// Returns the workload from the run's command line, or else from the name of its parent folder.
     fn workload(&self) -> Option<WorkloadKind> {
         let folder = self.folder.canonicalize().ok()?;
         let named = || folder.parent()?.file_name()?.to_str()?.parse().ok();
         self.flag("workload").or_else(named)
     }
 
-    /// What the run had for this flag, if its folder says so.
-    pub(super) fn flag<T: FromStr>(&self, name: &str) -> Option<T> {
+    /// Returns the value that the flag `--name` had in this run, if the folder records it.
+    pub fn flag<T: FromStr>(&self, name: &str) -> Option<T> {
         if let Some(edn::Value::Str(value)) =
             self.embedded.as_ref().and_then(|run| run.get(&format!(":{name}")))
         {
@@ -94,20 +94,20 @@ impl RecordedRun {
         }
         let long = format!("--{name}");
         let short = if name == "workload" { "-w" } else { &long };
-        let place = self.command.iter().rposition(|word| {
+        let index = self.command.iter().rposition(|word| {
             *word == long
                 || word == short
                 || word.strip_prefix(&long).is_some_and(|rest| rest.starts_with('='))
         })?;
-        let value = match self.command[place].split_once('=') {
+        let value = match self.command[index].split_once('=') {
             Some((_, value)) => value,
-            None => self.command.get(place + 1)?,
+            None => self.command.get(index + 1)?,
         };
         value.parse().ok()
     }
 }
 
-/// The folder with the history in this one: itself, the latest run of the store in it, or else the newest.
+/// Finds the run in `folder`: the folder itself, the `latest` link of a store, or else the newest run.
 fn folder_of_run(folder: &Path) -> PathBuf {
     let has_history = |run: &PathBuf| run.join("history.edn").exists() || crash(run).is_some();
     let latest = ["", "latest", "store/latest"].map(|inner| folder.join(inner));
@@ -121,15 +121,15 @@ fn folder_of_run(folder: &Path) -> PathBuf {
     };
     let workloads = [folder.join("store"), folder.to_owned()].into_iter().flat_map(|store| folders(&store));
     let runs = workloads.flat_map(|workload| folders(&workload)).filter(has_history);
-    // Their names are their times.
+    // Folders are named by their start time.
     runs.max_by_key(|run| run.file_name().map(ToOwned::to_owned)).unwrap_or_else(|| folder.to_owned())
 }
 
-/// The arguments of `maelstrom test` at the beginning of a run's log.
+/// Reads the arguments of `maelstrom test` from the start of a run's log.
 fn command(log: &Path) -> Vec<String> {
-    const LONGEST: u64 = 64 << 10;
+    const MAX_BYTES: u64 = 64 << 10;
     let mut bytes = Vec::new();
-    let _ = File::open(log).map(|file| file.take(LONGEST).read_to_end(&mut bytes));
+    let _ = File::open(log).map(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
     let text = String::from_utf8_lossy(&bytes);
     let line = text.split_once("Command line:").and_then(|(_, rest)| rest.trim_start().lines().next());
     let words = line.and_then(shlex::split).unwrap_or_default();
@@ -137,12 +137,11 @@ fn command(log: &Path) -> Vec<String> {
     words.into_iter().take_while(|word| word != "--").collect()
 }
 
-/// What our runner wrote of itself; `None` for Maelstrom.
 fn metrics(folder: &Path) -> Option<edn::Value> {
     edn::parse(&fs::read_to_string(folder.join(METRICS_FILE)).ok()?).ok()
 }
 
-/// How the run broke that has this folder, if it did.
+/// Returns why the run in `folder` was aborted, if it was.
 fn crash(folder: &Path) -> Option<String> {
     if folder.join("results.edn").exists() {
         return None;
@@ -151,7 +150,7 @@ fn crash(folder: &Path) -> Option<String> {
     ours.or_else(|| reported_crash(&folder.join("jepsen.log")))
 }
 
-/// The nodes' names, from the folder with their logs; none without that.
+/// Derives the node names from the file names in the log folder, if it exists.
 fn nodes(logs: &Path) -> Vec<String> {
     let files = fs::read_dir(logs).into_iter().flatten().flatten();
     let mut names: Vec<String> =

@@ -1,26 +1,120 @@
 //! The flags of `bench-cli test`, which are those of `maelstrom test`.
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use bench_harness::network::latency;
 use bench_harness::results::Plots;
-use bench_harness::settings::{Latency, NodeCommand, Settings, node_names};
-use bench_test::options::engine::ClockKind;
-use bench_test::options::setting_table::SettingDef;
-use bench_test::options::settings_args;
-use bench_test::options::settings_args::SettingsArgs;
-use bench_test::options::usage::random_seed;
-use bench_test::runner::{CrashPoint, TestConfig};
-use bench_test::store::log::Verbosity;
-use bench_test::text;
+use bench_harness::settings::{NodeCommand, Settings, node_names};
 use clap::builder::Resettable;
-use clap::{Arg, ArgAction, Parser};
+use clap::{Arg, ArgAction, Parser, ValueEnum};
 
-use super::formats::TestFormat;
-use crate::cli::HELP_WIDTH;
-use crate::cli::flags::challenges;
+use super::engine::ClockKind;
+use super::setting_table::SettingDef;
+use super::settings_args::{self, SettingsArgs};
+use super::usage::random_seed;
+use crate::challenge::{self, Challenge, Stage, maelstrom_defaults};
+use crate::plan::{CRASHED_STATUS, TestCase, TestPlan};
+use crate::runner::{CrashPoint, TestConfig};
+use crate::store::log::Verbosity;
+use crate::text;
+
+/// The maximum width of help texts, in columns.
+pub const HELP_WIDTH: usize = 100;
+
+/// Maelstrom's exit status for invalid arguments.
+pub const BAD_ARGUMENTS_STATUS: u8 = 254;
+
+/// What a `test` command line asks for.
+#[derive(Debug)]
+pub struct Invocation {
+    pub plan: TestPlan,
+    pub format: TestFormat,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum TestFormat {
+    /// For people
+    Text,
+    /// One JSON object for each run
+    Json,
+    /// The XML that CI servers read
+    Junit,
+}
+
+/// A command line that runs nothing: an error, or a request for help.
+#[derive(Debug)]
+pub struct EarlyExit {
+    pub text: String,
+    pub status: u8,
+}
+
+impl<E: Into<anyhow::Error>> From<E> for EarlyExit {
+    fn from(error: E) -> EarlyExit {
+        EarlyExit { text: format!("error: {:#}\n", error.into()), status: BAD_ARGUMENTS_STATUS }
+    }
+}
+
+impl Invocation {
+    /// Parses the arguments that follow `test`.
+    pub fn parse(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
+        let (name, arguments) = split_challenge(arguments);
+        let stages = match name.as_deref() {
+            None => vec![None],
+            Some(name) if name.eq_ignore_ascii_case("list") => {
+                return Err(EarlyExit { text: Challenge::list(), status: 0 });
+            }
+            Some(name) => {
+                let challenge = Challenge::from_name(name)?;
+                challenge.stages.iter().map(|stage| Some((challenge, stage))).collect()
+            }
+        };
+        let words = std::iter::once("test".into()).chain(arguments.iter().cloned());
+        let args = TestArgs::try_parse_from(words).map_err(|error| EarlyExit {
+            text: error.render().to_string(),
+            status: if error.use_stderr() { BAD_ARGUMENTS_STATUS } else { 0 },
+        })?;
+        let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {
+            let stage = challenge.map(|(_, stage)| stage);
+            let config = args.config(stage)?;
+            ensure_supported_latency(&config.settings)?;
+            let typed = arguments.iter().map(|word| word.to_string_lossy().into_owned());
+            let name = stage.map(Stage::flags).into_iter().chain(typed).collect::<Vec<_>>().join(" ");
+            Ok(TestCase { name, challenge, config, count: args.test_count, strict: args.strict })
+        };
+        let cases = stages.into_iter().map(case).collect::<Result<_, EarlyExit>>()?;
+        Ok(Invocation { plan: TestPlan { cases, pages_for_passing_runs: true }, format: args.format })
+    }
+}
+
+/// Takes the last `--challenge` out of the arguments, so that `--challenge list` needs no `--bin`.
+fn split_challenge(arguments: &[OsString]) -> (Option<String>, Vec<OsString>) {
+    let mut rest = arguments.to_vec();
+    let own = arguments.split(|word| word == "--").next().unwrap_or_default();
+    let is_flag = |word: &OsString| word.to_string_lossy().split('=').next() == Some("--challenge");
+    let Some(index) = own.iter().rposition(is_flag) else { return (None, rest) };
+    let flag = rest.remove(index).to_string_lossy().into_owned();
+    let name = match flag.split_once('=') {
+        Some((_, name)) => name.to_owned(),
+        None if index < rest.len() => rest.remove(index).to_string_lossy().into_owned(),
+        None => String::new(),
+    };
+    (Some(name), rest)
+}
+
+/// Rejects a latency on which Maelstrom crashes, with the exit status of that crash.
+fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
+    if latency::is_supported_by_maelstrom(settings.latency) {
+        return Ok(());
+    }
+    let text = format!(
+        "The run broke: there is no {} distribution with a mean of 0; give --latency, or --latency-dist constant\n",
+        settings.latency.distribution
+    );
+    Err(EarlyExit { text, status: CRASHED_STATUS })
+}
 
 /// Test a node as `maelstrom test` does, and explain what went wrong
 ///
@@ -43,7 +137,7 @@ pub struct TestArgs {
     /// Run a challenge, such as 3d; `list` shows all
     ///
     /// The challenges are those of Gossip Glomers, with their official flags. Flags next to it override them.
-    // Read before all other flags.
+    // Only for the help: `split_challenge` takes it out of the arguments.
     #[arg(long, value_name = "NAME")]
     _challenge: Option<String>,
     /// Your node, a program
@@ -60,7 +154,7 @@ pub struct TestArgs {
     nodes_file: Option<PathBuf>,
     /// Number of runs, until one fails
     #[arg(long, value_name = "NUMBER", default_value = "1", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(super) test_count: u64,
+    test_count: u64,
     /// Show what nodes write on stderr
     #[arg(long)]
     log_stderr: bool,
@@ -75,16 +169,19 @@ pub struct TestArgs {
     seed: Option<u64>,
     /// What to print: text for people, a JSON object for each run, or a report for CI servers
     #[arg(long, value_enum, default_value = "text", hide_short_help = true)]
-    pub(super) format: TestFormat,
-    /// Most operations before the last ones, whatever the time limit is
+    format: TestFormat,
+    /// Stop after this many operations, not counting the final reads
     #[arg(long, value_name = "N", hide_short_help = true)]
     max_operations: Option<u64>,
-    /// Kill a node after so many outputs since the first operation, such as n1:57, and start it again
+    /// Kill and restart a node after its Nth output since the first operation, such as n1:57
     #[arg(long, value_name = "NODE:N", conflicts_with = "real_time", hide_short_help = true)]
     kill_after_output: Option<CrashPoint>,
     /// Run the nodes in real time, not in simulated time
     #[arg(long)]
     real_time: bool,
+    /// Also fail on anomalies that Maelstrom's checker overlooks
+    #[arg(long, hide_short_help = true)]
+    strict: bool,
     /// Draw no plots of the run
     #[arg(long, hide_short_help = true)]
     no_plots: bool,
@@ -95,18 +192,7 @@ pub struct TestArgs {
     node_args: Vec<String>,
 }
 
-/// What Maelstrom runs without any flags, but for its workload `lin-kv`.
-fn defaults() -> Settings {
-    Settings {
-        node_count: 5,
-        rate: 5.0,
-        time_limit: Duration::from_secs(60),
-        latency: Latency { mean: Duration::ZERO, ..Settings::default().latency },
-        ..Settings::default()
-    }
-}
-
-/// The flag of a setting as Maelstrom has it: with its default, and without other names.
+/// Gives a setting's flag Maelstrom's default, and removes the aliases that collide with Maelstrom's flags.
 fn as_maelstroms(arg: Arg) -> Arg {
     let Some(setting) = SettingDef::named(arg.get_id().as_str()) else { return arg };
     let arg = arg.alias(Resettable::Reset);
@@ -115,11 +201,11 @@ fn as_maelstroms(arg: Arg) -> Arg {
             arg.help("Workload, such as kafka or echo [needed without --challenge]").long_help(None)
         }
         "node_count" => arg.help("Number of nodes, named n0, n1 and so on").long_help(None),
-        _ => settings_args::described(arg, setting, &defaults()),
+        _ => settings_args::described(arg, setting, &maelstrom_defaults()),
     }
 }
 
-/// Maelstrom's flags that mean nothing here.
+/// Returns the flags of Maelstrom that are accepted and have no effect here.
 fn ignored() -> impl Iterator<Item = Arg> {
     let flags = ["no-ssh", "strict-host-key-checking", "logging-json", "leave-db-running"];
     let flags = flags.map(|name| Arg::new(name).long(name).hide(true).action(ArgAction::SetTrue));
@@ -128,20 +214,12 @@ fn ignored() -> impl Iterator<Item = Arg> {
 }
 
 impl TestArgs {
-    /// The settings of a run, but for the number of nodes.
-    pub(in crate::cli) fn settings(&self) -> anyhow::Result<Settings> {
-        self.settings.applied_to(defaults())
-    }
-
-    /// What the runner needs.
-    pub(in crate::cli) fn spec(self) -> anyhow::Result<TestConfig> {
-        let given = &self.settings.given;
-        ensure!(given.contains_key("workload"), challenges::nothing_to_test());
-        let settings = self.settings()?;
-        let names = match given.contains_key("node_count") {
-            true => node_names(settings.node_count),
-            false => self.names()?,
-        };
+    /// Applies the flags on top of a challenge's settings, or of Maelstrom's defaults.
+    fn config(&self, stage: Option<&Stage>) -> anyhow::Result<TestConfig> {
+        let is_given = |name: &str| stage.is_some() || self.settings.given.contains_key(name);
+        ensure!(is_given("workload"), challenge::nothing_to_test());
+        let settings = self.settings.applied_to(stage.map_or_else(maelstrom_defaults, Stage::settings))?;
+        let names = if is_given("node_count") { node_names(settings.node_count) } else { self.names()? };
         let settings = Settings { node_count: names.len(), ..settings };
         settings.workload.validate(&settings)?;
         if let Some(CrashPoint { node, .. }) = &self.kill_after_output {
@@ -154,10 +232,10 @@ impl TestArgs {
         Ok(TestConfig {
             settings,
             names,
-            node: NodeCommand { bin: self.bin, args: self.node_args, env: Vec::new() },
+            node: NodeCommand { bin: self.bin.clone(), args: self.node_args.clone(), env: Vec::new() },
             seed: self.seed.unwrap_or_else(random_seed),
             max_operations: self.max_operations,
-            output_kill: self.kill_after_output,
+            output_kill: self.kill_after_output.clone(),
             clock: if self.real_time { ClockKind::Real } else { ClockKind::Simulated },
             directory: PathBuf::from("."),
             verbosity: Verbosity {
@@ -170,7 +248,7 @@ impl TestArgs {
         })
     }
 
-    /// The nodes' names, if no count is given.
+    /// Returns the names from `--nodes-file`, `--nodes` and `--node`, or else Maelstrom's n1 to n5.
     fn names(&self) -> anyhow::Result<Vec<String>> {
         let mut names: Vec<String> = Vec::new();
         if let Some(path) = &self.nodes_file {
@@ -196,4 +274,4 @@ impl TestArgs {
 }
 
 #[cfg(test)]
-pub(super) mod tests;
+pub(crate) mod tests;

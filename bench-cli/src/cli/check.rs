@@ -1,7 +1,7 @@
 //! `bench-cli check`: checks a recorded history as Maelstrom does.
 
-mod recorded;
-
+use bench_test::options::test_args::BAD_ARGUMENTS_STATUS;
+use bench_test::store::recorded::RecordedRun;
 use std::fs;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -15,11 +15,6 @@ use bench_test::output::terminal;
 use bench_test::page::RunPage;
 use bench_test::{errln, explain};
 use clap::Args;
-
-use self::recorded::RecordedRun;
-
-/// The exit status for a file that is not a history, as Maelstrom has it for bad arguments.
-const BAD_ARGUMENTS: u8 = 254;
 
 /// Check a recorded history, and explain what went wrong
 ///
@@ -41,11 +36,11 @@ pub struct CheckArgs {
     /// run]
     #[arg(long)]
     pub availability: Option<Availability>,
-    /// What transactions must be, such as serializable; several models with commas between [default: those of
+    /// Consistency models to check, such as serializable; separate several by commas [default: those of
     /// the run, else strict-serializable]
     #[arg(long, value_name = "MODELS")]
     pub consistency_models: Option<ConsistencyModels>,
-    /// Write a web page that explains the faults
+    /// Write a web page that explains the anomalies
     #[arg(long, value_name = "FILE")]
     pub page: Option<PathBuf>,
 }
@@ -59,7 +54,7 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         Ok(run) => run,
         Err(error) => {
             errln!("error: {error:#}");
-            return Ok(ExitCode::from(BAD_ARGUMENTS));
+            return Ok(ExitCode::from(BAD_ARGUMENTS_STATUS));
         }
     };
     let settings = Settings {
@@ -84,7 +79,7 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         fs::write(path, page.html()).with_context(|| format!("cannot write {}", path.display()))
     };
     if let Some(crash) = &run.crash {
-        // What its nodes lacked at the end may have been on its way.
+        // Anomalies are not explained: values that look lost may have been in flight.
         errln!("\nThe run broke: {crash}");
         write_page(Validity::Invalid, &[], crash)?;
         return Ok(ExitCode::from(Validity::Invalid.exit_status()));
@@ -97,8 +92,8 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
     if !explained.is_empty() {
         errln!("\n{explained}");
     }
-    for (place, note) in report.workload.notes.iter().enumerate() {
-        let is_reason = place == 0 && report.workload.validity == Validity::Unknown;
+    for (index, note) in report.workload.notes.iter().enumerate() {
+        let is_reason = index == 0 && report.workload.validity == Validity::Unknown;
         errln!("\n{}: {note}.", if is_reason { "Cannot decide" } else { "Note" });
     }
     if report.stats.invocations == 0 {

@@ -1,15 +1,27 @@
+use std::time::Duration;
+
 use bench_harness::settings::{
-    Availability, Concurrency, Faults, LatencyDistribution, MessageFaults, Nemesis, Topology,
+    Availability, Concurrency, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Topology,
 };
 
 use super::*;
 
-pub fn parsed(line: &str) -> Result<TestConfig, String> {
-    let words = std::iter::once("test").chain(line.split_whitespace());
-    TestArgs::try_parse_from(words)
-        .map_err(|error| error.to_string())?
-        .spec()
-        .map_err(|error| format!("{error:#}"))
+fn parse(line: &str) -> Result<Invocation, EarlyExit> {
+    Invocation::parse(&line.split_whitespace().map(OsString::from).collect::<Vec<_>>())
+}
+
+pub(crate) fn parsed(line: &str) -> Result<TestConfig, String> {
+    Ok(parse(line).map_err(|exit| exit.text)?.plan.cases.remove(0).config)
+}
+
+#[test]
+fn the_last_challenge_before_the_arguments_of_the_node_counts() {
+    let case =
+        parse("--challenge 1 --bin x --challenge=2 -- --challenge 4").expect("a plan").plan.cases.remove(0);
+    assert_eq!(case.challenge.expect("a challenge").0.name, "2");
+    assert_eq!(case.config.node.args, ["--challenge", "4"]);
+    assert_eq!(parse("--challenges 1 --bin x").unwrap_err().status, BAD_ARGUMENTS_STATUS);
+    assert_eq!(parse("--challenge 6b --bin x").expect("a plan").plan.cases.len(), 2);
 }
 
 #[test]

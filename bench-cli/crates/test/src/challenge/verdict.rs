@@ -1,0 +1,174 @@
+//! Whether a valid run passes a challenge.
+
+use std::fmt;
+
+use bench_harness::address::{Address, Service};
+use bench_harness::checker;
+use bench_harness::history::{History, OpType};
+use bench_harness::settings::WorkloadKind;
+
+use super::{Challenge, EfficiencyLimits, Stage};
+use crate::runner::{Measurements, TestConfig, TestResult};
+
+/// The verdict on a valid run of one stage. Displays as a sentence.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ChallengeVerdict {
+    pub challenge: &'static Challenge,
+    pub outcome: ChallengeOutcome,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum ChallengeOutcome {
+    Passed,
+    /// Passed, but probably by accident: the nodes never communicated.
+    PassedWithoutMessages,
+    /// The run overrode these flags of the challenge, so it proves nothing about the challenge.
+    Deviates(String),
+    /// Maelstrom's checker passes a counter that was never read at the end. The challenge does not.
+    NoFinalRead,
+    /// The cost of a broadcast, which may be within the limits or not.
+    Efficiency {
+        limits: EfficiencyLimits,
+        msgs_per_op: f64,
+        median_ms: f64,
+        max_ms: f64,
+    },
+    /// Passed 5c, which asks for few messages but sets no limit.
+    LogCost {
+        msgs_per_op: f64,
+        lin_kv_per_op: f64,
+        median_ms: f64,
+        p95_ms: f64,
+    },
+}
+
+impl ChallengeVerdict {
+    pub fn new(
+        (challenge, stage): (&'static Challenge, &Stage),
+        config: &TestConfig,
+        result: &TestResult,
+        measured: &Measurements,
+    ) -> ChallengeVerdict {
+        let outcome = match challenge.limits {
+            _ if is_unread_counter(&result.history) => ChallengeOutcome::NoFinalRead,
+            Some(limits) => efficiency(limits, measured),
+            None if challenge.name == "5c" => log_cost(result, measured),
+            None => ChallengeOutcome::Passed,
+        };
+        let deviations = stage.deviations(config);
+        let outcome = match outcome {
+            failed if !failed.is_passed() => failed,
+            _ if !deviations.is_empty() => ChallengeOutcome::Deviates(deviations),
+            _ if measured.never_communicated(&config.settings) => ChallengeOutcome::PassedWithoutMessages,
+            passed => passed,
+        };
+        ChallengeVerdict { challenge, outcome }
+    }
+
+    pub fn is_passed(&self) -> bool {
+        self.outcome.is_passed()
+    }
+}
+
+impl ChallengeOutcome {
+    fn is_passed(&self) -> bool {
+        match *self {
+            ChallengeOutcome::NoFinalRead => false,
+            ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms } => {
+                msgs_per_op < limits.msgs_per_op
+                    && median_ms < limits.median_latency.as_millis() as f64
+                    && max_ms < limits.max_latency.as_millis() as f64
+            }
+            _ => true,
+        }
+    }
+}
+
+fn is_unread_counter(history: &History) -> bool {
+    matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter)
+        && !history.events().iter().any(|event| event.is_final && event.kind == OpType::Ok)
+}
+
+/// A metric that the run lacks counts as infinite, and so exceeds its limit.
+fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> ChallengeOutcome {
+    let [median_ms, max_ms] =
+        measured.stable_latencies.map_or([f64::INFINITY; 2], |ms| [ms.median as f64, ms.max as f64]);
+    let msgs_per_op = measured.msgs_per_op().unwrap_or(f64::INFINITY);
+    ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms }
+}
+
+fn log_cost(result: &TestResult, measured: &Measurements) -> ChallengeOutcome {
+    let lin_kv = Address::Service(Service::LinKv);
+    let to_lin_kv = result.journal.messages().iter().filter(|message| message.dest == lin_kv).count();
+    let [median_ms, p95_ms] = checker::operation_latencies(&result.history)
+        .map_or([0.0; 2], |all| [all.median, all.p95].map(|ns| ns as f64 / 1e6));
+    ChallengeOutcome::LogCost {
+        msgs_per_op: measured.msgs_per_op().unwrap_or_default(),
+        lin_kv_per_op: to_lin_kv as f64 / measured.operations.max(1) as f64,
+        median_ms,
+        p95_ms,
+    }
+}
+
+impl fmt::Display for ChallengeVerdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = self.challenge.name;
+        let passed = if self.is_passed() { "is passed" } else { "is not passed" };
+        match &self.outcome {
+            ChallengeOutcome::Passed => write!(f, "Challenge {name} is passed."),
+            ChallengeOutcome::PassedWithoutMessages => {
+                write!(f, "Challenge {name} is passed, although no node sent a message to another one.")
+            }
+            ChallengeOutcome::Deviates(flags) => {
+                write!(f, "This run is valid, but it is not challenge {name}, which has {flags}.")
+            }
+            ChallengeOutcome::NoFinalRead => {
+                write!(
+                    f,
+                    "Challenge {name} is not passed: no last read succeeded, so the sum was not checked."
+                )
+            }
+            ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms } => write!(
+                f,
+                "Challenge {name} {passed}: {msgs_per_op:.2} msgs/op, median {median_ms} ms, max {max_ms} ms; \
+                 limits: {name} ({limits})"
+            ),
+            ChallengeOutcome::LogCost { msgs_per_op, lin_kv_per_op, median_ms, p95_ms } => write!(
+                f,
+                "Challenge {name} is passed: {msgs_per_op:.2} msgs/op, {lin_kv_per_op:.2} of them requests to \
+                 lin-kv; median latency {median_ms:.1} ms, 95th percentile {p95_ms:.1} ms"
+            ),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::checker::set_full::Quantiles;
+
+    use super::*;
+
+    fn verdict(name: &str, server_messages: u64, max: Option<u64>) -> ChallengeVerdict {
+        let challenge = Challenge::from_name(name).expect("a challenge");
+        let stable_latencies = max.map(|max| Quantiles { min: 0, median: 300, p95: 300, p99: 300, max });
+        let measured = Measurements { operations: 10, server_messages, stable_latencies };
+        ChallengeVerdict { challenge, outcome: efficiency(challenge.limits.expect("limits"), &measured) }
+    }
+
+    #[test]
+    fn limits_are_exclusive_and_a_missing_latency_exceeds_them() {
+        assert!(verdict("3d", 299, Some(599)).is_passed());
+        assert!(!verdict("3d", 300, Some(599)).is_passed());
+        assert!(!verdict("3d", 299, Some(600)).is_passed());
+        assert!(!verdict("3d", 299, None).is_passed());
+    }
+
+    #[test]
+    fn the_sentence_has_the_metrics_and_the_limits() {
+        assert_eq!(
+            verdict("3e", 40, Some(500)).to_string(),
+            "Challenge 3e is passed: 4.00 msgs/op, median 300 ms, max 500 ms; \
+             limits: 3e (msgs/op < 20.00, median < 1000 ms, max < 2000 ms)"
+        );
+    }
+}

@@ -1,0 +1,158 @@
+//! Gathers everything that is wrong with a completed run, for the terminal and for `run.html`.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::io;
+use std::path::PathBuf;
+
+use bench_harness::checker::{Validity, missing_values};
+use bench_harness::nemesis::timeline;
+use bench_harness::settings::{Fault, Settings, WorkloadKind};
+
+use crate::output::wrap;
+use crate::page::{self, RunPage, Traffic};
+use crate::runner::{Measurements, TestConfig, TestResult, message_storm};
+
+/// Words that mark a line of a node's stderr as a likely error.
+const ERROR_WORDS: [&str; 12] = [
+    "cannot",
+    "denied",
+    "discard",
+    "drop",
+    "error",
+    "exceeded",
+    "fail",
+    "full",
+    "refused",
+    "timed out",
+    "timeout",
+    "unable",
+];
+
+/// Returns the explanation of a run, causes first. It is empty if nothing is wrong.
+pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
+    let traffic = excess_traffic_warning(&config.settings, result, measured).unwrap_or_default();
+    let causes = [&traffic, &result.cause].map(|text| wrap::message(text, super::width()));
+    let anomalies = super::text(&result.history, &result.stories, Some(&result.journal));
+    let details = [anomalies, logged_errors(result), result.diagnosis.trim_end().to_owned()];
+    let all = causes.into_iter().chain(details).chain(result.overlooked.clone());
+    all.filter(|paragraph| !paragraph.is_empty()).collect()
+}
+
+/// Returns reasons to distrust a run that do not affect its verdict.
+pub fn warnings(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
+    let settings = &config.settings;
+    let mut warnings = Vec::new();
+    if result.validity == Validity::Valid {
+        if settings.workload == WorkloadKind::Broadcast
+            && let Some(missing) =
+                missing_values(&result.history, settings.client_count(), settings.node_count)
+        {
+            warnings.push(format!("WARN Values were lost, which Maelstrom's checker lets pass: {missing}."));
+        } else if measured.never_communicated(settings) {
+            warnings.push(
+                "WARN No node sent a message to another one, so each knows only what its own clients wrote. The \
+                 checker lets that pass."
+                    .to_owned(),
+            );
+        }
+    }
+    if let Some(kill) = &config.output_kill
+        && timeline::periods(&result.history).iter().all(|period| period.fault != Fault::Kill)
+    {
+        warnings.push(format!(
+            "WARN {} was not killed: it made no more than {} outputs.",
+            kill.node, kill.outputs
+        ));
+    }
+    // Excess traffic overloads the machine, so late timers would only be a symptom.
+    if excess_traffic_warning(settings, result, measured).is_none() {
+        warnings.extend(result.lateness.warning(settings.latency.mean));
+    }
+    warnings
+}
+
+/// Returns the last likely error that each node of the first anomaly logged, unless a cause is already known.
+fn logged_errors(result: &TestResult) -> String {
+    let first = result.stories.first().filter(|_| result.cause.is_empty());
+    let witnesses = first.map_or(&[][..], |anomaly| &anomaly.moments);
+    let nodes: BTreeSet<_> = witnesses.iter().map(|op| result.history.node_at(op.operation)).collect();
+    let last_error = |node: &Cow<'_, str>| {
+        let log = std::fs::read(result.directory.join(format!("node-logs/{node}.log"))).ok()?;
+        // Some libraries log every message as JSON, which may contain any word.
+        let is_error = |line: &&str| {
+            let line = line.to_lowercase();
+            !line.contains('{') && ERROR_WORDS.iter().any(|word| line.contains(word))
+        };
+        let line: String = String::from_utf8_lossy(&log).lines().rfind(is_error)?.chars().take(200).collect();
+        Some(format!("{node} wrote to STDERR: {line}"))
+    };
+    nodes.iter().filter_map(last_error).collect::<Vec<_>>().join("\n")
+}
+
+/// Warns if the nodes of a set workload send far more messages than needed.
+fn excess_traffic_warning(
+    settings: &Settings,
+    result: &TestResult,
+    measured: &Measurements,
+) -> Option<String> {
+    if !settings.workload.is_set() {
+        return None;
+    }
+    let round_trip = 2 * settings.latency.mean;
+    let premature = result.journal.hasty_resends(round_trip).map(|retries| {
+        let names = result.history.nodes();
+        let [src, dest] = [retries.link.0, retries.link.1].map(|node| names[node.index()].as_str());
+        format!(
+            "WARN {src} sent requests to {dest} again after {} ms, before the answer could arrive: a round trip \
+             takes {} ms. {:.0} % of all messages between nodes were such repeats. Wait longer before sending again.",
+            retries.after.as_millis(),
+            round_trip.as_millis(),
+            retries.share * 100.0
+        )
+    });
+    premature.or_else(|| message_storm_warning(measured.msgs_per_op()?, settings.node_count))
+}
+
+fn message_storm_warning(msgs_per_op: f64, nodes: usize) -> Option<String> {
+    let (flooding, max) = (message_storm::flooding(nodes), message_storm::most_per_operation(nodes));
+    (msgs_per_op > max as f64).then(|| {
+        format!(
+            "WARN The nodes sent {msgs_per_op:.0} messages per operation. Flooding with acknowledgements needs \
+             {flooding} among {nodes} nodes. Forward a value only when the node first receives it, and \
+             retransmit it only if no answer comes."
+        )
+    })
+}
+
+/// Writes `run.html` into the folder of the run, and returns its path.
+pub fn write_page(title: &str, result: &TestResult) -> io::Result<PathBuf> {
+    let overlooked = result.overlooked.as_deref().unwrap_or_default();
+    let problems = [&result.cause, &logged_errors(result), &result.diagnosis, overlooked].join("\n\n");
+    let page = RunPage {
+        title,
+        validity: result.validity,
+        history: &result.history,
+        stories: &result.stories,
+        sent: Some(&Traffic::of(&result.history, &result.journal)),
+        problems: &problems,
+    };
+    for (name, content) in page.files() {
+        std::fs::write(result.directory.join(name), content)?;
+    }
+    Ok(result.directory.join(page::FILE))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_traffic_far_above_flooding_is_a_storm() {
+        assert_eq!(message_storm_warning(600.5, 25), None);
+        assert!(message_storm_warning(8040.0, 25).expect("a warning").contains("8040 messages"));
+        assert!(message_storm_warning(83.5, 5).is_some());
+        assert_eq!(message_storm_warning(20.5, 5), None);
+        assert_eq!(message_storm_warning(30.5, 1), None);
+    }
+}

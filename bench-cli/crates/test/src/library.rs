@@ -1,0 +1,135 @@
+//! Testing a node from a Rust project's own tests.
+
+use std::ffi::OsString;
+use std::fmt;
+use std::path::Path;
+
+use clap::Parser;
+use tempfile::TempDir;
+
+use crate::options::search_args::SearchArgs;
+use crate::options::test_args::Invocation;
+use crate::options::usage::PROGRAM;
+use crate::plan::{Observer, RunReport, TestPlan, Verdict};
+use crate::runner::Repetition;
+
+/// Without optimization, deeply nested replies need more stack than a test thread has.
+const STACK_BYTES: usize = 16 << 20;
+
+/// Tests a node as `bench-cli test` does with these flags, with the same verdict.
+///
+/// ```no_run
+/// // In tests/node.rs of a project with a binary `my-node`, pass env!("CARGO_BIN_EXE_my-node").
+/// bench_test::test_node("target/debug/my-node", "-w echo --node-count 1 --time-limit 2").unwrap();
+/// bench_test::test_node("target/debug/my-node", "--challenge 3b --time-limit 5").unwrap();
+/// ```
+///
+/// # Errors
+/// If the command would exit with a status other than 0. The error explains the failure, and names the folder
+/// with the files of the run.
+pub fn test_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
+    let invocation = Invocation::parse(&arguments(bin.as_ref(), flags));
+    run_plan(invocation.map_err(|exit| NodeFailure(exit.text))?.plan)
+}
+
+/// Searches for a run that breaks a node, as `bench-cli soak` does with these flags. `--seed` selects the
+/// runs, and `--runs` sets their number.
+///
+/// ```no_run
+/// bench_test::search_node("target/debug/my-node", "-w kafka --runs 50").unwrap();
+/// ```
+///
+/// # Errors
+/// If a run fails, the flags are wrong, or a signal ends the search. The error explains the failure, and has
+/// the command that repeats the smallest failing run.
+pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
+    #[derive(Parser)]
+    #[command(args_override_self = true, no_binary_name = true, name = "soak")]
+    struct Flags {
+        #[command(flatten)]
+        args: SearchArgs,
+    }
+    let bin = bin.as_ref();
+    let flags = Flags::try_parse_from(arguments(bin, flags)).map_err(NodeFailure::new)?;
+    let search = flags.args.search(bin).map_err(NodeFailure::new)?;
+    let result = search.run(&mut |_| ()).map_err(NodeFailure::new)?;
+    match (result.found, result.signal) {
+        (Some(found), _) => {
+            let plan = search.plan(&found.smallest, Path::new("."));
+            let command = plan.cases[0].command(PROGRAM);
+            run_plan(plan)?;
+            Err(NodeFailure(format!("A run failed twice, and then passed: {command}")))
+        }
+        (None, Some(_)) => Err(NodeFailure("The search was interrupted.".to_owned())),
+        (None, None) => Ok(()),
+    }
+}
+
+fn arguments(bin: &Path, flags: &str) -> Vec<OsString> {
+    ["--bin".into(), bin.into()].into_iter().chain(flags.split_whitespace().map(OsString::from)).collect()
+}
+
+/// Runs a plan silently in a temporary folder, which is kept only after a failure.
+fn run_plan(mut plan: TestPlan) -> Result<(), NodeFailure> {
+    let folder = tempfile::tempdir().map_err(NodeFailure::new)?;
+    plan.pages_for_passing_runs = false;
+    for case in &mut plan.cases {
+        case.config.directory = folder.path().to_owned();
+        case.config.verbosity.silent = true;
+    }
+    let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
+    let running = thread.spawn(move || plan.run(&mut RemovePassingRuns)).map_err(NodeFailure::new)?;
+    let report = running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    report.failure().map_or(Ok(()), |run| Err(NodeFailure::from_run(run, folder)))
+}
+
+struct RemovePassingRuns;
+
+impl Observer for RemovePassingRuns {
+    fn run_finished(&mut self, report: &RunReport) {
+        if let (Verdict::Passed, Some(directory)) = (report.verdict, &report.directory) {
+            // The temporary folder is removed in any case.
+            let _ = std::fs::remove_dir_all(directory);
+        }
+    }
+}
+
+/// Why a node failed a test, as text for people.
+#[derive(thiserror::Error)]
+#[error("{0}")]
+pub struct NodeFailure(String);
+
+impl NodeFailure {
+    fn new(error: impl fmt::Display) -> NodeFailure {
+        NodeFailure(format!("{error:#}"))
+    }
+
+    fn from_run(run: &RunReport, folder: TempDir) -> NodeFailure {
+        let mut paragraphs = vec![run.explanation.trim().to_owned()];
+        paragraphs.extend(run.challenge.iter().map(ToString::to_string));
+        paragraphs.extend(run.page.iter().map(|page| match page {
+            Ok(path) => format!("Message by message: {}", path.display()),
+            Err(error) => error.clone(),
+        }));
+        paragraphs.retain(|paragraph| !paragraph.is_empty());
+        let fallback =
+            run.fallback.as_ref().map(|reason| format!("Nodes ran in real time, since {reason}\n"));
+        let advice = match run.repetition {
+            Some(Repetition::Exact) => format!("To repeat it: {}", run.command(PROGRAM)),
+            _ => run.repeat_advice(PROGRAM),
+        };
+        NodeFailure(format!(
+            "{}{}\n{advice}\nThe files of the run: {}",
+            fallback.unwrap_or_default(),
+            paragraphs.join("\n\n"),
+            folder.keep().display()
+        ))
+    }
+}
+
+/// Prints the text unescaped, so that `unwrap` in a test shows whole lines.
+impl fmt::Debug for NodeFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "\n{self}")
+    }
+}

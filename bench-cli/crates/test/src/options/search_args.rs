@@ -1,0 +1,164 @@
+//! The flags of `bench-cli soak --bin`.
+
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bench_harness::settings::{Faults, NodeCommand, Settings, WorkloadKind};
+use clap::{Arg, Args};
+
+use super::durations::DefaultUnit;
+use super::setting_table::SettingDef;
+use super::settings_args::{SettingsArgs, positive};
+use super::usage::UsageError;
+use crate::challenge::{self, Challenge};
+use crate::parallel::cores;
+use crate::runner::DATA_VARIABLE;
+use crate::search::Search;
+
+/// The duration of a search without `--for` and `--runs`.
+const DEFAULT_TIME: Duration = Duration::from_secs(300);
+
+/// Settings that only allow a fault. Each run has some of the allowed faults, or none.
+const FAULT_SETTINGS: [&str; 3] = ["nemesis", "loss", "duplication"];
+
+#[derive(Clone, Debug, Args)]
+#[command(mut_args(without_default))]
+pub struct SearchArgs {
+    /// Program that runs as a node
+    #[arg(long, value_name = "FILE")]
+    pub bin: Option<PathBuf>,
+    /// Challenge of Gossip Glomers that the node solves, such as 5b
+    #[arg(long, value_name = "NAME", requires = "bin")]
+    pub challenge: Option<String>,
+    /// How long to search [default with --bin: 5m]
+    #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
+    pub time: Option<Duration>,
+    /// Number of runs [default: 10000 without --bin and --for]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub runs: Option<u64>,
+    /// Seed of the first run; each further run has the next one
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub seed: u64,
+    /// Number of parallel runs [default: one per core]
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+    /// Arguments of the node, after --
+    #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "bin")]
+    node_args: Vec<String>,
+    #[command(flatten)]
+    settings: SettingsArgs,
+}
+
+/// Removes the default from a setting's help, since the search draws the settings that no flag fixes.
+fn without_default(arg: Arg) -> Arg {
+    match SettingDef::named(arg.get_id().as_str()) {
+        Some(setting) => arg.help(setting.help).long_help(None).requires("bin"),
+        None => arg,
+    }
+}
+
+impl SearchArgs {
+    pub fn jobs(&self) -> NonZeroUsize {
+        self.jobs.unwrap_or_else(cores)
+    }
+
+    /// Builds the search that these flags describe.
+    pub fn search(&self, bin: &Path) -> anyhow::Result<Search> {
+        if std::env::var_os(DATA_VARIABLE).is_some() {
+            let problem =
+                format!("each run gives its nodes an empty folder in {DATA_VARIABLE}; unset that variable");
+            return Err(UsageError::new(problem).into());
+        }
+        let given = &self.settings.given;
+        let settings = self.settings.applied_to(self.base_settings()?)?;
+        let is_fixed = |name: &&str| given.contains_key(*name) && !FAULT_SETTINGS.contains(name);
+        if given.contains_key("concurrency") {
+            settings.workload.validate(&settings)?;
+        }
+        Ok(Search {
+            node: NodeCommand { bin: bin.to_owned(), args: self.node_args.clone(), env: Vec::new() },
+            settings,
+            fixed: SettingDef::ALL.iter().map(|setting| setting.name).filter(is_fixed).collect(),
+            has_all_nodes: self.challenge.is_some(),
+            seed: self.seed,
+            runs: self.runs,
+            time: self.time.or(Some(DEFAULT_TIME).filter(|_| self.runs.is_none())),
+            jobs: self.jobs(),
+        })
+    }
+
+    /// Returns the challenge's settings, or else those that the challenges for the workload have in common.
+    fn base_settings(&self) -> anyhow::Result<Settings> {
+        if let Some(name) = &self.challenge {
+            return Ok(Challenge::from_name(name)?.last_stage().settings());
+        }
+        let workload = self.settings.given.get("workload").ok_or_else(challenge::nothing_to_test)?;
+        let similar = match workload.0.parse()? {
+            WorkloadKind::GSet => WorkloadKind::Broadcast,
+            WorkloadKind::PnCounter => WorkloadKind::GCounter,
+            workload => workload,
+        };
+        let mut settings = challenge::maelstrom_defaults();
+        let stages =
+            Challenge::ALL.iter().flat_map(|challenge| challenge.stages).map(|stage| stage.settings());
+        for stage in stages.filter(|stage| stage.workload == similar) {
+            settings.nemesis.faults =
+                Faults::of(settings.nemesis.faults.kinds().chain(stage.nemesis.faults.kinds()));
+            settings.consistency_models = stage.consistency_models;
+        }
+        Ok(settings)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::FromArgMatches as _;
+
+    use super::*;
+    use crate::options::test_args::Invocation;
+    use crate::plan::TestCase;
+    use crate::search::Trial;
+
+    fn searched(flags: &str) -> Search {
+        let command = SearchArgs::augment_args(clap::Command::new("soak"));
+        let words = ["soak", "--bin", "./my node"].into_iter().chain(flags.split(' '));
+        let args = SearchArgs::from_arg_matches(&command.try_get_matches_from(words).expect("flags"));
+        args.expect("flags").search(Path::new("./my node")).expect("a search")
+    }
+
+    #[test]
+    fn the_command_of_each_trial_repeats_it() {
+        for flags in [
+            "-w broadcast --nemesis kill,partition --loss 0.1 -- --fast -w",
+            "-w lin-kv --nemesis pause",
+            "--challenge 6c --rate 50",
+        ] {
+            let search = searched(flags);
+            for number in 0..200 {
+                let trial = Trial { operations: Some(number), ..search.draw(number) };
+                let command = TestCase::new(search.spec(&trial, Path::new("."))).command("bench-cli");
+                let words = shlex::split(&command).expect("a command");
+                let words: Vec<_> = words[2..].iter().map(Into::into).collect();
+                let config = Invocation::parse(&words).expect("flags").plan.cases.remove(0).config;
+                let again = Trial {
+                    settings: config.settings,
+                    operations: config.max_operations,
+                    output_kill: config.output_kill,
+                    seed: config.seed,
+                };
+                assert_eq!((again, config.node), (trial, search.node.clone()), "{command}");
+            }
+        }
+    }
+
+    #[test]
+    fn nodes_must_tolerate_the_faults_of_their_challenge() {
+        let of = |flags: &str| searched(flags).settings;
+        assert_eq!(of("-w kafka").nemesis.faults, Faults::NONE);
+        assert_eq!(of("-w pn-counter").nemesis.faults, Faults::partition());
+        assert_eq!(of("-w txn-rw-register").consistency_models.to_string(), "read-committed");
+        assert_eq!((of("--challenge 5b").node_count, of("--challenge 5b --node-count 3").node_count), (2, 3));
+        assert_eq!(of("-w g-set --nemesis none").nemesis.faults, Faults::NONE);
+    }
+}

@@ -1,0 +1,223 @@
+//! The outcome of a test plan: one verdict per run, and everything that its views show.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use bench_harness::checker::Validity;
+use bench_harness::checker::counterexample::WitnessOp;
+use bench_harness::history::History;
+use rustix::process::Signal;
+use serde::Serialize;
+
+use super::TestCase;
+use crate::challenge::ChallengeVerdict;
+use crate::explain::problems;
+use crate::options::usage::PROGRAM;
+use crate::page;
+use crate::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, TestResult};
+
+/// Maelstrom's exit status for a run that ended without results.
+pub const CRASHED_STATUS: u8 = 255;
+
+/// The runs that a plan executed. Only the last one can have failed.
+#[derive(Debug)]
+pub struct TestReport {
+    pub runs: Vec<RunReport>,
+}
+
+impl TestReport {
+    pub fn failure(&self) -> Option<&RunReport> {
+        self.runs.iter().find(|run| run.verdict != Verdict::Passed)
+    }
+
+    pub fn exit_status(&self) -> u8 {
+        self.failure().map_or(0, RunReport::exit_status)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Passed,
+    /// The history is valid, but the run misses a requirement of its challenge.
+    ChallengeFailed,
+    Invalid,
+    /// The checker cannot decide.
+    Unknown,
+    /// A node crashed or could not be set up.
+    Crashed,
+    /// The node's program could not be executed.
+    NotStarted,
+    /// The runner could not continue, through no fault of the nodes.
+    RunnerFailed,
+    Interrupted,
+}
+
+impl Verdict {
+    /// Whether the run shows a fault in the node's behaviour, which is worth repeating.
+    pub fn blames_node(self) -> bool {
+        matches!(self, Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Unknown | Verdict::Crashed)
+    }
+}
+
+/// The outcome of one run. It holds no history, so a plan can keep thousands.
+#[derive(Debug)]
+pub struct RunReport {
+    /// The case as it was run: with this run's seed, and the clock that it really had.
+    pub case: TestCase,
+    pub verdict: Verdict,
+    /// The checker's verdict, if the run has results.
+    pub validity: Option<Validity>,
+    /// Present for a valid run of a challenge.
+    pub challenge: Option<ChallengeVerdict>,
+    /// What is wrong, in one line. Empty if the run passed.
+    pub headline: String,
+    /// What is wrong and why, in paragraphs. A run that passed can have warnings here.
+    pub explanation: String,
+    /// The operations that prove the first anomaly.
+    pub witnesses: Vec<Witness>,
+    pub directory: Option<PathBuf>,
+    /// The path of `run.html`, or why it could not be written.
+    pub page: Option<Result<PathBuf, String>>,
+    /// Why the run fell back to real time.
+    pub fallback: Option<String>,
+    /// Whether the seed repeats a failure.
+    pub repetition: Option<Repetition>,
+    /// The signal that ended the run, or the check of its repetition.
+    pub signal: Option<Signal>,
+    pub elapsed: Duration,
+}
+
+/// An operation that proves an anomaly. The fields are the keys of `--format json`.
+#[derive(Debug, Serialize)]
+pub struct Witness {
+    seconds: f64,
+    node: String,
+    request: String,
+    answer: String,
+    remark: String,
+}
+
+impl Witness {
+    fn new(history: &History, op: &WitnessOp) -> Witness {
+        Witness {
+            seconds: history.began(op.operation) as f64 / 1e9,
+            node: history.node_at(op.operation).into_owned(),
+            request: op.request.clone(),
+            answer: op.answer.clone(),
+            remark: op.remark.clone(),
+        }
+    }
+}
+
+impl RunReport {
+    pub(super) fn new(case: &TestCase, run: &ExecutedRun) -> RunReport {
+        let mut report = RunReport {
+            case: TestCase { config: run.spec.clone(), count: 1, ..case.clone() },
+            verdict: Verdict::Passed,
+            validity: None,
+            challenge: None,
+            headline: String::new(),
+            explanation: String::new(),
+            witnesses: Vec::new(),
+            directory: None,
+            page: None,
+            fallback: run.fallback.clone(),
+            repetition: None,
+            signal: None,
+            elapsed: Duration::ZERO,
+        };
+        match &run.result {
+            Ok(result) => report.judge(run, result),
+            Err(error) => report.abort(error),
+        }
+        report
+    }
+
+    fn judge(&mut self, run: &ExecutedRun, result: &TestResult) {
+        self.validity = Some(result.validity);
+        self.directory = Some(result.directory.clone());
+        self.explanation = problems::paragraphs(&run.spec, result, &run.measurements).join("\n\n");
+        let overlooked = result.overlooked.as_ref().filter(|_| self.case.strict);
+        self.verdict = match result.validity {
+            Validity::Valid if overlooked.is_none() => Verdict::Passed,
+            Validity::Unknown if overlooked.is_none() => Verdict::Unknown,
+            _ => Verdict::Invalid,
+        };
+        if let Some(first) = result.stories.first() {
+            self.headline.clone_from(&first.headline);
+            self.witnesses = first.moments.iter().map(|op| Witness::new(&result.history, op)).collect();
+        } else if self.verdict != Verdict::Passed {
+            let text = overlooked.unwrap_or(&self.explanation);
+            let first = text.lines().find(|line| !line.is_empty() && !line.ends_with(':'));
+            self.headline = first.unwrap_or("the run is not valid").trim_start_matches("- ").to_owned();
+        }
+        if let (Verdict::Passed, Some(stage)) = (self.verdict, self.case.challenge) {
+            let verdict = ChallengeVerdict::new(stage, &run.spec, result, &run.measurements);
+            if !verdict.is_passed() {
+                (self.verdict, self.headline) = (Verdict::ChallengeFailed, verdict.to_string());
+            }
+            self.challenge = Some(verdict);
+        }
+    }
+
+    fn abort(&mut self, error: &RunError) {
+        self.verdict = match error {
+            RunError::Interrupted(signal) => {
+                self.signal = Some(*signal);
+                Verdict::Interrupted
+            }
+            _ if error.is_runners() => Verdict::RunnerFailed,
+            RunError::Launch { .. } => Verdict::NotStarted,
+            _ => Verdict::Crashed,
+        };
+        if !error.is_runners() {
+            self.directory = self.case.config.directory.join("store/latest").canonicalize().ok();
+        }
+        self.explanation = error.to_string();
+        self.headline = self.explanation.lines().next().unwrap_or_default().to_owned();
+    }
+
+    pub(super) fn write_page(&mut self, run: &ExecutedRun) {
+        let Ok(result) = &run.result else { return };
+        let written = problems::write_page(&self.command(PROGRAM), result);
+        self.page = Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));
+    }
+
+    /// Returns Maelstrom's exit status for this verdict, or the shell's for a signal.
+    pub fn exit_status(&self) -> u8 {
+        if let Some(signal) = self.signal {
+            return 128 + signal.as_raw() as u8;
+        }
+        match self.verdict {
+            Verdict::Passed => 0,
+            Verdict::ChallengeFailed | Verdict::Invalid => Validity::Invalid.exit_status(),
+            Verdict::Unknown => Validity::Unknown.exit_status(),
+            Verdict::Crashed | Verdict::NotStarted => CRASHED_STATUS,
+            Verdict::RunnerFailed | Verdict::Interrupted => FAILED_STATUS,
+        }
+    }
+
+    /// Returns the command that repeats this run. It names the challenge only if the challenge decided the
+    /// verdict, since a challenge can have further stages.
+    pub fn command(&self, program: &str) -> String {
+        let challenge = self.case.challenge.filter(|_| self.verdict == Verdict::ChallengeFailed);
+        TestCase { challenge, ..self.case.clone() }.command(program)
+    }
+
+    /// Offers the command of a failed run. Promises an exact repetition only if a second run has shown one.
+    pub fn repeat_advice(&self, program: &str) -> String {
+        let command = self.command(program);
+        let caveat = match self.repetition.unwrap_or(Repetition::Unchecked) {
+            Repetition::Exact => return format!("To repeat this run: {command}"),
+            Repetition::Differs => {
+                "WARN This run does not repeat: a second run with the same seed had another history. Likely \
+                 causes are rdrand, files or caches on disk, and address randomisation."
+            }
+            Repetition::RealTime => "A run in real time does not repeat exactly, even with the same seed.",
+            Repetition::Unchecked | Repetition::Interrupted(_) => {
+                "No complete second run has checked that the seed repeats this run."
+            }
+        };
+        format!("{caveat}\nTo run this test again: {command}")
+    }
+}

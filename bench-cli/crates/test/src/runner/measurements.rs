@@ -1,0 +1,57 @@
+//! The metrics of a run that verdicts and warnings depend on.
+
+use bench_harness::checker::Report;
+use bench_harness::checker::set_full::Quantiles;
+use bench_harness::network::counts::MessageCounts;
+use bench_harness::settings::{Settings, WorkloadKind};
+
+/// The same numbers as in `results.edn`, as typed values. All zero for a run without results.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Measurements {
+    /// Invocations by clients.
+    pub operations: u64,
+    /// Messages between nodes, and between nodes and services.
+    pub server_messages: u64,
+    /// In milliseconds. Only set workloads have them.
+    pub stable_latencies: Option<Quantiles>,
+}
+
+impl Measurements {
+    pub(super) fn new(report: &Report, counts: &MessageCounts) -> Measurements {
+        Measurements {
+            operations: report.stats.invocations,
+            server_messages: counts.servers.sent,
+            stable_latencies: report.workload.set.as_ref().and_then(|set| set.stable_latencies),
+        }
+    }
+
+    pub fn msgs_per_op(&self) -> Option<f64> {
+        (self.operations > 0).then(|| self.server_messages as f64 / self.operations as f64)
+    }
+
+    /// Whether several nodes sent nothing to each other or to a service, although they must share state.
+    pub fn never_communicated(&self, settings: &Settings) -> bool {
+        let shares_state = !matches!(settings.workload, WorkloadKind::Echo | WorkloadKind::UniqueIds);
+        shares_state && settings.node_count > 1 && self.server_messages == 0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn silence_matters_only_for_several_nodes_with_shared_state() {
+        let silent = |workload, node_count, server_messages| {
+            Measurements { server_messages, ..Measurements::default() }.never_communicated(&Settings {
+                workload,
+                node_count,
+                ..Settings::default()
+            })
+        };
+        assert!(silent(WorkloadKind::TxnRwRegister, 2, 0));
+        assert!(!silent(WorkloadKind::TxnRwRegister, 2, 1));
+        assert!(!silent(WorkloadKind::TxnRwRegister, 1, 0));
+        assert!(!silent(WorkloadKind::UniqueIds, 3, 0));
+    }
+}

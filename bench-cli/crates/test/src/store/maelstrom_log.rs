@@ -1,0 +1,44 @@
+//! Reads why a run of real Maelstrom crashed from its log.
+
+use std::fs::File;
+use std::io::{self, Read as _, Seek as _, SeekFrom};
+use std::path::Path;
+
+use super::abort::on_one_line;
+
+/// How many bytes at the end of a log are searched for the reason of a failure.
+const TAIL_BYTES: u64 = 256 << 10;
+
+/// The end of a log. Replaces bytes that are not UTF-8, because a node may print anything.
+pub fn tail(log: &Path) -> io::Result<String> {
+    let mut file = File::open(log)?;
+    let length = file.metadata()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
+    let mut bytes = Vec::new();
+    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Returns the crash that a Maelstrom log reports, if any.
+pub fn reported_crash(log: &Path) -> Option<String> {
+    crash_in(&tail(log).ok()?.replace("\r\n", "\n"))
+}
+
+/// Returns the last crash that the text of a log reports, on one line.
+pub fn crash_in(log: &str) -> Option<String> {
+    log.rsplit_once("Test crashed!\n").map(|(_, report)| on_one_line(&crash_message(report)))
+}
+
+/// Extracts the message from a crash report, with the stderr of the node that crashed.
+fn crash_message(report: &str) -> String {
+    let message = report.lines().next().unwrap_or_default();
+    // "clojure.lang.ExceptionInfo: Node n1 crashed with …"
+    let message = match message.split_once(": ") {
+        Some((class, message)) if class.ends_with("Exception") || class.ends_with("ExceptionInfo") => message,
+        _ => message,
+    };
+    let Some((headline, _)) = message.split_once(" Before crashing,") else { return message.to_owned() };
+    let stderr = report.split_once("And to STDERR:").map_or("", |(_, text)| text);
+    let stderr = stderr.split("Full STDERR").next().unwrap_or_default().trim();
+    format!("{headline} It wrote to stderr: {}", if stderr.is_empty() { "nothing" } else { stderr })
+}
