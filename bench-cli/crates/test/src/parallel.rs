@@ -1,18 +1,18 @@
-//! Work on several cores.
+//! A parallel map that keeps the order of its results.
 
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, mpsc};
 
-/// How many cores this process may use. Many clusters let a Slurm task use its whole node, which has other
-/// tasks.
+/// Returns the number of cores that this process may use. Honours Slurm's allocation, because many clusters
+/// let a task see the whole machine although other tasks share it.
 pub fn cores() -> NonZeroUsize {
     let cores = std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN);
     let task = std::env::var("SLURM_CPUS_ON_NODE").ok().and_then(|text| text.parse().ok());
     task.map_or(cores, |task| cores.min(task))
 }
 
-/// Works on several items at a time, and hands the results on in the order of the items. So the seed decides
-/// what a search finds, whichever run ends first. Ends early if `take` returns false.
+/// Applies `work` to `items` on `jobs` threads, and passes the results to `take` in the order of the items,
+/// so that the outcome does not depend on timing. Stops early if `take` returns false.
 pub fn in_parallel<I: Send, R: Send>(
     jobs: usize,
     items: impl Iterator<Item = I> + Send,
@@ -20,19 +20,20 @@ pub fn in_parallel<I: Send, R: Send>(
     take: impl FnMut(R) -> bool,
 ) {
     let (sender, results) = mpsc::channel();
-    // Each item reserves the place of its result. Without a receiver, no further item begins.
+    // Each item queues a channel for its result, which fixes the order. Once `results` is dropped, no further
+    // item starts.
     let items = items.map_while(move |item| {
-        let (place, result) = mpsc::channel();
-        sender.send(result).ok().map(|()| (item, place))
+        let (slot, result) = mpsc::channel();
+        sender.send(result).ok().map(|()| (item, slot))
     });
-    // The sender ends with the last thread that has it.
+    // `items` owns the sender, so `results` ends when the last thread exits.
     let (items, work) = (Arc::new(Mutex::new(items.fuse())), &work);
     std::thread::scope(|scope| {
         for items in std::iter::repeat_n(items, jobs) {
             scope.spawn(move || {
                 let next = || items.lock().ok()?.next();
-                while let Some((item, place)) = next() {
-                    let _ = place.send(work(item));
+                while let Some((item, slot)) = next() {
+                    let _ = slot.send(work(item));
                 }
             });
         }

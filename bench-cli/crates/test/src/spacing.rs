@@ -1,19 +1,18 @@
-//! A few of many things, at even distances.
+//! Round step sizes and evenly spaced samples.
 
-/// The largest of …, 0.5, 1, 2, 5, 10, 20, … that is at most `step`.
+/// Returns the largest of …, 0.5, 1, 2, 5, 10, 20, … that is at most `step`.
 pub fn round_down(step: f64) -> f64 {
     let power = 10_f64.powf(step.log10().floor());
     [5.0, 2.0].into_iter().find(|digit| digit * power <= step).unwrap_or(1.0) * power
 }
 
-/// The places of `most` of `count` things, the first and the last among them, or all places if there are
-/// fewer. `most` is at least 2.
-pub fn evenly_spaced(count: usize, most: usize) -> Vec<usize> {
-    if count <= most {
+/// Returns up to `max` evenly spaced indices in `0..count`, including both ends. `max` must be at least 2.
+pub fn evenly_spaced(count: usize, max: usize) -> Vec<usize> {
+    if count <= max {
         return (0..count).collect();
     }
-    let gaps = most - 1;
-    (0..most).map(|place| (place * (count - 1) + gaps / 2) / gaps).collect()
+    let gaps = max - 1;
+    (0..max).map(|index| (index * (count - 1) + gaps / 2) / gaps).collect()
 }
 
 #[cfg(test)]

@@ -1,23 +1,23 @@
-//! Text files as people save them: in UTF-8, UTF-16 or Windows-1252, with or without a byte-order mark, with
-//! any line ends.
+//! Decodes text files saved by editors and spreadsheets: UTF-8, UTF-16 or Windows-1252, with or without a
+//! byte order mark, and with any line endings.
 
 use std::fs;
 use std::io;
 use std::path::Path;
 use std::string::FromUtf8Error;
 
-/// Reads a text file that people save.
+/// Reads a text file in UTF-8, UTF-16 or Windows-1252.
 ///
 /// # Errors
-/// If it cannot be read, or is not text; the message names the line, and the fix.
+/// If the file cannot be read, or is binary.
 pub fn read(path: &Path) -> io::Result<String> {
     saved(fs::read(path)?)
 }
 
-/// The text of a file with these bytes that people save.
+/// Decodes a file's bytes as [`decode`] does, but falls back to Windows-1252.
 ///
 /// # Errors
-/// If it is not text; the message names the line, and the fix.
+/// If the bytes look binary: they are not Unicode and contain a NUL. The message names the line and the fix.
 pub fn saved(bytes: Vec<u8>) -> io::Result<String> {
     decode(bytes).or_else(|error| match error.as_bytes() {
         bytes if bytes.contains(&0) => Err(io::Error::new(io::ErrorKind::InvalidData, explain(&error))),
@@ -25,22 +25,20 @@ pub fn saved(bytes: Vec<u8>) -> io::Result<String> {
     })
 }
 
-/// A character as Excel saves it in Western Europe and America.
+/// Decodes a byte of Windows-1252, which Excel uses in Western Europe and America.
 fn from_windows_1252(byte: u8) -> char {
     const FROM_80: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
     FROM_80.chars().nth(usize::from(byte).wrapping_sub(0x80)).unwrap_or(char::from(byte))
 }
 
-/// The text that these bytes are.
-///
-/// # Errors
-/// If they are neither UTF-8 nor UTF-16.
+/// Decodes UTF-8 or UTF-16, and removes a byte order mark. Converts line endings to `\n` if all are a bare
+/// `\r`. Fails for any other encoding.
 pub fn decode(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {
     let utf16 = |of: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| of([pair[0], pair[1]])).collect();
         String::from_utf16_lossy(&units)
     };
-    // Without a mark, the zeros of the first character tell: every format here begins with an ASCII one.
+    // Without a byte order mark, a zero byte reveals UTF-16: all our formats begin with an ASCII character.
     let is_even = bytes.len().is_multiple_of(2);
     let mut text = match *bytes.as_slice() {
         [0xff, 0xfe, ..] if is_even => utf16(u16::from_le_bytes),
@@ -52,11 +50,11 @@ pub fn decode(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {
     if text.starts_with('\u{feff}') {
         text.remove(0);
     }
-    // Old spreadsheets on macOS end lines so.
+    // Old spreadsheets on macOS end lines with a bare carriage return.
     Ok(if text.contains('\r') && !text.contains('\n') { text.replace('\r', "\n") } else { text })
 }
 
-/// Why bytes are not text, and what to do about it.
+/// Describes a decoding error, with its position and the fix.
 pub fn explain(error: &FromUtf8Error) -> String {
     let at = error.utf8_error().valid_up_to();
     let line = error.as_bytes()[..at].iter().filter(|byte| **byte == b'\n').count() + 1;

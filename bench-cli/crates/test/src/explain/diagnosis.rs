@@ -1,4 +1,4 @@
-//! The failures of a completed run, in sentences for the author of the node.
+//! Describes the failures of a completed run for the node's author.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -15,16 +15,16 @@ use super::stack_trace::ErrorReport;
 use crate::process::output_tail::OutputTail;
 use crate::wire::protocol_error::ProtocolError;
 
-/// How many lines are shown.
-const SHOWN: usize = 5;
-/// How many characters of a text are shown.
-const TEXT: usize = 200;
+/// The number of lines quoted from the end of a node's stdout and stderr.
+const MAX_QUOTED_LINES: usize = 5;
+/// The maximum number of characters quoted from a line or an error.
+const MAX_QUOTED_CHARS: usize = 200;
 
-/// The names and the last lines of a run's nodes, in order.
+/// The name and last output of each node, in index order.
 type NodeTails = [(String, OutputTail)];
 
-/// What may explain everything else, a paragraph for each: errors that nodes reported, and lines after which
-/// nothing more was read from a node. Empty if there is nothing of this kind.
+/// Describes the likely root causes of a failure, one per paragraph: errors that nodes printed, protocol
+/// errors and unterminated lines, or else nodes that stopped answering. Empty if there are none.
 pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, ProtocolError)]) -> String {
     let mut paragraphs = Vec::new();
     let errors = nodes.iter().filter_map(|(name, tail)| Some((name, ErrorReport::first(&tail.stderr)?)));
@@ -33,9 +33,9 @@ pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, ProtocolE
         let names = list(errors.iter().map(|(name, _)| name));
         paragraphs.push(format!("{names} reported an error on STDERR: {first}"));
     }
-    for (place, (_, line)) in refused.iter().enumerate() {
+    for (index, (_, line)) in refused.iter().enumerate() {
         let is_same = |(_, other): &&(String, ProtocolError)| discriminant(other) == discriminant(line);
-        if refused[..place].iter().any(|earlier| is_same(&earlier)) {
+        if refused[..index].iter().any(|earlier| is_same(&earlier)) {
             continue;
         }
         let names: BTreeSet<&String> = refused.iter().filter(is_same).map(|(name, _)| name).collect();
@@ -51,7 +51,7 @@ pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, ProtocolE
     if let (true, Some((_, since))) = (paragraphs.is_empty(), silenced.first()) {
         let names = list(silenced.iter().map(|(name, _)| name));
         paragraphs.push(format!(
-            "{names} answered nothing from {since:.1} s on, but did not end. Look for a handler that holds a lock while it \
+            "{names} answered nothing from {since:.1} s on, but did not exit. Look for a handler that holds a lock while it \
              waits for an answer or for another lock."
         ));
     }
@@ -71,7 +71,7 @@ pub fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String
             text,
             "- {count} of {total} {} operations failed, the first because {name} {}",
             function.name(),
-            error.chars().take(TEXT).collect::<String>()
+            error.chars().take(MAX_QUOTED_CHARS).collect::<String>()
         );
         if let Some(request) = misunderstood {
             let right = history.workload().right_reply(&request);
@@ -117,17 +117,17 @@ pub fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String
     format!("What the nodes did:\n{text}")
 }
 
-/// The last messages that a node sent, if they are whole.
+/// Parses the messages in a node's last output, skipping truncated or invalid lines.
 fn messages(tail: &OutputTail) -> impl DoubleEndedIterator<Item = Json> {
     tail.stdout.lines().filter_map(|line| serde_json::from_str(line).ok())
 }
 
-/// The service to which the node's last message went, if it was one.
+/// Returns the destination of the node's last message, if it is a service.
 fn last_asked(tail: &OutputTail) -> Option<Service> {
     messages(tail).next_back()?["dest"].as_str()?.parse().ok()
 }
 
-/// The code of an error that the node sent, in words, if it is not a number.
+/// Finds an error reply whose `code` is not a number, and describes that code.
 fn wrong_code(tail: &OutputTail) -> Option<String> {
     let mut errors = messages(tail).filter(|message| message["body"]["type"] == "error");
     errors.find_map(|message| match &message["body"]["code"] {
@@ -140,11 +140,14 @@ fn wrong_code(tail: &OutputTail) -> Option<String> {
 
 fn last(lines: &str) -> String {
     let all: Vec<&str> = lines.lines().collect();
-    let shown = &all[all.len().saturating_sub(SHOWN)..];
+    let shown = &all[all.len().saturating_sub(MAX_QUOTED_LINES)..];
     if shown.is_empty() {
         return "  (nothing)\n".to_owned();
     }
-    shown.iter().map(|line| format!("  {}\n", line.chars().take(TEXT).collect::<String>())).collect()
+    shown
+        .iter()
+        .map(|line| format!("  {}\n", line.chars().take(MAX_QUOTED_CHARS).collect::<String>()))
+        .collect()
 }
 
 #[cfg(test)]
@@ -154,7 +157,7 @@ mod tests {
 
     use super::*;
 
-    /// The cause and the diagnosis of a node that does not answer a read, and wrote this.
+    /// Returns the cause and the diagnosis for a node that wrote `tail` and did not answer a read.
     fn said(tail: OutputTail, refused: &[(String, ProtocolError)]) -> [String; 2] {
         let events = "{:index 0, :time 0, :type :invoke, :process 0, :f :read, :value nil, :final? true}\n\
                       {:index 1, :time 1, :type :info, :process 0, :f :read, :value nil, :final? true, :error :net-timeout}";

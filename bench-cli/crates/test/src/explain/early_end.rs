@@ -1,4 +1,4 @@
-//! Runs that ended while a value still spread from node to node.
+//! Recognises runs that ended while a value was still propagating, so that it only appears to be lost.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +9,13 @@ use bench_harness::network::Loss;
 
 use crate::store::journal::Journal;
 
-/// The type of the stories of such runs.
+/// The kind of counterexample for a run that ended while a value was still propagating.
 pub const TOO_SHORT: &str = "run-too-short";
 
-/// The story of a value that nodes lacked, or another one if the value was still on its way to them.
+/// Relabels a counterexample as [`TOO_SHORT`] if its value was still propagating when the run ended. Returns
+/// any other counterexample unchanged.
 pub fn explain(history: &History, journal: &Journal, story: Counterexample) -> Counterexample {
-    if !is_on_its_way(history, journal, &story) {
+    if !is_propagating(history, journal, &story) {
         return story;
     }
     let name = |event: u32| history.node_at(event);
@@ -28,30 +29,30 @@ pub fn explain(history: &History, journal: &Journal, story: Counterexample) -> C
     Counterexample { kind: words.kind, headline: words.headline, advice: words.advice, ..story }
 }
 
-/// Whether a set's value still reached new nodes when nodes without it were read for the last time.
-fn is_on_its_way(history: &History, journal: &Journal, story: &Counterexample) -> bool {
+/// Returns whether a set's value was still propagating at the final reads of the nodes that lack it.
+fn is_propagating(history: &History, journal: &Journal, story: &Counterexample) -> bool {
     let last_reads: BTreeMap<NodeId, u64> = story.lacking_nodes(history).collect();
     if story.lacking.iter().any(|&read| !history.event(read).is_final) {
-        // The node has answered no read after the recovery.
+        // One of these nodes answered no final read, so more time would not have helped.
         return false;
     }
     let (Some(&end), Some(added)) = (last_reads.values().min(), story.moments.first()) else { return false };
     let added = history.began(added.operation);
-    // When each node got it first.
+    // The time at which the value first reached each node.
     let mut arrivals: BTreeMap<NodeId, u64> = BTreeMap::new();
     for message in journal.about(&story.subjects) {
-        let on_its_way = message.lost.filter(|(_, why)| *why == Loss::Ended).map(|(at, _)| at);
-        if let (Address::Node(dest), Some(at)) = (message.dest, message.delivered.or(on_its_way)) {
+        let in_flight = message.lost.filter(|(_, why)| *why == Loss::Ended).map(|(at, _)| at);
+        if let (Address::Node(dest), Some(at)) = (message.dest, message.delivered.or(in_flight)) {
             let first = arrivals.entry(dest).or_insert(at);
             *first = at.min(*first);
         }
     }
     if last_reads.iter().any(|(node, read)| arrivals.get(node).is_some_and(|at| at < read)) {
-        // The node had it, and lost it.
+        // A node received the value before its final read, and then lost it.
         return false;
     }
     let is_late = last_reads.keys().any(|node| arrivals.contains_key(node));
-    // A value that spreads reaches new nodes at short intervals.
+    // The value counts as propagating if it reached a new node in the last third of the time available.
     let progress = arrivals.values().filter(|at| **at < end).max().copied().unwrap_or(added);
     is_late || 3 * end.saturating_sub(progress) < end.saturating_sub(added)
 }
@@ -66,10 +67,11 @@ mod tests {
 
     use super::*;
 
-    /// The name of the fault if n0 gets 7 at 1 s, n2 lacks it at 3 s, and these messages had it. Each is the
-    /// receiver, and when it was sent and delivered, in milliseconds. `is_final` says
-    /// whether the reads came after the recovery.
-    fn fault(messages: &[(u32, u64, Option<u64>)], is_final: bool) -> String {
+    /// Returns the anomaly's name for a history in which n0 gets 7 at 1 s and n2 lacks it at 3 s.
+    ///
+    /// `messages` carry the value: each is a receiver, a send time and a delivery time in milliseconds.
+    /// `is_final` says whether the reads came after the recovery.
+    fn anomaly(messages: &[(u32, u64, Option<u64>)], is_final: bool) -> String {
         const MS: u64 = 1_000_000;
         let line = |(index, (time, event)): (usize, &(u64, &str))| {
             format!("{{:index {index}, :time {}, {event}}}\n", time * MS)
@@ -109,19 +111,19 @@ mod tests {
     #[test]
     fn a_value_that_still_spread_was_not_lost() {
         for (messages, expected) in [
-            // It reached n1 shortly before the end, or n2 shortly after it.
+            // The value reached n1 shortly before the end, or n2 shortly after the end.
             (&[(1, 2700, Some(2800))][..], "Run too short"),
             (&[(2, 2950, Some(3050))], "Run too short"),
-            // It spread no further, was never sent, was lost on its way, or by n2 itself.
+            // The value stopped propagating, was never sent, was lost in transit, or was lost by n2.
             (&[(1, 1000, Some(1100))], "Lost value"),
             (&[], "Lost value"),
             (&[(2, 1000, None)], "Lost value"),
             (&[(2, 1000, Some(1100)), (1, 2700, Some(2800))], "Lost value"),
         ] {
-            assert_eq!(fault(messages, true), expected, "{messages:?}");
+            assert_eq!(anomaly(messages, true), expected, "{messages:?}");
         }
         assert_eq!(
-            fault(&[(2, 2950, Some(3050))], false),
+            anomaly(&[(2, 2950, Some(3050))], false),
             "Lost value",
             "n2 answered no read after the recovery"
         );

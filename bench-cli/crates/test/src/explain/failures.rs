@@ -10,46 +10,46 @@ use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultPeriod;
 use bench_harness::settings::Fault;
 
-/// Failures of one function that differ at most in what nodes quote.
+/// A group of failed operations with the same function and the same error, ignoring quoted text.
 pub(crate) struct Failures {
     pub(crate) function: Function,
     pub(crate) count: u64,
-    /// The first client process that saw one.
+    /// The client process of the first failed operation.
     pub(crate) first: Process,
-    /// What its node did.
+    /// What the node did, without a subject, such as "did not answer in time".
     pub(crate) error: String,
-    /// The type of the request to which the node's author should see a right reply.
+    /// The request's type, if the node seems not to know the reply format, so that an example would help.
     pub(crate) misunderstood: Option<String>,
 }
 
-/// For each function of which no operation succeeded, what the node did instead.
+/// Describes what the node did for each function, such as `read`, that never succeeded.
 pub fn unanswered(history: &History) -> Vec<String> {
     let failures = failures(history);
-    let first = never_done(history).into_iter();
+    let first = never_succeeded(history).into_iter();
     let first = first.filter_map(|function| failures.iter().find(|failures| failures.function == function));
     first.map(|first| format!("{}: it {}", first.function.name(), first.error)).collect()
 }
 
-/// The functions of which no operation succeeded.
-fn never_done(history: &History) -> Vec<Function> {
+/// Returns the functions, such as `read`, that never succeeded.
+fn never_succeeded(history: &History) -> Vec<Function> {
     let stats = Stats::of(history);
     let never = stats.by_function.iter().filter(|(_, outcomes)| outcomes.validity() == Validity::Invalid);
     never.map(|(function, _)| *function).collect()
 }
 
-/// All failures, by function.
+/// Groups the failed and indeterminate client operations by function and error.
 pub(crate) fn failures(history: &History) -> Vec<Failures> {
     let mut failures: BTreeMap<(Function, String), Failures> = BTreeMap::new();
-    let (faults, never_done) = (timeline::periods(history), never_done(history));
+    let (faults, never_succeeded) = (timeline::periods(history), never_succeeded(history));
     for event in history.events().iter().filter(|event| matches!(event.kind, OpType::Fail | OpType::Info)) {
         let (Some(failure), Process::Client(_)) = (&event.failure, event.process) else { continue };
         let (error, misunderstood) = if let Some((request, problems)) = failure.malformed_reply() {
             (format!("answered {request} with a malformed reply: {problems}"), Some(request.to_owned()))
         } else if event.is_time_out() {
             let fault = fault_during(&faults, history, event);
-            let is_unknown = fault.is_none() && never_done.contains(&event.function);
+            let is_unknown = fault.is_none() && never_succeeded.contains(&event.function);
             (
-                format!("did not answer in time{}", fault.map_or("", excuse)),
+                format!("did not answer in time{}", fault.map_or("", fault_clause)),
                 is_unknown.then(|| event.function.name().to_owned()),
             )
         } else if let error @ Value::Vector(_) = failure.cause() {
@@ -64,31 +64,31 @@ pub(crate) fn failures(history: &History) -> Vec<Failures> {
     failures.into_values().collect()
 }
 
-/// The nodes that at some time stopped answering, although no fault kept them from it. Each with the time of
-/// its last answer, in seconds.
+/// Returns the nodes that stopped answering for good without a nemesis fault to explain it, each with the
+/// time of its last reply in seconds.
 pub(crate) fn silenced(history: &History) -> Vec<(&str, f64)> {
-    /// How many requests such a node has not answered.
-    const FEWEST: usize = 2;
+    /// The number of timeouts in a row after which a node counts as silent.
+    const MIN_TIMEOUTS: usize = 2;
     let faults = timeline::periods(history);
     let completions = || history.events().iter().filter(|event| event.kind != OpType::Invoke);
     let silenced = history.nodes().iter().filter_map(|node| {
         let mut own = completions().filter(|event| history.node_of(event.process) == **node).rev().peekable();
         let is_silence = |event: &&Op| event.is_time_out() && fault_during(&faults, history, event).is_none();
         let unanswered = std::iter::from_fn(|| own.next_if(is_silence)).count();
-        let last = own.next().filter(|event| unanswered >= FEWEST && !event.is_time_out())?;
+        let last = own.next().filter(|event| unanswered >= MIN_TIMEOUTS && !event.is_time_out())?;
         Some((node.as_str(), last.time as f64 / 1e9))
     });
     silenced.collect()
 }
 
-/// Whether the nemesis had stopped a node at some time since then, in nanoseconds since operations began.
+/// Returns whether the nemesis had `node` paused at or after `since`, in nanoseconds of the history's clock.
 pub fn was_stopped(history: &History, node: &str, since: u64) -> bool {
     timeline::periods(history)
         .iter()
         .any(|one| one.fault == Fault::Pause && one.hits(node) && one.ended >= since)
 }
 
-/// The first fault from which the node of an operation suffered during that operation.
+/// Returns the first fault that affected the node during the operation whose completion is `end`.
 fn fault_during(faults: &[FaultPeriod], history: &History, end: &Op) -> Option<Fault> {
     let (began, node) = (history.began(end.invocation), history.node_of(end.process));
     let meets =
@@ -96,8 +96,8 @@ fn fault_during(faults: &[FaultPeriod], history: &History, end: &Op) -> Option<F
     faults.iter().find(meets).map(|period| period.fault)
 }
 
-/// Why a node did not answer during this fault, as the end of a sentence.
-fn excuse(fault: Fault) -> &'static str {
+/// Returns the clause that follows "did not answer in time" for a timeout during `fault`.
+fn fault_clause(fault: Fault) -> &'static str {
     match fault {
         Fault::Pause => ", because --nemesis had stopped it",
         Fault::Kill => ", because --nemesis had killed it",
@@ -112,7 +112,7 @@ mod tests {
 
     use super::*;
 
-    /// A history of echoes on two nodes. Each event is its time in seconds and the rest of its line.
+    /// Builds an echo history on two nodes. Each event is a time in seconds and the rest of its EDN line.
     fn history(events: &[(u64, &str)]) -> History {
         let line = |(index, (time, event)): (usize, &(u64, &str))| {
             format!("{{:index {index}, :time {time}000000000, {event}}}\n")

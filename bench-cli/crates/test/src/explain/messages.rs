@@ -1,4 +1,4 @@
-//! The messages between nodes that a fault is about.
+//! Explains an anomaly by the messages that carried its values.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,10 +14,10 @@ use super::{StoryLine, performer, spread};
 use crate::explain::early_end;
 use crate::store::journal::{Journal, Message, plain};
 
-/// How much of a message is shown, in characters.
-const SHOWN: usize = 100;
+/// The maximum length of a message excerpt, in characters.
+const MAX_EXCERPT_CHARS: usize = 100;
 
-/// What the messages say about a fault, and where to look first.
+/// Returns advice on a counterexample, including what the journal reveals about its cause.
 pub fn advice(history: &History, story: &Counterexample, journal: Option<&Journal>) -> String {
     let Some(journal) = journal else { return story.advice.clone() };
     let cause = match history.workload() {
@@ -32,7 +32,8 @@ pub fn advice(history: &History, story: &Counterexample, journal: Option<&Journa
     })
 }
 
-/// Who got what from whom, in words. Says that a message is missing only if all messages are known.
+/// Describes which nodes received the counterexample's value, and from whom. Claims that a message was never
+/// sent only if the journal is complete.
 fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
     let names = history.nodes();
     let what = match (history.workload(), &*story.subjects) {
@@ -61,7 +62,7 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
             format!("{lost} of {} between nodes {} not delivered.", count(all.len(), "message"), were(lost))
         });
     }
-    // The message by which each node got it first, or did not get it.
+    // For each node, the first delivered message with the value, or else an undelivered one.
     let mut first: BTreeMap<NodeId, &Message> = BTreeMap::new();
     let mut senders = Vec::new();
     let time = |message: &Message| message.delivered.unwrap_or(u64::MAX);
@@ -102,7 +103,7 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
-/// That services refused to change a sum, if fewer changes were made than clients asked for.
+/// Reports rejected `cas` requests, if fewer `cas` requests succeeded than additions were acknowledged.
 fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
     let changes = journal.messages().iter().filter(|message| message.body.contains("\"cas\""));
     let (done, refused): (Vec<&Message>, Vec<&Message>) = changes
@@ -112,7 +113,7 @@ fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
     let additions = history.events().iter().filter(is_addition).count();
     (!refused.is_empty() && done.len() < additions).then(|| {
         format!(
-            "{} refused {} of {} cas requests. Each must be repeated with the value that is there now.",
+            "{} refused {} of {} cas requests. Retry each one with the current value.",
             address(history.nodes(), refused[0].dest),
             refused.len(),
             refused.len() + done.len()
@@ -120,17 +121,16 @@ fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
     })
 }
 
-/// Where a value was lost: the last message with it to each of the first nodes that lack it, or the write by
-/// which a service lost it.
+/// Returns rows that show where a value was lost: the last message to each of up to two nodes that lack it,
+/// and the service write that overwrote it, if any.
 pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Journal) -> Vec<StoryLine> {
-    /// As many as the story has reads without the value.
-    const SHOWN: usize = 2;
-    let last = spread::last_messages(history, story, journal).into_iter().take(SHOWN).map(|last| StoryLine {
-        remark: last.remark(story),
-        ..row(history.nodes(), &story.subjects, last.message)
+    /// A counterexample shows at most this many reads that lack the value.
+    const MAX_NODES: usize = 2;
+    let last = spread::last_messages(history, story, journal).into_iter().take(MAX_NODES).map(|last| {
+        StoryLine { remark: last.remark(story), ..row(history.nodes(), &story.subjects, last.message) }
     });
     let (subjects, overwritten) = match (history.workload(), &*story.subjects) {
-        // Their lists only grow.
+        // These workloads only append, so a write that removes a value is a bug.
         (WorkloadKind::Broadcast | WorkloadKind::GSet, all @ [_])
         | (WorkloadKind::Kafka | WorkloadKind::TxnListAppend, all @ [_, _]) => {
             (all, journal.overwritten(all))
@@ -138,7 +138,7 @@ pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Jou
         (WorkloadKind::GCounter | WorkloadKind::PnCounter, _) => (&[][..], journal.overwritten_unread()),
         _ => return last.collect(),
     };
-    // The second write has the key only.
+    // The overwriting request lacks the value, so centre its excerpt on the key.
     let key = &subjects[..subjects.len().saturating_sub(1)];
     let parts = [(subjects, ""), (key, "overwrote it: use cas instead")];
     let overwritten = overwritten.into_iter().flatten().zip(parts);
@@ -150,20 +150,20 @@ pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Jou
     last.chain(overwritten).collect()
 }
 
-/// The part of a message around these values, which follow each other.
+/// Returns the part of `body` around the last of `values`, which are searched for in order.
 fn excerpt(body: &str, values: &[Json]) -> String {
     let mut at = 0;
     for value in values.iter().map(plain) {
-        let mut places = body[at..].match_indices(&value).map(|(place, _)| at + place);
-        let is_whole = |place: &usize| {
-            let (before, after) = (&body[..*place], &body[place + value.len()..]);
+        let mut offsets = body[at..].match_indices(&value).map(|(offset, _)| at + offset);
+        let is_whole = |offset: &usize| {
+            let (before, after) = (&body[..*offset], &body[offset + value.len()..]);
             !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
         };
-        at = places.find(is_whole).map_or(at, |place| place + value.len());
+        at = offsets.find(is_whole).map_or(at, |offset| offset + value.len());
     }
-    let start = body[..at].chars().count().saturating_sub(SHOWN / 2);
-    let shown: String = body.chars().skip(start).take(SHOWN).collect();
-    let rest = if body.chars().nth(start + SHOWN).is_some() { "…" } else { "" };
+    let start = body[..at].chars().count().saturating_sub(MAX_EXCERPT_CHARS / 2);
+    let shown: String = body.chars().skip(start).take(MAX_EXCERPT_CHARS).collect();
+    let rest = if body.chars().nth(start + MAX_EXCERPT_CHARS).is_some() { "…" } else { "" };
     format!("{}{shown}{rest}", if start > 0 { "…" } else { "" })
 }
 

@@ -1,4 +1,9 @@
-//! Explains the faults of a run: a few lines for the terminal, and parts of its page.
+//! Explains why a run failed, in a few lines for the terminal and in sections of the run's page.
+//!
+//! - [`text`] shows a checker's counterexample as a timeline. `messages`, `spread` and `performer` add what
+//!   the journal reveals, and `page` and `picture` render HTML.
+//! - [`diagnosis`], [`failures`] and [`stack_trace`] describe failed operations and the nodes' own errors.
+//! - [`early_end`] and [`retries`] recognise runs that were too short, and premature retransmissions.
 
 pub mod diagnosis;
 pub mod early_end;
@@ -24,24 +29,24 @@ pub(crate) use self::page::section;
 use crate::output::{terminal, wrap};
 use crate::store::journal::Journal;
 
-/// The file of a run's store that explains its faults.
+/// The file in a run's directory that explains its anomalies.
 pub const EXPLANATION_FILE: &str = "explanation.html";
 
-/// The columns of an explanation: 80, or fewer on a narrower terminal.
+/// Returns the width of an explanation: the terminal's, clamped to 40–80 columns, or 80 without a terminal.
 pub fn width() -> usize {
     const WIDTH: usize = 80;
     terminal::columns().map_or(WIDTH, |columns| columns.clamp(WIDTH / 2, WIDTH))
 }
 
-/// How many lines a terminal shows at most.
-const LINES: usize = 15;
+/// The maximum height of an explanation on the terminal.
+const MAX_LINES: usize = 15;
 
-/// A line of a story.
+/// A row in a counterexample's timeline: an operation, a message or a nemesis event.
 #[derive(Default)]
 struct StoryLine {
     /// Nanoseconds since operations began.
     began: u64,
-    /// `None` if it never ended, or is a fault that was injected.
+    /// `None` for an operation that never completed, an undelivered message, or a nemesis event.
     ended: Option<u64>,
     who: String,
     what: String,
@@ -50,7 +55,7 @@ struct StoryLine {
 }
 
 impl StoryLine {
-    fn of_moment(history: &History, moment: &WitnessOp) -> StoryLine {
+    fn from_operation(history: &History, moment: &WitnessOp) -> StoryLine {
         let event = history.event(moment.operation);
         let node = history.nodes().first().map(|_| format!(" → {}", history.node_of(event.process)));
         StoryLine {
@@ -63,9 +68,9 @@ impl StoryLine {
         }
     }
 
-    fn of_fault(change: &FaultChange) -> StoryLine {
-        /// How many nodes of a partition's side are named.
-        const NAMED: usize = 4;
+    fn from_fault(change: &FaultChange) -> StoryLine {
+        /// The largest side of a partition whose nodes are listed by name.
+        const MAX_NAMED_NODES: usize = 4;
         let nodes = list(change.nodes.iter());
         let what = match (change.fault, change.begins, change.nodes.len()) {
             (Fault::Kill, true, _) => format!("{nodes} killed"),
@@ -73,7 +78,9 @@ impl StoryLine {
             (Fault::Pause, true, _) => format!("{nodes} stopped"),
             (Fault::Pause, false, _) => "all nodes continue".to_owned(),
             (Fault::Partition, true, 0) => "the network is cut".to_owned(),
-            (Fault::Partition, true, ..=NAMED) => format!("the network is cut: {nodes} from the others"),
+            (Fault::Partition, true, ..=MAX_NAMED_NODES) => {
+                format!("the network is cut: {nodes} from the others")
+            }
             (Fault::Partition, true, many) => format!("the network is cut: {many} nodes from the others"),
             (Fault::Partition, false, _) => "the network is whole again".to_owned(),
         };
@@ -85,19 +92,19 @@ impl StoryLine {
     }
 }
 
-/// When a story begins, in nanoseconds.
+/// Returns the time of a counterexample's earliest operation or message, in nanoseconds.
 pub(crate) fn begin(history: &History, story: &Counterexample, journal: Option<&Journal>) -> u64 {
     proofs(history, story, journal).iter().map(|row| row.began).min().unwrap_or_default()
 }
 
-/// The operations of a story, and the messages that show where a value was lost.
+/// Returns rows for a counterexample's operations, and for the messages that show where a value was lost.
 fn proofs(history: &History, story: &Counterexample, journal: Option<&Journal>) -> Vec<StoryLine> {
-    let operations = story.moments.iter().map(|moment| StoryLine::of_moment(history, moment));
+    let operations = story.moments.iter().map(|moment| StoryLine::from_operation(history, moment));
     let messages = journal.into_iter().flat_map(|journal| messages::last_ones(history, story, journal));
     operations.chain(messages).collect()
 }
 
-/// The same, and between them the faults that were injected.
+/// Returns a counterexample's operations and messages, interleaved with the relevant nemesis events.
 fn rows(history: &History, story: &Counterexample, journal: Option<&Journal>) -> Vec<StoryLine> {
     let mut rows = proofs(history, story, journal);
     if story.picture != Diagram::Cycle {
@@ -105,28 +112,28 @@ fn rows(history: &History, story: &Counterexample, journal: Option<&Journal>) ->
     }
     let times = || rows.iter().map(|row| row.began);
     let (Some(first), Some(last)) = (times().min(), times().max()) else { return rows };
-    // What nobody found afterwards may have been lost at any time.
+    // A single row has no later observation, so any later fault may be the cause.
     let last = if rows.len() > 1 { last } else { u64::MAX };
     let mut changes = timeline::changes(history);
     changes.retain(|change| change.time < last);
-    // At the end, faults are ended that may not be there.
+    // The final recovery also heals faults that are not active. Drop these repeated events.
     changes.dedup_by(|change, earlier| !change.begins && !earlier.begins && change.fault == earlier.fault);
     let before = changes.partition_point(|change| change.time < first);
-    // Of those before, only one that lasts, unless everything before counts, as for a sum. A killed node has
-    // lost what it did not store.
+    // Start at the last earlier fault that can still matter: one that is still active, a kill (which loses
+    // unsaved state), or any fault for a counter, whose sum depends on the whole history.
     let is_sum = matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter);
-    let counts = |&place: &usize| {
-        changes[place].begins && (changes[place].fault == Fault::Kill || is_sum || place + 1 == before)
+    let counts = |&index: &usize| {
+        changes[index].begins && (changes[index].fault == Fault::Kill || is_sum || index + 1 == before)
     };
-    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(StoryLine::of_fault) {
-        let place = rows.iter().position(|row| row.began > fault.began).unwrap_or(rows.len());
-        rows.insert(place, fault);
+    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(StoryLine::from_fault) {
+        let index = rows.iter().position(|row| row.began > fault.began).unwrap_or(rows.len());
+        rows.insert(index, fault);
     }
     rows
 }
 
-/// The first story in at most 15 lines, with what the messages of the run say about it, and the names of the
-/// others. Empty if there is none.
+/// Formats the first counterexample for the terminal in at most 15 lines, with advice and the names of the
+/// other anomalies. Returns an empty string if there is no counterexample.
 pub fn text(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> String {
     let width = width();
     let Some((story, others)) = stories.split_first() else { return String::new() };
@@ -144,7 +151,7 @@ pub fn text(history: &History, stories: &[Counterexample], journal: Option<&Jour
     end.extend(wrapped(more.trim(), "").into_iter().filter(|line| !line.is_empty()));
     let rows = rows(history, story, journal);
     let widest = |text: fn(&StoryLine) -> &str, most: usize| {
-        // Faults have one text, which may be longer.
+        // Rows without an answer, such as nemesis events, may overflow their columns.
         let operations = rows.iter().filter(|row| !row.answer.is_empty());
         operations.map(|row| text(row).chars().count()).filter(|width| *width <= most).max().unwrap_or(0)
     };
@@ -168,7 +175,7 @@ pub fn text(history: &History, stories: &[Counterexample], journal: Option<&Jour
         }
         middle.push(line.trim_end().to_owned());
     }
-    let room = LINES.saturating_sub(lines.len() + end.len());
+    let room = MAX_LINES.saturating_sub(lines.len() + end.len());
     if middle.len() > room {
         middle.truncate(room.saturating_sub(1));
         middle.push("            …".to_owned());
@@ -182,7 +189,7 @@ fn mark(remark: &str) -> String {
     if remark.is_empty() { String::new() } else { format!("← {remark}") }
 }
 
-/// A time in words.
+/// Formats a time as "1.234 s".
 fn seconds(nanoseconds: u64) -> String {
     format!("{:.3} s", nanoseconds as f64 / 1e9)
 }

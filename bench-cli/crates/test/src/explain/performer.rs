@@ -1,4 +1,4 @@
-//! Which node performed an operation: the one that was asked may only have passed it on.
+//! Finds the node that actually performed an operation, which the client's node may have forwarded.
 
 use std::collections::BTreeSet;
 
@@ -9,23 +9,23 @@ use bench_harness::history::History;
 use super::seconds;
 use crate::store::journal::{Journal, Message};
 
-/// Who performed an operation, and when it had.
+/// The node that performed an operation, and the time of its reply.
 struct Performed<'a> {
     node: &'a str,
     place: NodeId,
     at: u64,
-    /// The node that was asked, if that was another one.
+    /// The node that the client contacted, if it forwarded the request.
     asked: Option<&'a str>,
     function: &'static str,
 }
 
-/// Follows an operation from the node that was asked to the one that answered it in that node's place.
+/// Follows the replies backwards from the client's node to the node that performed the operation.
 fn performed<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) -> Option<Performed<'a>> {
     let names = history.nodes();
     let end = history.event(moment.operation);
     let asked = names.iter().position(|name| **name == *history.node_of(end.process))?;
     let (begin, function) = (history.event(end.invocation).time, end.function.name());
-    // Also that of a type such as `forwarded_read_ok`.
+    // The suffix also matches types such as `forwarded_read_ok`.
     let answer = format!("{function}_ok\"");
     let (mut place, mut at) = (NodeId(asked as u32), end.time);
     for _ in names {
@@ -36,7 +36,7 @@ fn performed<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) ->
                 && message.body.contains(&answer)
         });
         let answers: BTreeSet<(NodeId, u64)> = answers.map(|message| (message.src, message.sent)).collect();
-        // Several nodes that answer make a quorum.
+        // Replies from several nodes indicate a quorum, not forwarding, so stop here.
         let (Some(first), Some(last)) = (answers.first(), answers.last()) else { break };
         if first.0 != last.0 {
             break;
@@ -48,7 +48,7 @@ fn performed<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) ->
     Some(Performed { node: name(place.index()), place, at, asked, function })
 }
 
-/// Who used an old state of a register or lost a write, and where to look first.
+/// Explains which node used a stale register value or lost a write, with advice.
 pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
     let [.., before, last] = &story.moments[..] else { return None };
     let performed = |moment| performed(history, journal, moment);
@@ -62,7 +62,7 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
     let mut words = String::new();
     for Performed { node, asked, function, .. } in [&before, &last] {
         if let Some(asked) = asked {
-            words += &format!("{asked} had passed the {function} on to {node}. ");
+            words += &format!("{asked} forwarded the {function} to {node}. ");
         }
     }
     let is_question =
@@ -108,12 +108,12 @@ mod tests {
             // n2 has lost the write.
             (
                 [passed_on(0, 11, "write"), passed_on(1, 21, "read")].concat(),
-                "n0 had passed the write on to n2. n1 had passed the read on to n2. n2 had the newer value.",
+                "n0 forwarded the write to n2. n1 forwarded the read to n2. n2 had the newer value.",
             ),
             // n2 was behind.
             (
                 passed_on(1, 21, "read").to_vec(),
-                "n1 had passed the read on to n2. n2 answered by itself: it had asked no other node or service. \
+                "n1 forwarded the read to n2. n2 answered by itself: it had asked no other node or service. \
                  n2 used a copy that was behind n0.",
             ),
             // A quorum has answered, and n1 decided.

@@ -1,4 +1,4 @@
-//! Nodes that send a request again before its answer could arrive.
+//! Detects premature retransmissions: requests that are sent again before a reply could have arrived.
 
 use std::hash::Hasher as _;
 use std::time::Duration;
@@ -8,33 +8,33 @@ use rustc_hash::{FxHashMap, FxHasher};
 
 use crate::store::journal::Journal;
 
-/// Requests that nodes repeated too soon.
+/// A summary of the requests that nodes retransmitted before a reply could have arrived.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct PrematureRetries {
-    /// Their share of all messages between nodes.
+    /// The retransmissions' fraction of all messages between nodes.
     pub share: f64,
-    /// The sender and the receiver of one that is typical.
+    /// The sender and receiver of the retransmission with the median delay.
     pub link: (NodeId, NodeId),
-    /// The time since the same request had been sent before.
+    /// The median delay between a request and its premature retransmission.
     pub after: Duration,
 }
 
-/// A request with the same content, by a hash.
+/// A hash of a request's body without its `msg_id`.
 type RequestContent = u64;
 
 impl Journal {
-    /// The requests that nodes repeated to other nodes before a round trip of this length was over, if they
-    /// are many.
+    /// Summarises the requests between nodes that were retransmitted within `round_trip`. Returns `None` if
+    /// they are less than a fifth of the messages.
     ///
-    /// Nodes that pass on whatever they receive repeat themselves as well, but only when something arrives.
-    /// Those are not meant here.
+    /// A duplicate does not count if its sender had just received the same content: that is forwarding, not a
+    /// retransmission timer.
     pub fn hasty_resends(&self, round_trip: Duration) -> Option<PrematureRetries> {
-        /// The first messages show it.
-        const MOST: usize = 50_000;
-        const SMALLEST_SHARE: f64 = 0.2;
-        /// How soon nodes pass something on, in nanoseconds.
-        const REACTION: u64 = 10_000_000;
-        let messages = self.messages().iter().take(MOST).filter_map(|message| match message.dest {
+        /// Only this many messages are examined, which is enough to show the pattern.
+        const MAX_MESSAGES: usize = 50_000;
+        const MIN_SHARE: f64 = 0.2;
+        /// A message sent this soon after an identical one arrived counts as forwarded.
+        const FORWARDING_NANOS: u64 = 10_000_000;
+        let messages = self.messages().iter().take(MAX_MESSAGES).filter_map(|message| match message.dest {
             Address::Node(dest) => Some((message, dest, content(&message.body))),
             _ => None,
         });
@@ -50,7 +50,7 @@ impl Journal {
             let (src, now) = (message.src, message.sent);
             let Some(content) = content else { continue };
             let Some(before) = last_sent.insert((src, dest, content), now) else { continue };
-            let causes = now.saturating_sub(REACTION)..=now;
+            let causes = now.saturating_sub(FORWARDING_NANOS)..=now;
             let arrivals = arrivals.get(&(src, content)).map_or(&[][..], Vec::as_slice);
             let after = Duration::from_nanos(now - before);
             if after < round_trip && !arrivals.iter().any(|at| causes.contains(at)) {
@@ -60,11 +60,11 @@ impl Journal {
         let share = hasty.len() as f64 / messages.len().max(1) as f64;
         hasty.sort_unstable();
         let &(after, link) = hasty.get(hasty.len() / 2)?;
-        (share >= SMALLEST_SHARE).then_some(PrematureRetries { share, link, after })
+        (share >= MIN_SHARE).then_some(PrematureRetries { share, link, after })
     }
 }
 
-/// What a request contains besides its `msg_id`. `None` if it has none, and so expects no answer.
+/// Hashes a request's body without its `msg_id`. Returns `None` if there is no `msg_id`, so no reply is due.
 fn content(body: &str) -> Option<RequestContent> {
     let (before, after) = body.split_once("\"msg_id\":")?;
     let mut hasher = FxHasher::default();
@@ -85,8 +85,8 @@ mod tests {
 
     const ROUND_TRIP: Duration = Duration::from_millis(200);
 
-    /// What is found if these messages take 100 ms each: the time in milliseconds, the sender, the receiver,
-    /// and the value in it.
+    /// Runs the detection on messages that take 100 ms each. Each is a send time in milliseconds, a sender, a
+    /// receiver and a value.
     fn found(messages: impl IntoIterator<Item = (u64, u32, u32, u64)>) -> Option<PrematureRetries> {
         let mut messages: Vec<_> = messages.into_iter().collect();
         messages.sort_unstable();
@@ -114,7 +114,7 @@ mod tests {
 
     /// Two nodes pass a value on to each other, and to a third, whenever they receive it.
     #[test]
-    fn passing_on_again_and_again_is_another_fault() {
+    fn endless_forwarding_is_not_retransmission() {
         let passed =
             (0..20).flat_map(|time| [(time * 100, 0, 1, 7), (time * 100, 1, 0, 7), (time * 100, 1, 2, 7)]);
         assert_eq!(found(passed), None);

@@ -1,4 +1,4 @@
-//! What became of a set's value on its way to a node that lacks it.
+//! Explains why a value of a set did not reach a node, or did not stay there.
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::Counterexample;
@@ -12,18 +12,18 @@ use crate::explain::early_end;
 use crate::runner::DATA_VARIABLE;
 use crate::store::journal::{Journal, Message};
 
-/// The last message that could have brought the value to a node.
+/// The last message that could have brought a missing value to a node.
 pub(crate) struct LastMessage<'a> {
     pub(crate) message: &'a Message,
     /// The node that lacks the value.
     node: &'a str,
     has_value: bool,
-    /// Whether it arrived before the node was read for the last time.
-    is_there: bool,
+    /// Whether the message arrived before the node's last read.
+    has_arrived: bool,
 }
 
-/// The last message to each node that lacks the value: with it, or else without it from a node that has it.
-/// Those that had it first.
+/// Returns, for each node that lacks the value, the last message to it that contained the value, or else the
+/// last one from a node that has the value. Messages with the value come first.
 pub(crate) fn last_messages<'a>(
     history: &'a History,
     story: &'a Counterexample,
@@ -34,17 +34,17 @@ pub(crate) fn last_messages<'a>(
     }
     let lacking: Vec<(NodeId, u64)> = story.lacking_nodes(history).collect();
     let lacks = |node: NodeId| lacking.iter().any(|(other, _)| *other == node);
-    let is_there = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
+    let has_arrived = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
     let last = |&(node, read): &(NodeId, u64)| {
         let is_to_node = |message: &&Message| message.dest == Address::Node(node);
         let with = journal.of_story(history, story).filter(is_to_node);
-        let with = with.max_by_key(|message| (is_there(message, read), message.sent));
+        let with = with.max_by_key(|message| (has_arrived(message, read), message.sent));
         let is_other =
             |message: &&Message| !message.is_answer() && !lacks(message.src) && message.sent < read;
         let without = || journal.messages().iter().filter(is_to_node).rfind(is_other);
         let message = with.or_else(without)?;
-        let (has_value, is_there) = (with.is_some(), is_there(message, read));
-        Some(LastMessage { message, node: &history.nodes()[node.index()], has_value, is_there })
+        let (has_value, has_arrived) = (with.is_some(), has_arrived(message, read));
+        Some(LastMessage { message, node: &history.nodes()[node.index()], has_value, has_arrived })
     };
     let mut all: Vec<LastMessage<'_>> = lacking.iter().filter_map(last).collect();
     all.sort_by_key(|last| !last.has_value);
@@ -52,12 +52,12 @@ pub(crate) fn last_messages<'a>(
 }
 
 impl LastMessage<'_> {
-    /// What is remarkable about the message.
+    /// Returns the note shown beside the message in the timeline.
     pub(crate) fn remark(&self, story: &Counterexample) -> String {
         let (LastMessage { node, message, .. }, value) = (self, &story.subjects[0]);
         match message.delivered {
-            _ if !self.has_value => format!("the last one to {node}, without {value}"),
-            Some(_) if self.is_there => format!("arrived, so {node} lost it"),
+            _ if !self.has_value => format!("last message to {node}, without {value}"),
+            Some(_) if self.has_arrived => format!("arrived, so {node} lost it"),
             Some(_) => "arrived after the last read".to_owned(),
             None if story.kind == early_end::TOO_SHORT => "still on its way at the end".to_owned(),
             None => "not delivered, and not sent again".to_owned(),
@@ -65,7 +65,7 @@ impl LastMessage<'_> {
     }
 }
 
-/// What became of the value, and where to look first. `None` if the messages do not tell.
+/// Explains how the value was lost, with advice. Returns `None` if the messages are inconclusive.
 pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
     if story.kind == early_end::TOO_SHORT {
         return None;
@@ -87,10 +87,10 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
         return forgotten(&origin, added);
     }
     let all = last_messages(history, story, journal);
-    let LastMessage { message, node, has_value, is_there } = all.first()?;
+    let LastMessage { message, node, has_value, has_arrived } = all.first()?;
     let src = &history.nodes()[message.src.index()];
     let sent = seconds(message.sent);
-    // Whether the answer to the message arrived only after the value.
+    // Whether the reply to the last message arrived only after the value had been added.
     let is_unanswered = journal.messages().iter().any(|answer| {
         (answer.dest, Address::Node(answer.src)) == (Address::Node(message.src), message.dest)
             && answer.is_answer()
@@ -98,7 +98,7 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
             && answer.delivered.is_some_and(|at| at >= added)
     });
     Some(match message.lost {
-        _ if *has_value && *is_there => forgotten(node, message.sent).unwrap_or_else(|| {
+        _ if *has_value && *has_arrived => forgotten(node, message.sent).unwrap_or_else(|| {
             format!(
                 "{node} got {value} from {src}, and did not keep it. Look at how {node} stores what other nodes send."
             )
@@ -107,7 +107,7 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
             let why = match why {
                 Loss::Partition => "the link was cut".to_owned(),
                 Loss::Killed => format!("{node} was killed"),
-                Loss::Chance => "the network loses some".to_owned(),
+                Loss::Chance => "the network dropped it at random".to_owned(),
                 Loss::Ended => return None,
             };
             format!(
@@ -117,16 +117,16 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
         }
         _ if *has_value => return None,
         _ if message.sent > added => format!(
-            "{src} never sent {value} to {node}, but did send it others after that. Look at when {src} leaves out a value \
-             that {node} needs."
+            "{src} never sent {value} to {node}, although it sent {node} other messages later. Check when {src} \
+             omits a value that {node} needs."
         ),
         _ if is_unanswered => format!(
             "{src} never sent {value} to {node}. It got {value} before {node} had answered its last message. Look at \
              what {src} forgets when that answer arrives."
         ),
         _ => format!(
-            "{src} never sent {value} to {node}, and nothing else after it got {value}. It must send each new value to \
-             its neighbours."
+            "{src} never sent {value} to {node}, and sent {node} nothing after receiving {value}. It must \
+             send each new value to its neighbours."
         ),
     })
 }
@@ -157,10 +157,10 @@ mod tests {
         for (sent, value, expected) in [
             (20, 7, "← arrived, so n1 lost it"),
             (20, 7, "n1 got 7 from n0, and did not keep it."),
-            (5, 6, "← the last one to n1, without 7"),
-            (5, 6, "n0 never sent 7 to n1, and nothing else after it got 7."),
+            (5, 6, "← last message to n1, without 7"),
+            (5, 6, "n0 never sent 7 to n1, and sent n1 nothing after receiving 7."),
             (8, 6, "It got 7 before n1 had answered its last message."),
-            (20, 8, "n0 never sent 7 to n1, but did send it others after that."),
+            (20, 8, "n0 never sent 7 to n1, although it sent n1 other messages later."),
         ] {
             let message = format!(r#"{{"type":"merge","value":[{value}]}}"#);
             let answer = r#"{"type":"merge_ok","in_reply_to":1}"#.to_owned();

@@ -1,8 +1,8 @@
-//! What the runtimes of languages write about errors: the decisive line, and its place in the node's code.
+//! Extracts the error message and source location from stack traces of common language runtimes.
 
 use std::fmt;
 
-/// Parts of stack frames outside the node's own code.
+/// Substrings that identify stack frames in runtimes and libraries, as opposed to the node's own code.
 const LIBRARIES: [&str; 20] = [
     // Go
     "/pkg/mod/",
@@ -33,63 +33,63 @@ const LIBRARIES: [&str; 20] = [
 
 /// The first line of a report of Go's race detector.
 const RACE: &str = "WARNING: DATA RACE";
-/// The first line of most reports of Python.
+/// The first line of most Python error reports.
 const TRACEBACK: &str = "Traceback (most recent call last)";
-/// How many characters of a line are quoted.
-const SHOWN: usize = 200;
+/// The maximum number of characters quoted from an error message.
+const MAX_QUOTED_CHARS: usize = 200;
 
 /// An error of a node, as its runtime reported it. Shown as `panic: no peers (main.go:7)`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ErrorReport {
-    /// The decisive line.
+    /// The line with the error message.
     what: String,
-    /// Files with line numbers.
-    places: Vec<String>,
+    /// Source locations as `file:line`. A data race has up to two.
+    locations: Vec<String>,
 }
 
 impl fmt::Display for ErrorReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.what)?;
-        if self.places.is_empty() { Ok(()) } else { write!(f, " ({})", self.places.join(" and ")) }
+        if self.locations.is_empty() { Ok(()) } else { write!(f, " ({})", self.locations.join(" and ")) }
     }
 }
 
 impl ErrorReport {
-    /// The first report among these lines.
+    /// Returns the first error report in `stderr`.
     pub(crate) fn first(stderr: &str) -> Option<ErrorReport> {
         reports(stderr).into_iter().next()
     }
 
-    /// The report of the error that ended a node.
+    /// Returns the last error report in `stderr`, which is likely the one that ended the node.
     pub fn last(stderr: &str) -> Option<ErrorReport> {
         // In Rust, a panic poisons the locks that its thread held. Other threads then panic because of that.
         reports(stderr).into_iter().rfind(|report| !report.what.contains("PoisonError"))
     }
 
-    /// The report that begins with the first of these lines.
-    fn of(lines: &[&str]) -> ErrorReport {
+    /// Parses the report that starts at `lines[0]`.
+    fn parse(lines: &[&str]) -> ErrorReport {
         let first = lines[0];
-        let (what, places) = if first == RACE {
+        let (what, locations) = if first == RACE {
             // Both accesses, each with its stack.
             let stacks = lines.split(|line| line.is_empty()).take(2);
-            let mut places: Vec<String> = stacks.filter_map(|stack| top(stack.iter())).collect();
-            places.dedup();
-            (first, places)
-        } else if first.starts_with(TRACEBACK) || is_file_of_python(first) {
+            let mut locations: Vec<String> = stacks.filter_map(|stack| top_location(stack.iter())).collect();
+            locations.dedup();
+            (first, locations)
+        } else if first.starts_with(TRACEBACK) || is_python_frame(first) {
             // The innermost call comes last, and then the error.
             let stack = 1 + lines[1..].iter().take_while(|line| line.starts_with(' ')).count();
             let what = lines.get(stack).copied().unwrap_or(first);
-            (what, top(lines[..stack].iter().rev()).into_iter().collect())
+            (what, top_location(lines[..stack].iter().rev()).into_iter().collect())
         } else {
-            let message = lines.get(1).filter(|_| is_panic_of_rust(first) && first.ends_with(':'));
+            let message = lines.get(1).filter(|_| is_rust_panic(first) && first.ends_with(':'));
             let cause = lines.iter().rev().find_map(|line| line.strip_prefix("Caused by: "));
-            (message.copied().or(cause).unwrap_or(first), top(lines.iter()).into_iter().collect())
+            (message.copied().or(cause).unwrap_or(first), top_location(lines.iter()).into_iter().collect())
         };
-        ErrorReport { what: what.chars().take(SHOWN).collect(), places }
+        ErrorReport { what: what.chars().take(MAX_QUOTED_CHARS).collect(), locations }
     }
 }
 
-/// All reports among these lines.
+/// Parses all error reports in `stderr`.
 fn reports(stderr: &str) -> Vec<ErrorReport> {
     let lines: Vec<&str> = stderr.lines().collect();
     let start = |number: usize| {
@@ -98,28 +98,28 @@ fn reports(stderr: &str) -> Vec<ErrorReport> {
     };
     let mut starts: Vec<usize> = (0..lines.len()).filter_map(start).collect();
     starts.push(lines.len());
-    starts.windows(2).map(|pair| ErrorReport::of(&lines[pair[0]..pair[1]])).collect()
+    starts.windows(2).map(|pair| ErrorReport::parse(&lines[pair[0]..pair[1]])).collect()
 }
 
-/// Where a report begins.
+/// Where an error report begins, relative to the line being examined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReportStart {
-    /// With the line.
+    /// The line is the report's first.
     Here,
-    /// With the line before it, which is the error. The line is the first frame of its stack.
+    /// The line is the first stack frame, and the previous line is the error message.
     Before,
 }
 
 impl ReportStart {
-    /// Whether a report begins with a line or the one before it.
+    /// Detects the start of an error report at `line` or at the line `before` it.
     pub fn of(before: &str, line: &str) -> Option<ReportStart> {
         let is_within = before.starts_with([' ', '\t']);
         let is_first = is_fatal_in_go(line)
             || line == RACE
             || line.starts_with(TRACEBACK)
-            || is_panic_of_rust(line)
-            // Errors of syntax have no other heading.
-            || is_file_of_python(line) && !is_within && !before.starts_with(TRACEBACK);
+            || is_rust_panic(line)
+            // Python's syntax errors have no "Traceback" heading.
+            || is_python_frame(line) && !is_within && !before.starts_with(TRACEBACK);
         if is_first {
             return Some(ReportStart::Here);
         }
@@ -128,36 +128,35 @@ impl ReportStart {
     }
 }
 
-/// Whether a report of Go begins with this line. The program ends with it, and stacks of all goroutines may
-/// follow.
+/// Returns whether `line` starts a Go panic or fatal error. The stacks of all goroutines may follow.
 pub fn is_fatal_in_go(line: &str) -> bool {
     line.starts_with("panic: ") || line.starts_with("fatal error: ")
 }
 
-fn is_panic_of_rust(line: &str) -> bool {
+fn is_rust_panic(line: &str) -> bool {
     line.starts_with("thread '") && line.contains(" panicked at ")
 }
 
-fn is_file_of_python(line: &str) -> bool {
+fn is_python_frame(line: &str) -> bool {
     line.starts_with("  File \"")
 }
 
-/// Whether a line is a call in a stack as Java and Node.js write it, such as `    at handle (/node.js:2:36)`.
+/// Returns whether `line` is a Java or Node.js stack frame, such as `at handle (/node.js:2:36)`, indented.
 fn is_frame(line: &str) -> bool {
     let is_indented = line.starts_with([' ', '\t']);
-    is_indented && line.trim_start().starts_with("at ") && (line.ends_with(')') || place(line).is_some())
+    is_indented && line.trim_start().starts_with("at ") && (line.ends_with(')') || location(line).is_some())
 }
 
-/// The first place in the node's own code, or else the first one.
-fn top<'a>(stack: impl Iterator<Item = &'a &'a str> + Clone) -> Option<String> {
-    let mut places = stack.filter_map(|line| Some((line, place(line)?)));
+/// Returns the first source location in the node's own code, or else the first of any.
+fn top_location<'a>(stack: impl Iterator<Item = &'a &'a str> + Clone) -> Option<String> {
+    let mut locations = stack.filter_map(|line| Some((line, location(line)?)));
     let is_own = |(line, _): &(&&str, String)| !LIBRARIES.iter().any(|part| line.contains(part));
-    places.clone().find(is_own).or_else(|| places.next()).map(|(_, place)| place)
+    locations.clone().find(is_own).or_else(|| locations.next()).map(|(_, location)| location)
 }
 
-/// The file and the line number in a line of a stack.
-fn place(line: &str) -> Option<String> {
-    if !line.starts_with([' ', '\t']) && !is_panic_of_rust(line) {
+/// Extracts `file:line` from a stack frame.
+fn location(line: &str) -> Option<String> {
+    if !line.starts_with([' ', '\t']) && !is_rust_panic(line) {
         return None;
     }
     if let Some(file) = line.trim_start().strip_prefix("File \"") {
@@ -165,7 +164,7 @@ fn place(line: &str) -> Option<String> {
         return Some(format!("{file}:{}", rest.split(',').next()?));
     }
     let number = |text: &str| text.parse::<u32>().is_ok();
-    // As C# writes it.
+    // C# writes `Program.cs:line 12`.
     let line = line.replace(":line ", ":");
     line.split([' ', '\t', '(', ')']).find_map(|word| {
         let mut parts = word.trim_end_matches(':').rsplitn(3, ':');

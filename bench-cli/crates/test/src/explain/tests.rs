@@ -1,4 +1,4 @@
-//! Explanations of small histories.
+//! Tests of the explanations of small histories, and helpers for building them.
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::settings::Settings;
@@ -7,8 +7,8 @@ use node::Time;
 
 use super::*;
 
-/// The history of three nodes. Each event is a time in milliseconds, a process, the type of the event, a
-/// function and a value.
+/// Builds a history on three nodes. Each event is a time in milliseconds, a process, a type, a function and a
+/// value.
 pub fn history(workload: WorkloadKind, events: &[(u64, u8, &str, &str, &str)]) -> History {
     let line = |(index, (ms, process, kind, function, value)): (usize, &(u64, u8, &str, &str, &str))| {
         format!(
@@ -21,7 +21,8 @@ pub fn history(workload: WorkloadKind, events: &[(u64, u8, &str, &str, &str)]) -
     history
 }
 
-/// Messages that took 1 ms. Each is a sender, a receiver, when it was sent in milliseconds, and a body.
+/// Builds a journal of messages that took 1 ms. Each is a sender, a receiver, a send time in milliseconds and
+/// a body.
 pub fn journal(messages: &[(u32, u32, u64, String)]) -> Journal {
     let mut journal = Journal::default();
     for (src, dest, sent, body) in messages {
@@ -32,7 +33,7 @@ pub fn journal(messages: &[(u32, u32, u64, String)]) -> Journal {
     journal
 }
 
-/// Each event is a process, the type of the event, a function and a value.
+/// Checks a history, and returns its explanation. Each event is a process, a type, a function and a value.
 fn told(workload: WorkloadKind, events: &[(u8, &str, &str, &str)]) -> String {
     let line = |(index, (process, kind, function, value)): (usize, &(u8, &str, &str, &str))| {
         format!(

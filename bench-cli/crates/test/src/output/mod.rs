@@ -1,4 +1,5 @@
-//! TODO
+//! Output helpers shared by all commands: printing ([`terminal`]), line wrapping ([`wrap`]), tables
+//! ([`sheet`]), and pages ([`html`], [`markup`]).
 
 pub mod html;
 pub mod markup;

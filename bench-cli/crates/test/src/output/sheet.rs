@@ -1,4 +1,4 @@
-//! Tables before they have a form. The terminal, the page and Markdown each show them in their own way.
+//! Tables of text, independent of whether they are rendered for a terminal, as HTML or as Markdown.
 
 use std::collections::HashSet;
 use std::ops::Range;
@@ -8,24 +8,24 @@ use comfy_table::{
     Width,
 };
 
-/// No lines but one below the header.
+/// A table style whose only rule is the one below the header.
 const PLAIN: TableStyle = TableStyle::new()
     .content_lines(ContentLineStyle::none())
     .header_separator(LineStyle::none().fill('─').junction('─'));
 
-/// A table.
+/// A table of text cells with a header row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sheet {
     /// The columns' names.
     pub header: Vec<String>,
     /// The cells, as many in a row as there are columns.
     pub rows: Vec<Vec<String>>,
-    /// The columns with numbers: all but the first, unless something else is said.
+    /// The indices of the numeric columns, which are right-aligned. By default, all but the first.
     pub numbers: Range<usize>,
 }
 
 impl Sheet {
-    /// A table without rows.
+    /// Creates a table without rows.
     pub fn new(header: &[&str]) -> Sheet {
         let header = header.iter().copied().map(String::from).collect();
         Sheet { header, rows: Vec::new(), numbers: 1..usize::MAX }
@@ -33,15 +33,16 @@ impl Sheet {
 
     /// Removes the column of this name, if there is one.
     pub fn remove(&mut self, name: &str) {
-        if let Some(place) = self.header.iter().position(|title| title == name) {
-            self.header.remove(place);
-            self.rows.iter_mut().for_each(|row| drop(row.remove(place)));
+        if let Some(index) = self.header.iter().position(|title| title == name) {
+            self.header.remove(index);
+            self.rows.iter_mut().for_each(|row| drop(row.remove(index)));
         }
     }
 
-    /// The table in lines of up to `width` columns. Where it is too wide, titles break into several lines,
-    /// and so does the column `words`. What is still too wide is divided into tables below each other. A
-    /// table whose numbers have no room stays as it is.
+    /// Renders the table for a terminal that is `width` characters wide.
+    ///
+    /// If the table is too wide, wraps the titles and the column with index `words`, and then splits it into
+    /// several tables. If even that fails, returns the table at its full width.
     pub fn text(&self, words: usize, width: usize) -> String {
         let fits = |text: &String| text.lines().all(|line| line.chars().count() <= width);
         let shown = |columns: &[usize]| {
@@ -52,7 +53,7 @@ impl Sheet {
         shown(&all).or_else(|| self.divided(shown)).unwrap_or_else(|| self.table(&all).trim_fmt())
     }
 
-    /// Some columns of the table.
+    /// Builds a table of the columns with these indices.
     fn table(&self, columns: &[usize]) -> Table {
         let chosen =
             |cells: &[String]| columns.iter().map(|&column| cells[column].clone()).collect::<Vec<_>>();
@@ -65,34 +66,41 @@ impl Sheet {
         table
     }
 
-    /// Some columns, with broken titles and `words`.
+    /// Renders `columns` within `width` if possible, by wrapping the titles and the column `words`.
     fn narrow(&self, columns: &[usize], words: usize, width: usize) -> String {
-        /// Titles and words may break after so many letters.
-        const TITLE: usize = 8;
-        const WORD: usize = 16;
+        /// Titles are not wrapped to fewer characters than this.
+        const MIN_TITLE_CHARS: usize = 8;
+        /// Longer words may be broken.
+        const MAX_WORD_CHARS: usize = 16;
         let length = |text: &str| text.chars().count();
         let mut table = self.table(columns);
         let mut titles = Vec::new();
         for column in table.column_iter_mut() {
             let index = columns[column.index];
             let cells = self.rows.iter().map(|row| row[index].as_str());
-            let least = if index == words {
-                cells.flat_map(str::split_whitespace).map(length).max().map(|longest| longest.min(WORD))
+            let min_width = if index == words {
+                cells
+                    .flat_map(str::split_whitespace)
+                    .map(length)
+                    .max()
+                    .map(|longest| longest.min(MAX_WORD_CHARS))
             } else {
                 cells.map(length).max()
             };
-            let title = broken(&self.header[index], least.unwrap_or_default().max(TITLE));
-            let least = title.lines().map(length).chain(least).max().unwrap_or_default();
+            let title = wrap_title(&self.header[index], min_width.unwrap_or_default().max(MIN_TITLE_CHARS));
+            let min_width = title.lines().map(length).chain(min_width).max().unwrap_or_default();
             titles.push(title);
-            let least = u16::try_from(least).unwrap_or(u16::MAX).saturating_add(column.padding_width());
-            column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(least)));
+            let min_width =
+                u16::try_from(min_width).unwrap_or(u16::MAX).saturating_add(column.padding_width());
+            column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(min_width)));
         }
         let width = u16::try_from(width).unwrap_or(u16::MAX);
         table.set_header(titles).set_content_arrangement(ContentArrangement::Dynamic).set_width(width);
         table.trim_fmt()
     }
 
-    /// Several tables, each with the first columns, which tell the rows apart, and as many others as fit.
+    /// Splits the table into several that `shown` can render. Each repeats the leading columns that identify
+    /// a row, followed by as many others as fit.
     fn divided(&self, shown: impl Fn(&[usize]) -> Option<String>) -> Option<String> {
         let all = self.header.len();
         let is_distinct = |first: &usize| {
@@ -111,9 +119,8 @@ impl Sheet {
     }
 }
 
-/// A title in lines of about `width` columns. It breaks at spaces, and after the signs that divide names and
-/// paths.
-fn broken(title: &str, width: usize) -> String {
+/// Wraps a title to about `width` characters. Breaks at spaces, and after `/`, `-`, `_` and `.`.
+fn wrap_title(title: &str, width: usize) -> String {
     let mut lines = vec![String::new()];
     for piece in title.split_inclusive([' ', '/', '-', '_', '.']) {
         let last = lines.last_mut().expect("there is a first line");

@@ -1,10 +1,9 @@
-//! Printing. A closed pipe is not an error, quoted text cannot control the terminal, and progress bars stay
-//! whole.
+//! Printing that survives a closed pipe, escapes control characters, and does not garble progress bars.
 //!
 //! The standard library's `println!` panics when the reader has gone (`bench-cli plot … | head -1`) or the
-//! terminal was closed (SIGHUP): a long sweep should not end because its reader has gone. It also hands a
-//! terminal whatever a node wrote, escape sequences and all, which may hide lines, change the title or type
-//! answers. So all printing goes through `out!`, `outln!` and `errln!`, and clippy denies the standard macros.
+//! terminal was closed (SIGHUP), which must not end a long sweep. It also passes on escape sequences from a
+//! node's output, which can hide lines, change the title or inject input. So all printing goes through
+//! `out!`, `outln!` and `errln!`, and clippy denies the standard macros.
 
 use std::borrow::Cow;
 use std::io::Write;
@@ -16,14 +15,13 @@ use indicatif::MultiProgress;
 
 use crate::output::wrap;
 
-/// As `std::print`, but control characters are shown as escapes, and what cannot be written is dropped.
+/// Like `print!`, but escapes control characters and ignores write errors.
 #[macro_export]
 macro_rules! out {
     ($($text:tt)*) => { $crate::output::terminal::to_stdout(::std::format_args!($($text)*)) };
 }
 
-/// As `std::println`, but control characters are shown as escapes, what cannot be written is dropped, and a
-/// terminal gets lines that it need not break.
+/// Like `println!`, but escapes control characters, ignores write errors, and wraps to the terminal's width.
 #[macro_export]
 macro_rules! outln {
     () => { $crate::output::terminal::to_stdout(::std::format_args!("\n")) };
@@ -35,7 +33,7 @@ macro_rules! outln {
     };
 }
 
-/// The same for `std::eprintln`.
+/// Like [`outln!`], but prints to stderr, above any progress bars.
 #[macro_export]
 macro_rules! errln {
     ($($text:tt)*) => {
@@ -46,13 +44,13 @@ macro_rules! errln {
     };
 }
 
-/// The progress bars on stderr. There is one terminal, so there is one set of them.
+/// Returns the process-wide set of progress bars on stderr.
 pub fn bars() -> &'static MultiProgress {
     static BARS: OnceLock<MultiProgress> = OnceLock::new();
     BARS.get_or_init(MultiProgress::new)
 }
 
-/// The number of columns of the terminal that shows stdout. `None` if stdout is a file or a pipe.
+/// Returns the terminal's width in columns, or `None` if stdout is not a terminal.
 pub fn columns() -> Option<usize> {
     columns_of(io::stdout())
 }
@@ -62,15 +60,12 @@ fn columns_of(stream: impl AsFd) -> Option<usize> {
     Some(usize::from(size.ws_col)).filter(|&columns| columns > 0)
 }
 
-/// Prints on stdout. For the macros.
+/// Prints to stdout. Implements `out!` and `outln!`.
 pub fn to_stdout(text: fmt::Arguments<'_>) {
     let _ = io::stdout().lock().write_all(plain(&text.to_string()).as_bytes());
 }
 
-/// Writes bytes to stdout unchanged. A reader that has gone has seen enough, so that is not an error.
-///
-/// # Errors
-/// If they cannot be written for any other reason.
+/// Writes bytes to stdout unchanged. Ignores a broken pipe, but returns any other error.
 pub fn write_to_stdout(bytes: &[u8]) -> io::Result<()> {
     let mut stdout = io::stdout().lock();
     match stdout.write_all(bytes).and_then(|()| stdout.flush()) {
@@ -79,12 +74,12 @@ pub fn write_to_stdout(bytes: &[u8]) -> io::Result<()> {
     }
 }
 
-/// A message in lines that fit the terminal behind `stream`; as it is for a file or a pipe.
+/// Wraps `text` to the terminal's width, or returns it unchanged if `stream` is not a terminal.
 pub fn in_lines(text: &str, stream: impl AsFd) -> Cow<'_, str> {
     columns_of(stream).map_or(Cow::Borrowed(text), |columns| Cow::Owned(wrap::message(text, columns)))
 }
 
-/// Prints on stderr, above the bars. For the macros and the log.
+/// Prints to stderr, above the progress bars. Implements `errln!` and the logger.
 pub fn to_stderr(text: fmt::Arguments<'_>) {
     let text = text.to_string();
     bars().suspend(|| {
@@ -92,27 +87,27 @@ pub fn to_stderr(text: fmt::Arguments<'_>) {
     });
 }
 
-/// The text with what a terminal would obey shown as an escape, such as `\x1b`: control characters but line
-/// ends and tabs, and the characters that reverse the direction of text.
+/// Replaces control characters, except newlines and tabs, and bidirectional overrides with visible escapes
+/// such as `\x1b`.
 pub fn plain(text: &str) -> Cow<'_, str> {
-    if !text.contains(commands) {
+    if !text.contains(needs_escape) {
         return Cow::Borrowed(text);
     }
     let mut plain = String::with_capacity(text.len() + 16);
     for character in text.chars() {
         match character {
-            command if commands(command) && command.is_ascii() => {
+            command if needs_escape(command) && command.is_ascii() => {
                 plain.push_str(&format!("\\x{:02x}", u32::from(command)));
             }
-            command if commands(command) => plain.extend(command.escape_unicode()),
+            command if needs_escape(command) => plain.extend(command.escape_unicode()),
             shown => plain.push(shown),
         }
     }
     Cow::Owned(plain)
 }
 
-/// Whether a terminal does something else with a character than show it.
-fn commands(character: char) -> bool {
+/// Returns whether a terminal would interpret `character` instead of displaying it.
+fn needs_escape(character: char) -> bool {
     let is_direction = matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     is_direction || (character.is_control() && character != '\n' && character != '\t')
 }

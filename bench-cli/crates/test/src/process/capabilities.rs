@@ -1,6 +1,7 @@
 //! The capability to set the machine's clock, which nodes must not inherit.
 
-/// Ensures that no program which this thread or its future threads start has `CAP_SYS_TIME`, even as root.
+/// Ensures that programs spawned by this thread, or by threads that it creates later, lack `CAP_SYS_TIME`,
+/// even as root.
 ///
 /// Capabilities belong to a thread, so call this on the thread that spawns. It cannot be undone.
 ///

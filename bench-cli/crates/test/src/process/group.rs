@@ -13,7 +13,7 @@ use super::guard;
 pub struct ProcessGroup(Pid);
 
 impl ProcessGroup {
-    /// The group of a child that was just started with `process_group(0)`.
+    /// Takes ownership of the group of a child that was just spawned with `process_group(0)`.
     pub fn led_by(child: u32) -> ProcessGroup {
         let group = ProcessGroup(Pid::from_raw(child.cast_signed()).expect("no process has the number 0"));
         guard::report('+', group.0);
@@ -21,10 +21,7 @@ impl ProcessGroup {
         group
     }
 
-    /// Sends a signal to all processes of the group, if any is left.
-    ///
-    /// # Errors
-    /// If the system refuses.
+    /// Sends a signal to every process in the group. An empty group is not an error.
     pub fn signal(&self, signal: Signal) -> io::Result<()> {
         match kill_process_group(self.0, signal) {
             // No process is left. macOS reports that as "not permitted".
@@ -33,7 +30,7 @@ impl ProcessGroup {
         }
     }
 
-    /// Whether a process of the group is left. One for which nobody has waited counts.
+    /// Returns whether the group still has a process. Zombies count.
     pub fn exists(&self) -> bool {
         test_kill_process_group(self.0).is_ok()
     }

@@ -1,13 +1,11 @@
 //! The guard, which kills the nodes if this process is killed by SIGKILL.
 //!
-//! A killed process cannot clean up, so another one does: the guard, a second process of this program. It
-//! only reads a pipe that only this process holds open. This process reports the start and the end of
-//! each process group. When the pipe ends, this process is gone, and the guard kills all groups that are
-//! left.
+//! A killed process cannot clean up, so a second instance of this program does. The guard reads a pipe on
+//! which this process reports the start and end of each process group. End of file means that this process is
+//! gone, and the guard then kills the remaining groups.
 //!
-//! The guard does not kill a younger group with a reused number. A group's number becomes free only when this
-//! process has waited for its leader, which it does just before it reports the end. A guard whose process is
-//! gone acts within milliseconds.
+//! Reuse of group IDs is not a practical risk. An ID becomes free only when this process has reaped the
+//! group's leader, just before it reports the end. If this process dies, the guard acts within milliseconds.
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, Write as _};
@@ -26,23 +24,20 @@ pub const COMMAND: &str = "guard";
 /// The pipe to the guard, if one runs. One guard serves the whole process.
 static PIPE: Mutex<Option<ChildStdin>> = Mutex::new(None);
 
-/// The guard of this process, until dropped.
+/// A handle to the guard process, which exits when the handle is dropped.
 #[derive(Debug)]
 #[must_use = "the guard ends when this is dropped"]
 pub struct Guard(Child);
 
 impl Guard {
-    /// Starts `program`, which is this one, as the guard of this process.
-    ///
-    /// # Errors
-    /// If it cannot be started.
+    /// Spawns the guard. `program` is the path of the current executable.
     pub fn start(program: &Path) -> io::Result<Guard> {
         let mut guard = Command::new(program)
             .arg(COMMAND)
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
-            // Its working directory could not be unmounted.
+            // Do not keep the working directory's file system from being unmounted.
             .current_dir("/")
             // Signals to this process's group (Ctrl-C, a supervisor) must not reach the guard.
             .process_group(0)
@@ -55,7 +50,7 @@ impl Guard {
 impl Drop for Guard {
     fn drop(&mut self) {
         *lock() = None;
-        // It ends with its pipe. If the wait fails, it is already gone.
+        // The guard exits at end of file. If the wait fails, it is already gone.
         let _ = self.0.wait();
     }
 }
@@ -64,7 +59,8 @@ impl Drop for Guard {
 /// guard kills the group.
 pub fn report(change: char, group: Pid) {
     if let Some(pipe) = lock().as_mut() {
-        // One write for each line. An error means that the guard was killed. Only a SIGKILL needs the guard.
+        // Write each line in one call. An error means that the guard was killed, which only matters if this
+        // process gets SIGKILL too.
         let _ = pipe.write_all(format!("{change}{}\n", group.as_raw_nonzero()).as_bytes());
     }
 }
@@ -75,11 +71,10 @@ fn lock() -> std::sync::MutexGuard<'static, Option<ChildStdin>> {
 
 /// Runs the guard until the process that it guards is gone.
 pub fn main() {
-    // A name of its own, so that `pkill bench-cli` does not end the guard. Only Linux names processes by a
-    // file.
+    // Rename the process, so that `pkill bench-cli` spares the guard. This only works on Linux.
     let _ = std::fs::write("/proc/self/comm", "bench-guard");
     let guarded = orphans::identity(parent_id());
-    for group in left_over(io::stdin().lock()) {
+    for group in remaining_groups(io::stdin().lock()) {
         // ESRCH: the group ended by itself.
         let _ = kill_process_group(group, Signal::KILL);
     }
@@ -88,12 +83,12 @@ pub fn main() {
     }
 }
 
-/// The groups that have started and not ended when `changes` ends.
-fn left_over(changes: impl BufRead) -> Vec<Pid> {
+/// Reads `changes` to the end, and returns the groups that started but did not end.
+fn remaining_groups(changes: impl BufRead) -> Vec<Pid> {
     let mut groups = BTreeSet::new();
     for line in changes.lines().map_while(Result::ok) {
         let Some((change, number)) = line.split_at_checked(1) else { continue };
-        // To kill the group of init (1) would be to kill every process that may be killed.
+        // Killing group 1 means `kill(-1)`, which signals every process that this user may signal.
         let Some(group) = number.parse::<i32>().ok().filter(|&number| number > 1) else { continue };
         match change {
             "+" => drop(groups.insert(group)),
@@ -111,7 +106,10 @@ mod tests {
     #[test]
     fn groups_that_started_and_have_not_ended_are_left() {
         let left = |text: &str| {
-            left_over(text.as_bytes()).iter().map(|group| group.as_raw_nonzero().get()).collect::<Vec<_>>()
+            remaining_groups(text.as_bytes())
+                .iter()
+                .map(|group| group.as_raw_nonzero().get())
+                .collect::<Vec<_>>()
         };
         assert_eq!(left("+7\n+8\n+9\n-8\n"), [7, 9]);
         assert_eq!(left("+7\n-7\n+7\n"), [7]);
@@ -120,6 +118,8 @@ mod tests {
 
     #[test]
     fn invalid_group_numbers_are_ignored() {
-        assert!(left_over("+1\n+0\n+-1\n+-7\n+x\n\n+\n7\n*7\n+99999999999\né7\n".as_bytes()).is_empty());
+        assert!(
+            remaining_groups("+1\n+0\n+-1\n+-7\n+x\n\n+\n7\n*7\n+99999999999\né7\n".as_bytes()).is_empty()
+        );
     }
 }

@@ -1,7 +1,7 @@
-//! Process 1, as which a container starts its program.
+//! A minimal init, for when this program is PID 1 of a container.
 //!
-//! The system gives it the children of processes that have ended. If it does not wait for them, they never go
-//! away, and neither do their process groups. So this program runs itself again as a child, and only waits.
+//! PID 1 adopts orphaned processes. Unless it reaps them, they remain as zombies and keep their process
+//! groups alive. So this program runs itself again as a child, and PID 1 only forwards signals and reaps.
 
 use std::env;
 use std::io;
@@ -13,11 +13,11 @@ use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
-/// The exit status of a process that a signal ended is the signal's number and this, as in shells.
-const SIGNALLED: i32 = 128;
+/// Added to a signal's number to give the exit status of a process that the signal killed, as in shells.
+const SIGNAL_EXIT_BASE: i32 = 128;
 
-/// Runs this program as a child if this is process 1, and returns the child's exit status. `None` if it is
-/// not, or if no child can be started.
+/// If this process is PID 1, runs the program again as a child and returns the child's exit status. Returns
+/// `None` otherwise, or if the child cannot be spawned.
 pub fn run() -> Option<ExitCode> {
     if std::process::id() != 1 {
         return None;
@@ -28,7 +28,7 @@ pub fn run() -> Option<ExitCode> {
     loop {
         match wait(WaitOptions::empty()) {
             Ok(Some((pid, status))) if pid == child => {
-                let signal = status.terminating_signal().map(|signal| SIGNALLED + signal);
+                let signal = status.terminating_signal().map(|signal| SIGNAL_EXIT_BASE + signal);
                 let status = status.exit_status().or(signal).and_then(|status| u8::try_from(status).ok());
                 return Some(status.map_or(ExitCode::FAILURE, ExitCode::from));
             }
@@ -42,14 +42,14 @@ fn start() -> io::Result<(Child, Signals)> {
     let mut arguments = env::args_os();
     let mut program = Command::new(env::current_exe()?);
     program.arg0(arguments.next().unwrap_or_default()).args(arguments);
-    // In a group of its own, a Ctrl-C reaches the child once, by way of this process.
+    // In its own process group, the child gets Ctrl-C only once: forwarded by this process.
     let child = program.process_group(0).spawn()?;
     Ok((child, Signals::new([SIGINT, SIGTERM, SIGHUP])?))
 }
 
 fn forward(mut signals: Signals, child: Pid) {
     for signal in signals.forever() {
-        // An error means that it has just ended.
+        // An error means that the child has just exited.
         let _ = Signal::from_named_raw(signal).map(|signal| kill_process(child, signal));
     }
 }

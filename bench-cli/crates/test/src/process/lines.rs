@@ -1,28 +1,28 @@
-//! Lines in the bytes that a node writes.
+//! Splits a node's output into lines.
 
 /// Splits bytes into lines as Java does: a line ends with `\n`, `\r` or both.
 #[derive(Debug, Default)]
 pub struct LineSplitter {
     /// Bytes that have not been split yet.
     buffer: Vec<u8>,
-    /// How many bytes of the buffer hold no line end.
+    /// The length of the prefix of `buffer` that is known to contain no line terminator.
     searched: usize,
-    /// Whether the last line ended with `\r`, so that a `\n` that follows belongs to that end.
+    /// Whether the last line ended with `\r`, so that a following `\n` is part of the same terminator.
     after_return: bool,
 }
 
 impl LineSplitter {
-    /// The buffer, for appending bytes.
+    /// Returns the buffer to which the caller appends new bytes.
     pub fn buffer(&mut self) -> &mut Vec<u8> {
         &mut self.buffer
     }
 
-    /// The line whose end has not come yet.
+    /// Returns the buffered bytes. After [`LineSplitter::split`], they are an unterminated line.
     pub fn unfinished(&self) -> &[u8] {
         &self.buffer
     }
 
-    /// Calls `on_line` with each whole line. Bytes that are not UTF-8 are replaced.
+    /// Calls `on_line` with each complete line, and removes it from the buffer. Invalid UTF-8 is replaced.
     pub fn split(&mut self, mut on_line: impl FnMut(&str)) {
         let mut start = 0;
         if self.after_return && !self.buffer.is_empty() {
@@ -50,7 +50,7 @@ impl LineSplitter {
         self.searched = self.buffer.len();
     }
 
-    /// Calls `on_line` with the last line, if it has no end. For when no more bytes can come.
+    /// Calls `on_line` with the unterminated last line, if there is one. Call this at end of file.
     pub fn finish(&mut self, mut on_line: impl FnMut(&str)) {
         if !self.buffer.is_empty() {
             on_line(&String::from_utf8_lossy(&self.buffer));
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// The lines of bytes that come in these pieces.
+    /// Feeds `pieces` to a splitter one by one, and returns all lines.
     fn lines(pieces: &[&[u8]]) -> Vec<String> {
         let mut splitter = LineSplitter::default();
         let mut lines = Vec::new();

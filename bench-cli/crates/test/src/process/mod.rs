@@ -1,4 +1,10 @@
-//! One node's process: what it writes, its log, its last lines.
+//! Node processes: starting them, exchanging lines with them, and making sure that none is left behind.
+//!
+//! - `real` and [`traced`] execute a program in real and in simulated time; `startup` models its boot time.
+//! - [`program`] explains why a program does not start.
+//! - [`lines`], [`node_log`] and [`output_tail`] handle a node's output.
+//! - [`group`], [`guard`], [`orphans`] and [`init`] clean up processes.
+//! - [`capabilities`] keeps nodes from setting the machine's clock.
 
 pub mod capabilities;
 pub mod group;
@@ -35,29 +41,27 @@ use crate::wire::protocol_error::ProtocolError;
 
 /// The longest line that is read as a message, in bytes. A read of ten million values fits.
 pub(crate) const MAX_LINE_BYTES: usize = 128 << 20;
-/// On stderr, a longer line counts as several, in bytes.
-const LONGEST_STDERR_LINE: usize = 64 << 10;
+/// The size above which an unterminated line on stderr is treated as complete.
+const MAX_STDERR_LINE_BYTES: usize = 64 << 10;
 
 /// A running node.
 pub(crate) struct NodeProcess {
     execution: Execution,
     bin: PathBuf,
     stdout: Output,
-    /// The line after which nothing more is read from stdout.
+    /// The protocol error after which stdout is no longer read, if there was one.
     refused: Option<ProtocolError>,
     stderr: Output,
     log: NodeLog,
 }
 
-/// Where a node's program runs.
+/// Selects whether a node's program runs in real or in simulated time.
 pub(crate) enum Host<'a> {
-    /// On this machine, in real time.
     Real,
-    /// In simulated time.
     Simulated { workers: &'a mut Workers, start: Start },
 }
 
-/// What executes a node's program.
+/// A node's running program, in real or simulated time.
 enum Execution {
     Real(RealProcess),
     Simulated(Box<SimulatedProcess>),
@@ -77,7 +81,7 @@ impl Execution {
     }
 }
 
-/// Something that a node writes.
+/// The read state of a node's stdout or stderr.
 #[derive(Default)]
 struct Output {
     lines: LineSplitter,
@@ -86,15 +90,16 @@ struct Output {
 }
 
 impl Output {
-    /// The whole lines among what was read.
-    fn whole_lines(&mut self, longest: usize) -> Vec<String> {
+    /// Takes the complete lines read so far. An unterminated line is included at end of file, or if it is
+    /// longer than `max_bytes`.
+    fn take_lines(&mut self, max_bytes: usize) -> Vec<String> {
         let mut lines = Vec::new();
         let mut on_line = |line: &str| {
             self.last.push(line);
             lines.push(line.to_owned());
         };
         self.lines.split(&mut on_line);
-        if self.is_closed || self.lines.unfinished().len() > longest {
+        if self.is_closed || self.lines.unfinished().len() > max_bytes {
             self.lines.finish(on_line);
         }
         lines
@@ -110,9 +115,9 @@ impl NodeProcess {
         log_path: PathBuf,
         mut host: Host<'_>,
     ) -> Result<NodeProcess, RunError> {
-        // Before the first worker thread exists, which inherits the capabilities.
+        // Do this before the first worker thread is spawned, since threads inherit capabilities.
         capabilities::drop_sys_time()?;
-        // The mark names the run by a path inside its store.
+        // The orphan mark identifies the run by a path inside its directory.
         let mark = orphans::mark(&log_path);
         let log = NodeLog::open(log_path)?;
         let mut execute = |mut command: Command| {
@@ -124,7 +129,8 @@ impl NodeProcess {
                     command.envs(mark.clone());
                     RealProcess::start(command).map(Execution::Real).map_err(simtime::Error::Start)
                 }
-                // Nothing outlives it, and its environment is the same in each run.
+                // No orphan mark: traced processes cannot outlive the run, and their environment must be the
+                // same in every run.
                 Host::Simulated { workers, start } => {
                     SimulatedProcess::start(workers, command, start.clone())
                         .map(|process| Execution::Simulated(Box::new(process)))
@@ -143,7 +149,7 @@ impl NodeProcess {
         Ok(NodeProcess { execution, bin: bin.to_owned(), stdout, refused: None, stderr, log })
     }
 
-    /// The pipes to wait for, in real time.
+    /// Returns the pipes to poll. A simulated process has none.
     pub(crate) fn pipes(&self) -> impl Iterator<Item = PollFd<'_>> {
         let real = match &self.execution {
             Execution::Real(process) => Some(process.pipes(self.refused.is_none())),
@@ -152,7 +158,7 @@ impl NodeProcess {
         real.into_iter().flatten()
     }
 
-    /// The process, if it runs in simulated time.
+    /// Returns the process if it runs in simulated time.
     pub(crate) fn simulated(&mut self) -> Option<&mut SimulatedProcess> {
         match &mut self.execution {
             Execution::Real(_) => None,
@@ -160,12 +166,12 @@ impl NodeProcess {
         }
     }
 
-    /// Whether stdout is read.
+    /// Returns whether stdout is still being read: it is open, and there was no protocol error.
     pub(crate) fn is_read(&self) -> bool {
         !self.stdout.is_closed && self.refused.is_none()
     }
 
-    /// Writes the message with this number to the node's stdin. Returns how many bytes wait to be read.
+    /// Writes `line`, the message `id`, to the node's stdin. Returns the number of input bytes still pending.
     pub(crate) fn send(&mut self, now: Time, id: u64, line: &str) -> usize {
         match &mut self.execution {
             Execution::Real(process) => {
@@ -176,7 +182,7 @@ impl NodeProcess {
         }
     }
 
-    /// Writes what waits, as far as that is possible, and returns how many bytes still wait.
+    /// Writes as much pending input as the node accepts, and returns the number of bytes still pending.
     pub(crate) fn flush(&mut self) -> usize {
         match &mut self.execution {
             Execution::Real(process) => process.flush(),
@@ -184,22 +190,22 @@ impl NodeProcess {
         }
     }
 
-    /// Reads the node's stdout: whole lines.
+    /// Returns the new complete lines on the node's stdout.
     pub(crate) fn read_stdout(&mut self, now: Time) -> Vec<String> {
         if self.refused.is_some() {
             return Vec::new();
         }
         self.execution.read(now, Stream::Stdout, &mut self.stdout);
-        self.stdout.whole_lines(usize::MAX)
+        self.stdout.take_lines(usize::MAX)
     }
 
-    /// Whether the node has written more than [`MAX_LINE_BYTES`] bytes without an end of line.
+    /// Returns whether the node has written more than [`MAX_LINE_BYTES`] bytes without a newline.
     pub(crate) fn has_endless_line(&self) -> bool {
         self.stdout.lines.unfinished().len() > MAX_LINE_BYTES
     }
 
-    /// Stops reading stdout after this line. The pipe stays open, so the node can write until the pipe is
-    /// full, and then blocks.
+    /// Stops reading stdout after a protocol error. The pipe stays open, so a node in real time blocks once
+    /// the pipe is full.
     pub(crate) fn stop_reading(&mut self, after: ProtocolError) {
         self.refused = Some(after);
         if let Execution::Simulated(process) = &mut self.execution {
@@ -208,13 +214,13 @@ impl NodeProcess {
         self.stdout.lines = LineSplitter::default();
     }
 
-    /// Copies the node's stderr to its log, and returns the whole lines.
+    /// Copies new stderr output to the node's log. Returns how much the log kept, and the complete lines.
     pub(crate) fn read_stderr(&mut self, now: Time) -> io::Result<(LogWrite, Vec<String>)> {
         let write = self.log.write(self.execution.read(now, Stream::Stderr, &mut self.stderr))?;
-        Ok((write, self.stderr.whole_lines(LONGEST_STDERR_LINE)))
+        Ok((write, self.stderr.take_lines(MAX_STDERR_LINE_BYTES)))
     }
 
-    /// Whether the node was killed.
+    /// Returns whether the node was terminated by SIGKILL.
     pub(crate) fn is_killed(&mut self) -> bool {
         self.status().is_some_and(|status| status.signal() == Some(Signal::KILL.as_raw()))
     }
@@ -226,20 +232,20 @@ impl NodeProcess {
         }
     }
 
-    /// How the node ended, if it has, with the reason if its program shows one.
+    /// Describes how the node exited, with the cause if its executable reveals one. `None` while it runs.
     pub(crate) fn end(&mut self) -> Option<String> {
-        /// With these, `env` and shells say that they could not run a program.
+        /// The exit codes with which `env` and shells report that they could not run a program.
         const NOT_RUN: [i32; 2] = [126, 127];
         let status = self.status()?;
         let not_run = status.code().is_some_and(|code| NOT_RUN.contains(&code));
         let reason = Unrunnable::explain(&self.bin, None).filter(|_| not_run);
         let failed = status.code().is_some_and(|code| code != 0);
-        let reason = reason.or_else(|| Unrunnable::of_shell(&self.bin).filter(|_| failed));
+        let reason = reason.or_else(|| Unrunnable::from_shell_fallback(&self.bin).filter(|_| failed));
         let reason = reason.map(|reason| format!(" (its program {reason}; {})", reason.remedy));
         Some(format!("{}{}", describe(status), reason.unwrap_or_default()))
     }
 
-    /// The last lines of stdout and stderr.
+    /// Returns the last lines of stdout and stderr.
     pub(crate) fn output_tail(&self) -> OutputTail {
         let unfinished = self.stdout.lines.unfinished();
         let unfinished =
@@ -252,7 +258,7 @@ impl NodeProcess {
         }
     }
 
-    /// Sends a signal to the node and its child processes. A node that has just ended is noticed elsewhere.
+    /// Sends a signal to the node and its child processes. It is not an error if the node has just exited.
     pub(crate) fn signal(&mut self, now: Time, signal: Signal) -> Result<(), simtime::Error> {
         match &mut self.execution {
             Execution::Real(process) => process.signal(signal).map_err(simtime::Error::Start),
@@ -261,7 +267,7 @@ impl NodeProcess {
     }
 }
 
-/// How a process ended, in words.
+/// Formats an exit status as "exit status 3" or "signal 9".
 fn describe(status: ExitStatus) -> String {
     match (status.code(), status.signal()) {
         (Some(code), _) => format!("exit status {code}"),

@@ -1,4 +1,4 @@
-//! The file with a node's stderr, up to a limit so that a node cannot fill the disk.
+//! The log file of a node's stderr. Its size is limited, so that a node cannot fill the disk.
 
 use std::fs::File;
 use std::io;
@@ -11,7 +11,8 @@ use crate::store::explain;
 pub const MAX_LOG_BYTES: u64 = 64 << 20;
 
 /// The note at the end of a truncated file.
-const CUT: &str = "\n[bench-cli keeps the first 64 MiB of a node's stderr; the rest is missing here]\n";
+const TRUNCATION_NOTE: &str =
+    "\n[bench-cli keeps the first 64 MiB of a node's stderr; the rest is missing here]\n";
 
 /// The log of one node.
 #[derive(Debug)]
@@ -19,7 +20,7 @@ pub(crate) struct NodeLog {
     file: File,
     path: PathBuf,
     room: u64,
-    is_cut: bool,
+    is_truncated: bool,
 }
 
 /// How much of a write the log kept.
@@ -34,17 +35,17 @@ pub enum LogWrite {
 }
 
 impl NodeLog {
-    /// Opens the file, or creates it. A restarted node's stderr follows that of its earlier life.
+    /// Opens or creates the log for appending, so that a restarted node continues its earlier log.
     pub(crate) fn open(path: PathBuf) -> io::Result<NodeLog> {
         let file = File::options().append(true).create(true).open(&path)?;
         let length = file.metadata()?.len();
-        let is_cut = length > MAX_LOG_BYTES;
-        Ok(NodeLog { file, path, room: MAX_LOG_BYTES.saturating_sub(length), is_cut })
+        let is_truncated = length > MAX_LOG_BYTES;
+        Ok(NodeLog { file, path, room: MAX_LOG_BYTES.saturating_sub(length), is_truncated })
     }
 
-    /// Appends `bytes` as they are.
+    /// Appends `bytes` unchanged, up to [`MAX_LOG_BYTES`] in total.
     pub(crate) fn write(&mut self, bytes: &[u8]) -> io::Result<LogWrite> {
-        if self.is_cut {
+        if self.is_truncated {
             return Ok(LogWrite::Skipped);
         }
         let fitting = usize::try_from(self.room).unwrap_or(usize::MAX).min(bytes.len());
@@ -53,8 +54,10 @@ impl NodeLog {
         if fitting == bytes.len() {
             return Ok(LogWrite::Complete);
         }
-        self.is_cut = true;
-        self.file.write_all(CUT.as_bytes()).map_err(|error| explain("write", &self.path, &error))?;
+        self.is_truncated = true;
+        self.file
+            .write_all(TRUNCATION_NOTE.as_bytes())
+            .map_err(|error| explain("write", &self.path, &error))?;
         Ok(LogWrite::Truncated)
     }
 }
@@ -74,6 +77,6 @@ mod tests {
             [LogWrite::Complete, LogWrite::Truncated, LogWrite::Skipped]
         );
         let text = std::fs::read_to_string(&log.path).expect("the log");
-        assert_eq!(text, format!("1234\x1b67890{CUT}"));
+        assert_eq!(text, format!("1234\x1b67890{TRUNCATION_NOTE}"));
     }
 }

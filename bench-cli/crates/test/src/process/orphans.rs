@@ -1,14 +1,14 @@
 //! Orphans: processes that have outlived their run. A mark in their environment identifies them.
 //!
-//! A run's process group is killed when the run is over, and by [`super::guard`] when this process is killed.
-//! Both miss a process that has left its group. If the guard is killed too, nothing happens until the next
-//! start. A file cannot name the remaining processes then, because process numbers are reused.
+//! A run's process groups are killed when the run ends, or by [`super::guard`] if this process is killed.
+//! Both miss a process that has left its group. If the guard is killed too, cleanup must wait for the next
+//! start, and a PID file would be unsafe by then, because PIDs are reused.
 //!
-//! So each process of a run carries a mark in its environment, which its children inherit: its supervisor and
-//! the run's directory. Marked processes of a completed run are orphans. So are marked processes whose
+//! So each process of a run has an environment variable, the mark, which its children inherit. The mark names
+//! the supervising process and the run's directory. A marked process is an orphan if its run has ended or its
 //! supervisor is dead.
 //!
-//! Only Linux shows the environments of processes. Elsewhere nothing is marked and nothing is found.
+//! Only Linux exposes the environments of processes. Elsewhere nothing is marked and nothing is found.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
@@ -19,12 +19,13 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-/// The variable that holds the mark.
+/// The environment variable that holds the mark: the supervisor's [`identity`], a space, and the run's path.
 pub const VARIABLE: &str = "BENCH_CLI_RUN";
 
-/// The variable and the value that mark the processes of the run in `directory`, which this process
-/// supervises. `None` on systems without marks, or if this process belongs to a marked run, whose mark its
-/// children inherit.
+/// Returns the environment variable that marks a process as part of the run in `directory`, supervised by
+/// this process.
+///
+/// Returns `None` outside Linux, or if this process is itself marked, so that children inherit its mark.
 pub fn mark(directory: &Path) -> Option<(&'static str, OsString)> {
     if is_marked() {
         return None;
@@ -34,7 +35,7 @@ pub fn mark(directory: &Path) -> Option<(&'static str, OsString)> {
     Some((VARIABLE, mark))
 }
 
-/// Whether this process belongs to a run that another one supervises.
+/// Returns whether this process belongs to a run that another process, such as a sweep, supervises.
 pub fn is_marked() -> bool {
     std::env::var_os(VARIABLE).is_some()
 }
@@ -50,7 +51,7 @@ pub fn end_run(directory: &Path) {
     }
 }
 
-/// Kills the orphans of all runs of the process with this identity, which is about to end or has ended.
+/// Kills the processes of all runs of `supervisor`, the [`identity`] of a process that is exiting or dead.
 pub fn end_all_of(supervisor: &str) {
     end_all(|other, _| other == supervisor);
 }
@@ -68,12 +69,12 @@ pub fn end(folder: &Path) -> Option<String> {
     (killed > 0).then_some(text)
 }
 
-/// What distinguishes a process that has not ended from all others, without a space: its number, when it
-/// started, and its namespace of process numbers, since each container has its own.
+/// Returns `pid:start-time:pid-namespace`, which identifies a live process despite PID reuse and containers.
+/// The string contains no spaces. Returns `None` if the process has exited.
 pub fn identity(process: u32) -> Option<String> {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    // The name, in parentheses, may contain any character. Then come the state and, as the 22nd field of all,
-    // the start.
+    // The command name, in parentheses, may contain any character. The state follows it, and the start time
+    // is field 22.
     let mut fields = stat.rsplit_once(") ")?.1.split(' ');
     let has_ended = ["Z", "X"].contains(&fields.next()?);
     let started = fields.nth(18).filter(|_| !has_ended)?;
@@ -84,14 +85,15 @@ fn namespace() -> Option<String> {
     fs::read_link("/proc/self/ns/pid").ok()?.into_os_string().into_string().ok()
 }
 
-/// Whether the process with this identity is dead. Only processes in the same namespace can tell.
+/// Returns whether the process with this [`identity`] is dead. Assumes that it is alive if it belongs to
+/// another PID namespace.
 fn is_dead(supervisor: &str) -> bool {
     let process = supervisor.split(':').next().and_then(|number| number.parse().ok());
     namespace().is_some_and(|namespace| supervisor.ends_with(&namespace))
         && process.and_then(identity).as_deref() != Some(supervisor)
 }
 
-/// The processes with a mark of a run that `is_over`.
+/// Lists the marked processes for whose supervisor and run directory `is_over` returns true.
 fn orphans(is_over: &impl Fn(&str, &Path) -> bool) -> Vec<Pid> {
     let is_orphan = |process: &Pid| {
         let path = format!("/proc/{}/environ", process.as_raw_nonzero());
@@ -109,10 +111,9 @@ fn orphans(is_over: &impl Fn(&str, &Path) -> bool) -> Vec<Pid> {
     numbers.filter(is_orphan).collect()
 }
 
-/// Kills the orphans of runs that are over, and the processes that these start meanwhile. Returns their
-/// number.
+/// Kills the processes that [`orphans`] finds, including any that they fork meanwhile. Returns their number.
 fn end_all(is_over: impl Fn(&str, &Path) -> bool) -> usize {
-    /// A process that waits for a disk takes its time to die.
+    /// Retry for about a second, since a process that is blocked on disk I/O does not die at once.
     const ROUNDS: u32 = 100;
     const PAUSE: Duration = Duration::from_millis(10);
     let mut killed = BTreeSet::new();
@@ -154,7 +155,7 @@ mod tests {
         let run = folder.path().join("runs/où ça/1 2");
         let mut others = [
             sleeper(&this, &run),
-            // Of a container, where a process has the same number.
+            // A supervisor with the same PID in another namespace, as in a container.
             sleeper(&format!("{number}:{started}0:pid:[1]"), &run),
             sleeper(&dead, &folder.path().with_extension("other")),
         ];

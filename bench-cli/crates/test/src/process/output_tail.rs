@@ -10,31 +10,31 @@ const KEPT_LINES: usize = 32;
 /// How many bytes of a line are kept.
 pub(crate) const KEPT_BYTES: usize = 2_000;
 
-/// How many characters of an unfinished line a sentence quotes.
-const SHOWN: usize = 200;
+/// The maximum number of characters of an unterminated line that an error message quotes.
+const MAX_QUOTED_CHARS: usize = 200;
 
 /// The last lines that a node has written.
 #[derive(Clone, Debug, Default)]
 pub struct OutputTail {
     /// The last lines on stdout.
     pub stdout: String,
-    /// The beginning of a line on stdout that has no end.
+    /// The beginning of an unterminated last line on stdout, or an empty string.
     pub unfinished: String,
     /// The last lines on stderr.
     pub stderr: String,
-    /// The line after which nothing more was read from stdout.
+    /// The protocol error after which stdout was no longer read, if there was one.
     pub(crate) refused: Option<ProtocolError>,
 }
 
 impl OutputTail {
-    /// Why the node's messages may not have arrived: a predicate, such as "wrote nothing to STDOUT". `None`
-    /// if its output shows no reason.
+    /// Explains why the node's messages may not have arrived, in a phrase such as "wrote nothing to STDOUT".
+    /// Returns `None` if the output shows no reason.
     pub fn silence(&self) -> Option<String> {
         if let Some(line) = &self.refused {
             return Some(line.what());
         }
         if !self.unfinished.is_empty() {
-            let line: String = self.unfinished.chars().take(SHOWN).collect();
+            let line: String = self.unfinished.chars().take(MAX_QUOTED_CHARS).collect();
             return Some(format!("wrote a message without a newline at its end: {line}"));
         }
         let is_silent = self.stdout.is_empty();
@@ -44,35 +44,35 @@ impl OutputTail {
         }.to_owned())
     }
 
-    /// What to do if the rest of the node's output is ignored.
+    /// Returns advice on the node's protocol error, if there was one.
     pub fn remedy(&self) -> Option<&'static str> {
         self.refused.as_ref().map(ProtocolError::advice)
     }
 
-    /// The error that ended the node, if its runtime reported one: the decisive line and its place.
+    /// Returns the message and source location of the last error that the node's runtime printed on stderr.
     pub fn last_error(&self) -> Option<String> {
         ErrorReport::last(&self.stderr).map(|report| report.to_string())
     }
 }
 
-/// The last lines of one stream, and before them the beginning of an error report, which may be long: Go adds
-/// the stacks of all goroutines.
+/// The last lines of one stream, plus the start of an error report that would otherwise scroll out. Reports
+/// can be long: Go appends the stacks of all goroutines.
 #[derive(Debug, Default)]
 pub(crate) struct LastLines {
     lines: VecDeque<String>,
     report: Vec<String>,
-    /// How many lines have come since the report began, with its first.
+    /// The number of lines since the error report began, including its first line.
     since: usize,
 }
 
 impl LastLines {
-    /// Adds a line, cut if it is long.
+    /// Adds a line, truncated to [`KEPT_BYTES`].
     pub(crate) fn push(&mut self, line: &str) {
         let shown = &line[..line.floor_char_boundary(KEPT_BYTES)];
         let shown = format!("{shown}{}", if shown.len() < line.len() { " …" } else { "" });
         let before = self.lines.back().map_or("", String::as_str);
-        // Of several errors, the first may have caused the others, unless the last one ends the program.
-        // Messages are no reports.
+        // Keep the first error, which may have caused the later ones, unless a fatal Go error follows. A JSON
+        // message never starts a report.
         let may_start = (self.report.is_empty() || is_fatal_in_go(&shown)) && !shown.starts_with('{');
         let start = may_start.then(|| ReportStart::of(before, &shown)).flatten();
         if let Some(start) = start {
@@ -91,7 +91,7 @@ impl LastLines {
         self.lines.push_back(shown);
     }
 
-    /// The lines as one text.
+    /// Joins the kept lines, with `…` where lines between the error report and the tail were dropped.
     pub(crate) fn join(&self) -> String {
         let lost = self.since.saturating_sub(self.lines.len());
         let report = &self.report[..lost.min(self.report.len())];
@@ -117,7 +117,7 @@ mod tests {
         assert_eq!(text.lines().count(), KEPT_LINES);
     }
 
-    /// As Go writes with `GOTRACEBACK=all`.
+    /// Go prints such output with `GOTRACEBACK=all`.
     #[test]
     fn a_panic_is_kept_before_the_stacks_of_all_goroutines() {
         let mut lines = LastLines::default();

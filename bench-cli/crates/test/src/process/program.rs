@@ -14,11 +14,11 @@ use rustix::io::Errno;
 
 use crate::options::shell;
 
-/// How much of a program's beginning is looked at.
+/// The number of bytes read from the start of a program to detect its format.
 const HEAD_BYTES: u64 = 256;
 
-/// Languages whose programs must be built first: the ending of source files, the tool whose command `run`
-/// builds a program and starts it, and what to do instead. `{}` stands for the source code.
+/// Compiled languages: the extension of source files, the tool whose `run` subcommand builds and starts a
+/// program (if any), and advice on building. `{}` stands for the source path.
 const COMPILED: [(&str, &str, &str); 9] = [
     ("go", "go", "go build -o my-node {}; then --bin ./my-node"),
     ("rs", "cargo", "cargo build --release; then --bin target/release/NAME"),
@@ -35,13 +35,13 @@ const COMPILED: [(&str, &str, &str); 9] = [
     ),
 ];
 
-/// The directory in which nodes run, as under Maelstrom.
+/// Returns the nodes' working directory: the temporary directory, as under Maelstrom.
 pub fn working_directory() -> PathBuf {
     std::env::temp_dir()
 }
 
-/// The `PATH` of nodes, if pyenv's scripts are in this process's. Such a script starts some 40 processes to
-/// find the real program, and would do that for each node.
+/// The nodes' `PATH`, with pyenv's shims replaced by the selected version's `bin` directory. `None` without
+/// pyenv. A shim starts about 40 processes to find the real program, and would do so for each node.
 pub(crate) static PATH_WITHOUT_PYENV: LazyLock<Option<OsString>> = LazyLock::new(|| {
     let path = std::env::var_os("PATH")?;
     let is_pyenvs = |folder: &PathBuf| folder.ends_with(".pyenv/shims");
@@ -53,11 +53,11 @@ pub(crate) static PATH_WITHOUT_PYENV: LazyLock<Option<OsString>> = LazyLock::new
     version.starts_with(root).then(|| std::env::join_paths(folders).ok())?
 });
 
-/// The command that runs a script without `#!`, if `error` says that the system cannot run it. Java and
-/// shells do the same.
+/// Returns a command that runs `bin` with `/bin/sh`, if `error` is `ENOEXEC` and `bin` is not a binary. Java
+/// and shells run scripts without `#!` in the same way.
 pub(crate) fn shell_command(bin: &Path, error: &io::Error) -> Option<Command> {
     let is_no_format = error.raw_os_error() == Some(Errno::NOEXEC.raw_os_error());
-    if !is_no_format || machine(&head(bin)?).is_some() {
+    if !is_no_format || target_platform(&head(bin)?).is_some() {
         return None;
     }
     let mut shell = Command::new("/bin/sh");
@@ -69,9 +69,9 @@ pub(crate) fn shell_command(bin: &Path, error: &io::Error) -> Option<Command> {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}")]
 pub struct Unrunnable {
-    /// A predicate, such as "does not exist".
+    /// What is wrong with the program, without a subject, such as "does not exist".
     problem: String,
-    /// What the user can do, as a command where there is one.
+    /// How to fix the problem, as a command if possible.
     pub remedy: String,
 }
 
@@ -80,36 +80,37 @@ impl Unrunnable {
         Unrunnable { problem: problem.into(), remedy: remedy.into() }
     }
 
-    /// Why no system can run this file, whatever its content.
+    /// Diagnoses a path that is missing, a directory, or not executable. Does not read the file.
     pub fn of_file(bin: &Path) -> Option<Unrunnable> {
         let quoted = shell::path(bin);
         match std::fs::metadata(bin) {
-            Err(_) => Some(Unrunnable::of_missing(&bin.to_string_lossy())),
+            Err(_) => Some(Unrunnable::from_missing_path(&bin.to_string_lossy())),
             Ok(metadata) if metadata.is_dir() => Some(Unrunnable::new(
                 "is a directory",
                 format!("name the program in it: --bin {quoted}/PROGRAM"),
             )),
             Ok(_) if is_executable(bin) => None,
-            Ok(_) => Some(Unrunnable::of_source(bin).unwrap_or_else(|| {
+            Ok(_) => Some(Unrunnable::from_source_file(bin).unwrap_or_else(|| {
                 Unrunnable::new("is not an executable file", format!("chmod +x {quoted}"))
             })),
         }
     }
 
-    /// The reason why there is no such file. The path may be a whole command, such as `python3 ./node.py`.
-    fn of_missing(path: &str) -> Unrunnable {
+    /// Diagnoses a path that does not exist. It may be a whole command, such as `python3 ./node.py`.
+    fn from_missing_path(path: &str) -> Unrunnable {
         match build_instead(path) {
             Some(build) => Unrunnable::new("is a command that builds a program, not a program", build),
-            None => Unrunnable::new("does not exist", remedy_of_missing(path)),
+            None => Unrunnable::new("does not exist", missing_path_remedy(path)),
         }
     }
 
-    /// The reason why this file is not a program, if it is to become one.
-    fn of_source(file: &Path) -> Option<Unrunnable> {
-        build_of_source(file).map(|build| Unrunnable::new("is source code, which must be built first", build))
+    /// Diagnoses a source file of a compiled language. Returns `None` for any other file.
+    fn from_source_file(file: &Path) -> Option<Unrunnable> {
+        build_advice(file).map(|build| Unrunnable::new("is source code, which must be built first", build))
     }
 
-    /// The reason why this program did not start, if its file or the system's `error` shows one.
+    /// Diagnoses a program that did not start, from its file and the launch `error`. Returns `None` if
+    /// neither shows a reason.
     pub fn explain(bin: &Path, error: Option<&io::Error>) -> Option<Unrunnable> {
         let problem = Unrunnable::of_file(bin);
         if problem.is_some() {
@@ -123,26 +124,26 @@ impl Unrunnable {
         }
         let head = head(bin)?;
         let this = format!("{} {}", std::env::consts::OS, std::env::consts::ARCH);
-        match machine(&head) {
+        match target_platform(&head) {
             Some(other) if other != this => Some(Unrunnable::new(
                 format!("is built for {other}, this is {this}"),
                 "build it for this machine (Rust: cargo build --release; Go: go build)",
             )),
-            // The program is there, so only its loader can be missing.
+            // The executable exists, so `ENOENT` must refer to its dynamic loader.
             Some(_) => error.filter(|error| error.kind() == io::ErrorKind::NotFound).map(|_| {
                 Unrunnable::new(
                     "needs a program loader that does not exist: it is built for another C library",
                     "build it on this machine, or link it statically (Go: CGO_ENABLED=0 go build)",
                 )
             }),
-            None => script(bin, &head),
+            None => diagnose_shebang(bin, &head),
         }
     }
 
-    /// The reason why the shell could not run this program, if it is one that only the shell runs.
-    pub(crate) fn of_shell(bin: &Path) -> Option<Unrunnable> {
-        let head = head(bin).filter(|head| machine(head).is_none() && !head.starts_with(b"#!"))?;
-        let source = Unrunnable::of_source(bin);
+    /// Diagnoses a failed program that `/bin/sh` ran because it is neither a binary nor starts with `#!`.
+    pub(crate) fn from_shell_fallback(bin: &Path) -> Option<Unrunnable> {
+        let head = head(bin).filter(|head| target_platform(head).is_none() && !head.starts_with(b"#!"))?;
+        let source = Unrunnable::from_source_file(bin);
         if source.is_some() {
             return source;
         }
@@ -156,8 +157,8 @@ impl Unrunnable {
     }
 }
 
-/// How to build the program of a source file, if its language needs that.
-fn build_of_source(file: &Path) -> Option<String> {
+/// Returns advice on building a source file, if its language is compiled.
+fn build_advice(file: &Path) -> Option<String> {
     let extension = file.extension()?;
     let (_, tool, build) = COMPILED.iter().find(|(own, ..)| extension == *own)?;
     // Go builds the folder, since other files there may be part of the program.
@@ -166,8 +167,8 @@ fn build_of_source(file: &Path) -> Option<String> {
     Some(build.replace("{}", &shell::path(source)))
 }
 
-/// How to build the program of a command that builds one and starts it, such as `go run .`. Nodes cannot be
-/// started by it, because they run in another directory.
+/// Returns advice on building, if `command` builds and runs a program, as `go run .` does. Such a command
+/// cannot start a node, because nodes run in another directory.
 pub fn build_instead(command: &str) -> Option<String> {
     let mut words = command.split_whitespace();
     let tool = words.next()?.rsplit('/').next()?;
@@ -176,7 +177,7 @@ pub fn build_instead(command: &str) -> Option<String> {
     Some(build.replace("{}", words.next().unwrap_or(".")))
 }
 
-fn remedy_of_missing(path: &str) -> String {
+fn missing_path_remedy(path: &str) -> String {
     let command = path.split_once(' ').and_then(|(program, rest)| Some((program.rsplit('/').next()?, rest)));
     match command.filter(|(program, _)| on_path(program).is_some()) {
         Some((program, rest)) => format!(
@@ -187,26 +188,25 @@ fn remedy_of_missing(path: &str) -> String {
     }
 }
 
-/// Whether `path` is an executable file.
 pub fn is_executable(path: &Path) -> bool {
     path.metadata().is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)
 }
 
-/// The executable file with this name on `PATH`.
+/// Searches `PATH` for an executable file with this name.
 pub fn on_path(name: &str) -> Option<PathBuf> {
     let folders = std::env::var_os("PATH")?;
     std::env::split_paths(&folders).map(|folder| folder.join(name)).find(|path| is_executable(path))
 }
 
-/// The first bytes of a file.
+/// Reads the first [`HEAD_BYTES`] bytes of a file.
 fn head(bin: &Path) -> Option<Vec<u8>> {
     let mut head = Vec::new();
     File::open(bin).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
     Some(head)
 }
 
-/// What keeps a script from running, by its first line.
-fn script(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
+/// Diagnoses a `#!` line that ends in a carriage return or names a missing interpreter.
+fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
     let line = head.strip_prefix(b"#!")?.split(|&byte| byte == b'\n').next()?;
     if line.ends_with(b"\r") {
         let problem = "has a carriage return at the end of its first line, as files from Windows have";
@@ -228,8 +228,9 @@ fn script(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
     })
 }
 
-/// System and architecture by the header of an executable. Scripts and universal binaries are for any.
-fn machine(head: &[u8]) -> Option<&'static str> {
+/// Returns the OS and architecture that an executable's header names. `None` for scripts and universal
+/// binaries.
+fn target_platform(head: &[u8]) -> Option<&'static str> {
     match head {
         [0x7f, b'E', b'L', b'F', ..] => match head.get(18..20) {
             Some([62, 0]) => Some("linux x86_64"),
@@ -247,7 +248,7 @@ fn machine(head: &[u8]) -> Option<&'static str> {
 mod tests {
     use super::*;
 
-    /// The explanation of a file with this content and mode.
+    /// Creates a file with this content and mode, and diagnoses it.
     fn explained(content: &[u8], mode: u32) -> Option<Unrunnable> {
         let folder = tempfile::tempdir().expect("a folder");
         let bin = folder.path().join("node");
@@ -256,7 +257,7 @@ mod tests {
         Unrunnable::explain(&bin, Some(&io::ErrorKind::NotFound.into()))
     }
 
-    /// The beginning of a 64-bit ELF file for this machine.
+    /// Returns the header of a 64-bit ELF file for this machine.
     fn elf() -> Vec<u8> {
         let mut bytes = b"\x7fELF\x02\x01\x01".to_vec();
         bytes.resize(64, 0);
@@ -293,7 +294,7 @@ mod tests {
         assert_problem(Unrunnable::explain(Path::new("/"), None), Some("is a directory"));
     }
 
-    /// The problem begins with these words.
+    /// Asserts that the problem starts with `expected` and has a remedy.
     fn assert_problem(found: Option<Unrunnable>, expected: Option<&str>) {
         let problem = found.as_ref().map(ToString::to_string).unwrap_or_default();
         assert!(found.is_some() == expected.is_some(), "{found:?} is not {expected:?}");
@@ -320,7 +321,7 @@ mod tests {
             ("node.py", None),
             ("node", None),
         ] {
-            let build = build_of_source(Path::new(file));
+            let build = build_advice(Path::new(file));
             assert!(build.is_some() == expected.is_some(), "{file}: {build:?}");
             assert!(build.is_none_or(|build| build.starts_with(expected.unwrap_or_default())), "{file}");
         }
@@ -328,9 +329,9 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("main.go");
         std::fs::write(&file, "package main\n").expect("a file");
-        // Whether or not it has been made executable.
+        // The diagnosis is the same whether or not the file is executable.
         assert_problem(Unrunnable::explain(&file, None), Some("is source code"));
-        assert_problem(Unrunnable::of_shell(&file), Some("is source code"));
+        assert_problem(Unrunnable::from_shell_fallback(&file), Some("is source code"));
     }
 
     #[test]
@@ -345,10 +346,10 @@ mod tests {
             (b"\xef\xbb\xbf#!/bin/sh\nexit 7\n", Some("has a byte order mark")),
         ] {
             std::fs::write(&bin, content).expect("a file");
-            assert_problem(Unrunnable::of_shell(&bin), expected);
+            assert_problem(Unrunnable::from_shell_fallback(&bin), expected);
         }
         // The remedy can be pasted and leaves a script that runs.
-        let remedy = Unrunnable::of_shell(&bin).expect("a mark").remedy;
+        let remedy = Unrunnable::from_shell_fallback(&bin).expect("a mark").remedy;
         assert!(Command::new("sh").args(["-c", &remedy]).status().expect("a shell").success());
         assert_eq!(std::fs::read(&bin).expect("a file"), b"#!/bin/sh\nexit 7\n");
         std::fs::write(&bin, "#!/bin/sh\r\n").expect("a file");

@@ -14,14 +14,14 @@ use crate::process::group::ProcessGroup;
 
 /// How many bytes are read at once: the capacity of a pipe.
 const READ_BYTES: usize = 64 << 10;
-/// How many bytes of one stream are read before the other streams have their turn.
+/// The number of bytes read from one stream before the others get their turn.
 const TURN_BYTES: usize = 1 << 20;
 
 /// A running program.
 pub(crate) struct RealProcess {
     group: ProcessGroup,
     child: Child,
-    /// `None` once the program has closed it.
+    /// `None` once the program has closed its stdin.
     stdin: Option<OwnedFd>,
     /// Bytes that wait to be written to stdin.
     outgoing: Vec<u8>,
@@ -30,7 +30,7 @@ pub(crate) struct RealProcess {
 }
 
 impl RealProcess {
-    /// Starts a program, which leads a process group.
+    /// Spawns `command` with non-blocking pipes. The command must have `process_group(0)` set.
     pub(crate) fn start(mut command: Command) -> io::Result<RealProcess> {
         let command = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn()?;
@@ -49,7 +49,7 @@ impl RealProcess {
         Ok(process)
     }
 
-    /// The pipes to wait for: all, or all but stdout.
+    /// Returns the pipes to poll: stderr, stdout if `with_stdout` is set, and stdin if input is pending.
     pub(crate) fn pipes(&self, with_stdout: bool) -> impl Iterator<Item = PollFd<'_>> {
         let stdin = self.stdin.as_ref().filter(|_| !self.outgoing.is_empty());
         let outputs = self.pipes.iter().skip(usize::from(!with_stdout)).flatten();
@@ -57,15 +57,15 @@ impl RealProcess {
         stdin.map(|pipe| PollFd::new(pipe, PollFlags::OUT)).into_iter().chain(outputs)
     }
 
-    /// Adds to what the program reads from stdin.
+    /// Queues bytes for the program's stdin. [`RealProcess::flush`] writes them.
     pub(crate) fn write(&mut self, bytes: &[u8]) {
         if self.stdin.is_some() {
             self.outgoing.extend_from_slice(bytes);
         }
     }
 
-    /// Writes as much as the pipe accepts, and returns how many bytes still wait. If the program has closed
-    /// its stdin, drops everything.
+    /// Writes as much queued input as the pipe accepts, and returns the number of bytes left. Discards the
+    /// input if the program has closed its stdin.
     pub(crate) fn flush(&mut self) -> usize {
         while let Some(stdin) = self.stdin.as_ref().filter(|_| !self.outgoing.is_empty()) {
             match rustix::io::write(stdin, &self.outgoing) {
@@ -88,7 +88,7 @@ impl RealProcess {
         pipe.is_some()
     }
 
-    /// How the program ended, if it has.
+    /// Returns the exit status, or `None` while the program runs.
     pub(crate) fn status(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().ok()?
     }
@@ -115,7 +115,7 @@ fn read_available(from: &OwnedFd, into: &mut Vec<u8>) -> bool {
         let room = into.capacity() - into.len();
         match rustix::io::read(from, spare_capacity(into)) {
             Ok(0) => return false,
-            // If the pipe holds more, it is ready again at once.
+            // A short read has probably drained the pipe. If not, the next `poll` reports it again.
             Ok(bytes) if bytes < room.min(READ_BYTES) => return true,
             Ok(_) | Err(Errno::INTR) => {}
             Err(Errno::AGAIN) => return true,

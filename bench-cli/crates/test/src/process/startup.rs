@@ -24,7 +24,7 @@ use bench_harness::rng_streams::{Purpose, RngStream};
 use node::Time;
 use serde::Deserialize;
 
-/// Those of the measured machine, not of this one: a seed gives the same run everywhere.
+/// The core count of the measured machine, not of this one, so that a seed gives the same run everywhere.
 const CORES: f64 = 2.0;
 
 /// Limits the mean delay, in seconds. A node has 10 s to answer `init`, and may pass through several runtimes
@@ -36,14 +36,14 @@ static MEASURED: LazyLock<Measurements> =
 
 #[derive(Deserialize)]
 struct Measurements {
-    /// The delays in launches whose mean delay is one second.
+    /// The distribution of start-up times, normalised to a mean of one second.
     spread: DelayDistribution,
-    /// The processor time of one start, by runtime.
+    /// The CPU time of one start, by runtime.
     cpu_ms: BTreeMap<String, u32>,
 }
 
-/// Draws how long `executable` takes to start while `nodes` copies of it do. The result is less than 3 s, and
-/// zero unless the executable is a known runtime. `seed` is that of this start of this node.
+/// Draws the start-up time of `executable` when `nodes` copies start together. The result is less than 3 s,
+/// and zero unless the executable is a known runtime. `seed` should differ for each process.
 pub(crate) fn delay(executable: &Path, nodes: usize, seed: u64) -> Duration {
     let Some(&cpu_ms) = runtime_name(executable).and_then(|name| MEASURED.cpu_ms.get(name)) else {
         return Duration::ZERO;

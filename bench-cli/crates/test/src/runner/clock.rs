@@ -1,4 +1,4 @@
-//! The clock of a run.
+//! The real or simulated clock of a run.
 
 use std::time::Instant;
 
@@ -14,7 +14,7 @@ pub(crate) enum Clock {
 }
 
 impl Clock {
-    /// A clock that begins now.
+    /// Creates a clock that reads [`Time::ZERO`] now.
     pub(crate) fn new(kind: ClockKind) -> Clock {
         match kind {
             ClockKind::Real => Clock::Real(Instant::now()),
@@ -22,7 +22,6 @@ impl Clock {
         }
     }
 
-    /// The time.
     pub(crate) fn now(&self) -> Time {
         match self {
             Clock::Real(begin) => Time::ZERO + begin.elapsed(),

@@ -1,15 +1,16 @@
-//! A kill at an exact point of a node's program: between two of its outputs.
+//! Crash points: killing a node between two of its outputs.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// The node, and after how many outputs it is killed. They count from the first operation on. An output is a
-/// message or a change of a file on disk.
+/// Kills a node after a given number of outputs. Written as `n1:57`.
+///
+/// An output is a message or a change to a file on disk. Counting starts with the run's first operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CrashPoint {
     /// The node's name.
     pub node: String,
-    /// How many outputs it makes before.
+    /// The number of outputs that the node completes before it is killed.
     pub outputs: u64,
 }
 
@@ -34,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_reads_what_it_writes() {
+    fn display_and_parse_round_trip() {
         let kill = CrashPoint { node: "n1".to_owned(), outputs: 57 };
         assert_eq!((kill.to_string().as_str(), "n1:57".parse()), ("n1:57", Ok(kill.clone())));
         for text in ["n1", "57", "n1:", "n1:-1"] {

@@ -15,58 +15,52 @@ use crate::process::program::Unrunnable;
 pub enum RunError {
     /// The node's program cannot be run.
     #[error("cannot run {} as a node: {error}{}", .bin.display(), advice(.bin, .error))]
-    Launch {
-        /// The program.
-        bin: PathBuf,
-        /// The system's error.
-        error: io::Error,
-    },
-    /// A node ended, or did something that the run cannot survive.
-    #[error("{}. Before that, it wrote to STDOUT:\n\n{}\n\nAnd to STDERR:\n\n{}\n\nFull STDERR logs are available in {}", death(.node, .what, .tail), .tail.stdout, .tail.stderr, .log.display())]
+    Launch { bin: PathBuf, error: io::Error },
+    /// A node crashed.
+    #[error("{}. Before that, it wrote to STDOUT:\n\n{}\n\nAnd to STDERR:\n\n{}\n\nFull STDERR logs are available in {}", crash_headline(.node, .what, .tail), .tail.stdout, .tail.stderr, .log.display())]
     Node {
-        /// The node.
+        /// The node's name.
         node: String,
-        /// What it did: a predicate, such as "crashed with exit status 3".
+        /// What the node did, without a subject, such as "crashed with exit status 3".
         what: String,
-        /// Its last lines.
+        /// The node's last output.
         tail: Box<OutputTail>,
-        /// The file with its whole stderr.
+        /// The path of the node's complete stderr log.
         log: PathBuf,
     },
     /// A node could not be set up.
-    #[error("{}. Until then, it wrote to STDOUT:\n\n{}\n\nAnd to STDERR:\n\n{}", unready(.error, .tail), .tail.stdout, .tail.stderr)]
+    #[error("{}. Until then, it wrote to STDOUT:\n\n{}\n\nAnd to STDERR:\n\n{}", set_up_headline(.error, .tail), .tail.stdout, .tail.stderr)]
     SetUp {
-        /// The reason.
         error: SetupError,
-        /// The node's last lines.
+        /// The node's last output.
         tail: Box<OutputTail>,
     },
     /// The run exceeds a limit of this runner that Maelstrom does not have.
     #[error("this runner cannot continue: {what}; real Maelstrom may")]
     Limit {
-        /// What exceeds the limit.
+        /// A description of the exceeded limit.
         what: String,
     },
     /// A node cannot run in simulated time. The text names the node and the reason.
     #[error("{0}")]
     NotSimulated(String),
-    /// A signal ended the run.
+    /// SIGINT, SIGTERM or SIGHUP ended the run.
     #[error("interrupted")]
     Interrupted(Signal),
-    /// An error of a file or of the operating system.
+    /// A file operation or another system call failed.
     #[error("{0}")]
     Io(io::Error),
 }
 
-fn death(node: &str, what: &str, tail: &OutputTail) -> String {
+fn crash_headline(node: &str, what: &str, tail: &OutputTail) -> String {
     format!("Node {node} {what}{}", tail.last_error().map_or(String::new(), |error| format!(": {error}")))
 }
 
-fn unready(error: &SetupError, tail: &OutputTail) -> String {
+fn set_up_headline(error: &SetupError, tail: &OutputTail) -> String {
     format!("{error}{}", tail.silence().map_or(String::new(), |silence| format!("; it {silence}")))
 }
 
-/// Advice for a program that cannot be run, on a line of its own.
+/// Returns advice on a launch error, preceded by a newline, or an empty string if there is none.
 fn advice(bin: &Path, error: &io::Error) -> String {
     if is_exhausted(error) {
         return "\nEach node takes four open files: give fewer nodes, or allow more files (ulimit -Hn)."
@@ -77,14 +71,14 @@ fn advice(bin: &Path, error: &io::Error) -> String {
         .unwrap_or_default()
 }
 
-/// Whether this system, and not the program, is the reason for the error.
+/// Returns whether the system ran out of file descriptors, memory or processes.
 fn is_exhausted(error: &io::Error) -> bool {
     let exhausted = [Errno::MFILE, Errno::NFILE, Errno::NOMEM, Errno::AGAIN];
     exhausted.iter().any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
 }
 
 impl RunError {
-    /// The error of the simulation of the node `name`.
+    /// Converts a `simtime` error that occurred in the node `name`.
     pub fn of_node(name: &str, error: simtime::Error) -> RunError {
         match error {
             simtime::Error::Start(error) => RunError::Io(error),
@@ -94,24 +88,24 @@ impl RunError {
         }
     }
 
-    /// The error in short, with what the node wrote to stderr: for a line of a table.
+    /// Returns a short description for table cells: the headline and the node's last stderr output.
     pub fn brief(&self) -> String {
         let (headline, tail) = match self {
-            RunError::Node { node, what, tail, .. } => (death(node, what, tail), tail),
-            RunError::SetUp { error, tail } => (unready(error, tail), tail),
+            RunError::Node { node, what, tail, .. } => (crash_headline(node, what, tail), tail),
+            RunError::SetUp { error, tail } => (set_up_headline(error, tail), tail),
             _ => return self.to_string(),
         };
         let stderr = if tail.stderr.is_empty() { "nothing" } else { tail.stderr.as_str() };
         format!("{headline}. It wrote to stderr: {stderr}")
     }
 
-    /// Whether a node did not answer in the time that it had before the test.
+    /// Returns whether a node timed out during set-up.
     pub fn is_slow_start(&self) -> bool {
         matches!(self, RunError::SetUp { error: SetupError::Silent { .. }, .. })
     }
 
-    /// Whether the runner could not continue although Maelstrom might have. The run then says nothing about
-    /// the node.
+    /// Returns whether the error is the runner's own, where Maelstrom might have continued. Such an error
+    /// says nothing about the node's correctness.
     pub fn is_runners(&self) -> bool {
         match self {
             RunError::Launch { error, .. } => is_exhausted(error),
@@ -130,11 +124,10 @@ impl From<io::Error> for RunError {
 /// Why a node did not answer `init`.
 #[derive(Debug)]
 pub struct Refusal {
-    /// Why the node was refused.
     pub error: RunError,
     /// The last warning about the node's output.
     pub warning: Option<String>,
-    /// Whether the node may have waited for another node, none of which was there.
+    /// Whether the node sent messages to peers, which a probe does not launch. It may be waiting for them.
     pub may_await_others: bool,
 }
 

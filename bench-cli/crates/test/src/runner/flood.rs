@@ -1,7 +1,7 @@
 //! Limits on what nodes write, so that a node that floods its output cannot exhaust the memory.
 //!
-//! The limits are on what piles up, and on output without a cause. A node may send any number of messages
-//! that get delivered.
+//! The limits apply to data that accumulates, and to output far out of proportion to a node's input. A node
+//! that keeps receiving messages may send any number in total.
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::run::Run;
@@ -10,31 +10,35 @@ use super::error::RunError;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
 
-/// The memory of a message or a line in addition to its text, in bytes.
+/// The estimated memory overhead of a stored message or line, in bytes.
 pub const OVERHEAD: usize = 128;
 
-/// The most bytes in undelivered messages of one node, and of all nodes.
+/// The maximum size of one node's undelivered messages, in bytes.
 const MAX_BACKLOG: usize = 128 << 20;
+/// The maximum size of all undelivered messages, in bytes.
 const MAX_TOTAL_BACKLOG: usize = 384 << 20;
-/// The most bytes in the key-value services.
+/// The maximum size of the data in the key-value services, in bytes.
 const MAX_STORED: usize = 256 << 20;
-/// The most messages, and bytes, that a node sends to clients beyond [`REPLIES_PER_MESSAGE`].
+/// The maximum number of messages that a node may send to clients beyond [`REPLIES_PER_MESSAGE`].
 const MAX_SURPLUS_REPLIES: u64 = 100_000;
+/// The maximum total size of the surplus messages to clients.
 const MAX_SURPLUS_BYTES: usize = 128 << 20;
-/// The most messages that a node sends beyond [`SENDS_PER_MESSAGE`].
+/// The maximum number of messages that a node may send to nodes and services beyond [`SENDS_PER_MESSAGE`].
 const MAX_SURPLUS_SENDS: u64 = 1_000_000;
-/// The most bytes that a node writes to stderr beyond [`STDERR_PER_MESSAGE`].
+/// The maximum number of bytes that a node may write to stderr beyond [`STDERR_PER_MESSAGE`].
 const MAX_SURPLUS_STDERR: u64 = 256 << 20;
 
-/// What a node may write for each message that it has received.
+/// Each received message allows a node this many messages to clients.
 const REPLIES_PER_MESSAGE: u64 = 4;
+/// Each received message allows a node this many messages to nodes and services.
 const SENDS_PER_MESSAGE: u64 = 100;
+/// Each received message allows a node this many bytes on stderr.
 const STDERR_PER_MESSAGE: u64 = 64 << 10;
 
-/// The fewest bytes that are sent between two audits.
+/// The minimum number of bytes sent between two calls of [`FloodGuard::audit`].
 const MIN_AUDIT_INTERVAL: usize = 4 << 20;
 
-/// The input and output of one node.
+/// Counters of one node's input and output.
 #[derive(Clone, Copy, Debug, Default)]
 struct NodeTraffic {
     received: u64,
@@ -51,7 +55,7 @@ struct NodeTraffic {
 #[derive(Debug)]
 pub(crate) struct FloodGuard {
     nodes: Vec<NodeTraffic>,
-    /// Bytes until the next audit.
+    /// The number of bytes that may still be sent before the next audit is due.
     credit: usize,
 }
 
@@ -102,7 +106,7 @@ impl FloodGuard {
         Ok(())
     }
 
-    /// Counts lines on stderr, and fails if they are far more than a log of the node's messages.
+    /// Counts lines on stderr, and fails if the node logs far more than its received messages explain.
     pub(crate) fn count_stderr(
         &mut self,
         names: &AddressBook,
@@ -118,7 +122,7 @@ impl FloodGuard {
         Ok(())
     }
 
-    /// Whether so much was sent since the last [`FloodGuard::audit`] that the next one is due.
+    /// Returns whether enough bytes have been sent to call [`FloodGuard::audit`] again.
     pub(crate) fn is_audit_due(&self) -> bool {
         self.credit == 0
     }
@@ -145,12 +149,12 @@ impl FloodGuard {
             let what = format!("the key-value services hold {} MiB", stored >> 20);
             return Err(flood(names.of(node), "STDOUT", &what));
         }
-        // An audit takes time in proportion to what it measures.
+        // An audit's cost grows with the amount of data, so audit less often when there is more.
         self.credit = MIN_AUDIT_INTERVAL.max((total + stored) / 32);
         Ok(())
     }
 
-    /// The node that has sent the most messages to nodes and services.
+    /// Returns the node that has sent the most messages to nodes and services.
     pub(crate) fn busiest(&self, names: &AddressBook) -> NodeId {
         max_by_key(names, |node| self.nodes[node.index()].sent)
     }

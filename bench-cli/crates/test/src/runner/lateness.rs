@@ -1,4 +1,4 @@
-//! The lateness of message deliveries.
+//! How long after their due times messages were delivered. High values indicate an overloaded machine.
 
 use std::time::Duration;
 
@@ -6,45 +6,42 @@ use bench_harness::checker::set_full::quantile;
 
 use crate::options::durations::milliseconds;
 
-/// A summary of the lateness of all messages that waited for a timer.
+/// How long after their due times the delayed messages of a run were delivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lateness {
-    /// The number of messages.
+    /// The number of delayed messages.
     pub count: usize,
-    /// The median.
     pub p50: Duration,
-    /// The 99th percentile.
     pub p99: Duration,
-    /// The maximum.
     pub max: Duration,
 }
 
 /// The 99th percentile of real Maelstrom's own lateness, measured on a 2-core machine under other load.
-const USUAL: Duration = Duration::from_micros(2_700);
+const MAELSTROM_P99: Duration = Duration::from_micros(2_700);
 
-/// Whether deliveries were late enough to affect the run's figures: the 99th percentile exceeds 2.7 ms, and
-/// 2.7 % of the mean latency between nodes.
+/// Returns whether deliveries were late enough to distort the run's metrics: `p99` exceeds both 2.7 ms and
+/// 2.7 % of the mean network `latency`.
 ///
 /// The first limit is real Maelstrom's own lateness. The second allows more on a slow network, where the same
 /// delay is a smaller share of the measured latencies.
 pub fn is_late(p99: Duration, latency: Duration) -> bool {
-    p99 > USUAL.max(latency.mul_f64(0.027))
+    p99 > MAELSTROM_P99.max(latency.mul_f64(0.027))
 }
 
 impl Lateness {
-    /// The summary of how late these messages were.
-    pub(crate) fn of(mut late: Vec<Duration>) -> Lateness {
+    /// Summarises the lateness of individual deliveries.
+    pub(crate) fn from_samples(mut late: Vec<Duration>) -> Lateness {
         late.sort_unstable();
         let at = |point| quantile(&late, point).unwrap_or_default();
         Lateness { count: late.len(), p50: at(0.5), p99: at(0.99), max: at(1.0) }
     }
 
-    /// A warning for the user if messages were late on a network of this mean latency.
+    /// Returns a warning if deliveries were too late for a network with this mean latency. See [`is_late`].
     pub fn warning(&self, latency: Duration) -> Option<String> {
         is_late(self.p99, latency).then(|| {
             format!(
                 "WARN messages were delivered up to {:.1} ms late (p99; {:.1} ms at most): this machine is too busy, \
-                 and latencies are read too high. End other programs, or lower --jobs of a sweep.",
+                 so measured latencies are too high. Close other programs, or lower --jobs of a sweep.",
                 milliseconds(self.p99),
                 milliseconds(self.max)
             )
@@ -73,7 +70,10 @@ mod tests {
     fn quantiles_of_a_hundred() {
         let us = Duration::from_micros;
         let late = (1..=100).rev().map(us).collect();
-        assert_eq!(Lateness::of(late), Lateness { count: 100, p50: us(51), p99: us(100), max: us(100) });
-        assert_eq!(Lateness::of(Vec::new()), Lateness::default());
+        assert_eq!(
+            Lateness::from_samples(late),
+            Lateness { count: 100, p50: us(51), p99: us(100), max: us(100) }
+        );
+        assert_eq!(Lateness::from_samples(Vec::new()), Lateness::default());
     }
 }

@@ -1,38 +1,41 @@
-//! Nodes that send messages without end.
+//! Detects message storms: nodes that keep sending each other messages without end.
 
 use super::RunError;
 
-/// The most messages between `nodes` nodes for each operation that any sensible algorithm needs.
+/// Returns a generous upper bound on the messages per operation that a sensible algorithm needs in a cluster
+/// of `nodes` nodes.
 pub fn most_per_operation(nodes: usize) -> usize {
-    // Some repeat them, or send others now and then.
+    // Twice the cost of flooding leaves room for retransmissions and periodic messages.
     (2 * flooding(nodes)).clamp(40, 40 * nodes.max(1))
 }
 
-/// The messages for each operation if each node sends each value to all others, which answer: 5 nodes send
-/// 20, and 25 nodes 600, since half of the operations are reads.
+/// Returns the messages per operation if each node sends each value to all others, which acknowledge it.
+///
+/// This is 20 for 5 nodes and 600 for 25, since half of the operations are reads.
 pub fn flooding(nodes: usize) -> usize {
     nodes * nodes.saturating_sub(1)
 }
 
-/// Ends a simulated run whose nodes send messages without end. In real time, the machine's speed limits them;
-/// simulated time would hardly advance.
+/// Fails if the nodes have `sent` each other far more messages than the clients' requests explain. In real
+/// time the machine's speed limits such a storm, but simulated time would hardly advance.
 ///
-/// `requests` is the number of messages that nodes have got from clients: one for each operation.
-/// `busiest` names the node that sent the most.
-pub(crate) fn refuse<'a>(
+/// `requests` counts the messages from clients, one per operation. `busiest` returns the name of the node
+/// that sent the most.
+pub(crate) fn ensure_no_storm<'a>(
     nodes: usize,
     sent: u64,
     requests: u64,
     busiest: impl FnOnce() -> &'a str,
 ) -> Result<(), RunError> {
-    /// No shorter run is worth a word.
-    const LEAST: u64 = 50_000;
-    if sent < LEAST.max(10 * most_per_operation(nodes) as u64 * requests) {
+    /// Fewer messages than this never count as a storm.
+    const MIN_STORM_MESSAGES: u64 = 50_000;
+    if sent < MIN_STORM_MESSAGES.max(10 * most_per_operation(nodes) as u64 * requests) {
         return Ok(());
     }
     let what = format!(
-        "the nodes sent {sent} messages to each other for {requests} requests of clients, most of all node {}, and \
-         simulated time does not limit that. Do they answer answers? Only a message with a msg_id wants one. With \
+        "the nodes sent {sent} messages to each other for {requests} client requests (node {} sent the most), and \
+         simulated time does not limit that. Do they reply to replies? Only a message with a msg_id needs a \
+         reply. With \
          --real-time, this machine's speed is the limit",
         busiest()
     );

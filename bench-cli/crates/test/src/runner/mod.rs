@@ -1,21 +1,19 @@
-//! The runner behind `bench-cli test`: it drives the harness with real processes, by one of two clocks.
+//! The runner behind `bench-cli test`: drives the harness with node processes, in real or simulated time.
 //!
-//! One loop does everything: what happens next, when, and who gets it ([`driver`]). How time advances is in
-//! one function, [`nodes::Nodes::advance`]. The real clock waits until a node has written a line or the next
-//! message is due. The simulated one jumps there, and lets the nodes run until all of them wait
-//! ([`simulated`]). The seed decides the nodes' launch times, which are recorded ones of real Maelstrom
-//! ([`bench_harness::launch`]).
+//! One event loop (`driver`) serves both clocks, and only `Nodes::advance` moves time forward. The real clock
+//! waits until a node has written a line or the next message is due. The simulated clock jumps to the next
+//! event, and lets the nodes run until all of them block ([`crate::process::traced`]). The seed selects the
+//! nodes' launch times from those recorded under real Maelstrom ([`bench_harness::launch`]).
 //!
 //! ```text
-//!  run ──► driver ──► nodes ──► process ──► program                    (a node's start)
-//!            │  │       │            ├─────► lines, node_log, output_tail (its pipes)
-//!            │  │       │            └─────► simulated ──► simtime
-//!            │  └──► harness::run ◄── node_output ◄── json            (a node's lines)
-//!            └──► signals, log, lateness, journal, flood
-//!  run ──► store: history, results, and the diagnosis for the terminal
+//!  run ──► driver ──► nodes ──► process        starts nodes, reads and writes their pipes
+//!            ├──► wire ──► bench_harness::run  turns their lines into messages
+//!            ├──► store::{log, journal}        records events and messages
+//!            └──► signals, flood, message_storm, lateness
+//!  run ──► store, explain                      writes history and results, explains failures
 //! ```
 //!
-//! [`probe`] starts one node with the same parts and ends when it has answered `init`.
+//! [`probe`] uses the same loop for short trial runs, such as checking that a node answers `init`.
 
 mod clock;
 mod crash_point;
@@ -56,19 +54,19 @@ use crate::store::abort::AbortReason;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, Verbosity};
 
-/// The exit status of `bench-cli test` after a run that this runner could not finish, through no fault of the
-/// nodes ([`RunError::is_runners`]). Maelstrom has no such status.
+/// The exit status of `bench-cli test` when the runner itself, not a node, prevented the run from finishing
+/// ([`RunError::is_runners`]). Maelstrom has no such status.
 pub const FAILED_STATUS: u8 = 253;
 
-/// The file of a run with what this runner measured of itself, or how the run broke.
+/// The file in a run's directory that holds the runner's own metrics, or the reason why the run was aborted.
 pub const METRICS_FILE: &str = "embedded.edn";
 
-/// The file of a run that fell back from simulated to real time, with the reason.
+/// The file in a run's directory that says why the run fell back from simulated to real time.
 pub const FALLBACK_FILE: &str = "fallback.txt";
 
 const HISTORY_FILE: &str = "history.edn";
 
-/// The variable in which nodes that are killed find a directory for what must survive.
+/// The environment variable that names a directory whose files survive when a node is killed.
 pub const DATA_VARIABLE: &str = "DATA_DIR";
 
 /// The specification of one run.
@@ -76,7 +74,7 @@ pub const DATA_VARIABLE: &str = "DATA_DIR";
 pub struct TestConfig {
     /// Network, workload and faults.
     pub settings: Settings,
-    /// The nodes' names. Their number replaces the settings' node count.
+    /// The nodes' names. Their count overrides the node count in `settings`.
     pub names: Vec<String>,
     /// The program that runs as a node.
     pub node: NodeCommand,
@@ -84,19 +82,19 @@ pub struct TestConfig {
     pub seed: u64,
     /// The clock of the nodes and the network.
     pub clock: ClockKind,
-    /// The most operations of clients before the last ones.
+    /// The maximum number of client operations, excluding the final ones after recovery.
     pub max_operations: Option<u64>,
-    /// Kills a node at an exact point, in simulated time only.
+    /// The point at which to kill a node. Requires simulated time.
     pub output_kill: Option<CrashPoint>,
     /// The directory that holds `store/`.
     pub directory: PathBuf,
     /// What the terminal shows.
     pub verbosity: Verbosity,
-    /// Whether the caller draws plots of the run afterwards. `results.edn` says so.
+    /// Whether the caller will plot the run afterwards, which `results.edn` records.
     pub plots: Plots,
 }
 
-/// A run that has results.
+/// The result of a run that completed and was checked.
 #[derive(Clone, Debug)]
 pub struct TestResult {
     /// The verdict of all checkers.
@@ -107,29 +105,29 @@ pub struct TestResult {
     pub history: History,
     /// The directory with all files of the run.
     pub directory: PathBuf,
-    /// All messages.
+    /// The messages sent during the run.
     pub journal: Journal,
     /// How late messages were delivered.
     pub lateness: Lateness,
-    /// The faults that the checker has proved.
+    /// Counterexamples for the anomalies that the checker found.
     pub stories: Vec<Counterexample>,
-    /// A warning of a broken promise that the verdict lets pass, as Maelstrom's does.
+    /// A warning about a violated guarantee that, as under Maelstrom, does not make the run invalid.
     pub overlooked: Option<String>,
-    /// What may explain everything else, such as an error that a node reported; empty if there is nothing.
+    /// The likely root cause of a failure, such as an error that a node printed. Empty if none was found.
     pub cause: String,
-    /// The nodes' failures, in sentences; empty if there are none.
+    /// A description of the failed operations. Empty if there are none.
     pub diagnosis: String,
 }
 
 /// A run that has ended, with or without results.
 #[derive(Debug)]
 pub struct ExecutedRun {
-    /// The specification, with the clock that the run really had.
+    /// The configuration, with the clock that was actually used.
     pub spec: TestConfig,
     /// Why the run fell back to real time, if it did.
     pub fallback: Option<String>,
     pub result: Result<TestResult, RunError>,
-    /// The directory with the run's files, if there is one.
+    /// The run's directory, or `None` if the run ended before its history was written.
     directory: Option<PathBuf>,
 }
 
@@ -142,10 +140,10 @@ pub fn run(spec: &TestConfig) -> Result<TestResult, RunError> {
     execute(spec, &mut |_| ()).result
 }
 
-/// Executes one run as [`run`] does, and reports which clock it had.
+/// Executes one run as [`run`] does, and reports which clock was used.
 ///
-/// If simulated time is specified, calls `on_clock` as soon as the clock is certain, with the reason if the
-/// run falls back. The run's lines appear on the terminal after that call.
+/// If `spec` asks for simulated time, calls `on_clock` once the clock is final: with `None` for simulated
+/// time, or with the reason for falling back. The run's log reaches the terminal only after that call.
 pub fn execute(spec: &TestConfig, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
     let (mut spec, mut fallback, mut directory) = (spec.clone(), None, None);
     let attempt = if spec.output_kill.is_none() { Attempt::First } else { Attempt::Only };
@@ -160,7 +158,7 @@ pub fn execute(spec: &TestConfig, on_clock: &mut dyn FnMut(Option<&str>)) -> Exe
     ExecutedRun { spec, fallback, result, directory }
 }
 
-/// The same for nodes that must run in simulated time, if that is specified.
+/// Executes one run as [`run`] does, but never falls back to real time.
 ///
 /// # Errors
 /// As for [`run`], and if the nodes cannot run in simulated time.
@@ -174,11 +172,12 @@ enum Attempt<'a> {
     First,
     /// The run must keep its clock.
     Only,
-    /// The run is in real time for this reason.
+    /// The run is being repeated in real time, for the given reason.
     Fallback(&'a str),
 }
 
-/// Rejects the failure of a run in which a node polled with large time steps, since those may be its cause.
+/// Returns [`RunError::NotSimulated`] if the run failed and a node busy-polled. The simulation advances the
+/// clock in large steps for such a node, which may have caused the failure.
 fn ensure_exact(
     spec: &TestConfig,
     machine: &Machine,
@@ -189,8 +188,8 @@ fn ensure_exact(
     Err(RunError::of_node(&spec.names[poller], simtime::Error::NotSimulated(reason.to_owned())))
 }
 
-/// Executes the run by the specified clock. Calls `on_simulated` once a simulated run cannot fall back any
-/// more. Sets `directory` once the history is there.
+/// Executes the run with the clock in `spec`. Calls `on_simulated` once a simulated run can no longer fall
+/// back, and sets `directory` once the history is written.
 fn run_once(
     spec: &TestConfig,
     attempt: Attempt<'_>,
@@ -198,12 +197,12 @@ fn run_once(
     on_simulated: &mut dyn FnMut(),
     directory: &mut Option<PathBuf>,
 ) -> Result<TestResult, RunError> {
-    allow_open_files();
+    raise_file_limit();
     let store = Store::create(&spec.directory, spec.settings.workload)?;
     let spec = &with_data_folder(spec, &store)?;
     let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;
     let is_simulated = spec.clock == ClockKind::Simulated;
-    // A sweep follows the phases of its runs by their lines.
+    // A supervising sweep reads these lines to track the run's phase, so do not hold them back from it.
     if is_simulated && !orphans::is_marked() {
         log.hold();
     }
@@ -214,22 +213,22 @@ fn run_once(
     }
     let mut history = History::default();
     let signals = CaughtSignals::catch()?;
-    let mut ran = driver::drive(spec, &store, &mut log, &mut history, None, machine);
+    let mut outcome = driver::drive(spec, &store, &mut log, &mut history, None, machine);
     orphans::end_run(store.path());
     if machine.needs_lockstep() {
-        // Whatever else ended the run, it is repeated.
-        ran = Err(RunError::NotSimulated("nodes share a file".to_owned()));
+        // `on_machine` will repeat the run in lockstep, so discard this outcome.
+        outcome = Err(RunError::NotSimulated("nodes share a file".to_owned()));
     } else if let Attempt::First = attempt {
-        let has_failed = || match &ran {
+        let has_failed = || match &outcome {
             Ok(_) => verdict::check(&history, &spec.settings).validity() != Validity::Valid,
             Err(error) => !error.is_runners(),
         };
-        ran = ensure_exact(spec, machine, has_failed).and(ran);
+        outcome = ensure_exact(spec, machine, has_failed).and(outcome);
     }
-    // A signal may be the cause of any error, and must not be lost before the next run.
-    let ran = signals.arrived().map_or(ran, |signal| Err(RunError::Interrupted(signal)));
+    // A signal overrides any other outcome: it may have caused the error, and the next run would miss it.
+    let outcome = signals.arrived().map_or(outcome, |signal| Err(RunError::Interrupted(signal)));
     drop(signals);
-    if let Err(error @ RunError::NotSimulated(_)) = ran {
+    if let Err(error @ RunError::NotSimulated(_)) = outcome {
         std::fs::remove_dir_all(store.path())?;
         return Err(error);
     }
@@ -240,26 +239,26 @@ fn run_once(
     store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
     *directory = Some(store.path().to_owned());
     store.write_with("history.txt", |out| history::file::write_text(&history, out))?;
-    if let Err(error) = &ran {
+    if let Err(error) = &outcome {
         log.quiet_line(&error.to_string())?;
         if !matches!(error, RunError::Interrupted(_)) {
             store.write(METRICS_FILE, &AbortReason::from(error).to_edn().pretty())?;
         }
     }
-    let ran = ran?;
+    let stats = outcome?;
     let report = verdict::check(&history, &spec.settings);
-    let results = results::results(&history, ran.counts, &report, spec.plots);
+    let results = results::results(&history, stats.counts, &report, spec.plots);
     let text = results.pretty();
-    store.write(METRICS_FILE, &runner_metrics(spec, &ran).pretty())?;
+    store.write(METRICS_FILE, &runner_metrics(spec, &stats).pretty())?;
     store.write("results.edn", &text)?;
     store.link_latest()?;
     log.quiet_line(&text)?;
-    let nodes: Vec<(String, OutputTail)> = spec.names.iter().cloned().zip(ran.output_tails).collect();
+    let nodes: Vec<(String, OutputTail)> = spec.names.iter().cloned().zip(stats.output_tails).collect();
     let cause = diagnosis::cause(&history, &nodes, log.refused());
     let diagnosis = diagnosis::diagnose(&history, &report, &nodes);
     log.quiet_line(&format!("{cause}\n{diagnosis}"))?;
     let explain = |story: Counterexample| match log.refused() {
-        [] => early_end::explain(&history, &ran.journal, story),
+        [] => early_end::explain(&history, &stats.journal, story),
         _ => Counterexample {
             advice: "This may follow from the messages that were not read.".to_owned(),
             ..story
@@ -271,8 +270,8 @@ fn run_once(
         results,
         history,
         directory: store.path().to_owned(),
-        journal: ran.journal,
-        lateness: ran.lateness,
+        journal: stats.journal,
+        lateness: stats.lateness,
         stories,
         overlooked: report.workload.overlooked,
         cause,
@@ -280,7 +279,7 @@ fn run_once(
     })
 }
 
-/// Gives nodes that are killed an empty folder for what must survive, unless the user has named one.
+/// Points [`DATA_VARIABLE`] at a new, empty directory if nodes may be killed and the user has not set it.
 fn with_data_folder(spec: &TestConfig, store: &Store) -> Result<TestConfig, RunError> {
     let mut spec = spec.clone();
     let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill) || spec.output_kill.is_some();
@@ -292,22 +291,22 @@ fn with_data_folder(spec: &TestConfig, store: &Store) -> Result<TestConfig, RunE
     Ok(spec)
 }
 
-/// Raises this process's limit of open files to its maximum, as a JVM does. Each node takes four. The usual
-/// limit is for programs that call `select`.
-fn allow_open_files() {
+/// Raises the soft limit on file descriptors to the hard limit, as a JVM does. Each node needs four. The low
+/// default only protects programs that call `select`.
+fn raise_file_limit() {
     let limit = getrlimit(Resource::Nofile);
     // If the system refuses, the old limit remains, and a run that exceeds it reports that.
     let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
 }
 
-/// The runner's measurements of itself, and what the run was checked for. They have a file of their own, so
-/// that `results.edn` has only Maelstrom's keys.
-fn runner_metrics(spec: &TestConfig, ran: &driver::DriverStats) -> Value {
+/// Builds the content of [`METRICS_FILE`]: the seed, the checker's settings and the runner's own metrics.
+/// They are kept out of `results.edn`, which has only Maelstrom's keys.
+fn runner_metrics(spec: &TestConfig, stats: &driver::DriverStats) -> Value {
     let micros = |duration: Duration| Value::Int(duration.as_micros() as i64);
-    let lateness = &ran.lateness;
-    let delays = ran.counts.request_delays;
-    let messages = ran.counts.clients.sent + ran.counts.servers.sent;
-    let cpu_per_message = ran.cpu / (messages as u32).max(1);
+    let lateness = &stats.lateness;
+    let delays = stats.counts.request_delays;
+    let messages = stats.counts.clients.sent + stats.counts.servers.sent;
+    let cpu_per_message = stats.cpu / (messages as u32).max(1);
     Value::record([
         // A string, because a seed may exceed a signed 64-bit integer.
         ("seed", Value::Str(spec.seed.to_string())),
@@ -316,8 +315,8 @@ fn runner_metrics(spec: &TestConfig, ran: &driver::DriverStats) -> Value {
             "availability",
             spec.settings.availability.map_or(Value::Nil, |demanded| Value::Str(demanded.to_string())),
         ),
-        ("set-up-us", micros(ran.set_up)),
-        ("cpu-us", micros(ran.cpu)),
+        ("set-up-us", micros(stats.set_up)),
+        ("cpu-us", micros(stats.cpu)),
         ("cpu-us-per-message", Value::Float(cpu_per_message.as_secs_f64() * 1e6)),
         (
             "request-delay-us",

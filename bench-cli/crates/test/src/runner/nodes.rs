@@ -16,53 +16,51 @@ use crate::process::output_tail::OutputTail;
 use crate::process::traced::{SimulatedProcess, Workers};
 use crate::wire::names::AddressBook;
 
-/// The longest sleep. A signal that arrives just before one is noticed after it. Linux ends a sleep late by a
-/// thousandth of its length, but by 50 µs in any case.
-const LONGEST_WAIT: Duration = Duration::from_millis(50);
+/// The longest timeout of one `poll`. It bounds the delay in noticing a signal that arrives just before the
+/// call, and keeps Linux's timer slack (0.1 % of the timeout) at its minimum of 50 µs.
+const MAX_WAIT: Duration = Duration::from_millis(50);
 
 /// The processes of all nodes of a run.
 pub(crate) struct Nodes {
     /// `None` until a node's process starts, and while it is dead.
     processes: Vec<Option<NodeProcess>>,
-    /// Comes after the processes, whose end it waits for.
+    /// Declared after `processes`, which must be dropped first: dropping `workers` joins their threads.
     workers: Workers,
 }
 
 impl Nodes {
-    /// `count` nodes without processes.
+    /// Creates `count` nodes, none of which has a process yet.
     pub(crate) fn new(count: usize) -> Nodes {
         Nodes { processes: (0..count).map(|_| None).collect(), workers: Workers::default() }
     }
 
-    /// The threads that execute nodes in simulated time.
+    /// Returns the threads that execute nodes in simulated time.
     pub(crate) fn workers(&mut self) -> &mut Workers {
         &mut self.workers
     }
 
-    /// Adds the process of a node.
     pub(crate) fn add(&mut self, node: NodeId, process: NodeProcess) {
         self.processes[node.index()] = Some(process);
     }
 
-    /// Whether a node has a process.
+    /// Returns whether the node currently has a process.
     pub(crate) fn has_started(&self, node: NodeId) -> bool {
         self.processes[node.index()].is_some()
     }
 
-    /// The nodes that have processes.
+    /// Iterates over the nodes that currently have a process.
     pub(crate) fn started(&self) -> impl Iterator<Item = (NodeId, &NodeProcess)> {
         (0..).map(NodeId).zip(&self.processes).filter_map(|(node, process)| Some((node, process.as_ref()?)))
     }
 
-    /// The nodes that run in simulated time.
+    /// Iterates over the nodes that run in simulated time.
     pub(crate) fn simulated(&mut self) -> impl Iterator<Item = (NodeId, &mut SimulatedProcess)> {
         let nodes = (0..).map(NodeId).zip(&mut self.processes);
         nodes.filter_map(|(node, process)| Some((node, process.as_mut()?.simulated()?)))
     }
 
-    /// Lets time advance until `next`, or until nodes have written something, or can read what waits for
-    /// them. Returns these nodes. In real time, it may also be none of both, after `LONGEST_WAIT` or a
-    /// signal.
+    /// Advances the clock until `next`, or until a node has output or can accept pending input. Returns the
+    /// ready nodes. In real time, returns early with no nodes after [`MAX_WAIT`] or a signal.
     pub(crate) fn advance(
         &mut self,
         clock: &mut Clock,
@@ -72,11 +70,11 @@ impl Nodes {
         match clock {
             Clock::Real(begin) => {
                 let timeout = next.saturating_since(Time::ZERO + begin.elapsed());
-                Ok(self.wait(timeout.min(LONGEST_WAIT))?)
+                Ok(self.wait(timeout.min(MAX_WAIT))?)
             }
             Clock::Simulated(now) => {
-                let of_nodes = self.simulated().map(|(_, process)| process.next_deadline()).min();
-                *now = next.min(of_nodes.unwrap_or(Time::NEVER)).max(*now);
+                let node_deadline = self.simulated().map(|(_, process)| process.next_deadline()).min();
+                *now = next.min(node_deadline.unwrap_or(Time::NEVER)).max(*now);
                 let mut ready = Vec::new();
                 for (node, process) in self.simulated() {
                     if process.run(*now).map_err(|error| RunError::of_node(names.of(node), error))? {
@@ -88,8 +86,8 @@ impl Nodes {
         }
     }
 
-    /// Waits until nodes have written something, or can read what waits for them. Returns these nodes; none
-    /// after `timeout` or a signal.
+    /// Polls the nodes' pipes, and returns the nodes that have output or can accept pending input. Returns no
+    /// nodes after `timeout` or a signal.
     fn wait(&self, timeout: Duration) -> io::Result<Vec<NodeId>> {
         let pipes = self.started().flat_map(|(node, process)| process.pipes().map(move |pipe| (node, pipe)));
         let (nodes, mut pipes): (Vec<NodeId>, Vec<PollFd<'_>>) = pipes.unzip();
@@ -104,8 +102,8 @@ impl Nodes {
         Ok(ready)
     }
 
-    /// Kills nodes, and waits for their end. Unread output is lost, and exit hooks do not run, as under
-    /// Maelstrom.
+    /// Kills nodes, and waits for them to exit. As under Maelstrom, unread output is lost and exit hooks do
+    /// not run.
     pub(crate) fn kill(&mut self, nodes: impl Iterator<Item = NodeId> + Clone) {
         // Kills all before waiting for any, because ending a process takes the system a millisecond or more.
         for node in nodes.clone() {
@@ -116,17 +114,17 @@ impl Nodes {
         nodes.for_each(|node| self.processes[node.index()] = None);
     }
 
-    /// The process of a node.
+    /// Returns the node's process. Panics if it has none.
     pub(crate) fn process(&mut self, node: NodeId) -> &mut NodeProcess {
         self.processes[node.index()].as_mut().expect("only a node that runs is sent messages, or has pipes")
     }
 
-    /// Nodes whose end [`Nodes::wait`] does not report, because their stdout is not read.
+    /// Returns the nodes whose stdout is closed or ignored. [`Nodes::wait`] does not notice when they exit.
     pub(crate) fn unread(&self) -> Vec<NodeId> {
         self.started().filter(|(_, process)| !process.is_read()).map(|(node, _)| node).collect()
     }
 
-    /// The node's last lines; empty without a process.
+    /// Returns the node's last output, which is empty if the node has no process.
     pub(crate) fn output_tail(&self, node: NodeId) -> OutputTail {
         self.processes[node.index()].as_ref().map(NodeProcess::output_tail).unwrap_or_default()
     }

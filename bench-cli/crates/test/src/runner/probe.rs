@@ -1,7 +1,7 @@
-//! The start of a node on trial: is it a program that answers `init`?
+//! Short trial runs that check whether a program starts, answers requests and can be simulated.
 //!
-//! The node gets what it gets in a run: the same directory, the names of all nodes, services, ten seconds.
-//! Only the other nodes are missing.
+//! A probed node has the environment of a real run: the working directory, the names of all nodes, the
+//! services, and ten seconds to answer `init`. Only its peers may be missing.
 
 use std::io;
 use std::time::Duration;
@@ -25,16 +25,13 @@ use crate::store::log::{Log, Verbosity};
 use crate::wire::message;
 use crate::wire::message::Body;
 
-/// Starts the node as the first of nodes with these names. Returns how long it took to answer `init`.
-///
-/// # Errors
-/// If it did not answer as a node does.
+/// Starts `node` as the first node of the cluster `names`, and returns how long it took to answer `init`.
 pub fn probe(node: &NodeCommand, names: &[String]) -> Result<Duration, Box<Refusal>> {
     start(node, names, Settings::default(), ClockKind::Real, driver::initialise_first)
         .map_err(RunError::from)?
 }
 
-/// Has the driver do something with a node that is started in a folder of its own, without latency.
+/// Calls `drive` with a silent configuration that has a temporary store and no network latency.
 fn start<T>(
     node: &NodeCommand,
     names: &[String],
@@ -63,20 +60,16 @@ fn start<T>(
     Ok(outcome)
 }
 
-/// Whether programs can run in simulated time on this machine.
-///
-/// # Errors
-/// The reason why they cannot.
+/// Checks that this machine supports simulated time. The error says why it does not.
 pub fn can_simulate() -> Result<(), String> {
     simtime::check().map_err(|error| error.to_string())
 }
 
-/// Whether a node can run in simulated time. One that does not start, or does not answer, has other problems.
+/// Checks that an idle node can run in simulated time. The error says why it cannot.
 ///
-/// # Errors
-/// The reason why it cannot.
+/// A node that fails to start or to answer passes, since simulation is not its problem.
 pub fn simulates(node: &NodeCommand) -> Result<(), String> {
-    // A node that never waits shows that only after a second without messages.
+    // Busy-polling is only detected after a second without messages.
     let idle = Settings {
         workload: WorkloadKind::Echo,
         rate: 0.0,
@@ -89,12 +82,10 @@ pub fn simulates(node: &NodeCommand) -> Result<(), String> {
     }
 }
 
-/// Whether a node can run in simulated time when it gets the first operations of a workload.
-///
-/// # Errors
-/// The reason why it cannot.
+/// Checks that a node can run the first operations of a workload in simulated time. The error says why it
+/// cannot.
 pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(), String> {
-    // The second node shows the calls that only a message from another node causes.
+    // Use two nodes, since some system calls only happen when a peer's message arrives.
     let names = node_names(settings.node_count.clamp(1, 2));
     let brief = Settings {
         workload: settings.workload,
@@ -112,27 +103,27 @@ pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(),
     }
 }
 
-/// A notice if runs in simulated time may not repeat on this machine.
+/// Returns a notice if address randomisation cannot be disabled, so that seeds may not reproduce their runs.
 pub fn address_notice() -> Option<&'static str> {
     let notice = "address randomisation cannot be switched off here (personality(2) is refused), so a seed may not \
                   repeat its run";
     (!simtime::has_fixed_addresses()).then_some(notice)
 }
 
-/// A fault of a node on trial.
+/// A problem that [`try_workload`] found in a node.
 #[derive(Debug)]
 pub struct ProbeFault {
     /// What the node did.
     pub what: String,
-    /// What to do about it, if that is known.
+    /// How to fix the problem, if known.
     pub remedy: Option<&'static str>,
 }
 
-/// Starts the node alone and performs operations of a workload for a second. Returns the line that ended the
-/// reading of its stdout, or else what happened to each kind of operation that never succeeded.
+/// Runs a workload against a single node for one second. Returns the node's protocol error, if any, or else
+/// one problem for each type of operation that never succeeded.
 ///
 /// # Errors
-/// If the node cannot be set up, or ends.
+/// If the node cannot be set up, or crashes.
 pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<ProbeFault>, RunError> {
     let settings = Settings {
         workload,
@@ -150,7 +141,7 @@ pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<Pr
     })?
 }
 
-/// The line that the first of nodes with these names is given first.
+/// Returns the `init` message, as a line of JSON, that the first node of the cluster `names` receives.
 pub fn init_line(names: &[String]) -> String {
     message::line(0, "c0", &names[0], &Body::init(NodeId(0), names, 1)).trim_end().to_owned()
 }

@@ -1,4 +1,4 @@
-//! The check that a seed repeats a run.
+//! Checks that a seed reproduces its run.
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
@@ -18,17 +18,17 @@ use crate::process::traced::on_machine;
 use crate::store::Store;
 use crate::store::log::{Log, Verbosity};
 
-/// How long the second run may take. Of a longer run, only the beginning is compared.
+/// The time limit of the second run. If it is reached, only the history so far is compared.
 const MAX_DURATION: Duration = Duration::from_secs(20);
 
-/// Whether the seed of a run repeats it.
+/// Whether running again with the same seed reproduced a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Repetition {
     /// A second run had the same history.
     Exact,
-    /// A second run had another history, or another end.
+    /// A second run had a different history or outcome.
     Differs,
-    /// No seed repeats a run in real time.
+    /// The run used real time, which no seed reproduces.
     RealTime,
     /// There was no second run, or it was cut short before any difference.
     Unchecked,
@@ -43,14 +43,15 @@ impl ExecutedRun {
             return Repetition::RealTime;
         }
         let is_about_node = !self.result.as_ref().is_err_and(RunError::is_runners);
-        // Nobody reads the advice in the runs of a sweep.
+        // Skip runs that a sweep supervises, since nobody would see the answer.
         let Some(first) = self.directory.as_ref().filter(|_| is_about_node && !orphans::is_marked()) else {
             return Repetition::Unchecked;
         };
         let checked = || -> Result<Repetition, RunError> {
-            // Until the directory is removed.
+            // Catch signals until the temporary run directory is removed.
             let signals = CaughtSignals::catch()?;
-            // Next to the first run, so that DATA_DIR has the same length: it shifts the node's addresses.
+            // Use a sibling of the first run's directory: a DATA_DIR of another length would shift the node's
+            // memory addresses.
             let repetition = on_machine(|machine| {
                 let store = Store::create_unlinked(&self.spec.directory, self.spec.settings.workload)?;
                 let repetition = self.compare(first, &store, machine);
@@ -87,16 +88,16 @@ impl ExecutedRun {
     }
 }
 
-/// How much of a first file a second one repeats.
+/// How the lines of a second file compare with those of a first.
 #[derive(Debug, PartialEq, Eq)]
 enum Overlap {
     Whole,
-    /// The second file ends early.
+    /// The second file is a proper prefix of the first.
     Prefix,
     Diverges,
 }
 
-/// Compares line by line, since a history may have gigabytes.
+/// Compares two files line by line, since a history may be gigabytes long.
 fn overlap(first: &Path, second: &Path) -> io::Result<Overlap> {
     let mut expected = BufReader::new(File::open(first)?).lines();
     for line in BufReader::new(File::open(second)?).lines() {

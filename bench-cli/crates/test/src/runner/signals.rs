@@ -10,15 +10,15 @@ use signal_hook::flag;
 /// The signals that end a run: Ctrl-C, a request to end, and the loss of the terminal.
 const SIGNALS: [Signal; 3] = [Signal::INT, Signal::TERM, Signal::HUP];
 
-/// What the signals' handlers read and write. The handlers stay installed, because removing one leaves its
+/// State shared with the signal handlers. The handlers stay installed, because removing one would leave its
 /// signal ignored.
 #[derive(Debug, Default)]
 struct Flags {
-    /// Whether the signals end this process at once, because no run is there to handle them.
+    /// Whether signals take their default action and terminate this process. True between runs.
     default_applies: Arc<AtomicBool>,
     /// The number of the last signal, or 0.
     arrived: Arc<AtomicUsize>,
-    /// How many [`CaughtSignals`] there are.
+    /// The number of live [`CaughtSignals`] guards.
     holders: AtomicUsize,
 }
 
@@ -34,15 +34,13 @@ static FLAGS: LazyLock<io::Result<Flags>> = LazyLock::new(|| {
     Ok(flags)
 });
 
-/// While this exists, the signals do not end this process. There is only one run at a time, but who makes
-/// many runs may hold one during all of them.
+/// A guard that records SIGINT, SIGTERM and SIGHUP instead of letting them terminate this process.
+///
+/// Guards nest, so a caller can hold one across many runs.
 pub struct CaughtSignals(&'static Flags);
 
 impl CaughtSignals {
-    /// Starts to catch the signals.
-    ///
-    /// # Errors
-    /// If the system refuses to have them handled.
+    /// Starts catching the signals. Fails if the handlers cannot be installed.
     pub fn catch() -> io::Result<CaughtSignals> {
         let flags = FLAGS.as_ref().map_err(|error| io::Error::from(error.kind()))?;
         if flags.holders.fetch_add(1, Ordering::SeqCst) == 0 {
@@ -53,13 +51,13 @@ impl CaughtSignals {
         Ok(CaughtSignals(flags))
     }
 
-    /// The last signal that has arrived.
+    /// Returns the most recently caught signal.
     pub fn arrived(&self) -> Option<Signal> {
         Signal::from_named_raw(self.0.arrived.load(Ordering::SeqCst) as i32)
     }
 }
 
-/// Returns whether a signal has been caught that no run has reported yet.
+/// Returns whether a [`CaughtSignals`] guard is alive and has caught a signal.
 pub fn has_arrived() -> bool {
     IS_CATCHING.load(Ordering::SeqCst)
         && FLAGS.as_ref().is_ok_and(|flags| {
@@ -84,7 +82,7 @@ mod tests {
 
     use super::*;
 
-    /// Set for the process that the test below starts.
+    /// The environment variable that marks the child process of the test below.
     const IS_CHILD: &str = "SIGNALS_TEST_CHILD";
 
     /// Signals concern the whole process, so this test runs in a process of its own.
@@ -103,7 +101,7 @@ mod tests {
     }
 
     fn raise_signals() {
-        // To this very thread, so that the signal has been handled when the call returns.
+        // `raise` targets this thread, so the handler has run when the call returns.
         let raise = |signal: Signal| raise(signal.as_raw()).expect("a signal");
         for _ in 0..3 {
             let caught = CaughtSignals::catch().expect("caught signals");

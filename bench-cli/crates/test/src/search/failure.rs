@@ -1,4 +1,4 @@
-//! How a run fails.
+//! Classifies failed runs, so that shrinking can tell whether a smaller run fails in the same way.
 
 use bench_harness::checker::Validity;
 use bench_harness::edn::Value;
@@ -14,20 +14,20 @@ use crate::store::journal::Message;
 #[derive(Clone, Debug)]
 pub struct Failure {
     pub(super) kind: FailureKind,
-    /// The operations of clients, without the last ones after the recovery. 0 if a node crashed.
+    /// The number of client operations, excluding the final ones after recovery. 0 if a node crashed.
     pub operations: usize,
-    /// How often the network was cut, or nodes were killed or stopped.
+    /// The number of partitions, kills and pauses that the nemesis injected.
     pub faults: usize,
 }
 
-/// What runs that fail in the same way have in common.
+/// The class of a failure, which shrinking must preserve.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum FailureKind {
-    /// The checker has proved these types of faults.
+    /// The checker found anomalies of these types.
     Anomalies(Vec<String>),
     /// The run is invalid for another reason.
     Invalid,
-    /// The nodes broke a promise, which Maelstrom's checker lets pass.
+    /// The nodes violated a guarantee that Maelstrom's checker does not enforce.
     Overlooked,
     /// A node crashed.
     Crash,
@@ -35,8 +35,8 @@ pub(super) enum FailureKind {
     SetUp,
 }
 
-/// Whether values may still have spread when a run ended, or a node answered so late that the rest was not
-/// read.
+/// Returns whether the run may have failed only for lack of time: a set's messages were still in flight at
+/// the end, or the journal is incomplete, as after a late reply.
 pub(super) fn needs_more_time(run: &TestResult) -> bool {
     let is_on_its_way = |message: &Message| message.lost.is_some_and(|(_, why)| why == Loss::Ended);
     !run.journal.is_complete()
@@ -44,8 +44,8 @@ pub(super) fn needs_more_time(run: &TestResult) -> bool {
 }
 
 impl Failure {
-    /// How a run with these settings failed. `None` if it passed, or says nothing about the node.
-    pub(super) fn of(run: &Result<TestResult, RunError>, settings: &Settings) -> Option<Failure> {
+    /// Classifies a run. Returns `None` if it passed, or if its failure says nothing about the node.
+    pub(super) fn from_run(run: &Result<TestResult, RunError>, settings: &Settings) -> Option<Failure> {
         let of_kind = |kind| Some(Failure { kind, operations: 0, faults: 0 });
         let finished = match run {
             Ok(finished) if finished.validity == Validity::Invalid || finished.overlooked.is_some() => {
@@ -72,12 +72,13 @@ impl Failure {
         Some(Failure { kind, operations, faults })
     }
 
-    /// Whether a node crashed, or could not be set up.
+    /// Returns whether a node crashed, or could not be set up.
     pub fn is_crash(&self) -> bool {
         matches!(self.kind, FailureKind::Crash | FailureKind::SetUp)
     }
 
-    /// Whether both are of one kind.
+    /// Returns whether both failures have the same kind. For anomalies, `self` must include the first of
+    /// `other`.
     pub(super) fn is_like(&self, other: &Failure) -> bool {
         match (&self.kind, &other.kind) {
             (FailureKind::Anomalies(own), FailureKind::Anomalies(others)) => {

@@ -1,7 +1,7 @@
-//! The search for a run that breaks a node: any program, in simulated time.
+//! Searches for a run in which a node program fails, using simulated time.
 //!
-//! A [`Trial`] is a run that `bench-cli test` can repeat. Mild ones come first, so that what is found first
-//! is simple. A trial that fails is then made smaller, as long as it fails in the same way.
+//! A [`Trial`] is a run that `bench-cli test` can reproduce. Mild trials come first, so that the first
+//! failure tends to be simple. A failing trial is then shrunk for as long as it fails in the same way.
 
 mod failure;
 pub mod shrink;
@@ -28,100 +28,97 @@ use crate::runner;
 use crate::runner::{CaughtSignals, RunError, TestConfig, TestResult};
 use crate::store::log::Verbosity;
 
-/// How long a failing run is made smaller at most.
-const REDUCTION: Duration = Duration::from_secs(60);
+/// The time limit for shrinking a failure.
+const MAX_SHRINK_TIME: Duration = Duration::from_secs(60);
 
-/// One in so many parts of the time is kept for that.
-const RESERVED: u32 = 6;
+/// The search reserves its time limit divided by this number for shrinking.
+const SHRINK_TIME_DIVISOR: u32 = 6;
 
-/// How many seeds a smaller run has to fail. The first pass removes what does not matter at all.
-const SEEDS: [u64; 2] = [3, 16];
+/// The number of seeds tried per candidate in each shrinking pass. The cheap first pass removes whatever is
+/// irrelevant to the failure.
+const SEEDS_PER_PASS: [u64; 2] = [3, 16];
 
-/// What a node is searched for.
+/// The configuration of a search for a failing run.
 #[derive(Clone, Debug)]
 pub struct Search {
-    /// The program.
+    /// The node program under test.
     pub node: NodeCommand,
-    /// The workload, and the most that the node must stand: nodes, and faults of the network and of nodes.
+    /// The workload, the largest node count, and the faults that the node must tolerate.
     pub settings: Settings,
-    /// The names of further settings that each run has.
+    /// The names of the settings that every trial takes unchanged from `settings`.
     pub fixed: BTreeSet<&'static str>,
-    /// Whether runs are chosen with all nodes, since the node need not work in smaller clusters.
+    /// Whether trials start with the full cluster, because the node may not work in a smaller one.
     pub has_all_nodes: bool,
-    /// Decides all trials.
+    /// The seed from which all trials are drawn.
     pub seed: u64,
-    /// The most runs.
+    /// The maximum number of trials.
     pub runs: Option<u64>,
-    /// How long to search.
+    /// The time limit, including shrinking.
     pub time: Option<Duration>,
-    /// How many runs execute in parallel. What is found does not depend on it.
+    /// The number of parallel runs. It does not affect which failure is found.
     pub jobs: NonZeroUsize,
 }
 
-/// What a search has come to.
 #[derive(Debug)]
 pub struct SearchResult {
     /// How many runs passed.
     pub passed: u64,
     /// How many runs failed, and passed when they were repeated.
     pub unsteady: u64,
-    /// What failed.
+    /// The failure, if one was found.
     pub found: Option<ShrunkFailure>,
     /// The signal that ended the search early.
     pub signal: Option<Signal>,
 }
 
-/// A run that fails.
+/// A failing trial, before and after shrinking.
 #[derive(Clone, Debug)]
 pub struct ShrunkFailure {
-    /// The run as it was found.
+    /// The trial that the search found.
     pub first: FailedTrial,
-    /// The smallest that fails in the same way.
+    /// The smallest trial found that fails in the same way.
     pub smallest: FailedTrial,
 }
 
-/// A run, and how it fails.
+/// A trial, and how it failed.
 #[derive(Clone, Debug)]
 pub struct FailedTrial {
-    /// The run.
     pub trial: Trial,
-    /// How it fails.
     pub failure: Failure,
 }
 
-/// What a search does now.
+/// The current stage of a search, for progress reports.
 #[derive(Clone, Copy, Debug)]
 pub enum SearchStage<'a> {
-    /// It looks for a run that fails.
+    /// Looking for a failing trial.
     Search,
-    /// It makes this smaller.
+    /// Shrinking. Holds the smallest failing trial so far.
     Reduce(&'a FailedTrial),
 }
 
-/// What a trial has shown.
 #[derive(Debug)]
 enum TrialOutcome {
     Passed,
-    /// It failed, and then passed.
+    /// The trial failed, but did not fail in the same way when repeated.
     Flaky,
     Failed(Box<FailedTrial>),
 }
 
 impl Search {
-    /// Runs trials until one fails, and makes that smaller. `watch` is told of each run that has ended.
+    /// Runs trials until one fails, and shrinks that trial. Calls `watch` after each trial.
     ///
     /// # Errors
-    /// If the program cannot be run, or not in simulated time, or if bench-cli cannot continue.
+    /// If the program cannot be launched or simulated, or if the runner itself fails.
     pub fn run(&self, watch: &mut dyn FnMut(SearchStage<'_>)) -> Result<SearchResult, RunError> {
-        // Between two runs, too.
+        // Catch signals between runs as well as during them.
         let signals = CaughtSignals::catch()?;
         let began = Instant::now();
-        let continues = |most: Option<Duration>| {
-            signals.arrived().is_none() && most.is_none_or(|most| began.elapsed() < most)
+        let continues = |limit: Option<Duration>| {
+            signals.arrived().is_none() && limit.is_none_or(|limit| began.elapsed() < limit)
         };
         let numbers = 0..self.runs.unwrap_or(u64::MAX);
-        let most = self.time.map(|time| time - time / RESERVED);
-        let trials = numbers.take_while(|_| continues(most)).map(|number| self.draw(number));
+        let limit = self.time.map(|time| time - time / SHRINK_TIME_DIVISOR);
+        let trials = numbers.take_while(|_| continues(limit)).map(|number| self.draw(number));
         let (mut passed, mut unsteady) = (0, 0);
         let first = self.first_failing(trials, None, &mut |verdict| {
             match verdict {
@@ -131,36 +128,37 @@ impl Search {
             }
             watch(SearchStage::Search);
         })?;
-        let longest = began.elapsed() + REDUCTION;
-        let most = self.time.map_or(longest, |time| time.min(longest));
+        let shrink_limit = began.elapsed() + MAX_SHRINK_TIME;
+        let limit = self.time.map_or(shrink_limit, |time| time.min(shrink_limit));
         let found = first.map(|first| {
-            let smallest = self.reduce(&first, &|| continues(Some(most)), watch);
+            let smallest = self.shrink(&first, &|| continues(Some(limit)), watch);
             ShrunkFailure { first, smallest }
         });
         Ok(SearchResult { passed, unsteady, found, signal: signals.arrived() })
     }
 
-    fn reduce(
+    fn shrink(
         &self,
         first: &FailedTrial,
         continues: &(dyn Fn() -> bool + Sync),
         watch: &mut dyn FnMut(SearchStage<'_>),
     ) -> FailedTrial {
-        SEEDS.into_iter().fold(first.clone(), |smallest, seeds| {
+        SEEDS_PER_PASS.into_iter().fold(first.clone(), |smallest, seeds| {
             reduce(
                 smallest,
-                |failing| self.simpler(failing),
+                |failing| self.shrink_candidates(failing),
                 |next: Trial, smallest| {
                     let trials = next.variants(seeds).take_while(|_| continues());
                     let mut watch = |_: &TrialOutcome| watch(SearchStage::Reduce(smallest));
-                    // An error is not like the failure.
+                    // A runner error counts as not reproducing the failure.
                     self.first_failing(trials, Some(&first.failure), &mut watch).ok()?
                 },
             )
         })
     }
 
-    /// Runs trials, several at a time, until one fails: like `other`, if there is that.
+    /// Runs trials in parallel, and returns the first that fails. If `other` is given, only failures like it
+    /// count.
     fn first_failing(
         &self,
         trials: impl Iterator<Item = Trial> + Send,
@@ -195,30 +193,30 @@ impl Search {
         else {
             return Ok(TrialOutcome::Passed);
         };
-        // Again, since nobody can repeat what depends on more than the seed.
+        // Repeat the trial: a failure that the seed does not reproduce is useless to the user.
         let again = self.failure(&trial)?.filter(|again| again.is_like(&failure));
         Ok(again.map_or(TrialOutcome::Flaky, |failure| {
             TrialOutcome::Failed(Box::new(FailedTrial { trial, failure }))
         }))
     }
 
-    /// How a trial fails, if it does.
+    /// Runs a trial, and returns its failure, if any.
     fn failure(&self, trial: &Trial) -> Result<Option<Failure>, RunError> {
         let folder = scratch_folder()?;
         let spec = self.spec(trial, folder.path());
         let run = runner::run_without_fallback(&spec);
-        // In a slower network than the node must stand, it may just need more time than there is.
+        // With more latency than the node must tolerate, running out of time is not a failure.
         let is_slower = trial.settings.latency.mean > self.settings.latency.mean;
         if is_slower && run.as_ref().is_ok_and(failure::needs_more_time) {
             return Ok(None);
         }
-        match Failure::of(&run, &spec.settings) {
+        match Failure::from_run(&run, &spec.settings) {
             None => run.map(|_| None),
             failure => Ok(failure),
         }
     }
 
-    /// The trial as the runner has it, with its files in this directory.
+    /// Returns the runner's configuration for a trial whose store is in `directory`.
     pub fn spec(&self, trial: &Trial, directory: &Path) -> TestConfig {
         TestConfig {
             settings: trial.settings.clone(),
@@ -235,7 +233,7 @@ impl Search {
     }
 }
 
-/// A folder for the files of a run: in memory if there is room, since nodes that sync their files run 2.5
+/// Creates a temporary directory for a run, in `/dev/shm` if that has room. Nodes that call `fsync` run 2.5
 /// times as fast there.
 fn scratch_folder() -> io::Result<TempDir> {
     const MEMORY: &str = "/dev/shm";
@@ -246,13 +244,14 @@ fn scratch_folder() -> io::Result<TempDir> {
 }
 
 impl ShrunkFailure {
-    /// Whether a run fails like this one.
+    /// Returns whether `run` failed in the same way as the smallest trial.
     pub fn is_like(&self, run: Result<TestResult, RunError>) -> bool {
         self.is_like_run(&run)
     }
 
+    /// Like [`ShrunkFailure::is_like`], but borrows the run.
     pub fn is_like_run(&self, run: &Result<TestResult, RunError>) -> bool {
         let FailedTrial { trial, failure } = &self.smallest;
-        Failure::of(run, &trial.settings).is_some_and(|found| found.is_like(failure))
+        Failure::from_run(run, &trial.settings).is_some_and(|found| found.is_like(failure))
     }
 }

@@ -1,24 +1,24 @@
-//! How something that fails is made smaller.
+//! Greedy shrinking of a failing test case.
 
-/// Replaces something that fails by something simpler that fails, too, as long as there is any.
+/// Shrinks the failing case `first` until no simpler candidate fails.
 ///
-/// `simpler` lists candidates, the largest steps first. `fails` tries one, and returns what takes the place
-/// of the smallest so far. After a success, the same kind of step comes next, so that none is tried in vain
-/// again and again.
+/// `simpler` lists a case's candidates, the largest steps first. `fails` gets a candidate and the smallest
+/// case so far, and returns the new smallest case if the candidate fails. After a successful step, the search
+/// resumes at the same index, so that steps which did not help are not retried first.
 pub fn reduce<C, F>(
     first: F,
     simpler: impl Fn(&F) -> Vec<C>,
     mut fails: impl FnMut(C, &F) -> Option<F>,
 ) -> F {
-    let (mut smallest, mut place) = (first, 0);
+    let (mut smallest, mut index) = (first, 0);
     loop {
         let mut candidates = simpler(&smallest);
-        let start = place % candidates.len().max(1);
+        let start = index % candidates.len().max(1);
         candidates.rotate_left(start);
         let found =
-            (start..).zip(candidates).find_map(|(place, next)| Some((place, fails(next, &smallest)?)));
+            (start..).zip(candidates).find_map(|(index, next)| Some((index, fails(next, &smallest)?)));
         match found {
-            Some(found) => (place, smallest) = found,
+            Some(found) => (index, smallest) = found,
             None => return smallest,
         }
     }

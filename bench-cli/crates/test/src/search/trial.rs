@@ -1,4 +1,4 @@
-//! A run of a search: how it is chosen, and made smaller.
+//! Trials: how a search draws the settings of a run, and how it simplifies them.
 
 use std::time::Duration;
 
@@ -13,87 +13,89 @@ use crate::options::setting_table::SettingDef;
 use crate::runner::CrashPoint;
 
 /// The largest cluster, unless the node count is given. More nodes take longer, and seldom show more.
-const MOST_NODES: usize = 5;
+const MAX_NODES: usize = 5;
 
-/// The most clients of each node.
-const MOST_CLIENTS: usize = 10;
+/// The maximum number of clients per node.
+const MAX_CLIENTS_PER_NODE: usize = 10;
 
-/// About the most operations of a run.
-const MOST_OPERATIONS: u64 = 1_000;
+/// The approximate maximum number of operations in a trial. Cheap workloads get ten times as many.
+const MAX_OPERATIONS: u64 = 1_000;
 
 /// A run that `bench-cli test` can repeat.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Trial {
     /// Network, workload and faults.
     pub settings: Settings,
-    /// The most operations before the last ones.
+    /// The maximum number of client operations, excluding the final ones after recovery.
     pub operations: Option<u64>,
-    /// The node that is killed between two outputs.
+    /// The point at which to kill a node, if any.
     pub output_kill: Option<CrashPoint>,
-    /// The run's seed.
     pub seed: u64,
 }
 
 impl Search {
-    /// The trial of this number. The first ones are the mildest.
+    /// Draws the trial with index `number`. The first trials are the mildest.
     pub fn draw(&self, number: u64) -> Trial {
-        /// So many trials are as wild as the next ones.
-        const OF_A_LEVEL: u64 = 8;
-        /// From mild to wild.
+        /// The number of trials at each level during the initial ramp-up.
+        const TRIALS_PER_LEVEL: u64 = 8;
+        /// The number of intensity levels. Level 0 is the mildest.
         const LEVELS: u64 = 4;
         let seed = self.seed.wrapping_add(number);
         let mut rng = RngStream::new(seed, Purpose::Soak);
-        let level =
-            if number < LEVELS * OF_A_LEVEL { number / OF_A_LEVEL } else { 1 + number % (LEVELS - 1) };
+        let level = if number < LEVELS * TRIALS_PER_LEVEL {
+            number / TRIALS_PER_LEVEL
+        } else {
+            1 + number % (LEVELS - 1)
+        };
         let level = level as usize;
         let has_faults = level > 0 && self.allows_faults() && rng.chance(0.75);
-        let chosen = up_to(&mut rng, level, &[2, 3, 1, MOST_NODES]);
-        let node_count = if self.has_all_nodes { MOST_NODES } else { chosen }.min(self.settings.node_count);
-        // Nodes take longer to start than to answer some hundred requests. After a fault, clients wait up to
-        // 5 s for an answer, and only then see what has become of the node.
+        let chosen = pick(&mut rng, level, &[2, 3, 1, MAX_NODES]);
+        let node_count = if self.has_all_nodes { MAX_NODES } else { chosen }.min(self.settings.node_count);
+        // Short runs are not much cheaper, since starting the nodes costs more than a few hundred requests.
+        // Runs with faults must be longer: clients wait up to 5 s for a reply before they try again.
         let seconds = if has_faults { [10, 20, 5] } else { [1, 5, 2] };
-        let seconds = up_to(&mut rng, level, &seconds);
-        // Answers that stay short are cheap, and there is little else in such a run.
+        let seconds = pick(&mut rng, level, &seconds);
+        // These workloads have short replies and little other traffic, so they can afford a higher rate.
         let is_cheap = matches!(self.settings.workload, WorkloadKind::Echo | WorkloadKind::UniqueIds);
         let factor = if is_cheap { 10.0 } else { 1.0 };
-        let rate = up_to::<f64>(&mut rng, level, &[20.0, 100.0, 300.0, 1_000.0])
-            .min((MOST_OPERATIONS / seconds) as f64);
+        let rate = pick::<f64>(&mut rng, level, &[20.0, 100.0, 300.0, 1_000.0])
+            .min((MAX_OPERATIONS / seconds) as f64);
         let latency = Latency {
-            // Many nodes ask again after a second, which a slow network reaches.
-            mean: up_to(&mut rng, level + 1, &[0, 10, 100, 300].map(Duration::from_millis)),
+            // Many nodes retransmit after a second, which only a slow network triggers.
+            mean: pick(&mut rng, level + 1, &[0, 10, 100, 300].map(Duration::from_millis)),
             // Only unequal latencies let messages overtake each other.
-            distribution: up_to(&mut rng, 2 * level, LatencyDistribution::ALL),
+            distribution: pick(&mut rng, 2 * level, LatencyDistribution::ALL),
         };
-        // If nodes handle requests one after the other, more clients than that would not get answers in time.
-        let most = 600 / latency.mean.as_millis().max(1) as usize / node_count;
+        // Limit the clients, so that a node that handles requests sequentially can still answer in time.
+        let max = 600 / latency.mean.as_millis().max(1) as usize / node_count;
         let mut settings = Settings {
             node_count,
-            concurrency: Concurrency::PerNode(up_to(&mut rng, level, &[1, 2, 3, 5]).min(most.max(1))),
+            concurrency: Concurrency::PerNode(pick(&mut rng, level, &[1, 2, 3, 5]).min(max.max(1))),
             rate: factor * rate,
             time_limit: Duration::from_secs(seconds),
             latency,
-            topology: up_to(&mut rng, level, &[Topology::Grid, Topology::Total, Topology::Line]),
-            noise: up_to(&mut rng, level, Noise::ALL),
+            topology: pick(&mut rng, level, &[Topology::Grid, Topology::Total, Topology::Line]),
+            noise: pick(&mut rng, level, Noise::ALL),
             nemesis: Nemesis::default(),
             message_faults: MessageFaults::default(),
             ..self.settings.clone()
         };
         if has_keys(&settings) {
-            settings.key_count = up_to(&mut rng, level + 1, &[10, 2, 1]);
+            settings.key_count = pick(&mut rng, level + 1, &[10, 2, 1]);
         }
-        self.fix(&mut settings);
+        self.apply_fixed(&mut settings);
         let mut trial = Trial { settings, operations: None, output_kill: None, seed };
         if has_faults {
             self.add_faults(&mut trial, &mut rng, level);
         }
-        self.corrected(trial)
+        self.normalise(trial)
     }
 
     fn allows_faults(&self) -> bool {
         !self.settings.nemesis.faults.is_empty() || self.settings.message_faults.any()
     }
 
-    /// Adds faults that the node must stand: one, or several if the trial is wild.
+    /// Injects faults that the node must tolerate: up to `level` nemesis faults, and possibly message faults.
     fn add_faults(&self, trial: &mut Trial, rng: &mut RngStream, level: usize) {
         let allowed: Vec<Fault> = self.settings.nemesis.faults.kinds().collect();
         let MessageFaults { loss, duplication } = self.settings.message_faults;
@@ -104,34 +106,33 @@ impl Search {
             loss: if rng.chance(0.5) { loss } else { 0.0 },
             duplication: if rng.chance(0.5) { duplication } else { 0.0 },
         };
-        settings.nemesis.interval =
-            up_to(rng, level, &[10_000, 3_000, 1_000, 300].map(Duration::from_millis));
+        settings.nemesis.interval = pick(rng, level, &[10_000, 3_000, 1_000, 300].map(Duration::from_millis));
         if settings.nemesis.faults.contains(Fault::Kill) && rng.chance(0.6) {
             settings.nemesis.faults = settings.nemesis.faults.without(Fault::Kill);
-            // As often early as late.
+            // Draw the upper bound at random too, which favours early crash points.
             let operations = settings.rate * settings.time_limit.as_secs_f64() / settings.node_count as f64;
-            let most = 1 + rng.below(3 * operations as u64);
+            let max = 1 + rng.below(3 * operations as u64);
             let node = node_names(settings.node_count).swap_remove(rng.index(settings.node_count));
-            trial.output_kill = Some(CrashPoint { node, outputs: rng.below(most) });
+            trial.output_kill = Some(CrashPoint { node, outputs: rng.below(max) });
         }
     }
 
-    /// Sets what each trial has.
-    fn fix(&self, settings: &mut Settings) {
+    /// Copies the settings named in `self.fixed` into `settings`.
+    fn apply_fixed(&self, settings: &mut Settings) {
         for setting in SettingDef::ALL.iter().filter(|setting| self.fixed.contains(setting.name)) {
             let value = (setting.get)(&self.settings);
             setting.apply(settings, &value).expect("a value that was valid before");
         }
     }
 
-    /// The trial with the settings that each has, and those that follow from others.
-    fn corrected(&self, mut trial: Trial) -> Trial {
+    /// Applies the fixed settings to a trial, and adjusts the settings that depend on others.
+    fn normalise(&self, mut trial: Trial) -> Trial {
         if trial.settings.latency.mean.is_zero() {
             trial.settings.latency.distribution = LatencyDistribution::Constant;
         }
         let settings = &mut trial.settings;
-        self.fix(settings);
-        // No node answers while it is dead or stopped.
+        self.apply_fixed(settings);
+        // Availability cannot be demanded while nodes are killed or paused, or messages are faulty.
         let is_away =
             settings.nemesis.faults.contains(Fault::Kill) || settings.nemesis.faults.contains(Fault::Pause);
         if (is_away || trial.output_kill.is_some() || settings.message_faults.any())
@@ -140,7 +141,7 @@ impl Search {
             settings.availability = None;
         }
         // Some workloads need more clients.
-        while let Concurrency::PerNode(clients @ ..MOST_CLIENTS) = settings.concurrency
+        while let Concurrency::PerNode(clients @ ..MAX_CLIENTS_PER_NODE) = settings.concurrency
             && settings.workload.validate(settings).is_err()
         {
             settings.concurrency = Concurrency::PerNode(clients + 1);
@@ -148,10 +149,10 @@ impl Search {
         trial
     }
 
-    /// Trials with one thing less, the largest steps first.
-    pub(super) fn simpler(&self, FailedTrial { trial, failure }: &FailedTrial) -> Vec<Trial> {
+    /// Returns variants of a failed trial that are simpler in one respect, the largest steps first.
+    pub(super) fn shrink_candidates(&self, FailedTrial { trial, failure }: &FailedTrial) -> Vec<Trial> {
         let mut trials: Vec<Trial> = Vec::new();
-        // The same run with an earlier end is the one most likely to fail, too.
+        // A prefix of the same run is the most likely to fail too.
         let now = trial.operations.unwrap_or(failure.operations as u64);
         for operations in [now / 4, now / 2, now * 3 / 4, now.saturating_sub(1)] {
             let simpler = Trial { operations: Some(operations), ..trial.clone() };
@@ -162,7 +163,7 @@ impl Search {
         let mut with = |change: &dyn Fn(&mut Settings)| {
             let mut simpler = trial.clone();
             change(&mut simpler.settings);
-            let simpler = self.corrected(simpler);
+            let simpler = self.normalise(simpler);
             if simpler != *trial && simpler.is_valid() && !trials.contains(&simpler) {
                 trials.push(simpler);
             }
@@ -173,13 +174,13 @@ impl Search {
         with(&|settings| settings.message_faults.loss = 0.0);
         with(&|settings| settings.message_faults.duplication = 0.0);
         with(&|settings| settings.time_limit = Duration::from_secs(1));
-        // A node can crash in a small cluster for another reason.
+        // A node that needs the full cluster may crash in a smaller one for an unrelated reason.
         if !self.has_all_nodes || !failure.is_crash() {
             with(&|settings| settings.node_count = 1);
             with(&|settings| settings.node_count = settings.node_count.min(2));
             with(&|settings| settings.node_count = (settings.node_count - 1).max(1));
         }
-        // One fault that lasts.
+        // The default interval is long, which tends to leave a single lasting fault.
         with(&|settings| settings.nemesis.interval = Nemesis::default().interval);
         with(&|settings| settings.concurrency = Concurrency::PerNode(1));
         with(&|settings| {
@@ -196,7 +197,7 @@ impl Search {
             with(&|settings| settings.max_txn_length = settings.max_txn_length.div_ceil(2));
         }
         if trial.output_kill.is_some() {
-            trials.insert(0, self.corrected(Trial { output_kill: None, ..trial.clone() }));
+            trials.insert(0, self.normalise(Trial { output_kill: None, ..trial.clone() }));
         }
         trials
     }
@@ -209,12 +210,12 @@ impl Trial {
         workload.validate(&self.settings).is_ok() && self.output_kill.as_ref().is_none_or(exists)
     }
 
-    /// The trial, and the same with other seeds.
+    /// Returns `count` copies of the trial with consecutive seeds, starting with the trial itself.
     pub(super) fn variants(self, count: u64) -> impl Iterator<Item = Trial> {
         (0..count).map(move |number| {
             let seed = self.seed.wrapping_add(number);
             let mut rng = RngStream::new(seed, Purpose::Soak);
-            // With fewer operations, the same moment comes earlier.
+            // In a smaller run, the critical moment comes after fewer outputs, so try earlier crash points.
             let output_kill = self.output_kill.clone().map(|kill| match number {
                 0 => kill,
                 _ => CrashPoint { outputs: rng.below(kill.outputs + 1), ..kill },
@@ -224,13 +225,13 @@ impl Trial {
     }
 }
 
-/// Whether fewer keys make clients write to the same one more often.
+/// Returns whether the `key_count` setting applies to this workload.
 fn has_keys(settings: &Settings) -> bool {
     SettingDef::named("key_count").is_some_and(|setting| setting.scope.includes(settings))
 }
 
-/// One of the choices, which go from mild to wild: among more of them at a higher level.
-fn up_to<T: Copy>(rng: &mut RngStream, level: usize, choices: &[T]) -> T {
+/// Picks one of the first `level + 1` choices at random. `choices` is ordered from mild to harsh.
+fn pick<T: Copy>(rng: &mut RngStream, level: usize, choices: &[T]) -> T {
     choices[rng.index(choices.len().min(level + 1))]
 }
 
@@ -276,11 +277,11 @@ mod tests {
         let search = Search { has_all_nodes: true, ..search(WorkloadKind::Broadcast, &[]) };
         let nodes = |kind| {
             let trial = search.draw(0);
-            assert_eq!(trial.settings.node_count, MOST_NODES);
+            assert_eq!(trial.settings.node_count, MAX_NODES);
             let failing = FailedTrial { trial, failure: Failure { kind, operations: 9, faults: 0 } };
-            search.simpler(&failing).iter().map(|trial| trial.settings.node_count).min()
+            search.shrink_candidates(&failing).iter().map(|trial| trial.settings.node_count).min()
         };
-        assert_eq!([FailureKind::Crash, FailureKind::Invalid].map(nodes), [Some(MOST_NODES), Some(1)]);
+        assert_eq!([FailureKind::Crash, FailureKind::Invalid].map(nodes), [Some(MAX_NODES), Some(1)]);
     }
 
     #[test]
@@ -290,7 +291,7 @@ mod tests {
             let failure = Failure { kind: FailureKind::Invalid, operations: 1_000, faults: 1 };
             let mut failing = FailedTrial { trial: search.draw(number), failure };
             let mut steps = 0;
-            while let Some(trial) = search.simpler(&failing).into_iter().next() {
+            while let Some(trial) = search.shrink_candidates(&failing).into_iter().next() {
                 failing.trial = trial;
                 steps += 1;
             }

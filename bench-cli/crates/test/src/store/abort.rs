@@ -1,4 +1,4 @@
-//! How a run broke, as its folder says it.
+//! The reason why a run was aborted, as stored in the run's directory.
 
 use bench_harness::edn::Value;
 
@@ -9,7 +9,7 @@ use crate::runner::RunError;
 pub struct AbortReason {
     /// The reason on one line.
     pub reason: String,
-    /// Whether a node did not answer in the time that it had before the test.
+    /// Whether a node timed out during set-up.
     pub is_slow_start: bool,
 }
 
@@ -20,14 +20,14 @@ impl From<&RunError> for AbortReason {
 }
 
 impl AbortReason {
-    /// Its form in [`METRICS_FILE`](crate::runner::METRICS_FILE).
+    /// Converts the reason to the content of [`METRICS_FILE`](crate::runner::METRICS_FILE).
     pub fn to_edn(&self) -> Value {
         let fields =
             [("reason", Value::Str(self.reason.clone())), ("slow-start", Value::Bool(self.is_slow_start))];
         Value::record([("broke", Value::record(fields))])
     }
 
-    /// What such a file says, unless the run has results.
+    /// Reads what [`AbortReason::to_edn`] wrote. Returns `None` for the metrics of a completed run.
     pub fn read(metrics: &Value) -> Option<AbortReason> {
         let Value::Str(reason) = metrics.at(&[":broke", ":reason"])? else { return None };
         let is_slow_start = metrics.at(&[":broke", ":slow-start"]) == Some(&Value::Bool(true));
@@ -35,9 +35,8 @@ impl AbortReason {
     }
 }
 
-/// A text as a field of a table.
+/// Collapses whitespace and truncates to 300 characters, so that `text` fits a table cell.
 pub fn on_one_line(text: &str) -> String {
-    /// The longest reason in characters.
-    const LONGEST: usize = 300;
-    text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(LONGEST).collect()
+    const MAX_CHARS: usize = 300;
+    text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MAX_CHARS).collect()
 }

@@ -1,4 +1,4 @@
-//! The messages of a run, for its page and for the explanation of faults.
+//! The journal: a record of a run's messages, for the run's page and for explaining anomalies.
 
 use std::sync::Arc;
 
@@ -14,50 +14,51 @@ use serde_json::Value as Json;
 
 use crate::runner::flood::OVERHEAD;
 
-/// How much memory the messages may take, in bytes. Runs of the challenges need a fifth of that.
-const MOST_BYTES: usize = 256 << 20;
+/// The journal's memory limit. Runs of the challenges need a fifth of it.
+const MAX_BYTES: usize = 256 << 20;
 
 /// The messages of a run, in the order in which they were sent.
 #[derive(Clone, Debug, Default)]
 pub struct Journal {
     messages: Vec<Message>,
     others: Vec<Message<Address>>,
-    /// Lost messages, until the run is over.
+    /// Lost messages, which [`Journal::complete`] merges into the other two lists.
     lost: Vec<Message<Address>>,
     bytes: usize,
-    /// Whether nothing more was read from some node.
-    lacks_some: bool,
+    /// Whether messages are missing because a protocol error stopped the reading of a node's stdout.
+    has_gaps: bool,
 }
 
-/// A message, of a node if nothing else is said. Times are those of the history: nanoseconds since operations
-/// may begin.
+/// A recorded message. By default, its sender is a node.
+///
+/// After [`Journal::complete`], times are in nanoseconds since the main phase began, as in the history.
 #[derive(Clone, Debug)]
 pub struct Message<S = NodeId> {
-    /// The sender.
     pub src: S,
-    /// The receiver. The number of a client is that of its thread of operations.
+    /// The receiver. A client is identified by its worker thread's number.
     pub dest: Address,
-    /// When it was sent.
+    /// When the message was sent.
     pub sent: u64,
-    /// When it was delivered. `None` if it was lost, or still on its way when the run ended.
+    /// When the message was delivered. `None` if it was lost, or still in flight when the run ended.
     pub delivered: Option<u64>,
-    /// When and why it was lost.
+    /// When and why the message was lost.
     pub lost: Option<(u64, Loss)>,
-    /// Its body: a JSON object.
+    /// The text of a JSON object.
     pub body: Arc<str>,
-    /// The body of the answer, if it was a request to a service.
+    /// The body of the reply, if the message was a request to a service.
     pub reply: Option<Arc<str>>,
 }
 
 impl Message {
-    /// Whether it answers another one, so that it brings no news and asks nothing.
+    /// Returns whether the message is a reply, that is, has an `in_reply_to` field.
     pub fn is_answer(&self) -> bool {
         self.body.contains("\"in_reply_to\"")
     }
 }
 
 impl Journal {
-    /// Notes that a message was delivered, and what a service answered, unless there are too many.
+    /// Records a delivered message, with the reply if it went to a service. Does nothing if the journal is
+    /// full.
     pub fn deliver(
         &mut self,
         (src, dest): (Address, Address),
@@ -72,7 +73,7 @@ impl Journal {
         }
     }
 
-    /// Notes messages that nobody received, unless there are too many.
+    /// Records lost messages, until the journal is full. `text` converts a payload to its JSON body.
     pub fn lose<P>(&mut self, lost: impl IntoIterator<Item = Lost<P>>, text: impl Fn(P) -> Arc<str>) {
         for Lost { src, dest, payload, sent, at, why } in lost {
             let (sent, lost) = (sent.as_nanos(), Some((at.as_nanos(), why)));
@@ -87,7 +88,7 @@ impl Journal {
     /// Counts the memory of a message, and returns whether there is room for it.
     fn reserve(&mut self, message: &Message<Address>) -> bool {
         self.bytes += OVERHEAD + message.body.len() + message.reply.as_ref().map_or(0, |reply| reply.len());
-        self.bytes <= MOST_BYTES
+        self.bytes <= MAX_BYTES
     }
 
     fn add(&mut self, message: Message<Address>) {
@@ -100,8 +101,8 @@ impl Journal {
         }
     }
 
-    /// Adds the messages that nobody received, puts all in order, and leaves out those of the set-up. To be
-    /// called when the run is over.
+    /// Finishes the journal when the run is over: adds the undelivered messages, drops those of the set-up's
+    /// clients, sorts by send time, and converts times to the history's clock.
     pub fn complete<P: Payload>(&mut self, run: &mut Run<P>, now: Time, text: impl Fn(P) -> Arc<str>) {
         self.lose(run.take_lost(now), text);
         std::mem::take(&mut self.lost).into_iter().for_each(|message| self.add(message));
@@ -112,36 +113,36 @@ impl Journal {
             _ => true,
         };
         self.others.retain_mut(|message| thread(&mut message.src) && thread(&mut message.dest));
-        in_order(&mut self.messages, run);
-        in_order(&mut self.others, run);
+        sort_and_rebase(&mut self.messages, run);
+        sort_and_rebase(&mut self.others, run);
     }
 
-    /// The messages between clients and nodes, and the answers of services, in the order in which they were
-    /// sent.
+    /// Returns the messages between clients and nodes, and the lost replies of services, in the order sent.
     pub fn others(&self) -> &[Message<Address>] {
         &self.others
     }
 
-    /// Notes that nothing more is read from some node.
+    /// Marks the journal as incomplete, because a node's stdout is no longer read.
     pub fn stop_reading(&mut self) {
-        self.lacks_some = true;
+        self.has_gaps = true;
     }
 
-    /// Whether all messages were kept.
+    /// Returns whether the journal has every message of the run.
     pub fn is_complete(&self) -> bool {
-        self.bytes <= MOST_BYTES && !self.lacks_some
+        self.bytes <= MAX_BYTES && !self.has_gaps
     }
 
-    /// The messages that contain all these values, in the order in which they were sent. If there are two,
-    /// the first is a key, and the second stands next to it.
+    /// Iterates over the messages that contain all `values`, in the order sent. Two values are taken as a key
+    /// and its value, which must appear together.
     pub fn about(&self, values: &[Json]) -> impl Iterator<Item = &Message> {
-        self.with(values, |body, texts| match texts {
+        self.matching(values, |body, texts| match texts {
             [key, value] => has_together(body, key, value),
             texts => texts.iter().all(|text| has(body, text, false)),
         })
     }
 
-    /// The messages about a fault while it happened: a value may have been used before, and be used later.
+    /// Iterates over the messages that contain a counterexample's values and were sent during its operations.
+    /// The same values may occur at other times with another meaning.
     pub fn of_story<'a>(
         &'a self,
         history: &History,
@@ -153,21 +154,23 @@ impl Journal {
         self.about(&story.subjects).filter(move |message| (begin..=end).contains(&message.sent))
     }
 
-    /// The messages that have these values in their text, and whose body and values are as `is_meant` says.
-    fn with(
+    /// Iterates over the messages whose text contains all `values`, and for which `matches` accepts the
+    /// parsed body and the values as strings.
+    fn matching(
         &self,
         values: &[Json],
-        is_meant: impl Fn(&Json, &[String]) -> bool,
+        matches: impl Fn(&Json, &[String]) -> bool,
     ) -> impl Iterator<Item = &Message> {
         let texts: Vec<String> = values.iter().map(plain).collect();
         self.messages.iter().filter(move |message| {
-            // Most messages are ruled out by their text.
+            // A substring search rules out most messages without parsing them.
             texts.iter().all(|text| message.body.contains(text))
-                && serde_json::from_str(&message.body).is_ok_and(|body| is_meant(&body, &texts))
+                && serde_json::from_str(&message.body).is_ok_and(|body| matches(&body, &texts))
         })
     }
 
-    /// The last message by which a service got these values, and the write that then replaced them by others.
+    /// Returns the last successful request that stored `values` in a service, and the later `write` to the
+    /// same key that replaced them.
     pub fn overwritten<'a>(&'a self, values: &'a [Json]) -> Option<[&'a Message; 2]> {
         let is_done =
             |message: &&Message, by: &str| message.reply.as_ref().is_some_and(|reply| reply.contains(by));
@@ -180,7 +183,8 @@ impl Journal {
         Some([stored, writes.find(|write| key(write) == key(stored))?])
     }
 
-    /// The first change of a stored number that another node's `write` replaced without having read it.
+    /// Finds the first lost update in a service: one node's `write` or `cas`, and another node's `write` that
+    /// replaced it on the basis of a stale read.
     pub fn overwritten_unread(&self) -> Option<[&Message; 2]> {
         let mut served: Vec<&Message> =
             self.messages.iter().filter(|message| message.reply.is_some()).collect();
@@ -212,20 +216,20 @@ impl Journal {
         None
     }
 
-    /// Whether a message has all these values, perhaps as parts of texts.
+    /// Returns whether any message contains all `values`, even as substrings of strings.
     pub fn mentions(&self, values: &[Json]) -> bool {
         let has_all = |body: &Json, texts: &[String]| texts.iter().all(|text| has(body, text, true));
-        self.with(values, has_all).next().is_some()
+        self.matching(values, has_all).next().is_some()
     }
 
-    /// What nodes sent to each other and to services, in the order in which it was sent.
+    /// Returns the messages that nodes sent to each other and to services, in the order sent.
     pub fn messages(&self) -> &[Message] {
         &self.messages
     }
 }
 
-/// Sorts messages by the times at which they were sent, and counts times as the history does.
-fn in_order<S, P: Payload>(messages: &mut [Message<S>], run: &Run<P>) {
+/// Sorts messages by send time, and converts their times to the history's clock.
+fn sort_and_rebase<S, P: Payload>(messages: &mut [Message<S>], run: &Run<P>) {
     let relative = |time: u64| run.relative(Time::from_nanos(time));
     messages.sort_by_key(|message| message.sent);
     for message in messages {
@@ -235,7 +239,7 @@ fn in_order<S, P: Payload>(messages: &mut [Message<S>], run: &Run<P>) {
     }
 }
 
-/// Fields whose numbers count something else than values.
+/// Fields that hold protocol counters or timestamps. Searches for a workload's values skip them.
 pub const COUNTERS: [&str; 12] = [
     "msg_id",
     "in_reply_to",
@@ -251,12 +255,12 @@ pub const COUNTERS: [&str; 12] = [
     "nanos",
 ];
 
-/// A value as text, so that the key 3 is also found as "3".
+/// Formats a JSON value, without quotes if it is a string, so that `3` and `"3"` compare equal.
 pub fn plain(value: &Json) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// The parts of a value with their names.
+/// Returns an object's fields except [`COUNTERS`], or an array's items with empty names.
 fn parts(body: &Json) -> Vec<(&str, &Json)> {
     match body {
         Json::Array(items) => items.iter().map(|item| ("", item)).collect(),
@@ -268,17 +272,19 @@ fn parts(body: &Json) -> Vec<(&str, &Json)> {
     }
 }
 
-/// Whether a value is somewhere in another, or the name of a field there. It may be only a part of a text.
+/// Returns whether `value` occurs anywhere in `body`, as a value or a field name. With `in_texts`, substrings
+/// match too.
 fn has(body: &Json, value: &str, in_texts: bool) -> bool {
     let is_in = |text: &str| text == value || in_texts && text.contains(value);
     let parts = parts(body);
-    // A number as a name is a value itself, and a number there only fills its place.
+    // In a map such as {"16": 17}, the key is the workload's value, and the number is only metadata.
     let fills = |name: &str, part: &Json| !in_texts && part.is_number() && name.parse::<i64>().is_ok();
     parts.iter().any(|(name, part)| is_in(name) || !fills(name, part) && has(part, value, in_texts))
         || parts.is_empty() && is_in(&plain(body))
 }
 
-/// Whether a key is somewhere with a value: as the name of the value's field, or next to the value.
+/// Returns whether `body` associates `key` with `value`: as the name of a field that contains the value, or
+/// as a sibling of one.
 fn has_together(body: &Json, key: &str, value: &str) -> bool {
     let parts = parts(body);
     // A list of values has no key, but an operation such as ["append", 9, 4] has one.
@@ -301,7 +307,7 @@ mod tests {
 
     use super::*;
 
-    /// Notes that a node's message was delivered at this time, and what a service answered.
+    /// Records a message from node `src`, sent and delivered at `now`, with an optional service reply.
     fn note(journal: &mut Journal, now: u64, src: u32, dest: Address, body: &Json, reply: Option<Json>) {
         let (src, now) = (Address::Node(NodeId(src)), Time::from_nanos(now));
         let text = |json: &Json| Arc::from(json.to_string());

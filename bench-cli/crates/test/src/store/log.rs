@@ -15,7 +15,7 @@ use crate::wire::protocol_error::ProtocolError;
 /// What the terminal shows in addition to phases and warnings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Verbosity {
-    /// Nothing at all, whatever the rest says.
+    /// Shows nothing at all. Overrides the other fields.
     pub silent: bool,
     /// Lines that nodes write to stderr.
     pub stderr: bool,
@@ -26,22 +26,22 @@ pub struct Verbosity {
 }
 
 impl Verbosity {
-    /// Whether the terminal shows what nodes read or write.
+    /// Returns whether the terminal shows the nodes' messages or stderr.
     pub fn shows_traffic(self) -> bool {
         self.stderr || self.sends || self.receives
     }
 }
 
-/// The line by which a sweep sees that the operations of a run begin.
+/// The log line that starts the main phase. Sweeps watch for it.
 pub const OPERATIONS_BEGIN: &str = "All nodes are set up; operations begin";
-/// The same for the recovery. Maelstrom prints this line, too.
+/// The log line that starts the recovery. Sweeps watch for it, and Maelstrom prints it too.
 pub const RECOVERY_BEGINS: &str = "Waiting for recovery...";
 
 /// How many warnings of one run the terminal shows; the log has them all.
 const WARNINGS_SHOWN: usize = 20;
 
-/// How many values of a read the log shows; `history.txt` has them all. Values are most of a run's output,
-/// and the runner writes the log while it measures.
+/// The maximum number of values logged for one read; `history.txt` has them all. Logging them all would
+/// dominate the output and slow down the runner while it measures.
 const VALUES_SHOWN: usize = 100;
 
 /// The log of one run.
@@ -67,12 +67,13 @@ impl Log {
         })
     }
 
-    /// Holds back the terminal's lines, unless the user follows the nodes' output, which has no limit.
+    /// Buffers terminal output until [`Log::release`]. Does nothing if traffic is shown, whose size is
+    /// unbounded.
     pub fn hold(&mut self) {
         self.held = (!self.verbosity.shows_traffic()).then(Vec::new);
     }
 
-    /// Shows the lines that were held back, and from now on each line at once.
+    /// Prints the buffered lines, and stops buffering.
     pub fn release(&mut self) {
         self.held.take().into_iter().flatten().for_each(|line| self.show(&line));
     }
@@ -85,17 +86,16 @@ impl Log {
         }
     }
 
-    /// The last warning, if there was one.
     pub fn last_warning(&self) -> Option<&str> {
         self.last_warning.as_deref()
     }
 
-    /// The nodes whose stdout is no longer read, each with the reason.
+    /// Returns the nodes whose stdout is no longer read, each with its protocol error.
     pub fn refused(&self) -> &[(String, ProtocolError)] {
         &self.refused
     }
 
-    /// Warns that nothing more is read from a node.
+    /// Records a node's protocol error, and warns that its stdout is no longer read.
     pub fn refuse(&mut self, node: &str, line: &ProtocolError) -> io::Result<()> {
         self.warn(&format!(
             "Node {node} {}\n{}\nAs under Maelstrom, nothing more is read from this node's STDOUT.",
@@ -142,7 +142,7 @@ impl Log {
     }
 }
 
-/// The local time of day.
+/// Formats the local date and time for a log line.
 fn now() -> impl std::fmt::Display {
     ZonedDateTime::now().strftime("%Y-%m-%d %H:%M:%S,%3f").to_string()
 }

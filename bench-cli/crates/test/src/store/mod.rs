@@ -1,4 +1,7 @@
 //! The directory with a run's files, `store/<workload>/<time>/`, and the links to the latest one.
+//!
+//! [`log`](mod@self::log) writes `jepsen.log`, [`journal`] records the messages, and [`abort`] says why a run
+//! has no results.
 
 pub mod abort;
 pub mod journal;
@@ -16,7 +19,7 @@ use jiff::ZonedDateTime;
 #[derive(Debug)]
 pub(crate) struct Store {
     root: PathBuf,
-    /// The run's directory, named after its start.
+    /// The run's directory, named after its start time.
     path: PathBuf,
 }
 
@@ -65,7 +68,7 @@ impl Store {
         self.link(self.path.parent().unwrap_or(&self.root), "latest")
     }
 
-    /// Makes a link in this folder point at the run's directory below it, and replaces an older link.
+    /// Atomically points the symlink `folder/name` at the run's directory, by a relative path.
     fn link(&self, folder: &Path, name: &str) -> io::Result<()> {
         let (link, target) = (folder.join(name), self.path.strip_prefix(folder).unwrap_or(&self.path));
         let fresh = link.with_extension(format!("{}.new", std::process::id()));
@@ -74,7 +77,7 @@ impl Store {
             .map_err(|error| explain("link", &link, &error))
     }
 
-    /// Writes a text and a newline.
+    /// Writes `text` and a newline to the file `name` in the run's directory.
     pub(crate) fn write(&self, name: &str, text: &str) -> io::Result<()> {
         self.write_with(name, |out| writeln!(out, "{text}"))
     }
@@ -97,7 +100,7 @@ impl Store {
     }
 }
 
-/// The error with the action and the path that it concerns.
+/// Adds context to an I/O error: "could not `action` `path`: `error`".
 pub(crate) fn explain(action: &str, path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("could not {action} {}: {error}", path.display()))
 }

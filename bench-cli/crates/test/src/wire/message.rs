@@ -1,7 +1,7 @@
-//! Messages in the nodes' format: a line of JSON each.
+//! Parses and writes Maelstrom's messages: one JSON object per line.
 //!
-//! Most lines are plain: serde reads their envelope and leaves the body as it is. Other lines go to
-//! [`bench_harness::json`], which reads what Maelstrom reads.
+//! On the fast path, serde parses the envelope and leaves the body as text. Unusual lines fall back to
+//! [`bench_harness::json`], which is as lenient as Maelstrom.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -17,9 +17,9 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
-/// Longer texts in replies to clients are cut, so that a node cannot fill the disk with the history and the
-/// results, in bytes.
-const LONGEST_TEXT: usize = 64 << 10;
+/// The length above which strings in replies to clients are truncated, so that a node cannot fill the disk
+/// through the history and the results.
+const MAX_TEXT_BYTES: usize = 64 << 10;
 
 /// A message's body: the text of a JSON object, passed on unchanged.
 #[derive(Clone, Debug, PartialEq)]
@@ -34,26 +34,25 @@ impl From<&str> for Body {
 /// A message that a node wrote.
 #[derive(Debug, PartialEq)]
 pub struct NodeMessage<'a> {
-    /// The name of the sender, as the message has it.
+    /// The sender's name, as claimed by the message.
     pub src: Cow<'a, str>,
     /// The name of the receiver.
     pub dest: Cow<'a, str>,
-    /// The content.
     pub body: Body,
 }
 
 /// Why a line is not a message.
 #[derive(Debug, thiserror::Error)]
 pub enum BadLine {
-    /// It does not begin with a JSON value.
+    /// The line does not begin with a JSON value.
     #[error("not well-formed JSON: {0}")]
     NotJson(#[from] NotJson),
-    /// Its value does not have a message's form.
+    /// The line is JSON, but its fields are not those of a message.
     #[error("{0}")]
     Malformed(String),
 }
 
-/// The JSON object of a plain line.
+/// A well-formed message, as parsed on the fast path.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Envelope<'a> {
@@ -68,10 +67,7 @@ struct Envelope<'a> {
     _id: i64,
 }
 
-/// Reads a line.
-///
-/// # Errors
-/// If Maelstrom would not take the line for a message.
+/// Parses a line of a node's stdout. Fails if Maelstrom would reject the line.
 pub fn parse_line(line: &str) -> Result<NodeMessage<'_>, BadLine> {
     if !may_be_too_deep(line)
         && let Ok(envelope) = serde_json::from_str::<Envelope<'_>>(line)
@@ -85,7 +81,7 @@ pub fn parse_line(line: &str) -> Result<NodeMessage<'_>, BadLine> {
     from_fields(fields)
 }
 
-/// The message with these fields.
+/// Validates the fields of a message on the slow path. The error lists all problems.
 fn from_fields(mut message: Object) -> Result<NodeMessage<'static>, BadLine> {
     let mut problems = Vec::new();
     let mut name = |key: &str| match message.remove(key) {
@@ -123,7 +119,7 @@ fn from_fields(mut message: Object) -> Result<NodeMessage<'static>, BadLine> {
     Err(BadLine::Malformed(problems.join("; ")))
 }
 
-/// The line of a message to a node.
+/// Formats a message for a node's stdin, including the newline.
 pub fn line(id: u64, src: &str, dest: &str, body: &Body) -> String {
     let (src, dest) = (quoted(src), quoted(dest));
     format!("{{\"id\":{id},\"src\":{src},\"dest\":{dest},\"body\":{}}}\n", body.0)
@@ -150,8 +146,8 @@ impl Payload for Body {
 
     fn reply(self) -> Reply {
         let mut body = self.body();
-        if self.0.len() > LONGEST_TEXT {
-            body = body.into_iter().map(|(key, value)| (short_text(key), short_texts(value))).collect();
+        if self.0.len() > MAX_TEXT_BYTES {
+            body = body.into_iter().map(|(key, value)| (truncate_text(key), truncate_texts(value))).collect();
         }
         if body.get("type").and_then(Json::as_str) != Some("error") {
             return Reply::Body(body);
@@ -181,7 +177,7 @@ impl Payload for Body {
         if is_answer { elements.collect() } else { None }
     }
 
-    /// An object, unless somebody built another body.
+    /// Parses the body. Returns an empty object if the text is not a JSON object.
     fn body(&self) -> Object {
         if let Ok(Json::Object(body)) = first_value(&self.0) { body } else { Object::new() }
     }
@@ -191,30 +187,31 @@ impl Payload for Body {
     }
 }
 
-/// The value with all its long texts cut.
-fn short_texts(value: Json) -> Json {
+/// Applies [`truncate_text`] to all keys, strings and oversized numbers in `value`.
+fn truncate_texts(value: Json) -> Json {
     match value {
-        Json::String(text) => Json::String(short_text(text)),
-        Json::Number(number) if number.as_str().len() > LONGEST_TEXT => {
-            Json::String(short_text(number.to_string()))
+        Json::String(text) => Json::String(truncate_text(text)),
+        Json::Number(number) if number.as_str().len() > MAX_TEXT_BYTES => {
+            Json::String(truncate_text(number.to_string()))
         }
-        Json::Array(items) => items.into_iter().map(short_texts).collect(),
+        Json::Array(items) => items.into_iter().map(truncate_texts).collect(),
         Json::Object(fields) => {
-            fields.into_iter().map(|(key, value)| (short_text(key), short_texts(value))).collect()
+            fields.into_iter().map(|(key, value)| (truncate_text(key), truncate_texts(value))).collect()
         }
         other => other,
     }
 }
 
-/// The text, or its beginning if it is long. A hash keeps different texts different.
-fn short_text(text: String) -> String {
-    const SHOWN: usize = 200;
-    if text.len() <= LONGEST_TEXT {
+/// Truncates a text longer than [`MAX_TEXT_BYTES`]. Appends its length and hash, so that distinct texts stay
+/// distinct.
+fn truncate_text(text: String) -> String {
+    const PREFIX_BYTES: usize = 200;
+    if text.len() <= MAX_TEXT_BYTES {
         return text;
     }
     let mut hasher = DefaultHasher::new();
     text.hash(&mut hasher);
-    let start = &text[..text.floor_char_boundary(SHOWN)];
+    let start = &text[..text.floor_char_boundary(PREFIX_BYTES)];
     format!("{start}… ({} bytes, hash {:x})", text.len(), hasher.finish())
 }
 
@@ -240,7 +237,7 @@ mod tests {
     #[test]
     fn long_texts_in_replies_are_cut_and_stay_different() {
         let reply = |last: char| {
-            let long = "é".repeat(LONGEST_TEXT) + &last.to_string();
+            let long = "é".repeat(MAX_TEXT_BYTES) + &last.to_string();
             let Reply::Body(body) = Body::from(&*format!(r#"{{"value":["{long}",1]}}"#)).reply() else {
                 panic!("not a body")
             };
@@ -358,7 +355,7 @@ mod tests {
     proptest! {
         #![proptest_config(crate::props::config(1024))]
 
-        /// Whatever a node writes, reading it ends, and plain lines mean what the other reader makes of them.
+        /// Parsing never panics, and the fast path agrees with the slow path.
         #[test]
         fn any_line_is_a_message_or_an_error(line in arbitrary_line()) {
             match parse_line(&line) {
@@ -375,7 +372,7 @@ mod tests {
         }
     }
 
-    /// Lines in the form of messages, with what may be wrong in each place, and any other text.
+    /// Generates messages with valid and invalid fields, and arbitrary text.
     fn arbitrary_line() -> impl Strategy<Value = String> {
         let value = prop_oneof![
             Just(r#""n0""#),

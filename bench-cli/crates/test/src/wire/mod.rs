@@ -1,4 +1,5 @@
-//! TODO
+//! Maelstrom's wire protocol: JSON lines ([`message`]), the names in them ([`names`]), and the ways in which
+//! a node can violate it ([`protocol_error`]).
 
 pub mod message;
 pub mod names;

@@ -3,7 +3,7 @@
 use bench_harness::address::{Address, ClientId, NodeId};
 use rustc_hash::FxHashMap;
 
-/// The nodes' names. A client's is `c` and its number.
+/// Maps between names and addresses. Nodes have configurable names; clients are `c0`, `c1` and so on.
 #[derive(Debug)]
 pub struct AddressBook {
     names: Vec<String>,
@@ -15,24 +15,24 @@ impl AddressBook {
         AddressBook { names: names.to_vec(), by_name: names.iter().cloned().zip((0..).map(NodeId)).collect() }
     }
 
-    /// All nodes, in order.
+    /// Iterates over all nodes in index order.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + Clone + use<> {
         (0..self.names.len() as u32).map(NodeId)
     }
 
-    /// The node's name.
+    /// Returns the node's name.
     pub fn of(&self, node: NodeId) -> &str {
         &self.names[node.index()]
     }
 
-    /// The address with this name. For a client's name, the client need not exist: the network checks that.
+    /// Resolves the name of a node, client or service. A client need not exist: the network checks that.
     pub fn address(&self, name: &str) -> Option<Address> {
         let node = || self.by_name.get(name).map(|&node| Address::Node(node));
         let service = || name.parse().ok().map(Address::Service);
         node().or_else(|| client(name).map(Address::Client)).or_else(service)
     }
 
-    /// The name at this address.
+    /// Returns the name of a node, client or service.
     pub fn name(&self, address: Address) -> String {
         match address {
             Address::Node(node) => self.of(node).to_owned(),
@@ -41,7 +41,7 @@ impl AddressBook {
     }
 }
 
-/// The client with this name: `c` and a number without signs and leading zeros.
+/// Parses a client's name: `c` and a number without a sign or leading zeros.
 fn client(name: &str) -> Option<ClientId> {
     let number = name.strip_prefix('c')?;
     let id = number.parse::<u32>().ok()?;

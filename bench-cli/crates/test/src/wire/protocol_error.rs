@@ -1,6 +1,6 @@
-//! The line after which nothing more is read from a node's stdout, and what is wrong with it.
+//! Protocol errors: lines after which the runner stops reading a node's stdout.
 //!
-//! As under Maelstrom: its thread that reads the node's stdout loses its place there.
+//! This matches Maelstrom, whose reader thread for the node does not recover from such a line.
 
 use std::time::Duration;
 
@@ -8,36 +8,35 @@ use bench_harness::json::NotJson;
 
 use super::message::BadLine;
 
-/// What some systems write before the first character of a text.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-/// Why a line has no receiver.
+/// Why a line on a node's stdout cannot be delivered as a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProtocolError {
-    /// It is empty.
+    /// The line is empty or blank.
     Empty,
-    /// It begins with a byte order mark.
+    /// The line begins with a byte order mark.
     ByteOrderMark,
-    /// It ends before its message does.
+    /// The line ends in the middle of a JSON value.
     Unfinished(String),
-    /// It is any other text.
+    /// The line is not JSON.
     NotJson(String),
-    /// It is JSON, but not a message, for this reason.
+    /// The line is JSON, but not a message. Holds the reason and the line.
     Malformed(String, String),
-    /// It is from a name that is not on the network.
+    /// The message's `src`, given here, is not on the network.
     Sender(String),
-    /// It is to a name that is not on the network.
+    /// The message's `dest` is not on the network. Holds that name and the line.
     Receiver(String, String),
-    /// It answers such a request after its time-out, and the client has left.
+    /// The reply came after the client had timed out and left. Holds the request's type and the timeout.
     Late(&'static str, Duration),
-    /// The same, because the nemesis had stopped the node.
+    /// Like `Late`, but the nemesis had paused the node.
     Resumed(&'static str, Duration),
-    /// It is to a client that has left.
+    /// The line is addressed to a client that has left.
     Unwanted(String),
 }
 
 impl ProtocolError {
-    /// Why the line is not a message.
+    /// Classifies a line that failed to parse.
     pub fn because(line: &str, problem: &BadLine) -> ProtocolError {
         let shown = shortened(line);
         match problem {
@@ -49,7 +48,7 @@ impl ProtocolError {
         }
     }
 
-    /// What the node did: a predicate.
+    /// Describes what the node did, without a subject, such as "printed an empty line to STDOUT".
     pub fn what(&self) -> String {
         match self {
             ProtocolError::Empty => "printed an empty line to STDOUT".to_owned(),
@@ -76,7 +75,7 @@ impl ProtocolError {
         }
     }
 
-    /// What to do about it.
+    /// Returns advice on fixing the error.
     pub fn advice(&self) -> &'static str {
         match self {
             ProtocolError::Empty | ProtocolError::NotJson(_) => {
@@ -93,16 +92,16 @@ impl ProtocolError {
                 "The names of all nodes are in node_ids of init."
             }
             ProtocolError::Late(..) => "Answer a client first, and wait for other nodes after that.",
-            ProtocolError::Resumed(..) => "That is no fault of the node. Give a shorter --nemesis-interval.",
+            ProtocolError::Resumed(..) => "The node is not to blame. Use a shorter --nemesis-interval.",
             ProtocolError::Unwanted(_) => "Answer each request once.",
         }
     }
 }
 
-/// A line for people, cut if it is long.
+/// Truncates a line to 500 characters for display, and notes its full size.
 pub fn shortened(line: &str) -> String {
-    const SHOWN: usize = 500;
-    match line.char_indices().nth(SHOWN) {
+    const MAX_CHARS: usize = 500;
+    match line.char_indices().nth(MAX_CHARS) {
         None => line.to_owned(),
         Some((end, _)) => format!("{} … ({} bytes)", &line[..end], line.len()),
     }

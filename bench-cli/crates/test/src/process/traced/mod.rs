@@ -1,9 +1,9 @@
-//! Nodes in simulated time.
+//! Node processes that run in simulated time, traced by [`simtime`].
 //!
-//! Threads execute the nodes' programs while the driver goes through the run's events in their order. It
-//! waits for a node only when the run has come to the time at which that may say something. A message that is
-//! on its way to a node is the next that the node gets, whatever else happens. So the node can handle it in
-//! advance, and the others at the same time. How many threads there are does not change a run.
+//! Worker threads execute the programs while the driver processes the run's events in order. The driver
+//! blocks on a node only when the clock reaches the earliest time at which that node could produce output.
+//! Once the network has chosen a node's next message, nothing can overtake it, so the node can handle it
+//! ahead of the clock, in parallel with other nodes. The number of threads does not affect the run.
 
 mod timed_program;
 mod workers;
@@ -31,17 +31,18 @@ pub fn on_machine<T>(mut attempt: impl FnMut(&Machine) -> T) -> T {
     attempt(&Machine::new(Schedule::Lockstep, crate::runner::signals::has_arrived))
 }
 
-/// A node's program as the driver sees it.
+/// The driver's handle to a program that a worker thread executes in simulated time.
 #[derive(Debug)]
 pub struct SimulatedProcess {
     worker: Worker,
-    /// What the program has written, and when others can read it.
+    /// The program's unread output, each piece with the time at which it becomes readable.
     outbox: VecDeque<(Time, Output)>,
-    /// The results of what it was told to do that have not been collected.
+    /// The pending results of the actions sent to the worker thread.
     ahead: Vec<Receiver<Result<Activity, Error>>>,
-    /// When the program next acts by itself, or the first thing happens in `ahead` that others may notice.
+    /// The earliest time at which the program's own timer, or an action in `ahead`, can have a visible
+    /// effect.
     next_wake: Time,
-    /// The number of the message that the program has been given in advance.
+    /// The ID of the last message delivered ahead of the clock.
     given: Option<u64>,
     is_stdout_ignored: bool,
     status: Option<ExitStatus>,
@@ -49,10 +50,7 @@ pub struct SimulatedProcess {
 }
 
 impl SimulatedProcess {
-    /// Starts a program, which does not run before [`SimulatedProcess::begin`].
-    ///
-    /// # Errors
-    /// If the program cannot be run, or not be simulated.
+    /// Starts a program on a worker thread. It does not run until it is first advanced.
     pub(crate) fn start(
         workers: &mut Workers,
         command: Command,
@@ -70,12 +68,13 @@ impl SimulatedProcess {
         })
     }
 
-    /// Lets the program run until it waits for the first time.
+    /// Lets the program run in the background until it first blocks.
     pub fn begin(&mut self) {
         self.advance_to(self.next_wake);
     }
 
-    /// Has the program do something that others may notice from `first` on.
+    /// Queues `action` on the worker thread. `first` is the earliest time at which it can have a visible
+    /// effect.
     fn act(
         &mut self,
         first: Time,
@@ -89,7 +88,8 @@ impl SimulatedProcess {
         self.act(self.next_wake, move |program| program.advance(until));
     }
 
-    /// Gives the program the message that it reads next, at a time in the future.
+    /// Delivers message `id`, which is due at the future time `at`, ahead of the clock. Does nothing if the
+    /// program already has it.
     pub fn give(&mut self, at: Time, id: u64, line: impl FnOnce() -> String) {
         if self.given != Some(id) {
             self.given = Some(id);
@@ -98,15 +98,15 @@ impl SimulatedProcess {
         }
     }
 
-    /// Lets the program handle its own deadlines, if it gets no message until then.
+    /// Lets an idle program run its timers up to `until`. No message may arrive before that time.
     pub fn advance(&mut self, until: Time) {
         if self.ahead.is_empty() && self.next_wake < until {
             self.advance_to(until);
         }
     }
 
-    /// Writes the message with this number to the program's stdin, unless the program has it already. Returns
-    /// how many bytes it had not read when it was last looked at.
+    /// Writes message `id` to the program's stdin, unless [`SimulatedProcess::give`] already delivered it.
+    /// Returns [`SimulatedProcess::unread`].
     pub(crate) fn write(&mut self, now: Time, id: u64, line: &str) -> usize {
         if self.given != Some(id) {
             let line = line.as_bytes().to_vec();
@@ -115,18 +115,18 @@ impl SimulatedProcess {
         self.unread
     }
 
-    /// How many bytes the program had not read when it was last looked at.
+    /// Returns the number of unread input bytes, as last reported by the worker thread.
     pub(crate) fn unread(&self) -> usize {
         self.unread
     }
 
-    /// When the program next does something that can be noticed, or [`Time::NEVER`].
+    /// Returns the next time at which the program may wake or its output becomes readable, or
+    /// [`Time::NEVER`].
     pub fn next_deadline(&self) -> Time {
         self.outbox.front().map_or(Time::NEVER, |(at, _)| *at).min(self.next_wake)
     }
 
-    /// Lets the program handle what is due. Returns whether something can be read, or the program may read
-    /// more.
+    /// Runs the program up to `now`. Returns whether it has readable output or may have consumed input.
     pub fn run(&mut self, now: Time) -> Result<bool, Error> {
         let wakes = self.next_wake <= now;
         if wakes {
@@ -139,7 +139,7 @@ impl SimulatedProcess {
         Ok(wakes || self.outbox.front().is_some_and(|(at, _)| *at <= now))
     }
 
-    /// Waits until the program has done everything that it was told to do.
+    /// Blocks until the worker thread has finished all queued actions, and records their results.
     fn collect(&mut self) -> Result<(), Error> {
         for result in self.ahead.drain(..) {
             let ended = |_| Err(Error::NotSimulated("the thread that executes it has ended".to_owned()));
@@ -158,28 +158,30 @@ impl SimulatedProcess {
             into.extend_from_slice(&output.bytes);
         }
         self.outbox.retain(|entry| !is_due(entry));
-        // What the program has written last to its other stream arrives before its end is noticed.
+        // Report end of file only once all output is due, so that the other stream's last lines are not lost.
         self.status.is_none() || self.outbox.iter().any(|(at, output)| output.stream == stream || *at > now)
     }
 
-    /// Drops what the program has written to stdout, and will write.
+    /// Discards the program's pending and future output on stdout.
     pub(crate) fn ignore_stdout(&mut self) {
         self.is_stdout_ignored = true;
         self.outbox.retain(|(_, output)| output.stream != Stream::Stdout);
     }
 
-    /// How the program ended, if it has.
+    /// Returns the exit status, or `None` while the program runs.
     pub(crate) fn status(&self) -> Option<ExitStatus> {
         self.status
     }
 
-    /// Kills the program when it has made so many more outputs, and before the next one. `None` lets it live.
+    /// Arranges to kill the program after `outputs` more outputs, just before the next one. `None` cancels
+    /// this.
     pub fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), Error> {
         self.act(self.next_wake, move |program| program.kill_after(outputs));
         self.collect()
     }
 
-    /// Stops or resumes the program now. It is killed when it is dropped.
+    /// Pauses the program on SIGSTOP, and resumes it on SIGCONT. Ignores other signals; drop the handle to
+    /// kill.
     pub(crate) fn signal(&mut self, now: Time, signal: Signal) -> Result<(), Error> {
         let is_paused = signal == Signal::STOP;
         if is_paused || signal == Signal::CONT {

@@ -1,8 +1,8 @@
-//! A program, and the time that messages take into it and out of it.
+//! Adds realistic input and output delays to a program in simulated time.
 //!
-//! Computing takes hardly any time there, but a message does: through a pipe, until the node wakes, and out
-//! again. Those delays are as on a real machine ([`HostDelays`]). Without them, requests would never overlap
-//! on a network without latency.
+//! Computation takes almost no simulated time. But a real message needs time to cross the stdin pipe, wake
+//! the node, and leave through stdout. [`HostDelays`] models these delays. Without them, requests would never
+//! overlap on a network without latency.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -19,64 +19,63 @@ use simtime::{Error, Machine, Options, Output, Program};
 
 use crate::process::startup;
 
-/// The time that a program takes for a message. The fastest one needs more, and some make ids from a clock
-/// with microseconds.
-const HANDLING: Duration = Duration::from_micros(2);
+/// The simulated time that handling a message takes. It is less than any real program needs, but not zero,
+/// because some nodes derive IDs from a microsecond clock.
+const HANDLING_TIME: Duration = Duration::from_micros(2);
 
-/// Messages wait longer only for a program that was stopped.
-const BACKLOG: Duration = Duration::from_millis(10);
+/// A message that has waited longer than this is assumed to have queued up while the program was paused.
+const BACKLOG_AGE: Duration = Duration::from_millis(10);
 
-/// A program with a schedule.
+/// A simulated program whose input, output and timers are delayed as on a real machine.
 #[derive(Debug)]
 pub(super) struct TimedProgram {
     program: Program,
-    /// When its runtime has started. Earlier messages wait until then.
+    /// When the language runtime has finished starting. Earlier messages wait until then.
     ready_at: Time,
     now: Time,
-    /// Text that the program has not read, and when it does.
+    /// Pending input, each message with the time at which the program wakes to read it.
     inbox: VecDeque<(Time, Vec<u8>)>,
-    /// The program's own deadline, and when it wakes for that.
+    /// The program's next deadline, and the slightly later time at which it actually wakes.
     timer: Option<(Time, Time)>,
     is_paused: bool,
-    /// When others can read what the program has written last.
+    /// When the latest output becomes readable. Later output must not overtake it.
     last_written: Time,
     delays: &'static HostDelays,
     stages: &'static StageDelays,
     rng: RngStream,
 }
 
-/// How a program starts.
+/// The parameters for starting a program in simulated time.
 #[derive(Clone)]
 pub struct Start {
     pub(crate) node: NodeId,
     pub(crate) machine: Machine,
     /// How many nodes start together, and compete for the processors.
     pub(crate) competitors: usize,
-    /// When it runs for the first time.
+    /// The simulated time at which the program first runs.
     pub(crate) at: Time,
-    /// Decides its random numbers.
+    /// The seed of the program's random numbers and delays.
     pub(crate) seed: u64,
-    /// The load of the machine.
+    /// The load of the simulated machine, which selects the delays.
     pub(crate) noise: Noise,
-    /// Whether it may be killed between two outputs.
+    /// Whether to count the program's outputs, as a crash point requires.
     pub(crate) counts_outputs: bool,
 }
 
-/// What a program has done.
+/// A program's output and state after it has been advanced.
 #[derive(Debug)]
 pub(super) struct Activity {
-    /// What it has written, and when others can read it.
+    /// The new output, each piece with the time at which it becomes readable.
     pub(super) written: Vec<(Time, Output)>,
-    /// When it next acts by itself, or [`Time::NEVER`].
+    /// When the program next wakes without further input, or [`Time::NEVER`].
     pub(super) next_wake: Time,
-    /// How it ended, if it has.
+    /// The exit status, or `None` while the program runs.
     pub(super) status: Option<ExitStatus>,
-    /// How many bytes it has not read, because it is busy or paused.
+    /// The number of input bytes that the program has not read, because it is busy or paused.
     pub(super) unread: usize,
 }
 
 impl TimedProgram {
-    /// Starts a program.
     pub(super) fn start(command: Command, start: Start) -> Result<TimedProgram, Error> {
         let Start { node, machine, competitors, at, seed, noise, counts_outputs } = start;
         let startup_time = Arc::new(move |executable: &Path, is_answering: bool| {
@@ -101,8 +100,8 @@ impl TimedProgram {
         })
     }
 
-    /// Delivers a message at a time after which no earlier one comes, and lets the program handle it and all
-    /// before.
+    /// Delivers a message at `at`, and runs the program until it has handled the message, unless it is
+    /// paused. Messages must be delivered in time order.
     pub(super) fn deliver(&mut self, at: Time, text: Vec<u8>) -> Result<Activity, Error> {
         let readable_at = self.stages.stdin.after(at.max(self.ready_at), &mut self.rng);
         let wakes_at = self.stages.wakeup.after(readable_at, &mut self.rng).max(self.now);
@@ -110,7 +109,7 @@ impl TimedProgram {
         self.advance(if self.is_paused { at } else { wakes_at })
     }
 
-    /// Lets the program handle everything that is due until then, one thing after the other.
+    /// Runs the program through all messages and timers that are due by `until`, in order.
     pub(super) fn advance(&mut self, until: Time) -> Result<Activity, Error> {
         let mut written = Vec::new();
         while self.next_wake() <= until {
@@ -119,7 +118,7 @@ impl TimedProgram {
             self.inbox.drain(..readable).for_each(|(_, text)| self.program.write(&text));
             self.wake(&mut written)?;
             if readable > 0 {
-                self.now = self.now + HANDLING;
+                self.now = self.now + HANDLING_TIME;
             }
         }
         Ok(Activity {
@@ -130,15 +129,15 @@ impl TimedProgram {
         })
     }
 
-    /// How many messages the program reads now: one, or all that have waited in its pipe while it was
-    /// stopped. A program can tell from that how old they are.
+    /// Returns how many messages to write to stdin now: one, or all that queued up during a pause. As with a
+    /// real pipe, a program can tell from such a burst that the messages are old.
     fn readable(&self) -> usize {
         let due = self.inbox.partition_point(|(at, _)| *at <= self.now);
-        let has_waited = self.inbox.front().is_some_and(|(at, _)| *at + BACKLOG < self.now);
+        let has_waited = self.inbox.front().is_some_and(|(at, _)| *at + BACKLOG_AGE < self.now);
         if has_waited { due } else { due.min(1) }
     }
 
-    /// Stops or resumes the program. One that is resumed notices that time has jumped, and finds all its
+    /// Pauses or resumes the program at `at`. A resumed program sees the clock jump, and finds its queued
     /// messages.
     pub(super) fn pause(&mut self, at: Time, is_paused: bool) -> Result<Activity, Error> {
         self.is_paused = is_paused;
@@ -146,7 +145,7 @@ impl TimedProgram {
         self.advance(self.now)
     }
 
-    /// Kills the program between two outputs, after so many from now on.
+    /// Arranges to kill the program after `outputs` more outputs. `None` cancels this.
     pub(super) fn kill_after(&mut self, outputs: Option<u64>) -> Result<Activity, Error> {
         self.program.kill_after(outputs);
         self.advance(self.now)

@@ -1,4 +1,5 @@
-//! The threads that execute programs. Only the thread that has started a program can trace it.
+//! The threads that execute simulated programs. With ptrace, only the thread that started a program can trace
+//! it.
 
 use std::collections::HashMap;
 use std::process::Command;
@@ -11,23 +12,24 @@ use simtime::{Error, Schedule};
 use super::timed_program::{Start, TimedProgram};
 use crate::parallel::cores;
 
-/// All threads of a run.
+/// The pool of threads that execute the simulated programs of one run.
 #[derive(Debug, Default)]
 pub struct Workers {
     threads: Vec<(Sender<WorkerTask>, JoinHandle<()>)>,
     /// How many programs have been started.
     started: usize,
-    /// Decides the core of the first thread. The others have the cores after it.
-    first_turn: Option<usize>,
+    /// The first thread's index into the allowed cores, modulo their number. Later threads take the next
+    /// cores.
+    first_core: Option<usize>,
 }
 
-/// What a thread does with its programs.
+/// A job that a worker thread runs on its programs.
 type WorkerTask = Box<dyn FnOnce(&mut WorkerPrograms) + Send>;
 
-/// The programs of a thread, by their numbers.
+/// The programs of one worker thread, keyed by the order in which they were started.
 type WorkerPrograms = HashMap<usize, TimedProgram>;
 
-/// The thread that executes a program. Dropping this kills the program, and waits for its end.
+/// A handle to a program on its worker thread. Dropping the handle kills the program, and waits for its exit.
 #[derive(Debug)]
 pub(super) struct Worker {
     jobs: Sender<WorkerTask>,
@@ -35,16 +37,17 @@ pub(super) struct Worker {
 }
 
 impl Workers {
-    /// Starts a program on the next thread: each has as many as the others.
+    /// Starts a program, assigning threads round-robin. Uses one thread per core, or a single one in
+    /// lockstep.
     pub(super) fn start(&mut self, command: Command, start: Start) -> Result<Worker, Error> {
         let program = self.started;
         self.started += 1;
         let threads = if start.machine.schedule() == Schedule::Lockstep { 1 } else { cores().get() };
         if self.threads.len() < threads {
             let (jobs, received) = channel::<WorkerTask>();
-            let turn = *self.first_turn.get_or_insert_with(next_turn) + self.threads.len();
+            let core_index = *self.first_core.get_or_insert_with(next_core_offset) + self.threads.len();
             let execute = move || {
-                stay_on(turn);
+                pin_to_core(core_index);
                 let mut programs = WorkerPrograms::new();
                 received.into_iter().for_each(|job| job(&mut programs));
             };
@@ -64,14 +67,14 @@ impl Drop for Workers {
     fn drop(&mut self) {
         for (jobs, thread) in self.threads.drain(..) {
             drop(jobs);
-            // What it panicked with has been printed.
+            // If the thread panicked, its message has already been printed.
             let _ = thread.join();
         }
     }
 }
 
 impl Worker {
-    /// Lets the program do something. Returns where the result will be.
+    /// Queues `action` on the program's thread, and returns a receiver for the result.
     pub(super) fn act<T: Send + 'static>(
         &self,
         action: impl FnOnce(&mut TimedProgram) -> T + Send + 'static,
@@ -91,7 +94,7 @@ impl Drop for Worker {
     }
 }
 
-/// Gives a thread something to do. Returns where the result will be.
+/// Queues `job` on a worker thread, and returns a receiver for the result.
 fn send<T: Send + 'static>(
     jobs: &Sender<WorkerTask>,
     job: impl FnOnce(&mut WorkerPrograms) -> T + Send + 'static,
@@ -102,24 +105,25 @@ fn send<T: Send + 'static>(
     result
 }
 
-/// Another number for each run of each process, so that parallel runs begin with different cores.
-fn next_turn() -> usize {
+/// Returns a number that differs between runs and between processes, so that parallel runs start on different
+/// cores.
+fn next_core_offset() -> usize {
     static RUNS: AtomicUsize = AtomicUsize::new(0);
     std::process::id() as usize + RUNS.fetch_add(1, Ordering::Relaxed)
 }
 
-/// Keeps this thread, and the programs that it will start, on one of the cores that it may use. They take
-/// turns, which is quicker there by a fifth. They run on any of these cores if this fails.
+/// Pins this thread, and the programs that it will start, to one of its allowed cores. Tracer and tracee take
+/// turns, which is a fifth faster on a single core. On failure, the affinity stays unchanged.
 #[cfg(target_os = "linux")]
-fn stay_on(turn: usize) {
+fn pin_to_core(core_index: usize) {
     use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
     let Ok(allowed) = sched_getaffinity(None) else { return };
     let allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|&core| allowed.is_set(core)).collect();
     let mut one = CpuSet::new();
-    one.set(allowed[turn % allowed.len()]);
+    one.set(allowed[core_index % allowed.len()]);
     let _ = sched_setaffinity(None, &one);
 }
 
 #[cfg(not(target_os = "linux"))]
-fn stay_on(_turn: usize) {}
+fn pin_to_core(_core_index: usize) {}

@@ -40,26 +40,26 @@ use crate::wire::message;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
 
-/// A node with this many unread bytes in its stdin gets no more messages until it reads.
-const CONGESTION: usize = 1 << 20;
+/// The number of unread bytes in a node's stdin above which deliveries to the node pause.
+const MAX_UNREAD_BYTES: usize = 1 << 20;
 
-/// What else is known of a completed run than its history.
+/// Everything that the driver records about a completed run, apart from the history.
 #[derive(Debug)]
 pub(super) struct DriverStats {
     pub(super) counts: MessageCounts,
     pub(super) lateness: Lateness,
-    /// From the first node's launch to the first operation.
+    /// The time from the first node's launch to the first operation.
     pub(super) set_up: Duration,
-    /// The processor time that this process used for the run, without its nodes'.
+    /// The CPU time that this process used for the run, excluding the node processes.
     pub(super) cpu: Duration,
-    /// The last lines of each node, in the nodes' order.
+    /// The last lines of each node's output, indexed by node.
     pub(super) output_tails: Vec<OutputTail>,
-    /// All messages.
     pub(super) journal: Journal,
 }
 
-/// Runs the nodes and the harness to the end of the run. `history` becomes that of the run, even if the run
-/// fails. No process of the run is left when this returns. The run ends with an error at `deadline`.
+/// Drives a whole run, and kills all nodes before returning.
+///
+/// Stores the run's history in `history`, even on failure. Fails if the real time passes `deadline`.
 pub(super) fn drive(
     spec: &TestConfig,
     store: &Store,
@@ -80,13 +80,19 @@ pub(super) fn drive(
     journal.complete(&mut run, now, |Body(text)| text);
     let counts = run.message_counts();
     *history = run.into_history();
-    Ok(DriverStats { counts, lateness: Lateness::of(lateness), set_up: outcome?, cpu, output_tails, journal })
+    Ok(DriverStats {
+        counts,
+        lateness: Lateness::from_samples(lateness),
+        set_up: outcome?,
+        cpu,
+        output_tails,
+        journal,
+    })
 }
 
-/// Launches the first node alone and waits until it is initialised. Returns how long that took. No process
-/// is left when this returns.
+/// Launches only the first node, and returns how long it took to answer `init`. Kills it before returning.
 ///
-/// Signals are not caught: they end this process.
+/// Signals are not caught, so they terminate this process.
 pub(super) fn initialise_first(
     spec: &TestConfig,
     store: &Store,
@@ -99,7 +105,7 @@ pub(super) fn initialise_first(
     let outcome = driver.run_until(|phase| *phase != RunPhase::Init(spec.names.len()));
     let took = driver.now().saturating_since(start);
     driver.kill_all();
-    // Messages to nodes that are not there are never received.
+    // The other nodes were never launched, so messages to them are sent but not received.
     let servers = driver.run.message_counts().servers;
     outcome.map(|_| took).map_err(|error| {
         let warning = driver.log.last_warning().map(str::to_owned);
@@ -107,8 +113,7 @@ pub(super) fn initialise_first(
     })
 }
 
-/// Runs the nodes and the harness until the operations of the main phase have ended. Returns their history.
-/// No process is left when this returns.
+/// Drives a run until recovery begins, and returns the history so far. Kills all nodes before returning.
 pub(super) fn drive_main_phase(
     spec: &TestConfig,
     store: &Store,
@@ -129,17 +134,17 @@ struct Driver<'a> {
     run: Run<Body>,
     clock: Clock,
     machine: Machine,
-    /// `None` if signals end this process.
+    /// `None` if signals are not caught, and so terminate this process.
     signals: Option<CaughtSignals>,
-    /// When to give the run up, by the real clock.
+    /// The real time at which the run is aborted.
     deadline: Option<Instant>,
     names: AddressBook,
     nodes: Nodes,
-    /// When to launch which node.
+    /// Each node with its launch time, relative to the start of the run.
     launches: Vec<(Duration, NodeId)>,
-    /// How often nodes have been launched.
+    /// The number of processes started so far, including restarts.
     starts: u64,
-    /// How late messages were delivered that had waited for a timer.
+    /// For each delayed message, how long after its due time it was delivered.
     lateness: Vec<Duration>,
     journal: Journal,
     flood: FloodGuard,
@@ -160,8 +165,8 @@ impl<'a> Driver<'a> {
         let bin = std::fs::canonicalize(&spec.node.bin)
             .map_err(|error| RunError::Launch { bin: spec.node.bin.clone(), error })?;
         let mut run = Run::new(spec.settings.clone(), spec.names.clone(), spec.seed);
-        if let Some(most) = spec.max_operations {
-            run.limit_operations(most);
+        if let Some(max) = spec.max_operations {
+            run.limit_operations(max);
         }
         Ok(Driver {
             spec,
@@ -188,7 +193,7 @@ impl<'a> Driver<'a> {
         self.clock.now()
     }
 
-    /// Kills all nodes, without waiting for what they were doing ahead of the run.
+    /// Kills all nodes, and cancels any work that they were doing ahead of the simulated clock.
     fn kill_all(&mut self) {
         self.machine.cancel();
         self.nodes.kill(self.names.nodes());
@@ -200,7 +205,7 @@ impl<'a> Driver<'a> {
 
     /// Starts a node's process, which begins to run at `at` in simulated time.
     fn start(&mut self, node: NodeId, at: Time) -> Result<NodeProcess, RunError> {
-        // A node that was killed must not choose the same random numbers again.
+        // Mix in the start count, so that a restarted node does not repeat its random numbers.
         let seed = self.spec.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(self.starts);
         self.starts += 1;
         let log = self.log_path(node);
@@ -234,13 +239,13 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// The file with the node's whole stderr.
+    /// Returns the path of the node's stderr log.
     fn log_path(&self, node: NodeId) -> PathBuf {
         self.node_logs.join(format!("{}.log", self.names.of(node)))
     }
 
-    /// Does to processes what the nemesis wants.
-    fn act(&mut self) -> Result<(), RunError> {
+    /// Kills, starts, pauses and resumes node processes as the nemesis requests.
+    fn apply_process_actions(&mut self) -> Result<(), RunError> {
         let now = self.now();
         let mut killed = Vec::new();
         while let Some((node, action)) = self.run.poll_process_action() {
@@ -254,7 +259,7 @@ impl<'a> Driver<'a> {
                 ProcessAction::Resume => self.signal(now, node, Signal::CONT)?,
             }
         }
-        // All at once, as the nemesis kills them. Of what it does to a dead node, only a start needs its end.
+        // Kills are batched, so that the nodes die together. Only a restart has to wait for an earlier kill.
         self.nodes.kill(killed.into_iter());
         Ok(())
     }
@@ -264,12 +269,13 @@ impl<'a> Driver<'a> {
         sent.map_err(|error| RunError::of_node(self.names.of(node), error))
     }
 
-    /// Launches the nodes, and runs until the run is over or this is true of its phase. Returns how long the
-    /// set-up took.
-    fn run_until(&mut self, is_enough: impl Fn(&RunPhase) -> bool) -> Result<Duration, RunError> {
+    /// Launches the nodes, and runs the event loop until the run ends or `should_stop` accepts its phase.
+    /// Returns how long the set-up took.
+    fn run_until(&mut self, should_stop: impl Fn(&RunPhase) -> bool) -> Result<Duration, RunError> {
         let start = self.now();
         if let Clock::Simulated(_) = self.clock {
-            // All begin to run at the same time. Until their launches, nobody notices what they do.
+            // Start all processes now, so that they boot in parallel. Their output stays invisible until
+            // their launch times.
             for (after, node) in self.launches.clone() {
                 let process = self.start(node, start + after)?;
                 self.nodes.add(node, process);
@@ -287,16 +293,16 @@ impl<'a> Driver<'a> {
             }
             let now = self.now();
             self.run.handle_timeout(now);
-            self.act()?;
+            self.apply_process_actions()?;
             self.deliver(now)?;
             self.log_events()?;
             let event = match self.run.phase() {
                 RunPhase::Failed(error) => return Err(self.set_up_error(error.clone())),
-                phase if is_enough(phase) => return Ok(set_up.unwrap_or_default()),
+                phase if should_stop(phase) => return Ok(set_up.unwrap_or_default()),
                 RunPhase::Done => break,
                 RunPhase::Main if set_up.is_none() => {
                     set_up = Some(now.saturating_since(start));
-                    self.count_outputs(true)?;
+                    self.arm_crash_point(true)?;
                     OPERATIONS_BEGIN
                 }
                 RunPhase::Recovery(_) => RECOVERY_BEGINS,
@@ -305,14 +311,14 @@ impl<'a> Driver<'a> {
             };
             if event != announced {
                 if let RunPhase::Recovery(_) = self.run.phase() {
-                    self.count_outputs(false)?;
+                    self.arm_crash_point(false)?;
                 }
                 announced = event;
                 self.log.line(event)?;
             }
             self.wait(launches.peek().map_or(Time::NEVER, |(after, _)| start + *after))?;
         }
-        // A node that died unnoticed in the last moments counts as crashed, one that was killed does not.
+        // Report nodes that crashed just before the end. Nodes killed by the nemesis have no process.
         let started: Vec<NodeId> = self.nodes.started().map(|(node, _)| node).collect();
         self.check_alive(started)?;
         Ok(set_up.unwrap_or_default())
@@ -346,8 +352,8 @@ impl<'a> Driver<'a> {
             if self.log.verbosity.receives {
                 self.log.line(&format!(":recv {}", shortened(line.trim_end())))?;
             }
-            // Each message is written at once, so that no node waits for another node's pipe.
-            if self.nodes.process(dest).send(now, id, &line) > CONGESTION {
+            // Writes never block, so one node's full pipe does not delay messages to the others.
+            if self.nodes.process(dest).send(now, id, &line) > MAX_UNREAD_BYTES {
                 self.run.pause(dest);
             }
             self.flood.count_received(dest);
@@ -357,10 +363,10 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// Waits until the next deadline, `limit` or a node that can be served, but not for long. Serves the
-    /// nodes.
+    /// Waits until the harness's next deadline, `limit`, or a node's pipe is ready. Then flushes the input
+    /// and reads the output of each ready node. May return early in real time.
     fn wait(&mut self, limit: Time) -> Result<(), RunError> {
-        self.give_ahead();
+        self.run_ahead();
         let ready = self.nodes.advance(&mut self.clock, self.run.next_deadline().min(limit), &self.names)?;
         self.check_signals()?;
         if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
@@ -369,7 +375,7 @@ impl<'a> Driver<'a> {
         if let Clock::Simulated(_) = self.clock {
             let counts = self.run.message_counts();
             let busiest = || self.names.of(self.flood.busiest(&self.names));
-            message_storm::refuse(
+            message_storm::ensure_no_storm(
                 self.spec.names.len(),
                 counts.servers.sent,
                 counts.request_delays.count,
@@ -387,10 +393,11 @@ impl<'a> Driver<'a> {
         self.check_alive(self.nodes.unread())
     }
 
-    /// In simulated time, gives each node the message that it will read next, or lets it act by itself until
-    /// one may come, so that all can work at the same time. A node that may be killed or stopped before that
-    /// has to wait.
-    fn give_ahead(&mut self) {
+    /// Lets simulated nodes run ahead of the clock, so that they work in parallel.
+    ///
+    /// Each node gets its next message early, or else runs its timers up to the earliest time at which a
+    /// message could arrive. Does nothing if nodes may be killed or paused, since work cannot be undone.
+    fn run_ahead(&mut self) {
         let faults = self.spec.settings.nemesis.faults;
         let may_be_stopped =
             faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
@@ -407,18 +414,18 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Ends the run if a signal asks for it.
+    /// Fails if SIGINT, SIGTERM or SIGHUP has been caught.
     fn check_signals(&self) -> Result<(), RunError> {
         let signal = self.signals.as_ref().and_then(CaughtSignals::arrived);
         signal.map_or(Ok(()), |signal| Err(RunError::Interrupted(signal)))
     }
 
-    /// Ends the run if the nodes' messages take too much memory.
+    /// Fails if undelivered messages or the services' data take too much memory.
     fn check_memory(&mut self) -> Result<(), RunError> {
         if !self.flood.is_audit_due() {
             return Ok(());
         }
-        // The journal has a limit, and the network's list of lost messages has none.
+        // Move lost messages to the journal, whose size is bounded. The network's list is not.
         self.journal.lose(self.run.drain_lost(), |Body(text)| text);
         self.flood.audit(&self.names, &self.run)
     }
@@ -426,7 +433,7 @@ impl<'a> Driver<'a> {
     fn read_stdout(&mut self, node: NodeId) -> Result<(), RunError> {
         let now = self.now();
         for line in self.nodes.process(node).read_stdout(now) {
-            if let Some(refused) = self.on_line(now, node, &line)? {
+            if let Some(refused) = self.handle_line(now, node, &line)? {
                 self.log.refuse(self.names.of(node), &refused)?;
                 self.journal.stop_reading();
                 self.nodes.process(node).stop_reading(refused);
@@ -455,19 +462,19 @@ impl<'a> Driver<'a> {
         if write == LogWrite::Truncated {
             let (node, limit) = (self.names.of(node), MAX_LOG_BYTES >> 20);
             self.log.warn(&format!(
-                "Node {node} has written more than {limit} MiB to STDERR; its log holds the first of it"
+                "Node {node} has written more than {limit} MiB to STDERR; the rest is not logged"
             ))?;
         }
         Ok(())
     }
 
-    /// Ends the run if one of these nodes has ended.
+    /// Fails if one of `nodes` has exited, unless it was killed at its crash point.
     fn check_alive(&mut self, nodes: impl IntoIterator<Item = NodeId>) -> Result<(), RunError> {
         for node in nodes {
             if self.has_crash_point(node) && self.nodes.process(node).is_killed() {
-                self.end_between_outputs(node)?;
+                self.handle_crash_point(node)?;
             } else if let Some(end) = self.nodes.process(node).end() {
-                // Its last lines may still be in the pipes.
+                // The node's last lines may still be in the pipes.
                 self.read_stdout(node)?;
                 self.read_stderr(node)?;
                 return Err(RunError::Node {
@@ -481,7 +488,7 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// The error with the last lines of its node.
+    /// Attaches the last output of the failing node to a set-up error.
     fn set_up_error(&self, error: SetupError) -> RunError {
         let (SetupError::Silent { node, .. }
         | SetupError::Unread { node, .. }
@@ -501,7 +508,7 @@ impl<'a> Driver<'a> {
     }
 }
 
-/// The processor time that this process has used.
+/// Returns the CPU time that this process has used.
 fn cpu_time() -> Duration {
     let Timespec { tv_sec, tv_nsec } = clock_gettime(ClockId::ProcessCPUTime);
     Duration::new(tv_sec.unsigned_abs(), tv_nsec.unsigned_abs() as u32)

@@ -12,9 +12,11 @@ use crate::wire::protocol_error::ProtocolError;
 pub(super) use crate::wire::protocol_error::shortened;
 
 impl Driver<'_> {
-    /// Sends a line that a node wrote over the network. Returns the reason if that cannot be done: as in real
-    /// Maelstrom, nothing more is read from the node then.
-    pub(super) fn on_line(
+    /// Parses a line of a node's stdout, and sends the message over the network.
+    ///
+    /// Returns a [`ProtocolError`] if the line is invalid or undeliverable. The caller then stops reading the
+    /// node's stdout, as Maelstrom does.
+    pub(super) fn handle_line(
         &mut self,
         now: Time,
         id: NodeId,
@@ -42,7 +44,7 @@ impl Driver<'_> {
             Ok(()) => None,
             Err(error @ Undeliverable::NoAnswer { .. }) => {
                 self.log.warn(&format!(
-                    "Node {node} answered nothing that the client has asked; {error}:\n{}",
+                    "Node {node} sent a reply that matches no pending request; {error}:\n{}",
                     shortened(line)
                 ))?;
                 None
