@@ -1,27 +1,27 @@
 //! The event loop: moves messages between the nodes' pipes and the harness, at the times that the harness
 //! sets.
+//!
+//! [`lifecycle`] starts and stops processes, [`delivery`] writes to them, [`node_output`] reads from them,
+//! and [`crash_point`] kills one between two outputs.
 
 mod crash_point;
+mod delivery;
+mod lifecycle;
 mod node_output;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use bench_harness::address::{Address, NodeId};
+use bench_harness::address::NodeId;
 use bench_harness::history::History;
 use bench_harness::launch;
-use bench_harness::network::Delivery;
 use bench_harness::network::counts::MessageCounts;
-use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
-use bench_harness::services::Served;
-use bench_harness::settings::Fault;
+use bench_harness::run::{Run, RunPhase};
 use node::Time;
 use rustix::event::Timespec;
-use rustix::process::Signal;
 use rustix::time::{ClockId, clock_gettime};
 use simtime::{Machine, Schedule};
 
-use self::node_output::shortened;
 use super::clock::Clock;
 use super::error::{Refusal, RunError};
 use super::flood::FloodGuard;
@@ -29,19 +29,12 @@ use super::lateness::Lateness;
 use super::nodes::Nodes;
 use super::signals::CaughtSignals;
 use super::{TestConfig, message_storm};
-use crate::process::node_log::{LogWrite, MAX_LOG_BYTES};
 use crate::process::output_tail::OutputTail;
-use crate::process::traced::Start;
-use crate::process::{Host, MAX_LINE_BYTES, NodeProcess};
 use crate::store::Store;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
-use crate::wire::message;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
-
-/// The number of unread bytes in a node's stdin above which deliveries to the node pause.
-const MAX_UNREAD_BYTES: usize = 1 << 20;
 
 /// Everything that the driver records about a completed run, apart from the history.
 #[derive(Debug)]
@@ -193,80 +186,8 @@ impl<'a> Driver<'a> {
         self.clock.now()
     }
 
-    /// Kills all nodes, and cancels any work that they were doing ahead of the simulated clock.
-    fn kill_all(&mut self) {
-        self.machine.cancel();
-        self.nodes.kill(self.names.nodes());
-    }
-
     fn is_parallel(&self) -> bool {
         self.machine.schedule() == Schedule::Parallel
-    }
-
-    /// Starts a node's process, which begins to run at `at` in simulated time.
-    fn start(&mut self, node: NodeId, at: Time) -> Result<NodeProcess, RunError> {
-        // Mix in the start count, so that a restarted node does not repeat its random numbers.
-        let seed = self.spec.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(self.starts);
-        self.starts += 1;
-        let log = self.log_path(node);
-        let host = match self.clock {
-            Clock::Real(_) => Host::Real,
-            Clock::Simulated(_) => {
-                let (noise, counts_outputs) = (self.spec.settings.noise, self.has_crash_point(node));
-                let count = self.spec.names.len();
-                let competitors = if self.starts > count as u64 { 1 } else { count };
-                let start = Start {
-                    node,
-                    machine: self.machine.clone(),
-                    competitors,
-                    at,
-                    seed,
-                    noise,
-                    counts_outputs,
-                };
-                Host::Simulated { workers: self.nodes.workers(), start }
-            }
-        };
-        NodeProcess::start(self.names.of(node), &self.spec.node, &self.bin, log, host)
-    }
-
-    fn launch(&mut self, node: NodeId) -> Result<(), RunError> {
-        if !self.nodes.has_started(node) {
-            let process = self.start(node, self.now())?;
-            self.nodes.add(node, process);
-        }
-        self.run.handle_started(self.now(), node);
-        Ok(())
-    }
-
-    /// Returns the path of the node's stderr log.
-    fn log_path(&self, node: NodeId) -> PathBuf {
-        self.node_logs.join(format!("{}.log", self.names.of(node)))
-    }
-
-    /// Kills, starts, pauses and resumes node processes as the nemesis requests.
-    fn apply_process_actions(&mut self) -> Result<(), RunError> {
-        let now = self.now();
-        let mut killed = Vec::new();
-        while let Some((node, action)) = self.run.poll_process_action() {
-            match action {
-                ProcessAction::Kill => killed.push(node),
-                ProcessAction::Start => {
-                    self.nodes.kill(std::mem::take(&mut killed).into_iter());
-                    self.launch(node)?;
-                }
-                ProcessAction::Pause => self.signal(now, node, Signal::STOP)?,
-                ProcessAction::Resume => self.signal(now, node, Signal::CONT)?,
-            }
-        }
-        // Kills are batched, so that the nodes die together. Only a restart has to wait for an earlier kill.
-        self.nodes.kill(killed.into_iter());
-        Ok(())
-    }
-
-    fn signal(&mut self, now: Time, node: NodeId, signal: Signal) -> Result<(), RunError> {
-        let sent = self.nodes.process(node).signal(now, signal);
-        sent.map_err(|error| RunError::of_node(self.names.of(node), error))
     }
 
     /// Launches the nodes, and runs the event loop until the run ends or `should_stop` accepts its phase.
@@ -324,45 +245,6 @@ impl<'a> Driver<'a> {
         Ok(set_up.unwrap_or_default())
     }
 
-    /// Lets services answer the requests that are due.
-    fn serve(&mut self, now: Time) -> Result<(), RunError> {
-        while let Some(Served { service, src, payload, sent, answer }) = self.run.poll_service(now) {
-            if answer.is_none() {
-                let (src, body) = (self.names.name(src), shortened(&payload.0));
-                self.log.warn(&format!("{service} does not answer this request of {src}: {body}"))?;
-            }
-            let reply = answer.map(|answer| answer.0);
-            self.flood.count_served(reply.as_deref().map_or(0, str::len));
-            self.journal.deliver((src, Address::Service(service)), (sent, now), payload.0, reply);
-            self.check_memory()?;
-            self.check_signals()?;
-        }
-        Ok(())
-    }
-
-    /// Delivers the messages that are due.
-    fn deliver(&mut self, now: Time) -> Result<(), RunError> {
-        self.serve(now)?;
-        while let Some(delivery) = self.run.poll_delivery(now) {
-            let Delivery { id, src, dest, payload, sent, due } = delivery;
-            if due > sent {
-                self.lateness.push(self.now().saturating_since(due));
-            }
-            let line = message::line(id, &self.names.name(src), self.names.of(dest), &payload);
-            if self.log.verbosity.receives {
-                self.log.line(&format!(":recv {}", shortened(line.trim_end())))?;
-            }
-            // Writes never block, so one node's full pipe does not delay messages to the others.
-            if self.nodes.process(dest).send(now, id, &line) > MAX_UNREAD_BYTES {
-                self.run.pause(dest);
-            }
-            self.flood.count_received(dest);
-            self.journal.deliver((src, Address::Node(dest)), (sent, now), payload.0, None);
-            self.check_signals()?;
-        }
-        Ok(())
-    }
-
     /// Waits until the harness's next deadline, `limit`, or a node's pipe is ready. Then flushes the input
     /// and reads the output of each ready node. May return early in real time.
     fn wait(&mut self, limit: Time) -> Result<(), RunError> {
@@ -393,27 +275,6 @@ impl<'a> Driver<'a> {
         self.check_alive(self.nodes.unread())
     }
 
-    /// Lets simulated nodes run ahead of the clock, so that they work in parallel.
-    ///
-    /// Each node gets its next message early, or else runs its timers up to the earliest time at which a
-    /// message could arrive. Does nothing if nodes may be killed or paused, since work cannot be undone.
-    fn run_ahead(&mut self) {
-        let faults = self.spec.settings.nemesis.faults;
-        let may_be_stopped =
-            faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
-        if may_be_stopped || !self.is_parallel() {
-            return;
-        }
-        let quiet_until = self.run.quiet_until(self.clock.now());
-        for (node, process) in self.nodes.simulated() {
-            match self.run.next_delivery(node) {
-                Some((at, id, src, payload)) => process
-                    .give(at, id, || message::line(id, &self.names.name(src), self.names.of(node), payload)),
-                None => process.advance(quiet_until),
-            }
-        }
-    }
-
     /// Fails if SIGINT, SIGTERM or SIGHUP has been caught.
     fn check_signals(&self) -> Result<(), RunError> {
         let signal = self.signals.as_ref().and_then(CaughtSignals::arrived);
@@ -428,74 +289,6 @@ impl<'a> Driver<'a> {
         // Move lost messages to the journal, whose size is bounded. The network's list is not.
         self.journal.lose(self.run.drain_lost(), |Body(text)| text);
         self.flood.audit(&self.names, &self.run)
-    }
-
-    fn read_stdout(&mut self, node: NodeId) -> Result<(), RunError> {
-        let now = self.now();
-        for line in self.nodes.process(node).read_stdout(now) {
-            if let Some(refused) = self.handle_line(now, node, &line)? {
-                self.log.refuse(self.names.of(node), &refused)?;
-                self.journal.stop_reading();
-                self.nodes.process(node).stop_reading(refused);
-                self.run.handle_unread(node);
-                break;
-            }
-            self.check_memory()?;
-            self.check_signals()?;
-        }
-        if self.nodes.process(node).has_endless_line() {
-            let (node, limit) = (self.names.of(node), MAX_LINE_BYTES >> 20);
-            let what = format!("node {node} wrote a line of more than {limit} MiB");
-            return Err(RunError::Limit { what });
-        }
-        Ok(())
-    }
-
-    fn read_stderr(&mut self, node: NodeId) -> Result<(), RunError> {
-        let (write, lines) = self.nodes.process(node).read_stderr(self.clock.now())?;
-        self.flood.count_stderr(&self.names, node, &lines)?;
-        if self.log.verbosity.stderr && write == LogWrite::Complete {
-            for line in lines {
-                self.log.line(&format!("{} stderr: {line}", self.names.of(node)))?;
-            }
-        }
-        if write == LogWrite::Truncated {
-            let (node, limit) = (self.names.of(node), MAX_LOG_BYTES >> 20);
-            self.log.warn(&format!(
-                "Node {node} has written more than {limit} MiB to STDERR; the rest is not logged"
-            ))?;
-        }
-        Ok(())
-    }
-
-    /// Fails if one of `nodes` has exited, unless it was killed at its crash point.
-    fn check_alive(&mut self, nodes: impl IntoIterator<Item = NodeId>) -> Result<(), RunError> {
-        for node in nodes {
-            if self.has_crash_point(node) && self.nodes.process(node).is_killed() {
-                self.handle_crash_point(node)?;
-            } else if let Some(end) = self.nodes.process(node).end() {
-                // The node's last lines may still be in the pipes.
-                self.read_stdout(node)?;
-                self.read_stderr(node)?;
-                return Err(RunError::Node {
-                    node: self.names.of(node).to_owned(),
-                    what: format!("crashed with {end}"),
-                    tail: Box::new(self.nodes.output_tail(node)),
-                    log: self.log_path(node),
-                });
-            }
-        }
-        Ok(())
-    }
-
-    /// Attaches the last output of the failing node to a set-up error.
-    fn set_up_error(&self, error: SetupError) -> RunError {
-        let (SetupError::Silent { node, .. }
-        | SetupError::Unread { node, .. }
-        | SetupError::Refused { node, .. }) = &error;
-        let node = self.names.nodes().find(|&candidate| self.names.of(candidate) == node);
-        let tail = node.map(|node| self.nodes.output_tail(node)).unwrap_or_default();
-        RunError::SetUp { error, tail: Box::new(tail) }
     }
 
     fn log_events(&mut self) -> Result<(), RunError> {

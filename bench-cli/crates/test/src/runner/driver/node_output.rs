@@ -1,4 +1,4 @@
-//! Handling of the lines that nodes write to stdout.
+//! Reads what nodes write: messages on stdout, and logs on stderr.
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::run::Undeliverable;
@@ -6,22 +6,56 @@ use node::Time;
 
 use super::Driver;
 use crate::explain::failures::was_stopped;
+use crate::process::MAX_LINE_BYTES;
+use crate::process::node_log::{LogWrite, MAX_LOG_BYTES};
 use crate::runner::error::RunError;
 use crate::wire::message;
-use crate::wire::protocol_error::ProtocolError;
-pub(super) use crate::wire::protocol_error::shortened;
+use crate::wire::protocol_error::{ProtocolError, shortened};
 
 impl Driver<'_> {
+    pub(super) fn read_stdout(&mut self, node: NodeId) -> Result<(), RunError> {
+        let now = self.now();
+        for line in self.nodes.process(node).read_stdout(now) {
+            if let Some(refused) = self.handle_line(now, node, &line)? {
+                self.log.refuse(self.names.of(node), &refused)?;
+                self.journal.stop_reading();
+                self.nodes.process(node).stop_reading(refused);
+                self.run.handle_unread(node);
+                break;
+            }
+            self.check_memory()?;
+            self.check_signals()?;
+        }
+        if self.nodes.process(node).has_endless_line() {
+            let (node, limit) = (self.names.of(node), MAX_LINE_BYTES >> 20);
+            let what = format!("node {node} wrote a line of more than {limit} MiB");
+            return Err(RunError::Limit { what });
+        }
+        Ok(())
+    }
+
+    pub(super) fn read_stderr(&mut self, node: NodeId) -> Result<(), RunError> {
+        let (write, lines) = self.nodes.process(node).read_stderr(self.clock.now())?;
+        self.flood.count_stderr(&self.names, node, &lines)?;
+        if self.log.verbosity.stderr && write == LogWrite::Complete {
+            for line in lines {
+                self.log.line(&format!("{} stderr: {line}", self.names.of(node)))?;
+            }
+        }
+        if write == LogWrite::Truncated {
+            let (node, limit) = (self.names.of(node), MAX_LOG_BYTES >> 20);
+            self.log.warn(&format!(
+                "Node {node} has written more than {limit} MiB to STDERR; the rest is not logged"
+            ))?;
+        }
+        Ok(())
+    }
+
     /// Parses a line of a node's stdout, and sends the message over the network.
     ///
     /// Returns a [`ProtocolError`] if the line is invalid or undeliverable. The caller then stops reading the
     /// node's stdout, as Maelstrom does.
-    pub(super) fn handle_line(
-        &mut self,
-        now: Time,
-        id: NodeId,
-        line: &str,
-    ) -> Result<Option<ProtocolError>, RunError> {
+    fn handle_line(&mut self, now: Time, id: NodeId, line: &str) -> Result<Option<ProtocolError>, RunError> {
         let message = match message::parse_line(line) {
             Ok(message) => message,
             Err(problem) => return Ok(Some(ProtocolError::because(line, &problem))),

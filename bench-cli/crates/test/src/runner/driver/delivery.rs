@@ -1,0 +1,77 @@
+//! Delivers messages to nodes and services.
+
+use bench_harness::address::Address;
+use bench_harness::network::Delivery;
+use bench_harness::services::Served;
+use bench_harness::settings::Fault;
+use node::Time;
+
+use super::Driver;
+use crate::runner::error::RunError;
+use crate::wire::message;
+use crate::wire::protocol_error::shortened;
+
+/// The number of unread bytes in a node's stdin above which deliveries to the node pause.
+const MAX_UNREAD_BYTES: usize = 1 << 20;
+
+impl Driver<'_> {
+    /// Delivers the messages that are due.
+    pub(super) fn deliver(&mut self, now: Time) -> Result<(), RunError> {
+        self.serve(now)?;
+        while let Some(delivery) = self.run.poll_delivery(now) {
+            let Delivery { id, src, dest, payload, sent, due } = delivery;
+            if due > sent {
+                self.lateness.push(self.now().saturating_since(due));
+            }
+            let line = message::line(id, &self.names.name(src), self.names.of(dest), &payload);
+            if self.log.verbosity.receives {
+                self.log.line(&format!(":recv {}", shortened(line.trim_end())))?;
+            }
+            // Writes never block, so one node's full pipe does not delay messages to the others.
+            if self.nodes.process(dest).send(now, id, &line) > MAX_UNREAD_BYTES {
+                self.run.pause(dest);
+            }
+            self.flood.count_received(dest);
+            self.journal.deliver((src, Address::Node(dest)), (sent, now), payload.0, None);
+            self.check_signals()?;
+        }
+        Ok(())
+    }
+
+    /// Lets services answer the requests that are due.
+    fn serve(&mut self, now: Time) -> Result<(), RunError> {
+        while let Some(Served { service, src, payload, sent, answer }) = self.run.poll_service(now) {
+            if answer.is_none() {
+                let (src, body) = (self.names.name(src), shortened(&payload.0));
+                self.log.warn(&format!("{service} does not answer this request of {src}: {body}"))?;
+            }
+            let reply = answer.map(|answer| answer.0);
+            self.flood.count_served(reply.as_deref().map_or(0, str::len));
+            self.journal.deliver((src, Address::Service(service)), (sent, now), payload.0, reply);
+            self.check_memory()?;
+            self.check_signals()?;
+        }
+        Ok(())
+    }
+
+    /// Lets simulated nodes run ahead of the clock, so that they work in parallel.
+    ///
+    /// Each node gets its next message early, or else runs its timers up to the earliest time at which a
+    /// message could arrive. Does nothing if nodes may be killed or paused, since work cannot be undone.
+    pub(super) fn run_ahead(&mut self) {
+        let faults = self.spec.settings.nemesis.faults;
+        let may_be_stopped =
+            faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
+        if may_be_stopped || !self.is_parallel() {
+            return;
+        }
+        let quiet_until = self.run.quiet_until(self.clock.now());
+        for (node, process) in self.nodes.simulated() {
+            match self.run.next_delivery(node) {
+                Some((at, id, src, payload)) => process
+                    .give(at, id, || message::line(id, &self.names.name(src), self.names.of(node), payload)),
+                None => process.advance(quiet_until),
+            }
+        }
+    }
+}

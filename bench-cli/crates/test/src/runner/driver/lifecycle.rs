@@ -1,0 +1,118 @@
+//! Starts, signals and kills node processes, and notices when they crash.
+
+use std::path::PathBuf;
+
+use bench_harness::address::NodeId;
+use bench_harness::run::{ProcessAction, SetupError};
+use node::Time;
+use rustix::process::Signal;
+
+use super::Driver;
+use crate::process::traced::Start;
+use crate::process::{Host, NodeProcess};
+use crate::runner::clock::Clock;
+use crate::runner::error::RunError;
+
+impl Driver<'_> {
+    /// Starts a node's process, which begins to run at `at` in simulated time.
+    pub(super) fn start(&mut self, node: NodeId, at: Time) -> Result<NodeProcess, RunError> {
+        // Mix in the start count, so that a restarted node does not repeat its random numbers.
+        let seed = self.spec.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(self.starts);
+        self.starts += 1;
+        let log = self.log_path(node);
+        let host = match self.clock {
+            Clock::Real(_) => Host::Real,
+            Clock::Simulated(_) => {
+                let (noise, counts_outputs) = (self.spec.settings.noise, self.has_crash_point(node));
+                let count = self.spec.names.len();
+                let competitors = if self.starts > count as u64 { 1 } else { count };
+                let start = Start {
+                    node,
+                    machine: self.machine.clone(),
+                    competitors,
+                    at,
+                    seed,
+                    noise,
+                    counts_outputs,
+                };
+                Host::Simulated { workers: self.nodes.workers(), start }
+            }
+        };
+        NodeProcess::start(self.names.of(node), &self.spec.node, &self.bin, log, host)
+    }
+
+    pub(super) fn launch(&mut self, node: NodeId) -> Result<(), RunError> {
+        if !self.nodes.has_started(node) {
+            let process = self.start(node, self.now())?;
+            self.nodes.add(node, process);
+        }
+        self.run.handle_started(self.now(), node);
+        Ok(())
+    }
+
+    /// Returns the path of the node's stderr log.
+    fn log_path(&self, node: NodeId) -> PathBuf {
+        self.node_logs.join(format!("{}.log", self.names.of(node)))
+    }
+
+    /// Kills, starts, pauses and resumes node processes as the nemesis requests.
+    pub(super) fn apply_process_actions(&mut self) -> Result<(), RunError> {
+        let now = self.now();
+        let mut killed = Vec::new();
+        while let Some((node, action)) = self.run.poll_process_action() {
+            match action {
+                ProcessAction::Kill => killed.push(node),
+                ProcessAction::Start => {
+                    self.nodes.kill(std::mem::take(&mut killed).into_iter());
+                    self.launch(node)?;
+                }
+                ProcessAction::Pause => self.signal(now, node, Signal::STOP)?,
+                ProcessAction::Resume => self.signal(now, node, Signal::CONT)?,
+            }
+        }
+        // Kills are batched, so that the nodes die together. Only a restart has to wait for an earlier kill.
+        self.nodes.kill(killed.into_iter());
+        Ok(())
+    }
+
+    fn signal(&mut self, now: Time, node: NodeId, signal: Signal) -> Result<(), RunError> {
+        let sent = self.nodes.process(node).signal(now, signal);
+        sent.map_err(|error| RunError::of_node(self.names.of(node), error))
+    }
+
+    /// Kills all nodes, and cancels any work that they were doing ahead of the simulated clock.
+    pub(super) fn kill_all(&mut self) {
+        self.machine.cancel();
+        self.nodes.kill(self.names.nodes());
+    }
+
+    /// Fails if one of `nodes` has exited, unless it was killed at its crash point.
+    pub(super) fn check_alive(&mut self, nodes: impl IntoIterator<Item = NodeId>) -> Result<(), RunError> {
+        for node in nodes {
+            if self.has_crash_point(node) && self.nodes.process(node).is_killed() {
+                self.handle_crash_point(node)?;
+            } else if let Some(end) = self.nodes.process(node).end() {
+                // The node's last lines may still be in the pipes.
+                self.read_stdout(node)?;
+                self.read_stderr(node)?;
+                return Err(RunError::Node {
+                    node: self.names.of(node).to_owned(),
+                    what: format!("crashed with {end}"),
+                    tail: Box::new(self.nodes.output_tail(node)),
+                    log: self.log_path(node),
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Attaches the last output of the failing node to a set-up error.
+    pub(super) fn set_up_error(&self, error: SetupError) -> RunError {
+        let (SetupError::Silent { node, .. }
+        | SetupError::Unread { node, .. }
+        | SetupError::Refused { node, .. }) = &error;
+        let node = self.names.nodes().find(|&candidate| self.names.of(candidate) == node);
+        let tail = node.map(|node| self.nodes.output_tail(node)).unwrap_or_default();
+        RunError::SetUp { error, tail: Box::new(tail) }
+    }
+}
