@@ -51,8 +51,8 @@ pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, ProtocolE
     if let (true, Some((_, since))) = (paragraphs.is_empty(), silenced.first()) {
         let names = list(silenced.iter().map(|(name, _)| name));
         paragraphs.push(format!(
-            "{names} answered nothing from {since:.1} s on, but did not exit. Look for a handler that holds a lock while it \
-             waits for an answer or for another lock."
+            "{names} answered nothing from {since:.1} s on, but did not exit. Look for a handler that holds \
+             a lock while it waits for an answer or for another lock."
         ));
     }
     paragraphs.join("\n\n")

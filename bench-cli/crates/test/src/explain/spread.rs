@@ -117,8 +117,8 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
         }
         _ if *has_value => return None,
         _ if message.sent > added => format!(
-            "{src} never sent {value} to {node}, although it sent {node} other messages later. Check when {src} \
-             omits a value that {node} needs."
+            "{src} never sent {value} to {node}, although it sent {node} other messages later. Check \
+             when {src} omits a value that {node} needs."
         ),
         _ if is_unanswered => format!(
             "{src} never sent {value} to {node}. It got {value} before {node} had answered its last message. Look at \

@@ -33,9 +33,9 @@ pub(crate) fn ensure_no_storm<'a>(
         return Ok(());
     }
     let what = format!(
-        "the nodes sent {sent} messages to each other for {requests} client requests (node {} sent the most), and \
-         simulated time does not limit that. Do they reply to replies? Only a message with a msg_id needs a \
-         reply. With \
+        "the nodes sent {sent} messages to each other for {requests} client requests (node {} sent the \
+         most), and simulated time does not limit that. Do they reply to replies? Only a message with a \
+         msg_id needs a reply. With \
          --real-time, this machine's speed is the limit",
         busiest()
     );
