@@ -4,7 +4,7 @@ use bench_test::store::maelstrom_log::crash_in;
 use std::cell::OnceCell;
 use std::fs::File;
 use std::io;
-use std::io::{Read as _, Write as _};
+use std::io::Write as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
