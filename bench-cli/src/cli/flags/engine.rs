@@ -6,11 +6,12 @@ use std::path::PathBuf;
 use anyhow::ensure;
 use bench_harness::settings::Faults;
 use bench_sweep::campaign::sweep::ensure_runnable;
+use bench_sweep::engine::Backend;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
-use bench_sweep::spec::{Node, SweepSpec};
-use bench_test::options::engine::EngineKind;
+use bench_sweep::spec::SweepSpec;
+use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::options::usage::UsageError;
 use bench_test::runner::probe;
 use clap::Args;
@@ -115,7 +116,7 @@ impl EngineArgs {
     /// # Errors
     /// If the node cannot run on the engine that was asked for, or that its settings need.
     pub(crate) fn of_node(&self, spec: &mut SweepSpec, chosen: EngineReason) -> anyhow::Result<String> {
-        if spec.engine != EngineKind::Simulated || spec.node == Node::Bundled {
+        if spec.backend() != Backend::Runner(ClockKind::Simulated) {
             return Ok(chosen.text);
         }
         let run = spec.first_run()?;

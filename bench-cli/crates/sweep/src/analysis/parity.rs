@@ -1,7 +1,7 @@
 //! Whether an engine measures what another one measures, such as real Maelstrom: a comparison as in
 //! [`compare`](super::compare), whose medians may differ by a tolerance.
 
-use bench_test::options::engine::EngineKind;
+use bench_test::options::engine::ClockKind;
 use node::StrategyKind;
 
 use super::compare::{Pair, pairs};
@@ -81,7 +81,8 @@ pub struct Parity<'a> {
 impl<'a> Parity<'a> {
     /// Compares an engine's runs with recorded ones.
     pub fn of(recorded: &'a [RunRecord], measured: &'a [RunRecord]) -> Parity<'a> {
-        let is_simulated = measured.first().is_some_and(|record| record.run.engine == EngineKind::Simulated);
+        let is_simulated =
+            measured.first().is_some_and(|record| record.run.backend().clock() == ClockKind::Simulated);
         let tolerance = if is_simulated { Tolerance::SIMULATED_TIME } else { Tolerance::REAL_TIME };
         let names = Names::among_sweeps(recorded.iter().chain(measured).map(|record| &record.run));
         let [recorded, measured] = [recorded, measured].map(|records| Series::group_named(&names, records));
@@ -118,6 +119,7 @@ impl<'a> Parity<'a> {
 
 #[cfg(test)]
 mod tests {
+    use bench_test::options::engine::EngineKind;
     use std::time::Duration;
 
     use super::*;

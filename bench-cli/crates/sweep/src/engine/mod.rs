@@ -5,6 +5,7 @@
 //! in-process, in simulated time. [`programs`] finds what they start, [`locate`] real Maelstrom. Nothing here
 //! knows of sweeps.
 
+mod backend;
 pub mod child;
 pub mod in_process;
 pub mod locate;
@@ -18,10 +19,11 @@ use std::time::Duration;
 
 use bench_harness::named;
 use bench_harness::settings::NodeCommand;
-use bench_test::options::engine::EngineKind;
+use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::parallel::cores;
 use tokio::sync::mpsc;
 
+pub use self::backend::Backend;
 use self::locate::Launcher;
 use self::programs::Programs;
 use crate::record::{Distribution, Outcome};
@@ -35,7 +37,7 @@ pub struct RunRequest {
     pub run: RunSpec,
     /// The program that runs as a node.
     pub node: NodeCommand,
-    /// The run's own directory; empty, and existing if the engine [leaves files](EngineKind::leaves_files).
+    /// The run's own directory; empty, and existing if the backend [spawns a process](Backend::spawns_process).
     pub directory: PathBuf,
     /// How long it may take until it is killed.
     pub deadline: Duration,
@@ -128,9 +130,9 @@ impl Engine {
         &self.version
     }
 
-    /// Whether it executes a run in a process of its own, and not in this one.
-    fn starts_process(&self, run: &RunSpec) -> bool {
-        self.kind.leaves_files(&run.node)
+    /// Returns how this engine executes `run`.
+    fn backend(&self, run: &RunSpec) -> Backend {
+        Backend::new(self.kind, &run.node)
     }
 
     /// About how long one run takes.
@@ -138,18 +140,22 @@ impl Engine {
         let settings = &run.settings;
         let operations = settings.rate * settings.time_limit.as_secs_f64();
         let nodes = settings.node_count as f64;
-        if self.kind != EngineKind::Simulated {
-            // A challenge run of 20 s took Maelstrom 40 to 48 s, 10 s of them for the recovery.
-            let start_and_checks = if self.kind == EngineKind::Maelstrom { 12 } else { 1 };
+        let in_real_time = |overhead_secs| {
             let waits = settings.workload.has_last_operations();
             let recovery = if waits { settings.recovery } else { Duration::ZERO };
-            settings.time_limit + recovery + Duration::from_secs(start_and_checks)
-        } else if self.starts_process(run) {
-            // A Go node that forwards each value to its neighbours; one in Python takes twice as long.
-            Duration::from_secs_f64(0.2 + operations * nodes * 25e-6)
-        } else {
-            // Measured with the hub, which is the default. The tree takes 1.4 times as long, direct 3 times.
-            Duration::from_secs_f64(operations * (0.5e-6 + nodes * 0.05e-6)).max(Duration::from_micros(300))
+            settings.time_limit + recovery + Duration::from_secs(overhead_secs)
+        };
+        match self.backend(run) {
+            // A challenge run of 20 s took Maelstrom 40 to 48 s, 10 s of them for the recovery.
+            Backend::Maelstrom => in_real_time(12),
+            Backend::Runner(ClockKind::Real) => in_real_time(1),
+            // Measured with a Go node that forwards each value to its neighbours; Python takes twice as long.
+            Backend::Runner(ClockKind::Simulated) => {
+                Duration::from_secs_f64(0.2 + operations * nodes * 25e-6)
+            }
+            // Measured with the default strategy, hub. Tree takes 1.4 times as long, direct 3 times.
+            Backend::InProcess => Duration::from_secs_f64(operations * (0.5e-6 + nodes * 0.05e-6))
+                .max(Duration::from_micros(300)),
         }
     }
 
@@ -171,8 +177,11 @@ impl Execute for Engine {
     }
 
     fn default_deadline(&self, run: &RunSpec) -> Duration {
-        // In this process nothing hangs, so no run is given up.
-        if self.starts_process(run) { child::default_deadline(&run.settings) } else { Duration::MAX }
+        match self.backend(run) {
+            Backend::Maelstrom | Backend::Runner(_) => child::default_deadline(&run.settings),
+            // The bundled node's state machine cannot hang.
+            Backend::InProcess => Duration::MAX,
+        }
     }
 
     async fn run(
@@ -181,10 +190,9 @@ impl Execute for Engine {
         progress: Progress,
         stop: StopSignal,
     ) -> Result<EngineResult, Interrupted> {
-        if self.starts_process(&request.run) {
-            self.run_process(request, progress, stop).await
-        } else {
-            in_process::execute(request, progress, stop).await
+        match self.backend(&request.run) {
+            Backend::Maelstrom | Backend::Runner(_) => self.run_process(request, progress, stop).await,
+            Backend::InProcess => in_process::execute(request, progress, stop).await,
         }
     }
 }

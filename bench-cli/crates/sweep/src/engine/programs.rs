@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context as _, anyhow, ensure};
 use bench_harness::settings::NodeCommand;
-use bench_test::options::engine::EngineKind;
+use bench_test::options::engine::ClockKind;
 use bench_test::process::program::{Unrunnable, is_executable};
 
+use super::Backend;
 use super::locate::{Launcher, Places};
 use crate::spec::{Node, RunSpec};
 
@@ -98,12 +99,14 @@ impl Programs {
     /// # Errors
     /// If the system does not say where relative paths start, or this program is not bench-cli.
     pub fn unchecked_node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
-        let mut command = match &run.node {
-            Node::Bundled if run.engine.leaves_files(&run.node) => self.bundled()?,
-            // It is a part of this program.
-            Node::Bundled => NodeCommand { bin: self.bench_cli.clone(), args: Vec::new(), env: Vec::new() },
-            Node::Program(program) => {
-                if run.engine == EngineKind::Simulated {
+        let mut command = match (run.backend(), &run.node) {
+            // Never started: the node is part of this program.
+            (Backend::InProcess, _) => {
+                NodeCommand { bin: self.bench_cli.clone(), args: Vec::new(), env: Vec::new() }
+            }
+            (_, Node::Bundled) => self.bundled()?,
+            (backend, Node::Program(program)) => {
+                if backend == Backend::Runner(ClockKind::Simulated) {
                     self.startable()?;
                 }
                 // Links are not followed: a program may look at the name that it is called by.

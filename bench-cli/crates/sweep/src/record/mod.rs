@@ -114,7 +114,7 @@ impl RunRecord {
 
     /// Whether the run was to be simulated, and ran in real time.
     pub fn fell_back(&self) -> bool {
-        self.measured.clock.is_some_and(|clock| clock != self.run.engine.clock())
+        self.measured.clock.is_some_and(|clock| clock != self.run.backend().clock())
     }
 
     /// What follows the name of the engine if the run fell back; empty otherwise.

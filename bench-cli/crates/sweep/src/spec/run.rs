@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::engine::Backend;
 use bench_harness::settings::Settings;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::node::Node;
@@ -38,6 +39,11 @@ pub struct RunSpec {
 }
 
 impl RunSpec {
+    /// Returns how this run is executed.
+    pub const fn backend(&self) -> Backend {
+        Backend::new(self.engine, &self.node)
+    }
+
     /// The first run of a node that has no parameters, with the default settings.
     pub fn of(engine: EngineKind, node: Node) -> RunSpec {
         RunSpec {

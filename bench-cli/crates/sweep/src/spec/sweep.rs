@@ -19,6 +19,7 @@ use super::parameter::{Parameter, did_you_mean};
 use super::run::RunSpec;
 use super::sample::{coordinates, sample};
 use super::template::{ArgsTemplate, EnvTemplate};
+use crate::engine::Backend;
 
 /// Everything that decides which runs a sweep makes, and from which random choices.
 #[derive(Clone, Debug, PartialEq)]
@@ -156,6 +157,11 @@ impl Grid {
 }
 
 impl SweepSpec {
+    /// Returns how this sweep's runs are executed.
+    pub const fn backend(&self) -> Backend {
+        Backend::new(self.engine, &self.node)
+    }
+
     /// Fails if the engine or the node lacks a setting of the sweep.
     pub fn ensure_settings_exist(&self) -> anyhow::Result<()> {
         self.ensure_runnable(&self.outline()?)

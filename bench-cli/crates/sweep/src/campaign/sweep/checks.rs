@@ -3,15 +3,14 @@
 use anyhow::ensure;
 use bench_harness::settings::Faults;
 use bench_test::options::durations::{DefaultUnit, parse_duration};
-use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::usage::UsageError;
 
 use super::{Keep, Options};
-use crate::engine::Engine;
+use crate::engine::{Backend, Engine};
 use crate::preflight;
 use crate::preflight::{Finding, Severity, machine, maelstrom, tools};
-use crate::spec::{Node, Parameter, RunSpec, SweepSpec};
+use crate::spec::{Parameter, RunSpec, SweepSpec};
 
 /// Faults that would make every run fail.
 #[derive(Debug, thiserror::Error)]
@@ -32,7 +31,7 @@ fn shown(findings: &[Finding]) -> String {
 /// If the sweep needs it.
 pub fn ensure_runnable(spec: &SweepSpec) -> anyhow::Result<()> {
     spec.refuse_idle_settings().map_err(|error| UsageError::caused_by(&error))?;
-    if spec.engine != EngineKind::Simulated || spec.node != Node::Bundled {
+    if spec.backend() != Backend::InProcess {
         return Ok(());
     }
     ensure!(
@@ -74,7 +73,7 @@ pub(super) async fn check(
     let refused = refused.map(|error| Finding::fault("--concurrency", error.to_string(), "--concurrency 2n"));
     let mut others = "";
     let mut findings: Vec<Finding> = refused.into_iter().chain(spec.grid.users().filter_map(mixed)).collect();
-    if spec.engine == EngineKind::Maelstrom {
+    if spec.backend() == Backend::Maelstrom {
         let launcher = options.programs.maelstrom()?;
         let own = findings.len();
         findings.extend(tools::check(Some(&launcher)));
@@ -90,7 +89,7 @@ pub(super) async fn check(
         }
         findings.push(machine::disk(&options.directory, kept));
     }
-    if spec.engine.leaves_files(&spec.node)
+    if spec.backend().spawns_process()
         && let Some(run) = runs.first()
     {
         let node = options.programs.node_command(run)?;

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use bench_test::options::engine::EngineKind;
+use bench_test::options::engine::ClockKind;
 
 pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
@@ -36,7 +36,7 @@ pub use self::resume::ended_runs;
 pub(super) use self::resume::{differences, recorded, refuse_other_records, refuse_rebuilt};
 use self::scheduler::{Job, Schedule};
 pub use self::scheduler::{Jobs, Pace};
-use crate::engine::{Engine, Execute as _, Phase};
+use crate::engine::{Engine, Phase};
 use crate::record::RunRecord;
 use crate::spec::{Names, RunSpec, SweepSpec};
 use crate::supervise::process::children_cpu;
@@ -270,7 +270,7 @@ impl Prepared {
         let records = recorder.records;
         self.csv.sync()?;
         let jobs = ended?;
-        if engine.kind() != EngineKind::Simulated {
+        if spec.backend().clock() == ClockKind::Real {
             options.measured_jobs.set(jobs);
         }
         let stopped = options.stop.current() != Stop::No;

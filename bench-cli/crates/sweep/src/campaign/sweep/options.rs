@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use bench_test::options::engine::EngineKind;
+use bench_test::options::engine::ClockKind;
 
 use super::kept_node::KeptNode;
 use super::scheduler::Jobs;
 use crate::engine::programs::Programs;
-use crate::engine::{Engine, Execute as _};
+use crate::engine::{Backend, Engine, Execute as _};
 use crate::record::Status;
 use crate::spec::Node;
 use crate::spec::shard::Shard;
@@ -119,11 +119,12 @@ impl Options {
 
     /// How many runs of a sweep execute in parallel. What a user's node costs is not known before it ran.
     pub fn jobs_of(&self, engine: &Engine, node: &Node) -> Jobs {
-        let measured = self.measured_jobs.get().filter(|_| engine.kind() != EngineKind::Simulated);
+        let backend = Backend::new(engine.kind(), node);
+        let measured = self.measured_jobs.get().filter(|_| backend.clock() == ClockKind::Real);
         measured.unwrap_or_else(|| {
             let most = self.jobs.unwrap_or_else(|| engine.default_jobs());
             let is_known =
-                self.jobs.is_some() || engine.kind() != EngineKind::Embedded || *node == Node::Bundled;
+                self.jobs.is_some() || backend != Backend::Runner(ClockKind::Real) || *node == Node::Bundled;
             Jobs { most, now: is_known.then_some(most) }
         })
     }

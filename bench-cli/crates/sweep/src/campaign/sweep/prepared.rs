@@ -135,7 +135,7 @@ impl Work {
                 }
                 (None, _) => upgraded = resume::upgraded(&program, records, retry)?,
             }
-            let node = spec.engine.leaves_files(&spec.node).then_some(program.as_path());
+            let node = spec.backend().spawns_process().then_some(program.as_path());
             let origin = origin(options, (node, users), there, records.is_empty())?;
             let (planned, remaining) = (plan.len(), resume::remaining(plan, records, retry));
             anyhow::Ok(Work { spec, remaining, planned, origin, upgraded })
@@ -161,7 +161,7 @@ impl Prepared {
         let parameters = ParameterColumns::of(&spec.outline()?);
         let is_new = !path.exists();
         let (csv, Rows { mut records, torn_line, .. }) =
-            CsvFile::open(&path, parameters.clone(), replace, spec.engine.leaves_files(&spec.node))?;
+            CsvFile::open(&path, parameters.clone(), replace, spec.backend().spawns_process())?;
         let torn = torn_line.map(|line| {
             format!("line {line} of {} was cut off in the writing; that run is repeated", path.display())
         });

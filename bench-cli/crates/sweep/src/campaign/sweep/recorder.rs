@@ -51,7 +51,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
     }
 
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
-        let leaves_files = job.run.engine.leaves_files(&job.run.node);
+        let leaves_files = job.run.backend().spawns_process();
         let kept = !leaves_files || self.options.keep.keeps(completed.finished.outcome.status());
         let mut measured = self.measured(job, completed);
         measured.attempts += self.tried[index];
@@ -107,7 +107,7 @@ impl<O> Recorder<'_, O> {
             distribution: distribution.clone(),
             timer_p99: *timer_p99,
             late: timer_p99.map(|_| completed.is_late),
-            clock: Some(if fallback.is_some() { ClockKind::Real } else { job.run.engine.clock() }),
+            clock: Some(if fallback.is_some() { ClockKind::Real } else { job.run.backend().clock() }),
             engine_version: self.engine_version.clone(),
             host: host(),
             bench_version: VERSION.to_owned(),

@@ -33,7 +33,7 @@ use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, StoredSweep, Sw
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
 use crate::analysis::{Advice, Metric, Series, Warning};
-use crate::engine::Engine;
+use crate::engine::{Backend, Engine};
 use crate::record::{RunRecord, csv_file};
 use crate::spec::{Limits, Node, RunSpec, SweepSpec};
 
@@ -186,7 +186,7 @@ pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> 
     // What would fail after the search had better fail before.
     let outlook = spec.outlook(options)?;
     // In simulated time repetitions cost next to nothing.
-    let most = if outlook.engine.leaves_files(&spec.sweep.node) { 8 } else { 20 };
+    let most = if Backend::new(outlook.engine, &spec.sweep.node).spawns_process() { 8 } else { 20 };
     let race = Race::new(Space::of(&spec.search()), spec.limits, spec.minimize, most);
     let mut search = Tuner { spec, options: options.clone(), outlook, race, checks: Vec::new(), ends: None };
     if let Some(Budget::Time(time)) = spec.budget {

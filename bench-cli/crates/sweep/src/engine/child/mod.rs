@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use arguments::{node_arguments, test_arguments};
 use bench_harness::settings::{Fault, NodeCommand, Settings};
-use bench_test::options::engine::EngineKind;
+use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
 use bench_test::process::orphans;
 use bench_test::runner::DATA_VARIABLE;
@@ -22,7 +22,7 @@ use exit_outcome::RunFiles;
 use phases::PhaseReader;
 use tokio::process::Command;
 
-use super::{Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
+use super::{Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::process::{Exit, supervise};
@@ -59,12 +59,12 @@ impl Engine {
         let mut arguments = self.leading_args.clone();
         arguments.extend(test_arguments(&run.settings));
         arguments.extend(run.seed.iter().flat_map(|seed| ["--seed".into(), seed.to_string().into()]));
-        if self.kind != EngineKind::Maelstrom {
-            // Drawing would take time from the runs that execute at the same time.
+        if let Backend::Runner(clock) = self.backend(run) {
+            // Plotting would take CPU time from concurrent runs.
             arguments.push("--no-plots".into());
-        }
-        if self.kind == EngineKind::Embedded {
-            arguments.push("--real-time".into());
+            if clock == ClockKind::Real {
+                arguments.push("--real-time".into());
+            }
         }
         arguments.extend(node_arguments(node));
         arguments
@@ -72,7 +72,7 @@ impl Engine {
 
     /// The command that executes a run, as one would type it in any directory. `None` if it takes no process.
     pub fn command_line(&self, run: &RunSpec, node: &NodeCommand) -> Option<String> {
-        if !self.starts_process(run) {
+        if self.backend(run) == Backend::InProcess {
             return None;
         }
         let program = self.program.display().to_string();
@@ -133,7 +133,7 @@ impl Engine {
         };
         let output = exit_outcome::tail(&log)?;
         let outcome = exit_outcome::of(status, &files, &output, &request.run.settings);
-        let outcome = self.excused(outcome, &files, &request.run.settings);
+        let outcome = self.excused(outcome, &files, &request.run);
         if outcome.status() != Status::Ok {
             exit_outcome::head_log(&log, &outcome)?;
         }
@@ -147,12 +147,14 @@ impl Engine {
     }
 
     /// The outcome, blamed on Maelstrom if it lost the nodes' replies.
-    fn excused(&self, outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
-        if self.kind != EngineKind::Maelstrom || outcome.status() == Status::Ok || outcome.figures().is_none()
+    fn excused(&self, outcome: Outcome, files: &RunFiles, run: &RunSpec) -> Outcome {
+        if self.backend(run) != Backend::Maelstrom
+            || outcome.status() == Status::Ok
+            || outcome.figures().is_none()
         {
             return outcome;
         }
-        match lost_replies::count(files, settings) {
+        match lost_replies::count(files, &run.settings) {
             None => outcome,
             Some(replies) => outcome.excused(format!(
                 "no operation succeeded although nodes sent {replies} replies: Maelstrom lost all of them"

@@ -21,7 +21,7 @@ use tokio::task::{Id, JoinError, JoinSet};
 use self::jobs::affordable;
 pub use self::jobs::{Jobs, Pace};
 use super::Event;
-use crate::engine::{EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
+use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress, RunRequest};
 use crate::preflight::machine;
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
@@ -224,7 +224,7 @@ impl<E: Execute> Scheduler<'_, E> {
         let (status, reason) = (finished.outcome.status(), finished.outcome.reason());
         log::info!("run {} has ended, attempts: {attempts}, {status} {reason}", job.name);
         if status != Status::Ok
-            && self.engine.kind().leaves_files(&job.run.node)
+            && Backend::new(self.engine.kind(), &job.run.node).spawns_process()
             && machine::is_full(&job.directory)
         {
             bail!("{} has no space left; free some", job.directory.display());
@@ -280,7 +280,7 @@ fn prepare(
     engine: &impl Execute,
 ) -> anyhow::Result<RunRequest> {
     let Job { run, directory, .. } = job;
-    if engine.kind().leaves_files(&run.node) {
+    if Backend::new(engine.kind(), &run.node).spawns_process() {
         make_empty(directory)
             .with_context(|| format!("cannot make the run's directory {}", directory.display()))?;
     }
