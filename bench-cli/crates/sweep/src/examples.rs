@@ -1,4 +1,4 @@
-//! Records for tests.
+//! Example [`RunRecord`]s for tests.
 
 use std::time::Duration;
 
@@ -10,23 +10,23 @@ use node::StrategyKind;
 use crate::record::{Measured, Metrics, RunRecord, StableLatencies, Status};
 use crate::spec::{Node, RunSpec};
 
-/// A run of the hub whose maximum stable latency is `max_ms`.
+/// Returns an [`example`] whose maximum stable latency is `max_ms`.
 pub fn with_max(batch_timeout_ms: u64, repetition: u32, max_ms: u64) -> RunRecord {
     example(batch_timeout_ms, repetition)
         .with(|record| record.stable_mut().max = Duration::from_millis(max_ms))
 }
 
-/// A run that failed.
+/// Returns an [`example`] that ended with `status`.
 pub fn failed(batch_timeout_ms: u64, repetition: u32, status: Status) -> RunRecord {
     example(batch_timeout_ms, repetition).with(|record| record.measured.status = status)
 }
 
-/// A run of this strategy.
+/// Returns an [`example`] that uses `strategy`.
 pub fn of_strategy(strategy: StrategyKind, batch_timeout_ms: u64) -> RunRecord {
     example(batch_timeout_ms, 1).with(|record| record.run.strategy = Some(strategy))
 }
 
-/// A run of another program.
+/// Returns an [`example`] whose node is `program` instead of the bundled node.
 pub fn of_program(program: &str, batch_timeout_ms: u64) -> RunRecord {
     example(batch_timeout_ms, 1).with(|record| {
         record.run.strategy = None;
@@ -34,12 +34,12 @@ pub fn of_program(program: &str, batch_timeout_ms: u64) -> RunRecord {
     })
 }
 
-/// A run with so many nodes.
+/// Returns an [`example`] with `node_count` nodes.
 pub fn with_nodes(node_count: usize, batch_timeout_ms: u64, repetition: u32) -> RunRecord {
     example(batch_timeout_ms, repetition).with(|record| record.run.settings.node_count = node_count)
 }
 
-/// A run on a machine that was too busy to deliver messages in time.
+/// Returns an [`example`] from a machine that was too busy to deliver messages on time.
 pub fn late(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
     example(batch_timeout_ms, repetition).with(|record| {
         record.measured.timer_p99 = Some(Duration::from_millis(5));
@@ -47,17 +47,17 @@ pub fn late(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
     })
 }
 
-/// A run with partitions.
+/// Returns an [`example`] with network partitions.
 pub fn with_partitions(batch_timeout_ms: u64) -> RunRecord {
     example(batch_timeout_ms, 1).with(|record| record.run.settings.nemesis.faults = Faults::partition())
 }
 
-/// A run in which a tenth of the messages between nodes got lost.
+/// Returns an [`example`] with 10 % message loss between nodes.
 pub fn with_loss(batch_timeout_ms: u64) -> RunRecord {
     example(batch_timeout_ms, 1).with(|record| record.run.settings.message_faults.loss = 0.1)
 }
 
-/// A plausible run of the hub at `batch_timeout_ms`.
+/// Returns a plausible record of a successful run of the bundled node's hub strategy.
 pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
     let ms = Duration::from_millis;
     RunRecord {
@@ -121,18 +121,18 @@ pub fn example(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
 }
 
 impl RunRecord {
-    /// The record with something changed.
+    /// Applies `change` to the record and returns it.
     pub fn with(mut self, change: impl FnOnce(&mut RunRecord)) -> RunRecord {
         change(&mut self);
         self
     }
 
-    /// The figures, of a record that has some.
+    /// Returns the metrics. Panics if the record has none.
     pub fn figures_mut(&mut self) -> &mut Metrics {
         self.measured.figures.as_mut().expect("a valid example")
     }
 
-    /// The stable latencies, of a record that has some.
+    /// Returns the stable latencies. Panics if the record has none.
     pub fn stable_mut(&mut self) -> &mut StableLatencies {
         self.figures_mut().stable.as_mut().expect("a valid example")
     }

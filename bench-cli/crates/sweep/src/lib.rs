@@ -1,4 +1,11 @@
-//! TODO
+//! Sweeps: many runs of a node over a grid of parameters, recorded and analysed.
+//!
+//! - [`spec`] describes a sweep and expands it into runs.
+//! - [`preflight`] checks the node, Maelstrom and the machine before a sweep starts.
+//! - [`engine`] executes one run; [`supervise`] enforces the deadline of its child process.
+//! - [`record`] holds each run's metrics and stores them in `sweep.csv`.
+//! - [`campaign`] schedules runs: sweeps, tuning, shards and Slurm jobs.
+//! - [`analysis`] draws conclusions from records, using [`stats`] and the predictions of [`model`].
 
 pub mod analysis;
 pub mod campaign;

@@ -91,7 +91,7 @@ fn doctor_names_the_request_that_a_node_does_not_answer() {
         return;
     }
     for (node, workload, text) in [
-        ("counter", "g-counter", "answers those of g-counter"),
+        ("counter", "g-counter", "answers the requests of g-counter"),
         ("echo", "unique-ids", "generate: it did not answer"),
     ] {
         let bin = fixtures().join("nodes/workloads").join(format!("{node}.py"));

@@ -53,10 +53,7 @@ fn common_mistakes_get_a_hint() {
             "write #!/usr/bin/env sh in the first line",
         ),
         (&["sweep", "--bin", "x", "--node-args", "{timeout}"], "there are {batch_timeout_ms} (as in 50)"),
-        (
-            &["sweep", "--bin", "x", "--param", "p=\"1,2\",\"3\"", "--node-args", "{p}"],
-            "half a pair of quotes",
-        ),
+        (&["sweep", "--bin", "x", "--param", "p=\"1,2\",\"3\"", "--node-args", "{p}"], "an unmatched quote"),
         (&["tune", "--name", "a/b"], "is not a plain folder name"),
         (
             &["sweep", "--engine", "embedded", "--bin", silent.to_str().unwrap()],

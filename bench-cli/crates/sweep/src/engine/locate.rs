@@ -1,4 +1,4 @@
-//! Finding real Maelstrom on this machine.
+//! Locates Maelstrom on this machine.
 
 use std::ffi::OsString;
 use std::fs::File;
@@ -15,15 +15,15 @@ use zip::result::ZipError;
 /// The command that starts Maelstrom, and where it was found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Launcher {
-    /// The program.
+    /// The executable: Maelstrom's wrapper script, or `java`.
     pub program: PathBuf,
     /// The arguments before `test`.
     pub leading_args: Vec<OsString>,
-    /// A description for the user.
+    /// Maelstrom's path and how it was found, for messages.
     pub shown: String,
 }
 
-/// The places to search, in this order.
+/// The locations to search for Maelstrom, in order of precedence.
 #[derive(Clone, Debug, Default)]
 pub struct Places {
     /// The value of `--maelstrom`.
@@ -37,7 +37,7 @@ pub struct Places {
 }
 
 impl Places {
-    /// The places of this process, with this value of the flag.
+    /// Reads the locations from this process's environment. `flag` is the value of `--maelstrom`.
     pub fn of_process(flag: Option<PathBuf>) -> Places {
         Places {
             flag,
@@ -47,11 +47,11 @@ impl Places {
         }
     }
 
-    /// Searches the places. `None` if Maelstrom is in none of them.
+    /// Searches for Maelstrom, and returns `None` if it is not found.
     ///
     /// # Errors
-    /// If a path from the user is not Maelstrom. The search stops there, because another Maelstrom is not
-    /// what the user wants.
+    /// If `--maelstrom` or `MAELSTROM` is set to an unusable path. Falling back to another installation would
+    /// ignore the user's choice.
     pub fn find(&self) -> anyhow::Result<Option<Launcher>> {
         if let Some(path) = &self.flag {
             return self.resolve("--maelstrom", path).map(Some);
@@ -66,7 +66,7 @@ impl Places {
         Ok(is_executable(&local).then(|| script(local, "in this folder")))
     }
 
-    /// The launcher for a script, a folder or a jar.
+    /// Builds the launcher for a script, folder or jar. `origin` names the flag or variable that gave it.
     fn resolve(&self, origin: &str, given: &Path) -> anyhow::Result<Launcher> {
         let (path, shown) = (self.current.join(given), given.display());
         if path.is_dir() {
@@ -106,14 +106,14 @@ impl Places {
 }
 
 impl Launcher {
-    /// The command that makes Maelstrom list the options of a test.
+    /// Returns the command `maelstrom test --help`.
     pub fn help(&self) -> Command {
         let mut command = Command::new(&self.program);
         command.args(&self.leading_args).args(["test", "--help"]).stdin(Stdio::null());
         command
     }
 
-    /// The jar that it runs: the one that it names, or the one next to its script.
+    /// Returns Maelstrom's jar: the one in the arguments, or else `lib/maelstrom.jar` next to the script.
     pub fn jar(&self) -> Option<PathBuf> {
         let named = self.leading_args.iter().map(Path::new);
         let named = named.filter(|path| path.extension().is_some_and(|extension| extension == "jar"));
@@ -123,16 +123,16 @@ impl Launcher {
     }
 }
 
-/// Where the build of a jar leaves its version.
+/// The entry of Maelstrom's jar that records its version.
 pub(crate) const PROPERTIES: &str = "META-INF/maven/maelstrom/maelstrom/pom.properties";
 
-/// The version that a jar says it is, if it does. Maelstrom has no option that prints it.
+/// Reads Maelstrom's version from its jar, if recorded there. Maelstrom has no option that prints it.
 ///
 /// # Errors
 /// If the file is not a readable jar.
 pub fn version(jar: &Path) -> io::Result<Option<String>> {
-    /// A comment, a date and three short lines.
-    const LONGEST: u64 = 4 << 10;
+    /// The file normally holds a comment, a date and three short lines.
+    const MAX_PROPERTIES_BYTES: u64 = 4 << 10;
     let mut archive = ZipArchive::new(File::open(jar)?)?;
     let properties = match archive.by_name(PROPERTIES) {
         Ok(properties) => properties,
@@ -140,32 +140,32 @@ pub fn version(jar: &Path) -> io::Result<Option<String>> {
         Err(error) => return Err(error.into()),
     };
     let mut text = String::new();
-    properties.take(LONGEST).read_to_string(&mut text)?;
+    properties.take(MAX_PROPERTIES_BYTES).read_to_string(&mut text)?;
     Ok(text.lines().find_map(|line| line.strip_prefix("version=")).map(|version| version.trim().to_owned()))
 }
 
-/// Why Java did not start Maelstrom, by what it printed.
+/// Extracts from Java's output the reason why Maelstrom did not start.
 pub fn java_complaint(output: &str) -> String {
-    // Java reports its options first, and problems with them under a headline.
-    const BEFORE: [&str; 2] = ["Picked up ", "Error occurred during initialization of VM"];
+    // Java prints these lines before the actual error.
+    const PREAMBLES: [&str; 2] = ["Picked up ", "Error occurred during initialization of VM"];
     let mut lines = output.lines().map(str::trim).filter(|line| !line.is_empty());
-    let line = lines.find(|line| !BEFORE.iter().any(|text| line.starts_with(text)));
+    let line = lines.find(|line| !PREAMBLES.iter().any(|text| line.starts_with(text)));
     let line = line.unwrap_or("it printed nothing");
     // "… (class file version 55.0), this version of the Java Runtime only recognizes … up to 52.0"
     let version =
-        |text: &str| text.split('.').next()?.parse::<u32>().ok()?.checked_sub(CLASS_FILES_OF_JAVA_0);
+        |text: &str| text.split('.').next()?.parse::<u32>().ok()?.checked_sub(CLASS_FILE_VERSION_OFFSET);
     let versions = line.split_once("(class file version ").and_then(|(_, needed)| {
-        let (_, there) = needed.rsplit_once("up to ")?;
-        Some((version(needed)?, version(there)?))
+        let (_, installed) = needed.rsplit_once("up to ")?;
+        Some((version(needed)?, version(installed)?))
     });
     versions.map_or_else(
         || line.to_owned(),
-        |(needed, there)| format!("Maelstrom needs Java {needed} or newer, and this is Java {there}"),
+        |(needed, installed)| format!("Maelstrom needs Java {needed} or newer, and this is Java {installed}"),
     )
 }
 
-/// Java 8 reads class files up to version 52, Java 11 up to 55.
-const CLASS_FILES_OF_JAVA_0: u32 = 44;
+/// Class file version minus Java version: Java 8 reads class files up to version 52, Java 11 up to 55.
+const CLASS_FILE_VERSION_OFFSET: u32 = 44;
 
 fn script(program: PathBuf, origin: &str) -> Launcher {
     let shown = format!("{}, {origin}", program.display());

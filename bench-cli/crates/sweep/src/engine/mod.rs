@@ -1,9 +1,8 @@
-//! Engines, which execute runs: an [`Engine`] takes a [`RunRequest`] and returns an [`Outcome`].
+//! Executes single runs: an [`Engine`] turns a [`RunRequest`] into an [`Outcome`].
 //!
-//! [`child`] runs each test in a child process, either real Maelstrom or this program's own `test` command
-//! (which is [`bench_test::runner`], in real or simulated time). [`simulated`] runs this repository's node
-//! in-process, in simulated time. [`programs`] finds what they start, [`locate`] real Maelstrom. Nothing here
-//! knows of sweeps.
+//! The [`Backend`] selects the mechanism. [`child`] spawns `maelstrom test` or `bench-cli test` (which is
+//! [`bench_test::runner`], in real or simulated time). [`in_process`] simulates the bundled node in this
+//! process. [`programs`] finds the executables to spawn, and [`locate`] finds Maelstrom.
 
 mod backend;
 pub mod child;
@@ -33,32 +32,31 @@ use crate::supervise::stop::StopSignal;
 /// A run to execute.
 #[derive(Clone, Debug)]
 pub struct RunRequest {
-    /// The run.
     pub run: RunSpec,
     /// The program that runs as a node.
     pub node: NodeCommand,
-    /// The run's own directory; empty, and existing if the backend [spawns a process](Backend::spawns_process).
+    /// The run's own directory. Exists and is empty if the backend [spawns a
+    /// process](Backend::spawns_process).
     pub directory: PathBuf,
-    /// How long it may take until it is killed.
+    /// The wall-clock time after which the run is killed.
     pub deadline: Duration,
 }
 
-/// A run was stopped on request and measured nothing.
+/// The error for a run that was stopped on request before it measured anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Interrupted;
 
-/// A run that ended.
+/// The result of a run that was not interrupted.
 #[derive(Clone, Debug)]
 pub struct EngineResult {
-    /// Its outcome.
     pub outcome: Outcome,
-    /// How late the engine's timers fired (99th percentile), if it says.
+    /// The 99th percentile of timer lateness, if the engine reports it.
     pub timer_p99: Option<Duration>,
-    /// Whether a node did not answer in the time that it had before the test.
+    /// Whether a node timed out on a setup request (`init` or `topology`).
     pub is_slow_start: bool,
-    /// The distribution of its stable latencies, if its history is there.
+    /// The distribution of stable latencies, if the run is ok and its history is available.
     pub distribution: Option<Distribution>,
-    /// Why it fell back from simulated to real time, if it did.
+    /// Why the run fell back from simulated to real time, if it did.
     pub fallback: Option<String>,
 }
 
@@ -68,18 +66,17 @@ impl From<Outcome> for EngineResult {
     }
 }
 
-/// What a scheduler needs of an engine.
+/// The scheduler's interface to an engine.
 pub trait Execute: Send + Sync + 'static {
-    /// Which engine it is.
     fn kind(&self) -> EngineKind;
 
-    /// After how long a run is given up if the user does not say.
+    /// Returns the deadline for `run` when `--run-timeout` is not given.
     fn default_deadline(&self, run: &RunSpec) -> Duration;
 
-    /// Executes one run. Whatever goes wrong is an outcome; nothing of the run is left running.
+    /// Executes one run, and leaves none of its processes behind. A failure is reported as an [`Outcome`].
     ///
     /// # Errors
-    /// If it was stopped, and only then.
+    /// Only if `stop` interrupted the run.
     fn run(
         &self,
         request: RunRequest,
@@ -92,23 +89,23 @@ pub trait Execute: Send + Sync + 'static {
 #[derive(Clone, Debug)]
 pub struct Engine {
     kind: EngineKind,
-    /// Its version, or an empty text if that is not known.
+    /// The engine's version; empty if unknown.
     version: String,
-    /// The program whose command `test` executes a run, and its arguments before that.
+    /// The child process is started as `program`, `leading_args`, `test`, and the options of the run.
     program: PathBuf,
     leading_args: Vec<OsString>,
 }
 
-/// How many runs of the embedded runner execute in parallel on each core. Twice as many kept their timers
-/// within 1 ms (p99) on 2 cores: `results/parity/parallelism.md`.
+/// Parallel runs per core for the embedded engine. Twice as many still kept timer lateness below 1 ms (p99)
+/// on 2 cores; see `results/parity/parallelism.md`.
 const EMBEDDED_JOBS_PER_CORE: NonZeroUsize = NonZeroUsize::new(4).expect("four is not zero");
 
 impl Engine {
-    /// The engine of this kind.
+    /// Creates an engine and locates the program that it spawns.
     ///
     /// # Errors
-    /// If it is real Maelstrom, and that is not found, or the embedded runner, and this program is not
-    /// bench-cli.
+    /// If Maelstrom is needed but not found, or if the embedded engine cannot start bench-cli (see
+    /// [`Programs::startable`]).
     pub fn new(kind: EngineKind, programs: &Programs) -> anyhow::Result<Engine> {
         let program = match kind {
             EngineKind::Maelstrom => {
@@ -118,14 +115,14 @@ impl Engine {
                 return Ok(Engine { kind, version, program, leading_args });
             }
             EngineKind::Embedded => programs.startable()?.to_owned(),
-            // Only runs of another node need the program.
+            // Checked later: the program is spawned only if the node is not the bundled one.
             EngineKind::Simulated => programs.bench_cli.clone(),
         };
         let version = env!("CARGO_PKG_VERSION").to_owned();
         Ok(Engine { kind, version, program, leading_args: Vec::new() })
     }
 
-    /// Its version, or an empty text if that is not known.
+    /// Returns the engine's version, or an empty string if it is unknown.
     pub fn version(&self) -> &str {
         &self.version
     }
@@ -135,7 +132,7 @@ impl Engine {
         Backend::new(self.kind, &run.node)
     }
 
-    /// About how long one run takes.
+    /// Estimates the wall-clock duration of `run`.
     pub fn expected_duration(&self, run: &RunSpec) -> Duration {
         let settings = &run.settings;
         let operations = settings.rate * settings.time_limit.as_secs_f64();
@@ -159,8 +156,10 @@ impl Engine {
         }
     }
 
-    /// How many runs execute in parallel if the user does not say. A JVM with its nodes fills the machine;
-    /// the embedded runner and its nodes sleep most of the time; a simulation never sleeps.
+    /// Returns the number of parallel runs when `--jobs` is not given.
+    ///
+    /// Maelstrom's JVM and its nodes saturate the machine, the embedded runner and its nodes mostly sleep,
+    /// and a simulation keeps one core busy.
     pub fn default_jobs(&self) -> NonZeroUsize {
         let cores = cores();
         match self.kind {
@@ -197,23 +196,23 @@ impl Execute for Engine {
     }
 }
 
-/// What a run is doing.
+/// The stage that a run has reached, for progress reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// The engine and the nodes start.
+    /// The engine and the nodes are starting.
     Starting,
-    /// Clients send operations.
+    /// Clients are invoking operations.
     Operations,
-    /// Operations have ended; values still spread before the final reads.
+    /// The quiet period before the final reads, in which values can still propagate.
     Recovery,
-    /// The history is checked.
+    /// The history is being checked.
     Checking,
 }
 
 named!(Phase, "phase",
     Starting => "starting", Operations => "operations", Recovery => "recovery", Checking => "checking");
 
-/// Where an engine reports the phases of one run.
+/// The channel on which an engine reports the phases of one run.
 #[derive(Clone, Debug)]
 pub struct Progress {
     run: usize,
@@ -221,14 +220,14 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Reports of the run numbered `run` go to `sender`.
+    /// Creates a reporter that tags each phase with the index `run`.
     pub fn new(run: usize, sender: mpsc::UnboundedSender<(usize, Phase)>) -> Progress {
         Progress { run, sender }
     }
 
-    /// Says that the run has entered `phase`.
+    /// Reports that the run has entered `phase`.
     pub fn enter(&self, phase: Phase) {
-        // Nobody listens any more once the sweep is being abandoned; the run does not care.
+        // The receiver is dropped when a sweep is aborted, which must not fail the run.
         let _ = self.sender.send((self.run, phase));
     }
 }

@@ -1,4 +1,4 @@
-//! Where the programs are that a sweep starts.
+//! Locates the executables that a sweep spawns.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,14 +13,14 @@ use super::Backend;
 use super::locate::{Launcher, Places};
 use crate::spec::{Node, RunSpec};
 
-/// The command of this program that runs this repository's node. Maelstrom's `--bin` takes a program without
-/// arguments, so it is the first of the node's own.
+/// The subcommand that runs the bundled node. Maelstrom's `--bin` takes only a path, so the subcommand is
+/// passed as the node's first argument.
 pub const NODE_COMMAND: &str = "node";
 
-/// Whether this program can be started as runner and node.
+/// Whether the current executable can be spawned as runner and node; set by [`declare_startable`].
 static IS_STARTABLE: AtomicBool = AtomicBool::new(false);
 
-/// Says that this program does what its first argument asks for when a sweep starts it.
+/// Declares that the current executable handles bench-cli's subcommands when a sweep spawns it.
 pub fn declare_startable() {
     IS_STARTABLE.store(true, Ordering::Relaxed);
 }
@@ -28,35 +28,36 @@ pub fn declare_startable() {
 /// The programs that a sweep may start, in addition to the user's node.
 #[derive(Clone, Debug)]
 pub struct Programs {
-    /// The program bench-cli, whose `test` is the embedded runner: this one, unless somebody says otherwise.
+    /// The bench-cli executable, whose `test` command is the embedded runner. Defaults to the current one.
     pub bench_cli: PathBuf,
-    /// This repository's node, where it is a program of its own.
+    /// The path of the bundled node's own executable, which need not exist.
     pub node: PathBuf,
-    /// Where the user says that Maelstrom is.
+    /// The value of `--maelstrom`, if given.
     pub maelstrom: Option<PathBuf>,
 }
 
 impl Programs {
-    /// This process's program, and the node next to it, if there is one.
+    /// Uses the current executable as bench-cli, and `glomers-node` next to it as the bundled node.
     ///
     /// # Errors
-    /// If the path of this program is not known.
+    /// If the path of the current executable is unknown.
     pub fn of_process() -> io::Result<Programs> {
         let bench_cli = std::env::current_exe()?;
         let node = bench_cli.with_file_name(format!("glomers-node{}", std::env::consts::EXE_SUFFIX));
         Ok(Programs { bench_cli, node, maelstrom: None })
     }
 
-    /// The same with the path of Maelstrom that the user gave.
+    /// Sets the user's path to Maelstrom.
     #[must_use]
     pub fn with_maelstrom(self, maelstrom: Option<PathBuf>) -> Programs {
         Programs { maelstrom, ..self }
     }
 
-    /// bench-cli, to be started as runner or node.
+    /// Returns the bench-cli executable to spawn as runner or node.
     ///
     /// # Errors
-    /// If it would be the program that uses this library: that would do its own work again, without end.
+    /// If that is the current executable and [`declare_startable`] was not called. A program that only links
+    /// this library would run its own `main` again, recursively.
     pub fn startable(&self) -> anyhow::Result<&Path> {
         let is_other = std::env::current_exe().is_ok_and(|own| own != self.bench_cli);
         ensure!(
@@ -69,10 +70,7 @@ impl Programs {
         Ok(&self.bench_cli)
     }
 
-    /// Real Maelstrom.
-    ///
-    /// # Errors
-    /// If it is not found.
+    /// Locates Maelstrom, and fails with advice if it is not installed.
     pub fn maelstrom(&self) -> anyhow::Result<Launcher> {
         Places::of_process(self.maelstrom.clone()).find()?.context(
             "Maelstrom was found neither by MAELSTROM, nor on PATH, nor as ./maelstrom/maelstrom; give --maelstrom PATH, \
@@ -80,10 +78,10 @@ impl Programs {
         )
     }
 
-    /// What to start as a node for a run.
+    /// Returns the command that starts a node of `run`.
     ///
     /// # Errors
-    /// If there is no such program.
+    /// If the node's program is missing or not executable, or as [`Programs::unchecked_node_command`].
     pub fn node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         if let Node::Program(program) = &run.node
             && let Some(problem) = Unrunnable::of_file(program)
@@ -94,10 +92,10 @@ impl Programs {
         self.unchecked_node_command(run)
     }
 
-    /// What to start as a node of a run, whether or not it can be started.
+    /// Returns the command that starts a node of `run`, without checking that the program is executable.
     ///
     /// # Errors
-    /// If the system does not say where relative paths start, or this program is not bench-cli.
+    /// If the current directory is unknown, or bench-cli is needed but not [startable](Programs::startable).
     pub fn unchecked_node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         let mut command = match (run.backend(), &run.node) {
             // Never started: the node is part of this program.
@@ -109,7 +107,7 @@ impl Programs {
                 if backend == Backend::Runner(ClockKind::Simulated) {
                     self.startable()?;
                 }
-                // Links are not followed: a program may look at the name that it is called by.
+                // Do not resolve symlinks: the program may inspect `argv[0]`.
                 NodeCommand { bin: std::path::absolute(program)?, args: Vec::new(), env: Vec::new() }
             }
         };
@@ -118,11 +116,10 @@ impl Programs {
         Ok(command)
     }
 
-    /// This repository's node, without arguments of its own: the program `glomers-node` next to this one, and
-    /// where there is none, this one itself.
+    /// Returns the command that starts the bundled node: `glomers-node` if it exists, else `bench-cli node`.
     ///
     /// # Errors
-    /// If this program is not bench-cli.
+    /// If bench-cli is needed but not [startable](Programs::startable).
     pub fn bundled(&self) -> anyhow::Result<NodeCommand> {
         let (bin, args) = if is_executable(&self.node) {
             (self.node.clone(), Vec::new())

@@ -1,4 +1,4 @@
-//! Disk, cores and clocks.
+//! Checks disk space, cores, timers and the wall clock.
 
 use std::num::NonZeroUsize;
 use std::path::Path;
@@ -9,12 +9,12 @@ use bench_test::parallel;
 
 use super::{Finding, Severity};
 
-/// What one run of real Maelstrom leaves, about.
-const BYTES_A_RUN: u64 = 15 << 20;
-/// A timer that wakes later than this in the median is too coarse to deliver messages by.
-const LATE: Duration = Duration::from_millis(2);
+/// The approximate size of the files that one Maelstrom run writes.
+const BYTES_PER_RUN: u64 = 15 << 20;
+/// Timers with a higher median lateness are too coarse to deliver messages on time.
+const MAX_TIMER_LATENESS: Duration = Duration::from_millis(2);
 
-/// Looks whether the disk of `directory`, which need not exist yet, takes what `runs` runs leave.
+/// Checks that the file system of `directory`, which need not exist yet, has space for `runs` runs.
 pub fn disk(directory: &Path, runs: usize) -> Finding {
     let shown = directory.display();
     let directory = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
@@ -26,7 +26,7 @@ pub fn disk(directory: &Path, runs: usize) -> Finding {
             return Finding::fault("disk", text, format!("df -h {shown}")).softened();
         }
     };
-    let needed = BYTES_A_RUN.saturating_mul(runs as u64);
+    let needed = BYTES_PER_RUN.saturating_mul(runs as u64);
     let need = if runs == 1 { "needs" } else { "need" };
     let runs = count(runs, "run");
     let text = format!("{} MB free for {shown}; {runs} {need} up to {} MB", free >> 20, needed >> 20);
@@ -37,11 +37,12 @@ pub fn disk(directory: &Path, runs: usize) -> Finding {
     }
 }
 
-/// Whether the disk of `directory` has no room for the files of any run.
+/// Returns whether the file system of `directory` lacks space for even the shortest run.
 pub fn is_full(directory: &Path) -> bool {
-    /// A run of a second leaves more.
-    const LEAST: u64 = 64 << 10;
-    rustix::fs::statvfs(directory).is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) < LEAST)
+    /// Even a one-second run writes more than this.
+    const MIN_FREE_BYTES: u64 = 64 << 10;
+    rustix::fs::statvfs(directory)
+        .is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) < MIN_FREE_BYTES)
 }
 
 /// Checks that the machine has a core for each parallel run.
@@ -56,13 +57,13 @@ pub fn cores(jobs: NonZeroUsize) -> Finding {
     }
 }
 
-/// Looks how late timers are.
+/// Checks the median lateness of 21 short sleeps.
 pub fn timers() -> Finding {
-    const ASLEEP: Duration = Duration::from_millis(1);
+    const SLEEP: Duration = Duration::from_millis(1);
     let late = || {
         let begun = Instant::now();
-        std::thread::sleep(ASLEEP);
-        begun.elapsed().saturating_sub(ASLEEP)
+        std::thread::sleep(SLEEP);
+        begun.elapsed().saturating_sub(SLEEP)
     };
     let mut lateness: Vec<Duration> = (0..21).map(|_| late()).collect();
     lateness.sort_unstable();
@@ -71,7 +72,7 @@ pub fn timers() -> Finding {
 
 fn assess_timers(median: Duration) -> Finding {
     let text = format!("timers are {} µs late (median)", median.as_micros());
-    if median <= LATE {
+    if median <= MAX_TIMER_LATENESS {
         return Finding::fine("timers", text);
     }
     let text = format!("{text}; measured latencies include that delay");
@@ -79,31 +80,32 @@ fn assess_timers(median: Duration) -> Finding {
     Finding { severity: Severity::Note, ..Finding::fault("timers", text, remedy) }
 }
 
-/// Looks whether the wall clock goes as fast as the monotonic one, by which latencies are measured, and shows
-/// a time that can be. Rows and logs are dated by it.
+/// Checks that the wall clock shows a plausible date and advances as fast as the monotonic clock.
+///
+/// The wall clock timestamps rows and logs; latencies use the monotonic clock.
 pub fn clock() -> Finding {
-    const WATCHED: Duration = Duration::from_millis(100);
+    const SAMPLE_PERIOD: Duration = Duration::from_millis(100);
     let (begun, wall) = (Instant::now(), SystemTime::now());
-    std::thread::sleep(WATCHED);
-    // One after the other: a process that has to wait in between sees a difference that is none.
+    std::thread::sleep(SAMPLE_PERIOD);
+    // Read both clocks back to back: being descheduled in between would look like drift.
     let (now, elapsed) = (SystemTime::now(), begun.elapsed());
     assess_clock(elapsed, now.duration_since(wall).ok(), now)
 }
 
-/// A finding about a clock that advanced by `wall` (`None`: backwards) while `elapsed` passed, and shows
-/// `now`.
+/// Assesses a wall clock that shows `now` and advanced by `wall` (`None` if it went backwards) during
+/// `elapsed` of monotonic time.
 fn assess_clock(elapsed: Duration, wall: Option<Duration>, now: SystemTime) -> Finding {
-    /// A clock that is being adjusted gently differs by far less.
-    const APART: Duration = Duration::from_millis(10);
-    /// The year 2025 (UTC): older than this program.
-    const OLDEST: Duration = Duration::from_secs(1_735_689_600);
+    /// Gradual adjustment, as by NTP, causes far less drift than this.
+    const MAX_DRIFT: Duration = Duration::from_millis(10);
+    /// 2025-01-01 UTC, which predates this program.
+    const MIN_UNIX_TIME: Duration = Duration::from_secs(1_735_689_600);
     let remedy = "sudo timedatectl set-ntp true";
     let fault = |text: String| Finding::fault("clock", text, remedy).softened();
-    if now.duration_since(SystemTime::UNIX_EPOCH).is_ok_and(|since| since < OLDEST) {
+    if now.duration_since(SystemTime::UNIX_EPOCH).is_ok_and(|since| since < MIN_UNIX_TIME) {
         return fault("the wall clock shows a time before 2025; logs will have wrong dates".to_owned());
     }
     match wall {
-        Some(wall) if wall.abs_diff(elapsed) <= APART => {
+        Some(wall) if wall.abs_diff(elapsed) <= MAX_DRIFT => {
             Finding::fine("clock", "the wall clock is as fast as the monotonic clock".to_owned())
         }
         wall => {

@@ -1,4 +1,4 @@
-//! Which version of Maelstrom is there. It has no option that prints it, but its jar carries what built it.
+//! Checks the installed Maelstrom's version and the faults that it supports.
 
 use bench_harness::settings::{Fault, Faults};
 
@@ -6,10 +6,10 @@ use super::Finding;
 use crate::engine::locate;
 use crate::engine::locate::Launcher;
 
-/// The version that this tool's figures were compared with.
+/// The Maelstrom version that bench-cli's measurements were validated against.
 pub const EXPECTED: &str = "0.2.4";
 
-/// Looks at the Maelstrom that `launcher` starts.
+/// Checks that Maelstrom's jar is readable and has the [`EXPECTED`] version.
 pub fn check(launcher: &Launcher) -> Finding {
     let shown = &launcher.shown;
     let fault = |text| Finding::fault("maelstrom", text, download());
@@ -23,15 +23,17 @@ pub fn check(launcher: &Launcher) -> Finding {
             Finding::fine("maelstrom", format!("v{version}, {shown}"))
         }
         Ok(Some(version)) => {
-            fault(format!("v{version}, {shown}; this tool was compared with v{EXPECTED}")).softened()
+            fault(format!("v{version}, {shown}; bench-cli was validated against v{EXPECTED}")).softened()
         }
-        Ok(None) => fault(format!("{shown}; {name} does not say its version")).softened(),
+        Ok(None) => fault(format!("{shown}; {name} has no version information")).softened(),
         Err(error) => fault(format!("{shown}; {name} is not a readable jar: {error}")),
     }
 }
 
-/// What is wrong if this Maelstrom is to inject `faults`: all versions have partitions, and its help names
-/// any others. `None` if it gives no help.
+/// Returns a finding if this Maelstrom cannot inject one of `faults`.
+///
+/// Every version supports partitions; other faults must be listed in its help. If the help is unavailable,
+/// the faults are assumed to be supported.
 pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
     let others = faults.without(Fault::Partition);
     if others.is_empty() {
@@ -46,7 +48,7 @@ pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
     })
 }
 
-/// The command that puts the version that is expected into this folder.
+/// Returns a shell command that downloads and unpacks the [`EXPECTED`] version in the current directory.
 pub fn download() -> String {
     let archive = "maelstrom.tar.bz2";
     let release = format!("https://github.com/jepsen-io/maelstrom/releases/download/v{EXPECTED}/{archive}");
@@ -65,12 +67,12 @@ mod tests {
     use crate::engine::locate::PROPERTIES;
     use zip::write::SimpleFileOptions;
 
-    /// What is found of a distribution whose jar holds these files.
-    fn found(files: &[(&str, &str)]) -> Finding {
-        with_jar(files, of)
+    /// Checks a Maelstrom installation whose jar contains `files`.
+    fn check_jar(files: &[(&str, &str)]) -> Finding {
+        with_jar(files, check_folder)
     }
 
-    /// Calls `ask` with the folder of a distribution whose jar holds these files.
+    /// Calls `ask` with the folder of a Maelstrom installation whose jar contains `files`.
     fn with_jar<T>(files: &[(&str, &str)], ask: impl FnOnce(&Path) -> T) -> T {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("lib")).unwrap();
@@ -83,7 +85,7 @@ mod tests {
         ask(folder.path())
     }
 
-    fn of(folder: &Path) -> Finding {
+    fn check_folder(folder: &Path) -> Finding {
         check(&launcher(folder))
     }
 
@@ -117,25 +119,25 @@ mod tests {
     }
 
     #[test]
-    fn a_jar_says_its_version() {
+    fn the_version_is_read_from_the_jar() {
         let properties = |version| format!("#Leiningen\ngroupId=maelstrom\nversion={version}\r\n");
-        let right = found(&[("a", "b"), (PROPERTIES, &properties("0.2.4"))]);
+        let right = check_jar(&[("a", "b"), (PROPERTIES, &properties("0.2.4"))]);
         assert_eq!((right.severity, right.text.as_str()), (Severity::Fine, "v0.2.4, m"));
-        let other = found(&[(PROPERTIES, &properties("0.2.3"))]);
+        let other = check_jar(&[(PROPERTIES, &properties("0.2.3"))]);
         assert_eq!(other.severity, Severity::Note);
-        assert!(other.text.starts_with("v0.2.3, m; this tool was compared with v0.2.4"), "{other}");
+        assert!(other.text.starts_with("v0.2.3, m; bench-cli was validated against v0.2.4"), "{other}");
         assert!(other.remedy.unwrap().contains("/v0.2.4/maelstrom.tar.bz2"));
-        assert!(found(&[("a", "b")]).text.contains("does not say its version"));
+        assert!(check_jar(&[("a", "b")]).text.contains("has no version information"));
     }
 
     #[test]
     fn an_unreadable_jar_is_a_fault_and_a_missing_one_a_note() {
         let folder = tempfile::tempdir().unwrap();
-        assert_eq!(of(folder.path()).severity, Severity::Note);
+        assert_eq!(check_folder(folder.path()).severity, Severity::Note);
         fs::remove_file(folder.path().join("link")).unwrap();
         fs::create_dir(folder.path().join("lib")).unwrap();
         fs::write(folder.path().join("lib/maelstrom.jar"), "<html>404</html>").unwrap();
-        let broken = of(folder.path());
+        let broken = check_folder(folder.path());
         assert!(broken.is_fault() && broken.text.contains("not a readable jar"), "{broken}");
     }
 }

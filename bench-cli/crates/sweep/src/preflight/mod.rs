@@ -1,9 +1,8 @@
-//! What a sweep needs of this machine, looked at before it starts: a fault found now costs seconds, one found
-//! by the first run of a night costs the night.
+//! Checks that run before a sweep, so that a problem costs seconds instead of a night of failed runs.
 //!
-//! [`node`] checks the node's program, [`maelstrom`] real Maelstrom, [`tools`] the programs that it calls,
-//! and [`machine`] disk, cores and clocks. Each gives [`Finding`]s; whoever asks decides what to print and
-//! whether to continue.
+//! [`node`] checks the node's program, [`maelstrom`] the Maelstrom installation, [`tools`] the programs that
+//! Maelstrom calls, and [`machine`] disk, cores and clocks. Each returns [`Finding`]s; the caller decides
+//! what to print and whether to continue.
 
 pub mod machine;
 pub mod maelstrom;
@@ -12,37 +11,37 @@ pub mod tools;
 
 use std::fmt;
 
-/// One thing that was looked at.
+/// The result of one check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// What was looked at.
+    /// What was checked, such as `disk` or `java`.
     pub subject: String,
     /// Whether a sweep would work.
     pub severity: Severity,
-    /// What was seen, in one sentence.
+    /// The observation, in one sentence.
     pub text: String,
-    /// How to fix it, a command where there is one.
+    /// How to fix the problem, preferably as a command.
     pub remedy: Option<String>,
 }
 
-/// The result of a check.
+/// How serious a [`Finding`] is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
-    /// As it should be.
+    /// The check passed.
     Fine,
-    /// Good to know; a sweep works all the same.
+    /// Worth reporting, but a sweep still works.
     Note,
-    /// A sweep would fail, or measure something else than it says.
+    /// A sweep would fail or give misleading measurements.
     Fault,
 }
 
 impl Finding {
-    /// Something that is as it should be.
+    /// Creates a finding for a check that passed.
     pub fn fine(subject: impl Into<String>, text: impl Into<String>) -> Finding {
         Finding { subject: subject.into(), severity: Severity::Fine, text: text.into(), remedy: None }
     }
 
-    /// Something that is not, and how to fix it.
+    /// Creates a finding for a problem that prevents a sweep.
     pub fn fault(subject: impl Into<String>, text: impl Into<String>, remedy: impl Into<String>) -> Finding {
         Finding {
             subject: subject.into(),
@@ -52,13 +51,13 @@ impl Finding {
         }
     }
 
-    /// The same as a note, where nothing depends on it.
+    /// Lowers the severity to at most [`Severity::Note`].
     #[must_use]
     pub fn softened(self) -> Finding {
         Finding { severity: self.severity.min(Severity::Note), ..self }
     }
 
-    /// Whether a sweep should not start.
+    /// Returns whether the finding should prevent a sweep from starting.
     pub fn is_fault(&self) -> bool {
         self.severity == Severity::Fault
     }

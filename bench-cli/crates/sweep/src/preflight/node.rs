@@ -1,4 +1,4 @@
-//! The program that is to be a node: does it start, and does it answer `init`?
+//! Checks that the node's program starts, answers `init`, and handles the workload's requests.
 
 use bench_harness::run::SetupError;
 use bench_harness::settings::{NodeCommand, WorkloadKind, node_names};
@@ -10,7 +10,8 @@ use bench_test::store::abort::on_one_line;
 
 use super::Finding;
 
-/// Starts a node once, as the first of `node_count` nodes. Only a node that no run could use is a fault.
+/// Starts the first of `node_count` nodes and sends it `init`. The finding has
+/// [`Severity::Fault`](super::Severity::Fault) only if no run could use the node.
 pub async fn check(node: &NodeCommand, node_count: usize) -> Finding {
     let names = node_names(node_count.max(1));
     let (probed, all) = (node.clone(), names.clone());
@@ -18,16 +19,15 @@ pub async fn check(node: &NodeCommand, node_count: usize) -> Finding {
     let bin = node.bin.display();
     match outcome {
         Ok(Ok(took)) => Finding::fine("node", format!("{bin} answers init within {} ms", took.as_millis())),
-        Ok(Err(refusal)) => refused(node, &names, &refusal),
+        Ok(Err(refusal)) => failed_probe(node, &names, &refusal),
         Err(error) => {
             let text = format!("cannot check {bin}: {error}");
-            Finding::fault("node", text, by_hand(node, &names)).softened()
+            Finding::fault("node", text, manual_command(node, &names)).softened()
         }
     }
 }
 
-/// Tries a workload's requests on a node alone. Each one that it never answers as the workload asks is a
-/// fault.
+/// Sends a workload's requests to a single node, and reports each kind that it never answers correctly.
 pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<Finding> {
     let tried = node.clone();
     let outcome = tokio::task::spawn_blocking(move || probe::try_workload(&tried, workload)).await;
@@ -38,7 +38,10 @@ pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<F
     };
     match outcome {
         Ok(Ok(faults)) if faults.is_empty() => {
-            vec![Finding::fine("requests", format!("{} answers those of {workload}", node.bin.display()))]
+            vec![Finding::fine(
+                "requests",
+                format!("{} answers the requests of {workload}", node.bin.display()),
+            )]
         }
         Ok(Ok(faults)) => faults.iter().map(|found| fault(&found.what, found.remedy)).collect(),
         Ok(Err(error)) => vec![fault(&on_one_line(&error.to_string()), None)],
@@ -46,13 +49,13 @@ pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<F
     }
 }
 
-/// The finding about a node that did not answer as a node does.
-fn refused(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Finding {
+/// Builds the finding for a node that failed to start or to answer `init`.
+fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Finding {
     let Refusal { error, warning, may_await_others } = refusal;
     let bin = node.bin.display();
-    let of_system = if let RunError::Launch { error, .. } = error { Some(error) } else { None };
+    let launch_error = if let RunError::Launch { error, .. } = error { Some(error) } else { None };
     if let (RunError::Launch { .. } | RunError::Node { .. }, Some(problem)) =
-        (error, Unrunnable::explain(&node.bin, of_system))
+        (error, Unrunnable::explain(&node.bin, launch_error))
     {
         return Finding::fault("node", format!("{bin} {problem}"), problem.remedy);
     }
@@ -66,13 +69,14 @@ fn refused(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Finding {
     if *may_await_others {
         text += "; it may wait for other nodes, which were not started here";
     }
-    let finding = Finding::fault("node", text, remedy.map_or_else(|| by_hand(node, names), str::to_owned));
+    let finding =
+        Finding::fault("node", text, remedy.map_or_else(|| manual_command(node, names), str::to_owned));
     if *may_await_others || error.is_runners() { finding.softened() } else { finding }
 }
 
-/// The command that shows what the node does when it is started as nodes are: in the directory for temporary
-/// files, where names of files that are relative mean others than in a shell.
-fn by_hand(node: &NodeCommand, names: &[String]) -> String {
+/// Returns a shell command that reproduces the probe. Like a real run, it starts the node in the temporary
+/// directory, where relative paths resolve differently than in the user's shell.
+fn manual_command(node: &NodeCommand, names: &[String]) -> String {
     let variables = node.env.iter().map(|(name, value)| format!("{name}={} ", shell::quote(value)));
     let bin = node.bin.display().to_string();
     let words: Vec<&String> = std::iter::once(&bin).chain(&node.args).collect();
@@ -93,7 +97,7 @@ mod tests {
     use std::path::{Path, PathBuf};
     use std::process::Command;
 
-    /// A node with this text, in a folder that must outlive it.
+    /// Writes `text` as a node program. The returned folder must outlive the command.
     fn node(text: &[u8], mode: u32) -> (tempfile::TempDir, NodeCommand) {
         let folder = tempfile::tempdir().unwrap();
         let bin = folder.path().join("my node");
@@ -102,7 +106,7 @@ mod tests {
         (folder, NodeCommand { bin, args: vec!["two words".to_owned()], env: Vec::new() })
     }
 
-    /// What is found of a node with this text.
+    /// Checks a node program whose file contains `text`.
     async fn found(text: &[u8], mode: u32) -> Finding {
         let (_folder, node) = node(text, mode);
         check(&node, 3).await
@@ -133,7 +137,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_way_to_be_no_node_is_named() {
+    async fn each_startup_failure_is_diagnosed() {
         let mut elsewhere = b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x02\0\x15\0".to_vec();
         elsewhere.resize(100, 0);
         let error =
@@ -201,7 +205,7 @@ mod tests {
         let names = ["n0".to_owned(), "n1".to_owned()];
         assert!(text.starts_with(&format!("two words b c {}\n", probe::init_line(&names))), "{text}");
         assert_eq!(Path::new(text.lines().last().unwrap()), std::env::temp_dir().canonicalize().unwrap());
-        // A name that is relative to the shell's folder fails when pasted as it does in a run.
+        // A path relative to the user's directory fails in the pasted command, just as in a run.
         std::fs::write(node.bin.with_file_name("main.sh"), "echo main").unwrap();
         std::fs::write(&node.bin, "#!/bin/sh\nexec sh main.sh\n").unwrap();
         let finding = check(&node, 2).await;

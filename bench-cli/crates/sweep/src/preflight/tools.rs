@@ -1,4 +1,4 @@
-//! The programs that real Maelstrom calls.
+//! Checks the external programs that Maelstrom needs.
 
 use std::process::{Command, Stdio};
 
@@ -7,22 +7,22 @@ use bench_test::process::program::on_path;
 use super::Finding;
 use crate::engine::locate::{Launcher, java_complaint};
 
-/// Looks at everything that Maelstrom needs on `PATH`, and whether it starts if it is there.
+/// Checks that Java starts and that git, gnuplot and dot are on `PATH`.
 pub fn check(maelstrom: Option<&Launcher>) -> Vec<Finding> {
-    let lack = |program, consequence| match on_path(program) {
+    let require = |program, consequence| match on_path(program) {
         Some(path) => Finding::fine(program, path.display().to_string()),
         None => Finding::fault(program, format!("not on PATH; {consequence}"), install(program)),
     };
     vec![
         java(maelstrom),
-        lack("git", "Maelstrom ends every run with a crash without it"),
-        lack("gnuplot", "Maelstrom calls every run unknown without it"),
-        lack("dot", "Maelstrom draws no plots without it"),
+        require("git", "without it, every Maelstrom run crashes"),
+        require("gnuplot", "without it, every Maelstrom verdict is unknown"),
+        require("dot", "Maelstrom draws no plots without it"),
     ]
 }
 
-/// Looks whether Java starts. Which one Maelstrom needs depends on its version, so Maelstrom is started, too,
-/// if it is there.
+/// Checks that Java starts. Starts Maelstrom itself if it is installed, because the required Java version
+/// depends on Maelstrom's.
 fn java(maelstrom: Option<&Launcher>) -> Finding {
     let (output, what) = match maelstrom {
         Some(launcher) => (launcher.help().output(), "starts Maelstrom"),
@@ -38,7 +38,7 @@ fn java(maelstrom: Option<&Launcher>) -> Finding {
     }
 }
 
-/// What installs a program.
+/// Returns the command that installs `program` on this operating system.
 fn install(program: &str) -> String {
     let (debian, brew) = match program {
         "java" => ("default-jre-headless", "openjdk"),

@@ -1,4 +1,4 @@
-//! One field of `sweep.csv`: how a value is written, and read again.
+//! Formats and parses single fields of `sweep.csv`.
 
 use std::borrow::Cow;
 use std::str::FromStr;
@@ -15,28 +15,24 @@ use super::localized::{flag, time};
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Cell {
-    /// The run has no such figure.
+    /// The run has no value in this column.
     Empty,
-    /// A whole number.
     Count(u64),
-    /// A number.
     Number(f64),
-    /// Yes or no.
     Flag(bool),
-    /// Anything else.
     Text(String),
 }
 
 impl Cell {
-    /// The field as the CSV has it.
+    /// Formats the cell for the CSV, without quoting.
     pub fn text(&self) -> String {
         match self {
             Cell::Empty => String::new(),
             Cell::Count(count) => count.to_string(),
-            // With a fraction even if it is whole, so that readers guess the column's type right.
+            // Always print a fraction, so that CSV readers infer a float column.
             Cell::Number(number) => format!("{number:?}"),
             Cell::Flag(flag) => flag.to_string(),
-            // Nothing that would break its line, so that a line is a record and a torn one is seen.
+            // Remove control characters: with one line per record, a torn write can be detected.
             Cell::Text(text) => {
                 text.split(char::is_control).filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
             }
@@ -54,19 +50,19 @@ impl From<&str> for Cell {
     }
 }
 
-/// A number as it is written here, whoever wrote it: `27.0` and `2.7e1` are 27.
+/// Normalises a number that another program may have reformatted: `27.0` and `2.7e1` become `27`.
 ///
 /// # Errors
-/// If it is infinite or not a number.
+/// If `text` is not a finite number.
 pub(super) fn number(text: &str) -> Result<Cow<'_, str>, String> {
-    /// The largest float below which every whole number is one.
-    const LARGEST: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    /// 2^53, below which `f64` represents every integer exactly.
+    const MAX_EXACT_INTEGER: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
     if text.bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(text.into());
     }
     match text.parse::<f64>() {
-        Ok(number) if !number.is_finite() => Err(format!("{text:?} is not a number that a run can have")),
-        Ok(number) if number.fract() == 0.0 && number.abs() < LARGEST => {
+        Ok(number) if !number.is_finite() => Err(format!("{text:?} is not a finite number")),
+        Ok(number) if number.fract() == 0.0 && number.abs() < MAX_EXACT_INTEGER => {
             Ok(format!("{}", number + 0.0).into())
         }
         Err(_) if text.contains(',') && text.replace(',', "").parse::<f64>().is_ok() => {
@@ -77,17 +73,17 @@ pub(super) fn number(text: &str) -> Result<Cow<'_, str>, String> {
     }
 }
 
-/// A run's duration as the file has it.
+/// Converts a duration to seconds, rounded to one decimal as in the column `duration_s`.
 pub fn seconds(duration: Duration) -> f64 {
     (duration.as_secs_f64() * 10.0).round() / 10.0
 }
 
-/// A time as the CSV has it.
+/// Formats a timestamp as RFC 3339 in UTC, without fractional seconds.
 pub fn to_the_second(time: Timestamp) -> String {
     time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
-/// A value that a column has as it is.
+/// A type that converts directly to and from a CSV field.
 pub(super) trait Field: Sized {
     fn cell(&self) -> Cell;
     fn read(text: &str) -> Result<Self, String>;

@@ -1,4 +1,4 @@
-//! `sweep.csv` on disk: a row is there to stay before the next run starts.
+//! Reads `sweep.csv`, and appends to it so that a crash loses no completed row.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read as _, Write as _};
@@ -10,33 +10,33 @@ use std::{fs, io};
 use anyhow::{Context as _, anyhow, bail, ensure};
 use bench_test::text;
 
-use super::layout::ColumnPlaces;
+use super::layout::ColumnLayout;
 use super::parameter_columns::ParameterColumns;
 use super::table::{Row, Table};
 use super::{RunRecord, columns, layout, parameter_columns};
 
-/// An open `sweep.csv` that rows are appended to. No other sweep writes to it at the same time.
+/// A `sweep.csv` that is open for appending and locked against other sweeps.
 #[derive(Debug)]
 pub struct CsvFile {
     path: PathBuf,
     file: File,
-    /// How much of the file is whole rows.
+    /// The length in bytes to which the file is truncated after a failed write.
     length: u64,
-    /// The rows as they are written here, if the file has them in another form: an earlier version's, or that
-    /// of a spreadsheet. The next row takes the file's place along with them.
+    /// The existing rows in the current format, if the file is in another one (from an earlier version or a
+    /// spreadsheet). The next append replaces the file with these rows and the new one.
     rewritten: Option<Vec<u8>>,
     durable: bool,
     parameters: ParameterColumns,
 }
 
 impl CsvFile {
-    /// Opens the file for appending, without a row if `replace` says so, and gives the rows that it has. With
-    /// `durable`, each row is forced onto the disk; without, only [`CsvFile::sync`] does that. A new file has
-    /// columns for `parameters`, one with rows keeps its own.
+    /// Opens and locks the file, and returns its rows. `replace` discards the rows instead.
+    ///
+    /// If `durable`, every append is synced to disk; otherwise only [`CsvFile::sync`] syncs. A new file gets
+    /// columns for `parameters`; a file with rows keeps its own.
     ///
     /// # Errors
-    /// If the file cannot be written, is not a `sweep.csv`, has columns that would be lost, or another sweep
-    /// is writing to it.
+    /// If the file is not writable, is not a `sweep.csv`, has unknown columns, or is locked by another sweep.
     pub fn open(
         path: &Path,
         parameters: ParameterColumns,
@@ -48,10 +48,11 @@ impl CsvFile {
             CsvFile { path: path.to_owned(), file, length: 0, rewritten: None, durable, parameters };
         let rows = if replace { Rows::default() } else { csv.read()? };
         if replace {
-            csv.cut().with_context(|| format!("cannot write to {}", path.display()))?;
+            csv.truncate().with_context(|| format!("cannot write to {}", path.display()))?;
         }
         if matches!(csv.file.try_lock(), Err(TryLockError::Error(_))) {
-            // Without locks, another sweep may still write to this file. It gets one that nobody reads.
+            // This file system has no locks. Swap in a copy, so any other sweep is left with the unlinked
+            // file.
             let rewritten = csv.rewritten.take();
             csv.replace(&fs::read(path)?)?;
             csv.rewritten = rewritten;
@@ -59,13 +60,13 @@ impl CsvFile {
         Ok((csv, rows))
     }
 
-    /// The rows that are there already.
+    /// Reads the existing rows, and notes whether the file needs rewriting.
     fn read(&mut self) -> anyhow::Result<Rows> {
         // A lock on an SMB share lets no other descriptor read the file, not even one of this process.
         let mut bytes = Vec::new();
         let text = (&self.file).read_to_end(&mut bytes).and_then(|_| text::saved(bytes));
         let text = text.with_context(|| format!("cannot read {}", self.path.display()))?;
-        let rows = extendable(&text, &self.path)?;
+        let rows = parse_for_append(&text, &self.path)?;
         if !rows.records.is_empty() {
             self.parameters = rows.parameters();
         }
@@ -75,15 +76,15 @@ impl CsvFile {
         Ok(rows)
     }
 
-    /// Cuts off what is not a whole row.
-    fn cut(&self) -> io::Result<()> {
+    /// Truncates the file to `self.length`, dropping a partly written row.
+    fn truncate(&self) -> io::Result<()> {
         if self.file.metadata()?.len() > self.length { self.file.set_len(self.length) } else { Ok(()) }
     }
 
-    /// Appends a row, and returns when it is on disk (if the file is durable).
+    /// Appends a row, and syncs it to disk if the file is durable.
     ///
     /// # Errors
-    /// If it cannot be written (a full disk, say), or the file was replaced. Earlier rows are safe then.
+    /// If the write fails or the file was replaced. Earlier rows remain intact.
     pub fn append(&mut self, record: &RunRecord) -> anyhow::Result<()> {
         if !is_at(&self.file, &self.path) {
             bail!("{} was replaced or removed; does another sweep write to it?", self.path.display());
@@ -96,18 +97,15 @@ impl CsvFile {
         let written = self.file.write_all(&bytes);
         let written = written.and_then(|()| if self.durable { self.file.sync_data() } else { Ok(()) });
         if let Err(error) = written {
-            // What is left if this fails, too, is a torn line, which is found when the file is read.
-            let _ = self.cut();
+            // If truncating fails too, the torn line is detected when the file is next read.
+            let _ = self.truncate();
             return Err(error).with_context(|| format!("cannot write to {}", self.path.display()));
         }
         self.length += bytes.len() as u64;
         Ok(())
     }
 
-    /// Replaces all rows. A crash leaves either the old or the new ones.
-    ///
-    /// # Errors
-    /// If they cannot be written. The old ones are there then.
+    /// Replaces all rows atomically. After an error or a crash, the file has either the old or the new rows.
     pub fn rewrite(&mut self, records: &[RunRecord]) -> anyhow::Result<()> {
         self.replace(&self.lines(records, true))
     }
@@ -119,7 +117,7 @@ impl CsvFile {
             file.set_len(0)?;
             file.write_all(bytes)?;
             file.sync_data()?;
-            // Locked before it takes the place of the file that is locked now.
+            // Lock before the rename, so that the path is never unlocked.
             let _ = file.try_lock();
             fs::rename(&fresh, &self.path)?;
             Ok(file)
@@ -132,40 +130,37 @@ impl CsvFile {
         Ok(())
     }
 
-    /// Records as lines of the file, below the line of column names `with_header`.
+    /// Encodes `records` as CSV lines, optionally preceded by the header.
     fn lines(&self, records: &[RunRecord], with_header: bool) -> Vec<u8> {
         let header = if with_header { columns::header(&self.parameters) + "\n" } else { String::new() };
         let lines = records.iter().flat_map(|record| columns::line(record, &self.parameters));
         header.into_bytes().into_iter().chain(lines).collect()
     }
 
-    /// Returns when every row is on disk.
-    ///
-    /// # Errors
-    /// If they cannot be written.
+    /// Syncs all rows to disk.
     pub fn sync(&self) -> anyhow::Result<()> {
         self.file.sync_data().with_context(|| format!("cannot write to {}", self.path.display()))
     }
 }
 
-/// Whether a sweep is writing to the file at `path`.
+/// Returns whether a running sweep holds the lock on `path`.
 pub fn is_being_written(path: &Path) -> bool {
     let locked = File::open(path).map(|file| file.try_lock_shared());
     matches!(locked, Ok(Err(TryLockError::WouldBlock)))
 }
 
-/// Whether the file at `path` may be a `sweep.csv`, whole or not.
+/// Returns whether the file at `path` looks like a `sweep.csv`, possibly a truncated one.
 pub fn may_be_one(path: &Path) -> bool {
     let is_one = |text: &str| Table::find(text, &layout::REQUIRED).is_ok() || is_torn_header(text);
     text::read(path).is_ok_and(|text| is_one(&text))
 }
 
-/// Whether it is what a sweep leaves that was killed while it wrote the names of the columns.
+/// Returns whether `text` is a prefix of the header, as left by a sweep that was killed while writing it.
 fn is_torn_header(text: &str) -> bool {
     !text.contains('\n') && columns::header(&ParameterColumns::default()).starts_with(text)
 }
 
-/// Opens the file, and takes it for this process until it is closed.
+/// Opens or creates the file, with an exclusive lock that lasts until it is closed.
 fn open_locked(path: &Path) -> anyhow::Result<File> {
     loop {
         let file = OpenOptions::new()
@@ -182,7 +177,8 @@ fn open_locked(path: &Path) -> anyhow::Result<File> {
     }
 }
 
-/// Whether the open file is the one at `path`. A file that cannot be looked at counts as that one.
+/// Returns whether `path` still refers to the open `file`. Assumes so if `stat` fails for any reason other
+/// than a missing file.
 fn is_at(file: &File, path: &Path) -> bool {
     let identity = |of: fs::Metadata| (of.dev(), of.ino());
     match (file.metadata(), fs::metadata(path)) {
@@ -192,14 +188,14 @@ fn is_at(file: &File, path: &Path) -> bool {
     }
 }
 
-/// Takes the file for this process, until it is closed.
+/// Takes an exclusive lock, and fails if another sweep holds it.
 fn lock(file: &File, path: &Path) -> anyhow::Result<()> {
-    /// Whoever looks whether a sweep is running locks the file for a moment.
-    const MOMENT: Duration = Duration::from_millis(50);
-    // Some network file systems have no locks; most sweeps are alone.
+    /// [`is_being_written`] holds a shared lock briefly, so retry once after this delay.
+    const RETRY_DELAY: Duration = Duration::from_millis(50);
+    // Some network file systems have no locks. Proceed anyway, since concurrent sweeps are rare.
     let is_taken = || matches!(file.try_lock(), Err(TryLockError::WouldBlock));
     if is_taken() {
-        std::thread::sleep(MOMENT);
+        std::thread::sleep(RETRY_DELAY);
         ensure!(
             !is_taken(),
             "another sweep is writing to {}; wait for it, or give another --out or --name",
@@ -214,20 +210,20 @@ fn lock(file: &File, path: &Path) -> anyhow::Result<()> {
 pub struct Rows {
     /// The complete rows, in the file's order.
     pub records: Vec<RunRecord>,
-    /// The number of a last line that does not end (a power cut, say); it is not a row.
+    /// The line number of a partly written last row (after a power cut, say), which `records` omits.
     pub torn_line: Option<usize>,
-    /// The names of the columns that not every `sweep.csv` has.
+    /// The names of the columns beyond the fixed ones: user parameters and unknown columns.
     pub more: Vec<String>,
 }
 
 impl Rows {
-    /// Those of these columns that are of parameters.
+    /// Returns the extra columns that belong to user parameters.
     fn parameters(&self) -> ParameterColumns {
         ParameterColumns::among(self.more.iter().map(String::as_str))
     }
 }
 
-/// Reads a `sweep.csv` back, also as other programs save it.
+/// Reads a `sweep.csv`, including one that a spreadsheet, pandas or R has saved.
 ///
 /// # Errors
 /// If the file cannot be read, is not a `sweep.csv`, or has a line that is not a row; the message names the
@@ -236,25 +232,25 @@ pub fn read(path: &Path) -> anyhow::Result<Rows> {
     parse(&read_text(path)?).with_context(|| unreadable(path))
 }
 
-/// Reads a `sweep.csv` as [`CsvFile::open`] does, but leaves the file alone.
+/// Reads and validates a `sweep.csv` like [`CsvFile::open`], without locking or modifying it.
 ///
 /// # Errors
 /// If it cannot be read, is not a `sweep.csv`, or has columns that would be lost.
 pub fn read_to_extend(path: &Path) -> anyhow::Result<Rows> {
-    extendable(&read_text(path)?, path)
+    parse_for_append(&read_text(path)?, path)
 }
 
-fn extendable(text: &str, path: &Path) -> anyhow::Result<Rows> {
+fn parse_for_append(text: &str, path: &Path) -> anyhow::Result<Rows> {
     if is_torn_header(text) {
         return Ok(Rows { torn_line: (!text.is_empty()).then_some(1), ..Rows::default() });
     }
     let rows = parse(text).with_context(|| unreadable(path))?;
     let parameters = rows.parameters();
     let lost = rows.more.iter().find(|name| parameters.names().all(|own| own != **name));
-    // Column names alone hold nothing, and may be those of another version.
+    // Without rows no data would be lost, so accept the header of another version.
     if let Some(name) = lost.filter(|_| !rows.records.is_empty()) {
         bail!(
-            "{} has a column {name:?}, which is of another version of bench-cli or your own, and would be lost; give \
+            "{} has a column {name:?}, added by you or another version of bench-cli, that would be lost; give \
              another --out or --name, or remove the column",
             path.display()
         );
@@ -270,33 +266,33 @@ fn unreadable(path: &Path) -> String {
     format!("{} is not a readable sweep.csv", path.display())
 }
 
-/// Reads the text of a `sweep.csv`.
+/// Parses the contents of a `sweep.csv`.
 ///
 /// # Errors
-/// If it is not one, or has a line that is not a row; the message names the line.
+/// If the header is missing or a row is invalid; the message names the line.
 pub fn parse(text: &str) -> anyhow::Result<Rows> {
     if !text.contains('\n') {
         bail!("it is empty; a sweep that ended before its first run leaves such a file");
     }
     let table = Table::find(text, &layout::REQUIRED)
-        .map_err(|column| anyhow!("no line has the names of its columns: there is no column {column:?}"))?;
+        .map_err(|column| anyhow!("no header line found: there is no column {column:?}"))?;
     let (mut rows, mut is_recased) = (Rows::default(), false);
-    let mut columns: Option<ColumnPlaces> = None;
+    let mut columns: Option<ColumnLayout> = None;
     let mut lines = table.rows().peekable();
     while let Some(Row { line, fields }) = lines.next() {
         let Some(columns) = columns.as_ref().filter(|_| !layout::is_header(&fields)) else {
-            // Files that were joined have several.
-            let of_rest =
-                ColumnPlaces::of(fields.iter()).map_err(|problem| anyhow!("line {line}: {problem}"))?;
-            rows.more.extend(of_rest.more().map(str::to_owned));
-            columns = Some(of_rest);
+            // A header line. Concatenated files have several.
+            let header = ColumnLayout::from_header(fields.iter())
+                .map_err(|problem| anyhow!("line {line}: {problem}"))?;
+            rows.more.extend(header.extra_names().map(str::to_owned));
+            columns = Some(header);
             continue;
         };
         is_recased |= columns.is_recased(&fields);
         let record = columns.read(&fields, &table).map_err(|problem| anyhow!("line {line}{problem}"));
         let is_last = lines.peek().is_none() && !text.ends_with('\n');
         match record {
-            Ok(record) if !(is_last && table.may_be_cut()) => rows.records.push(record),
+            Ok(record) if !(is_last && table.may_be_truncated()) => rows.records.push(record),
             Err(error) if !is_last => return Err(error),
             _ => rows.torn_line = Some(line),
         }

@@ -1,8 +1,7 @@
-//! `latencies.csv`: the whole distribution of each run's stable latencies, next to `sweep.csv`, which has
-//! five quantiles of it.
+//! `latencies.csv`: all percentiles of each run's stable latencies. `sweep.csv` has only five quantiles.
 //!
-//! A line is a run: the columns that say which one, as `sweep.csv` has them, then the percentiles `p0` to
-//! `p100` in milliseconds. A run that was repeated has several lines, of which the last one counts.
+//! Each line has the columns of `sweep.csv` that identify the run, then `p0` to `p100` in milliseconds. If a
+//! run was retried, its last line counts.
 
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
@@ -13,7 +12,7 @@ use std::path::Path;
 use bench_test::text;
 use csv::StringRecord;
 
-use super::layout::ColumnPlaces;
+use super::layout::ColumnLayout;
 use super::parameter_columns::ParameterColumns;
 use super::table::Table;
 use super::{RunRecord, cell, columns};
@@ -21,23 +20,22 @@ use crate::spec::RunSpec;
 
 /// The name of the file in the folder of a sweep.
 pub const LATENCIES_FILE: &str = "latencies.csv";
-/// The percentiles from the minimum to the maximum.
+/// The number of percentiles, `p0` to `p100`.
 const PERCENTILES: usize = 101;
 
-/// The percentiles of a run's stable latencies, in milliseconds: the minimum, 99 steps of one percent, the
-/// maximum.
+/// The percentiles `p0` (minimum) to `p100` (maximum) of a run's stable latencies, in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Distribution(Vec<u64>);
 
 impl Distribution {
-    /// The percentiles of these latencies (ms), which are sorted. `None` without any.
+    /// Computes the percentiles of `sorted` latencies in milliseconds. Returns `None` if there are none.
     pub fn of(sorted: &[u64]) -> Option<Distribution> {
         let last = sorted.len().checked_sub(1)?;
         let at = |percent: usize| sorted[last.min(sorted.len() * percent / (PERCENTILES - 1))];
         Some(Distribution((0..PERCENTILES).map(at).collect()))
     }
 
-    /// Each percentile in milliseconds, lowest first.
+    /// Returns the percentiles in milliseconds, indexed by percent.
     pub fn percentiles(&self) -> &[u64] {
         &self.0
     }
@@ -49,7 +47,7 @@ impl Distribution {
     }
 }
 
-/// An open `latencies.csv` that lines are appended to.
+/// A `latencies.csv` that is open for appending.
 #[derive(Debug)]
 pub struct LatencyFile {
     file: File,
@@ -57,11 +55,11 @@ pub struct LatencyFile {
 }
 
 impl LatencyFile {
-    /// Opens the file in `folder`, empty if `replace` says so. Lines that another version or program wrote
-    /// get today's form.
+    /// Opens the file in `folder`, and truncates it if `replace`. A file from another version or program is
+    /// rewritten in the current format.
     ///
     /// # Errors
-    /// If it cannot be read or written, or has something else.
+    /// On an I/O error, or if the file is not a table of latencies.
     pub fn open(folder: &Path, parameters: ParameterColumns, replace: bool) -> io::Result<LatencyFile> {
         let path = folder.join(LATENCIES_FILE);
         let file = OpenOptions::new().append(true).create(true).open(&path)?;
@@ -70,7 +68,7 @@ impl LatencyFile {
         let header = names.chain(percentiles).collect::<Vec<_>>().join(",") + "\n";
         let text = if replace { String::new() } else { text::read(&path)? };
         if text.contains('\n') && Table::find(&text, &["p0"]).is_err() {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "it has no latencies of runs"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "it has no latency columns (p0 to p100)"));
         }
         let mut latencies = LatencyFile { file, parameters };
         if !text.starts_with(&header) || latencies.file.metadata()?.len() != text.len() as u64 {
@@ -78,16 +76,13 @@ impl LatencyFile {
             latencies.file.write_all(header.as_bytes())?;
             latencies.write(lines(&text).0.iter().map(|(run, distribution)| (run, distribution)))?;
         } else if !text.ends_with('\n') {
-            // A line that was cut off in the writing is left as it is, and no other one joined to it.
+            // Terminate a torn last line, so that the next line is not joined to it.
             latencies.file.write_all(b"\n")?;
         }
         Ok(latencies)
     }
 
-    /// Appends the distributions of records that have one, in a single write.
-    ///
-    /// # Errors
-    /// If they cannot be written.
+    /// Appends the distributions of the records that have one, in a single write.
     pub fn append(&mut self, records: &[RunRecord]) -> io::Result<()> {
         self.write(
             records.iter().filter_map(|record| Some((&record.run, record.measured.distribution.as_ref()?))),
@@ -105,14 +100,14 @@ impl LatencyFile {
     }
 }
 
-/// The distributions in a folder, by run without its seed, and how many lines cannot be read.
+/// Reads the distributions in `folder`, keyed by [`RunSpec::identity`], and counts the malformed lines.
 pub fn read(folder: &Path) -> (HashMap<RunSpec, Distribution>, usize) {
     let text = text::read(&folder.join(LATENCIES_FILE)).unwrap_or_default();
     let (lines, unread) = lines(&text);
     (lines.into_iter().map(|(run, distribution)| (run.identity(), distribution)).collect(), unread)
 }
 
-/// The lines of a text, and how many whole ones cannot be read. Those are left out: plots show what there is.
+/// Parses the file's contents. Malformed lines are skipped and counted, so that plots can show the rest.
 fn lines(text: &str) -> (Vec<(RunSpec, Distribution)>, usize) {
     let Ok(table) = Table::find(text, &["p0"]) else { return (Vec::new(), 0) };
     let mut rows = table.rows().map(|row| row.fields);
@@ -120,7 +115,7 @@ fn lines(text: &str) -> (Vec<(RunSpec, Distribution)>, usize) {
     let place = |percent| names.iter().position(|name| name.eq_ignore_ascii_case(&format!("p{percent}")));
     let percentiles: Vec<usize> = (0..PERCENTILES).filter_map(place).collect();
     let others: Vec<usize> = (0..names.len()).filter(|place| !percentiles.contains(place)).collect();
-    let Ok(layout) = ColumnPlaces::of(others.iter().map(|&place| &names[place])) else {
+    let Ok(layout) = ColumnLayout::from_header(others.iter().map(|&place| &names[place])) else {
         return (Vec::new(), 0);
     };
     let line = |fields: &StringRecord| {
@@ -132,7 +127,7 @@ fn lines(text: &str) -> (Vec<(RunSpec, Distribution)>, usize) {
     for fields in rows {
         match line(&fields) {
             Some(line) => read.push(line),
-            // A shorter one was cut off in the writing.
+            // A short line is a torn write, which does not count as malformed.
             None => unread += usize::from(fields.len() >= names.len()),
         }
     }
@@ -173,7 +168,7 @@ mod tests {
             (&found[&one.run.identity()], &found[&other.run.identity()]),
             (&distribution(3), &distribution(4))
         );
-        // As a spreadsheet may leave it: with columns in another order, and a unit in a field.
+        // Mimic a spreadsheet: reorder the columns and add a unit to one field.
         let text = std::fs::read_to_string(&path).unwrap();
         let moved = |line: &str| match line.rsplit_once(',') {
             Some((rest, last)) => format!("{last},x,{},\n", rest.replacen("p0", "P0", 1)),

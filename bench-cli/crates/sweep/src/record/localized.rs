@@ -1,4 +1,4 @@
-//! Times, and words for true and false, as spreadsheets write them in the user's language.
+//! Parses timestamps and booleans in the localised forms that spreadsheets write.
 
 use std::borrow::Cow;
 
@@ -20,32 +20,32 @@ const FLAGS: [[&str; 2]; 10] = [
     ["истина", "ложь"],
 ];
 
-/// What a word for true or false means, in capitals or not.
+/// Parses a boolean in any language of [`FLAGS`], ignoring case.
 pub(super) fn flag(text: &str) -> Option<bool> {
     let text = text.to_lowercase();
     FLAGS.iter().find_map(|words| Some(words.iter().position(|word| *word == text)? == 0))
 }
 
-/// A time as the CSV has it, or as pandas writes it, without a zone.
+/// Parses an RFC 3339 timestamp. One without a zone, as pandas writes it, is taken as UTC.
 pub(super) fn time(text: &str) -> Result<Timestamp, String> {
     let without_zone = || TimeZone::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
     let time = text.parse().ok().or_else(without_zone);
     time.ok_or_else(|| format!("{text:?} is not a time such as 2026-11-28T09:30:00Z"))
 }
 
-/// The time in a form that [`time`] reads. Where the day and the month could be swapped, `is_day_first` says
-/// which one comes first in this file.
+/// Rewrites a spreadsheet's timestamp in a form that [`time`] parses. If day and month are ambiguous,
+/// `is_day_first` supplies the file's order.
 ///
 /// # Errors
-/// If it does not know.
-pub(super) fn time_in_order(
+/// If the date is ambiguous and `is_day_first` returns `None`.
+pub(super) fn normalize_time(
     text: &str,
     is_day_first: impl Fn() -> Option<bool>,
 ) -> Result<Cow<'_, str>, String> {
     if text.is_empty() || time(text).is_ok() {
         return Ok(text.into());
     }
-    let time = match readings(text) {
+    let time = match parse_both_orders(text) {
         [Some(day_first), Some(month_first)] if day_first != month_first => match is_day_first() {
             Some(true) => day_first,
             Some(false) => month_first,
@@ -62,15 +62,14 @@ pub(super) fn time_in_order(
     Ok(time.to_string().into())
 }
 
-/// Whether the day comes first in a spreadsheet's time, if it tells: one of 12 and 13 is the day.
+/// Returns whether the day precedes the month in `text`, or `None` unless exactly one order is valid.
 pub(super) fn is_day_first(text: &str) -> Option<bool> {
-    let [day_first, month_first] = readings(text);
+    let [day_first, month_first] = parse_both_orders(text);
     (day_first.is_some() != month_first.is_some()).then_some(day_first.is_some())
 }
 
-/// A spreadsheet's time, such as `27.11.2026 1:34` or `11/27/26 1:34 PM`, read with the day first, and with
-/// the month first.
-fn readings(text: &str) -> [Option<DateTime>; 2] {
+/// Parses a timestamp such as `27.11.2026 1:34` or `11/27/26 1:34 PM` both ways: `[day first, month first]`.
+fn parse_both_orders(text: &str) -> [Option<DateTime>; 2] {
     let text = text.to_lowercase();
     let is_other = |c: char| c.is_alphabetic() && !"apm".contains(c);
     let numbers: Vec<i16> =
@@ -93,7 +92,7 @@ fn readings(text: &str) -> [Option<DateTime>; 2] {
     };
     match text.trim_start_matches(|c: char| c.is_ascii_digit()).chars().next() {
         _ if first > 31 => [at(first, second, third); 2],
-        // Nobody writes the month first before a point.
+        // Dates separated by dots always put the day first.
         Some('.') => [at(third, second, first), None],
         _ => [at(third, second, first), at(third, first, second)],
     }
@@ -105,7 +104,7 @@ mod tests {
 
     #[test]
     fn times_are_read_in_the_order_of_their_file() {
-        let read = |text: &str, is_day_first| time(&time_in_order(text, || is_day_first)?);
+        let read = |text: &str, is_day_first| time(&normalize_time(text, || is_day_first)?);
         let at = |text: &str| Ok(text.parse::<Timestamp>().unwrap());
         for (text, expected) in [
             ("2026-11-27T01:34:44Z", "2026-11-27T01:34:44Z"),

@@ -1,8 +1,8 @@
-//! What a run measured, and whether it may be used.
+//! The measurements of runs, and the files that store them.
 //!
-//! [`RunRecord`] is a run's description with what it [`Measured`]. [`results`] reads figures from a
-//! `results.edn`, [`csv_file`] keeps records in `sweep.csv`, whose columns only [`columns`] and
-//! [`parameter_columns`] know.
+//! A [`RunRecord`] pairs a run's specification with what it [`Measured`]. [`results`] extracts metrics from a
+//! `results.edn`. [`csv_file`] stores records in `sweep.csv`, whose format is defined by [`columns`] and
+//! [`parameter_columns`]. [`distribution`] stores latency percentiles in `latencies.csv`.
 
 mod cell;
 pub mod columns;
@@ -41,113 +41,110 @@ pub struct RunRecord {
     pub measured: Measured,
 }
 
-/// What a run measured, and how it was made.
+/// A run's status and metrics, and when and where it was executed.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Measured {
     /// How the run ended.
     pub status: Status,
-    /// Why it is not ok, in one sentence; empty if it is.
+    /// Why the run failed, in one sentence; empty if it is ok.
     pub reason: String,
-    /// What it measured, if it got that far.
+    /// The metrics, if the run produced results.
     pub figures: Option<Metrics>,
-    /// The distribution of its stable latencies, if it is known. `sweep.csv` does not have it.
+    /// The distribution of stable latencies, if known. Stored in `latencies.csv`, not in `sweep.csv`.
     pub distribution: Option<Distribution>,
-    /// How late the engine's timers fired (99th percentile), if it says.
+    /// The 99th percentile of timer lateness, if the engine reports it.
     pub timer_p99: Option<Duration>,
-    /// Whether that is so late that latencies read too high, if the engine says.
+    /// Whether timers fired late enough to inflate the latencies; `None` without `timer_p99`.
     pub late: Option<bool>,
-    /// The clock that the run really had; `None` in rows from before it was recorded.
+    /// The clock actually used, after any fallback; `None` in files that predate the `clock` column.
     pub clock: Option<ClockKind>,
     /// The version of the engine; empty if it is not known.
     pub engine_version: String,
-    /// The version of this program.
+    /// The version of bench-cli that executed the run.
     pub bench_version: String,
-    /// The name of the machine that it was made on; empty if it is not known.
+    /// The host name of the machine; empty if unknown.
     pub host: String,
     /// When the run began.
     pub started_at: Option<Timestamp>,
-    /// How long it took by the wall clock, start and checks included.
+    /// The wall-clock duration, including startup and checking.
     pub duration: Duration,
-    /// How often the run was tried: more than once if something other than the node broke it, or the user
-    /// asked for failed runs again.
+    /// The number of attempts: more than 1 after a transient failure, or if the user retried failed runs.
     pub attempts: u32,
     /// The run's log, relative to the folder of the CSV; empty if none was kept.
     pub log: String,
 }
 
 impl RunRecord {
-    /// Whether the run's figures may be used.
+    /// Returns whether the run passed, so that its metrics may be used.
     pub fn is_ok(&self) -> bool {
         self.measured.status == Status::Ok
     }
 
-    /// Whether it says something of the node, good or bad. Other runs are repeated when a sweep is resumed.
+    /// Returns whether the run passed or failed on the node's own merits. Resuming a sweep repeats other
+    /// runs.
     pub fn is_result(&self) -> bool {
         self.measured.status != Status::RunnerFailed
     }
 
-    /// Network, workload and faults.
     pub fn settings(&self) -> &Settings {
         &self.run.settings
     }
 
-    /// The strategy of this repository's node, if that ran.
+    /// Returns the strategy if the node is the bundled one.
     pub fn strategy(&self) -> Option<StrategyKind> {
         self.run.strategy
     }
 
-    /// The batch timeout in milliseconds, if the node has one.
     pub fn batch_timeout_ms(&self) -> Option<u64> {
         self.run.batch_timeout_ms()
     }
 
-    /// What this run is a sample of: a label, a strategy, or another node's program name.
+    /// Returns the name of the run's series: a label, a strategy or a program name.
     pub fn series(&self) -> String {
         self.run.series()
     }
 
-    /// The engine with its version, where that is known, and with the clock if the run fell back.
+    /// Describes the engine: its name, its version if known, and any fallback to real time.
     pub fn engine(&self) -> String {
         let engine = format!("{} {}", self.run.engine, self.measured.engine_version);
         format!("{}{}", engine.trim_end(), self.fallback_suffix())
     }
 
-    /// Whether the run was to be simulated, and ran in real time.
+    /// Returns whether the run fell back from simulated to real time.
     pub fn fell_back(&self) -> bool {
         self.measured.clock.is_some_and(|clock| clock != self.run.backend().clock())
     }
 
-    /// What follows the name of the engine if the run fell back; empty otherwise.
+    /// Returns the note to append to the engine's name if the run fell back; empty otherwise.
     pub fn fallback_suffix(&self) -> &'static str {
         if self.fell_back() { " (fell back to real time)" } else { "" }
     }
 
-    /// The figures, whether they may be used or not.
+    /// Returns the metrics, even if the run failed.
     pub fn figures(&self) -> Option<&Metrics> {
         self.measured.figures.as_ref()
     }
 
-    /// Messages between nodes for each operation, whether the run is ok or not.
+    /// Returns the messages between nodes per operation, even if the run failed.
     pub fn msgs_per_op(&self) -> Option<f64> {
         self.figures()?.msgs_per_op
     }
 
-    /// The latencies by which a run of its workload is measured: stable latencies of a broadcast, and those
-    /// of operations for any other workload.
+    /// Returns the stable latencies if the workload has them, and the operation latencies otherwise.
     pub fn latencies(&self) -> Option<&StableLatencies> {
         let figures = self.figures()?;
         let has_stable_latencies = self.settings().workload.has_stable_latencies();
         if has_stable_latencies { figures.stable.as_ref() } else { figures.operation_latencies.as_ref() }
     }
 
-    /// A quantile of [`RunRecord::latencies`], if the run is ok and has one.
+    /// Returns a quantile of [`RunRecord::latencies`], or `None` if the run failed or has no latencies.
     pub fn latency(&self, quantile: Quantile) -> Option<Duration> {
         let latencies = self.latencies()?;
         self.is_ok().then(|| quantile.of(latencies))
     }
 }
 
-/// The quantiles of the stable latencies that Maelstrom reports, in milliseconds as it measures them.
+/// The five latency quantiles that Maelstrom reports for stable latencies. Also used for operation latencies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StableLatencies {
     /// The minimum.
@@ -163,7 +160,8 @@ pub struct StableLatencies {
 }
 
 impl StableLatencies {
-    /// How long a history's successful operations took, in whole microseconds. `None` if there were none.
+    /// Computes the latency quantiles of successful operations, truncated to microseconds. Returns `None` if
+    /// none succeeded.
     pub fn of_operations(history: &History) -> Option<StableLatencies> {
         let Quantiles { min, median, p95, p99, max } = operation_latencies(history)?;
         let us = |nanos| Duration::from_micros(nanos / 1_000);
@@ -171,7 +169,7 @@ impl StableLatencies {
     }
 }
 
-/// One of the quantiles of the latencies that are fitted and drawn.
+/// A latency quantile that is fitted and plotted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Quantile {
     /// The median.
@@ -188,7 +186,7 @@ impl Quantile {
     /// Every quantile, lowest first.
     pub const ALL: [Quantile; 4] = [Quantile::P50, Quantile::P95, Quantile::P99, Quantile::Max];
 
-    /// Its short name, as in tables and legends.
+    /// Returns the short name used in tables and legends.
     pub const fn name(self) -> &'static str {
         match self {
             Quantile::P50 => "p50",
@@ -198,7 +196,7 @@ impl Quantile {
         }
     }
 
-    /// Its value in `latencies`.
+    /// Selects this quantile from `latencies`.
     pub const fn of(self, latencies: &StableLatencies) -> Duration {
         match self {
             Quantile::P50 => latencies.p50,
@@ -216,20 +214,20 @@ pub enum Status {
     Ok,
     /// The checker found the run invalid.
     Invalid,
-    /// The checker could not tell.
+    /// The checker could not decide whether the run is valid.
     Unknown,
-    /// The checker passed it, yet some value never reached some node.
+    /// The checker accepted the run, but a final read was missing a value.
     LostValues,
     /// The engine refused its arguments.
     BadArguments,
     /// The engine or a node died.
     Crashed,
-    /// It ran past its deadline and was killed.
+    /// The run exceeded its deadline and was killed.
     TimedOut,
-    /// It left no results that can be read.
+    /// The run left no readable results.
     #[default]
     Unreadable,
-    /// Maelstrom, the embedded runner or the machine broke it, and not the node.
+    /// Maelstrom, the embedded runner or the machine failed; the node is not to blame.
     RunnerFailed,
 }
 
@@ -238,7 +236,7 @@ named!(Status, "status",
     Crashed => "crashed", TimedOut => "timed-out", Unreadable => "unreadable",
     RunnerFailed => "runner-failed");
 
-/// The outcome of one run.
+/// A run's status, with its metrics and the reason for a failure.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outcome {
     status: Status,
@@ -248,11 +246,11 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// The outcome of a run that ended by itself.
+    /// Classifies a run that produced metrics.
     ///
-    /// Final reads come this time of `recovery` after the last operation, so a value that one misses seems to
-    /// take at least that long to become stable. So does one that a partition held up: then `missed` says how
-    /// many values final reads missed. Without an answer, they count as lost.
+    /// Final reads happen `recovery` after the last operation, so a value that they miss has a stable latency
+    /// of at least `recovery`. A value delayed by a partition can too, so in that case `missed` is called to
+    /// count the values missing from final reads. If it returns `None`, values are assumed to be lost.
     pub fn of(figures: Metrics, recovery: Duration, missed: impl FnOnce() -> Option<usize>) -> Outcome {
         let (status, reason) = match figures.validity {
             Validity::Invalid => (Status::Invalid, figures.complaint()),
@@ -268,18 +266,18 @@ impl Outcome {
         Outcome { status, reason, figures: Some(figures), transient: false }
     }
 
-    /// A run that measured nothing, and why.
+    /// Creates the outcome of a run that failed without metrics.
     pub fn failed(status: Status, reason: impl Into<String>) -> Outcome {
         debug_assert_ne!(status, Status::Ok, "a run without figures cannot be ok");
         Outcome { status, reason: reason.into(), figures: None, transient: false }
     }
 
-    /// The same, caused by something that has nothing to do with the node and may not happen again.
+    /// Marks the failure as [`Status::RunnerFailed`] and worth retrying.
     pub fn transient(self) -> Outcome {
         Outcome { transient: true, status: Status::RunnerFailed, ..self }
     }
 
-    /// The same with what else explains the failure.
+    /// Appends `detail` to the reason.
     pub fn explained(mut self, detail: &str) -> Outcome {
         if !self.reason.is_empty() {
             self.reason.push_str("; ");
@@ -288,27 +286,26 @@ impl Outcome {
         self
     }
 
-    /// The same, for a `reason` that has nothing to do with the node and may not happen again.
+    /// Marks the failure as [transient](Outcome::transient) and replaces its reason.
     pub fn excused(self, reason: String) -> Outcome {
         Outcome { reason, ..self.transient() }
     }
 
-    /// Whether to retry the run: its failure was not caused by the node.
+    /// Returns whether the run should be retried, because the node did not cause the failure.
     pub fn is_transient(&self) -> bool {
         self.transient
     }
 
-    /// How the run ended.
     pub fn status(&self) -> Status {
         self.status
     }
 
-    /// Why it is not ok, in one sentence; empty if it is.
+    /// Returns why the run failed, in one sentence; empty if it is ok.
     pub fn reason(&self) -> &str {
         &self.reason
     }
 
-    /// What it measured, if it got that far. Not to be used for fits unless the status is [`Status::Ok`].
+    /// Returns the metrics, if the run produced any. Fits may use them only if the status is [`Status::Ok`].
     pub fn figures(&self) -> Option<&Metrics> {
         self.figures.as_ref()
     }

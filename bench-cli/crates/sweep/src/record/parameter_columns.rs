@@ -1,5 +1,5 @@
-//! The columns of the user's parameters: `param_NAME`, or `param_NAME_ms` for durations. They come after all
-//! fixed columns, by name.
+//! The CSV columns of user parameters: `param_NAME`, or `param_NAME_ms` for durations. They follow the fixed
+//! columns, sorted by name.
 
 use std::time::Duration;
 
@@ -16,7 +16,6 @@ const UNIT: &str = "_ms";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ParameterColumns(Vec<ParameterColumn>);
 
-/// The column of one parameter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct ParameterColumn {
     parameter: String,
@@ -24,7 +23,7 @@ struct ParameterColumn {
 }
 
 impl ParameterColumn {
-    /// The column of this name. No parameter has a name that ends in a unit.
+    /// Parses a column name. The `_ms` suffix is unambiguous because parameter names cannot end in a unit.
     fn named(name: &str) -> Option<ParameterColumn> {
         let name = name.strip_prefix(PREFIX)?;
         let bare = name.strip_suffix(UNIT);
@@ -35,8 +34,7 @@ impl ParameterColumn {
         format!("{PREFIX}{}{}", self.parameter, if self.in_ms { UNIT } else { "" })
     }
 
-    /// The field of a run: a whole number without a fraction, so that readers take a column of them for
-    /// whole numbers.
+    /// Returns the cell for `run`. Integers have no fraction, so that CSV readers infer an integer column.
     fn cell(&self, run: &RunSpec) -> Cell {
         match run.parameters.iter().find(|(name, _)| *name == self.parameter).map(|(_, value)| value) {
             None => Cell::Empty,
@@ -60,7 +58,7 @@ impl ParameterColumn {
 }
 
 impl ParameterColumns {
-    /// The columns for these runs.
+    /// Creates one column for each user parameter of `runs`.
     pub fn of<'a>(runs: impl IntoIterator<Item = &'a RunSpec>) -> ParameterColumns {
         let mut columns: Vec<ParameterColumn> = Vec::new();
         for (name, value) in runs.into_iter().flat_map(|run| &run.parameters) {
@@ -73,23 +71,23 @@ impl ParameterColumns {
         ParameterColumns(columns)
     }
 
-    /// The columns among those of a file.
+    /// Picks the parameter columns out of a file's column names.
     pub fn among<'a>(names: impl IntoIterator<Item = &'a str>) -> ParameterColumns {
         ParameterColumns(names.into_iter().filter_map(ParameterColumn::named).collect())
     }
 
-    /// The names of the columns.
     pub fn names(&self) -> impl Iterator<Item = String> + '_ {
         self.0.iter().map(ParameterColumn::name)
     }
 
-    /// A run's fields.
+    /// Returns the cells of `run`, in column order.
     pub fn cells<'a>(&'a self, run: &'a RunSpec) -> impl Iterator<Item = Cell> + 'a {
         self.0.iter().map(|column| column.cell(run))
     }
 }
 
-/// Reads a field, if its column is one of a parameter. An empty one is that of a run without it.
+/// Parses a field into `record` if `name` is a parameter column. An empty field means that the run lacks the
+/// parameter.
 pub(super) fn read(record: &mut RunRecord, name: &str, text: &str) -> Result<(), String> {
     if let Some(column) = ParameterColumn::named(name).filter(|_| !text.is_empty()) {
         let value = column.value(text)?;
@@ -98,10 +96,10 @@ pub(super) fn read(record: &mut RunRecord, name: &str, text: &str) -> Result<(),
     Ok(())
 }
 
-/// Writes `true` and `false` as they were typed, if another program wrote them in capitals, or as `WAHR`.
+/// Restores parameter values `true` and `false` that another program saved as `TRUE` or `WAHR`, for example.
 pub(super) fn restore_flags(record: &mut RunRecord) {
     for (_, value) in &mut record.run.parameters {
-        // A spreadsheet leaves no such word in small letters, so `faux` is one that was typed.
+        // Spreadsheets capitalise booleans, so a lowercase `faux` is the user's own value.
         if let Value::Word(word) = value
             && let Some(flag) = localized::flag(word).filter(|_| *word != word.to_lowercase())
         {

@@ -1,37 +1,36 @@
-//! Tables as spreadsheets, pandas and R save them: with commas, semicolons or tabs, decimal commas, a title
-//! above the names of the columns, and rows without a value.
+//! A lenient CSV reader for files saved by spreadsheets, pandas and R. It accepts commas, semicolons or tabs
+//! as delimiters, decimal commas, a title above the header, and empty rows.
 
 use csv::{ReaderBuilder, StringRecord, Trim};
 
 use super::columns;
 
-/// How far down the names of the columns are looked for.
-const MOST_LINES_ABOVE: usize = 20;
+/// The number of leading lines that are searched for the header.
+const MAX_HEADER_LINE: usize = 20;
 
-/// The table in a text.
+/// A table within a file's text, with its detected delimiter and decimal separator.
 pub(super) struct Table<'a> {
-    /// The text from the names of the columns on.
+    /// The text from the header line onwards.
     text: &'a str,
     lines_above: usize,
     delimiter: char,
     has_decimal_commas: bool,
 }
 
-/// A line of a table.
 pub(super) struct Row {
-    /// Its number in the file, from 1.
+    /// The line number in the file, starting at 1.
     pub(super) line: usize,
     pub(super) fields: StringRecord,
 }
 
 impl<'a> Table<'a> {
-    /// The table that has the `required` columns.
+    /// Finds the header line and delimiter with which the table has all `required` columns.
     ///
     /// # Errors
-    /// If there is none: the first of the columns that are missing.
+    /// Returns the first column that the closest match lacks.
     pub(super) fn find(text: &'a str, required: &[&'static str]) -> Result<Table<'a>, &'static str> {
         let starts = std::iter::once(0).chain(text.match_indices('\n').map(|(end, _)| end + 1));
-        let tables = starts.take(MOST_LINES_ABOVE).enumerate().flat_map(|(lines_above, start)| {
+        let tables = starts.take(MAX_HEADER_LINE).enumerate().flat_map(|(lines_above, start)| {
             let text = &text[start..];
             [',', ';', '\t'].map(|delimiter| Table {
                 text,
@@ -53,14 +52,14 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// The lines that have a value, that of the columns' names first.
+    /// Returns the non-empty rows, starting with the header.
     pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
         let mut reader = ReaderBuilder::new();
         reader.delimiter(self.delimiter as u8).has_headers(false).flexible(true).trim(Trim::All);
         let records = reader.from_reader(self.text.as_bytes()).into_records().map_while(Result::ok);
         let (mut counted, mut line) = (0, self.lines_above + 1);
         let rows = records.map(move |fields| {
-            // A record's position is that of the empty lines before it.
+            // The reader's position includes blank lines before the record, so skip them.
             let rest = &self.text[fields.position().map_or(0, |start| start.byte() as usize)..];
             let start = self.text.len() - rest.trim_start_matches(['\r', '\n']).len();
             line += self.text[counted..start].matches('\n').count();
@@ -70,16 +69,17 @@ impl<'a> Table<'a> {
         rows.filter(|row| row.fields.iter().any(|field| !field.is_empty()))
     }
 
-    /// Whether the last line may have been cut off in the writing: it has no end, and its last field is the
-    /// beginning of another line's.
-    pub(super) fn may_be_cut(&self) -> bool {
+    /// Returns whether the last line looks truncated: it lacks a newline, and its last field is a proper
+    /// prefix of another row's last field.
+    pub(super) fn may_be_truncated(&self) -> bool {
         let last_field = |line: &'a str| line.rsplit(self.delimiter).next().unwrap_or_default();
         let last = self.text.lines().last().map_or("", last_field);
         let mut others = self.text.lines().skip(1).map(last_field);
         !self.text.ends_with('\n') && others.any(|other| other != last && other.starts_with(last))
     }
 
-    /// Whether numbers have a comma where others have a point. Between commas, `1,935` may also be 1935.
+    /// Returns whether numbers use decimal commas. In a comma-delimited file, `1,935` is no evidence, because
+    /// it may mean 1935.
     fn uses_decimal_commas(&self) -> bool {
         if self.delimiter == ',' && !self.text.contains('"') {
             return false;
@@ -96,7 +96,7 @@ impl<'a> Table<'a> {
     }
 }
 
-/// The number with a decimal point, if this is one with a decimal comma.
+/// Replaces a decimal comma with a point, or returns `None` if `field` is not such a number.
 fn with_point(field: &str) -> Option<String> {
     let number = field.replacen(',', ".", 1);
     (field.contains(',') && number.parse::<f64>().is_ok()).then_some(number)

@@ -1,4 +1,4 @@
-//! The command line that makes a sweep.
+//! Renders a sweep as a `bench-cli sweep` command line.
 
 use std::path::{Path, PathBuf};
 
@@ -11,14 +11,14 @@ use super::limits::Limits;
 use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
 use super::sweep::{Grid, SweepSpec};
 
-/// The command, executed in the directory `start`.
+/// Prefixes `command` with a `cd` to `start`.
 pub fn from(start: &Path, command: &str) -> String {
     format!("cd {} && {command}", shell::path(start))
 }
 
 impl SweepSpec {
-    /// The directory in which a relative path of the node begins, for a reader who may be anywhere: this one,
-    /// or else one above the sweep's `folder`. `None` if commands work everywhere, or there is no such node.
+    /// Finds the directory from which the node's relative path resolves: the current directory, or else
+    /// `folder` or an ancestor of it. Returns `None` if the path is not relative or the file is not found.
     pub fn start(&self, folder: &Path) -> Option<PathBuf> {
         let Node::Program(program) = &self.node else { return None };
         let here = std::env::current_dir().ok()?;
@@ -28,16 +28,18 @@ impl SweepSpec {
         places.find(is_start).map(Path::to_owned)
     }
 
-    /// The command that makes runs like these, as one would type it: of its own, or as an extension of the
-    /// sweep `there` in a folder.
-    pub fn command(&self, there: Option<(&SweepSpec, &str)>) -> String {
+    /// Returns the shell command that runs this sweep.
+    ///
+    /// If `existing` is a stored sweep and its folder, the command extends that sweep and omits unchanged
+    /// values.
+    pub fn command(&self, existing: Option<(&SweepSpec, &str)>) -> String {
         let mut words: Vec<String> = [PROGRAM, "sweep"].map(String::from).into();
         let mut flag = |name: &str, value: String| words.extend([format!("--{name}"), value]);
         let mut known = Grid::of(&Settings::default());
-        if let Some((there, folder)) = there {
+        if let Some((existing, folder)) = existing {
             flag("spec", folder.to_owned());
             flag("out", folder.to_owned());
-            known.clone_from(&there.grid);
+            known.clone_from(&existing.grid);
         } else {
             flag("engine", self.engine.to_string());
             if let Node::Program(program) = &self.node {
@@ -62,7 +64,7 @@ impl SweepSpec {
             flag("batch-timeout", NO_BATCH_TIMEOUT.to_owned());
         }
         flag("repetitions", self.grid.repetitions.to_string());
-        if there.is_none_or(|(there, _)| there.limits != self.limits) {
+        if existing.is_none_or(|(existing, _)| existing.limits != self.limits) {
             Limits::flags(&self.limits).into_iter().for_each(|(name, value)| flag(name, value));
         }
         shell::join(&words)

@@ -1,8 +1,8 @@
-//! `sweep.toml`: a sweep's description in its folder, and the form in which a user writes one.
+//! `sweep.toml`: the specification that a sweep stores in its folder, and that users can write themselves.
 //!
-//! A [`SpecFile`] may leave things out. Flags are one, too: what they say is laid over a file's, and what
-//! nobody says has its default. A sweep writes the complete description, so that the file repeats the sweep
-//! exactly.
+//! A [`SpecFile`] may be partial. Command-line flags are collected into a second `SpecFile` that overrides
+//! the file, and defaults fill in the rest. A sweep stores the complete specification, so the file reproduces
+//! it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -24,48 +24,46 @@ use super::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY};
 use super::sweep::{Grid, SweepSpec};
 use super::template::{ArgsTemplate, EnvTemplate};
 
-/// The file of a sweep's folder that describes it.
+/// The name of the specification file in a sweep's folder.
 pub const SPEC_FILE: &str = "sweep.toml";
-/// The batch timeouts of a sweep that names none.
+/// The default of `--batch-timeout`, in milliseconds.
 pub const DEFAULT_BATCH_TIMEOUTS: &str = "50,100,150,300,500,800";
-/// The repetitions of a sweep that names none.
+/// The default of `--repetitions`.
 pub const DEFAULT_REPETITIONS: u32 = 3;
 
-/// A sweep as far as somebody described it.
+/// A possibly partial sweep specification, from `sweep.toml` or from flags.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct SpecFile {
-    /// What executes the runs.
     #[serde(deserialize_with = "engine")]
     pub engine: Option<EngineKind>,
-    /// The seed from which those of all runs follow.
+    /// The base seed from which each run's seed is derived.
     pub seed: Option<u64>,
-    /// How often each point is measured.
+    /// The number of runs per point of the grid.
     pub repetitions: Option<u32>,
-    /// How many points of the grid are measured, spread evenly over it; all by default.
+    /// The number of points to measure, spread evenly over the grid; all by default.
     pub sample: Option<u32>,
     /// The horizontal axis of plots and fits: the name of a numeric parameter.
     pub x: Option<String>,
-    /// What runs as a node.
     #[serde(skip_serializing_if = "NodeTable::is_bundled")]
     pub node: NodeTable,
-    /// The parameters' values, by name. A name that is not built in is the user's.
+    /// The values of each parameter, by name. A name that is not built in defines a user parameter.
     pub parameters: BTreeMap<String, ValueList>,
-    /// What runs are to stay below.
+    /// The upper limits that the runs' metrics are compared with.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<Limits>,
-    /// The grids that this one extends, in a file of an earlier version. Their runs are in the records.
+    /// Accepted but ignored: earlier versions listed here the grids that a sweep had extended.
     #[serde(skip_serializing)]
     pub extends: IgnoredAny,
 }
 
-/// What runs as a node; without a program, this repository's.
+/// The `[node]` table of `sweep.toml`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct NodeTable {
-    /// A program other than this repository's node.
+    /// The node's program; `None` for the bundled node.
     pub bin: Option<PathBuf>,
-    /// Its name in tables and plots.
+    /// The node's name in tables and plots.
     pub label: Option<String>,
     /// The arguments of the node, with placeholders.
     pub args: Option<ArgsTemplate>,
@@ -75,27 +73,27 @@ pub struct NodeTable {
 }
 
 impl NodeTable {
-    /// Whether it is this repository's node without further arguments.
+    /// Returns whether the table is empty, which selects the bundled node.
     fn is_bundled(&self) -> bool {
         *self == NodeTable::default()
     }
 }
 
-/// The engine of this name, in capitals or not.
+/// Deserializes an engine name, ignoring case.
 fn engine<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<EngineKind>, D::Error> {
     String::deserialize(deserializer)?.parse().map(Some).map_err(D::Error::custom)
 }
 
 impl SpecFile {
-    /// Reads a file.
+    /// Reads and parses a `sweep.toml`.
     ///
     /// # Errors
-    /// If it cannot be read, or is not a description of a sweep; the message names the line.
+    /// If the file is unreadable or invalid; a parse error names the line.
     pub fn read(path: &Path) -> anyhow::Result<SpecFile> {
         let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
         let mut file: SpecFile =
             toml::from_str(&text).with_context(|| format!("{} does not describe a sweep", path.display()))?;
-        // Only a sweep writes down everything. Those of older versions left out that a node has no timeout.
+        // A complete file was written by a sweep. Older versions omitted `batch_timeout = "none"` from it.
         let is_complete = file.seed.is_some() && file.parameters.contains_key("node_count");
         if is_complete && file.node.bin.is_some() {
             let timeouts = file.parameters.entry(BATCH_TIMEOUT.to_owned());
@@ -104,8 +102,8 @@ impl SpecFile {
         Ok(file)
     }
 
-    /// Whether the node has a batch timeout although nobody gives it a value. A program has none if it has
-    /// only other parameters.
+    /// Returns whether [`DEFAULT_BATCH_TIMEOUTS`] apply if none are given. They do unless the node is a
+    /// program that has user parameters and no batch timeout placeholder.
     pub fn has_default_timeouts(&self) -> bool {
         let is_users = |name: &String| {
             ![BATCH_TIMEOUT, STRATEGY].contains(&name.as_str()) && SettingDef::named(name).is_none()
@@ -116,10 +114,10 @@ impl SpecFile {
             || !self.parameters.keys().any(is_users)
     }
 
-    /// This description with what `over` says in place of what this says.
+    /// Merges two specifications; values in `over` take precedence.
     pub fn overlaid(mut self, over: SpecFile) -> SpecFile {
         if over.node.bin.is_some() {
-            // Arguments and strategies of one program mean nothing to another.
+            // A different program inherits neither the strategy nor the arguments.
             self.parameters.remove(STRATEGY);
         }
         self.parameters.extend(over.parameters);
@@ -145,10 +143,10 @@ impl SpecFile {
         }
     }
 
-    /// The complete description. `engine` and `seed` are the defaults.
+    /// Fills in defaults, including `engine` and `seed`, and validates the result.
     ///
     /// # Errors
-    /// If a parameter does not exist or has no such value, or the node's arguments have a fault.
+    /// If a parameter, a value or a placeholder is invalid, or the engine or node does not support a setting.
     pub fn resolve(self, engine: EngineKind, seed: u64) -> anyhow::Result<SweepSpec> {
         let has_timeout = self.has_default_timeouts();
         let node = self.node.bin.map_or(Node::Bundled, Node::Program);
@@ -165,7 +163,7 @@ impl SpecFile {
             node,
         };
         if spec.run_count() == usize::MAX {
-            bail!("the parameters have more combinations than can be counted; give fewer values");
+            bail!("the parameters have too many combinations; give fewer values");
         }
         let runs = spec.outline().context("--node-args, --node-env")?;
         spec.axis = self.x.map(|name| Parameter::axis(&name, &runs)).transpose()?;
@@ -173,10 +171,7 @@ impl SpecFile {
         Ok(spec)
     }
 
-    /// The description as TOML.
-    ///
-    /// # Errors
-    /// If a path in it is not text.
+    /// Serializes the specification. Fails if a path is not valid UTF-8.
     pub fn to_toml(&self) -> anyhow::Result<String> {
         toml::to_string(self).context("the description of the sweep cannot be written")
     }
@@ -204,7 +199,7 @@ impl From<&SweepSpec> for SpecFile {
     }
 }
 
-/// A grid from the values that somebody gave, of a node that has a batch timeout or not.
+/// Builds the grid from the `given` parameter lists and the defaults.
 fn grid(
     (node, has_timeout): (&Node, bool),
     (repetitions, sample): (u32, Option<u32>),
@@ -219,22 +214,22 @@ fn grid(
     }
     for (name, ValueList(values)) in given {
         if name == STRATEGY && *node != Node::Bundled {
-            bail!("only this repository's node has strategies; leave out bin");
+            bail!("only the bundled node has strategies; leave out bin");
         }
         let is_users = matches!(Parameter::named(name), Ok(Parameter::User(_)));
-        // What bench-cli reads itself may be a list in a list, such as ["50,100", "200..=400:100"].
+        // Built-in parameters accept nested lists such as ["50,100", "200..=400:100"], which arrive quoted.
         let values = if is_users { values.clone() } else { values.replace('"', "") };
         grid.give(name, &values).with_context(|| format!("the parameter {name}"))?;
     }
     if *node == Node::Bundled && grid.values(&Parameter::BatchTimeout).is_empty() {
-        bail!("this repository's node always has a batch timeout; only --bin can do without");
+        bail!("the bundled node always has a batch timeout; \"none\" needs --bin");
     }
     ensure!(repetitions > 0, "repetitions must be at least 1");
     ensure!(sample != Some(0), "sample must be at least 1");
     Ok(grid)
 }
 
-/// The values of a grid, each as it is typed.
+/// Converts a grid to the `[parameters]` table, keeping each value's original spelling.
 pub fn parameters(grid: &Grid) -> BTreeMap<String, ValueList> {
     let list = |values: &[Choice]| values.iter().map(|one| one.text.clone()).collect::<Vec<_>>().join(",");
     let given =

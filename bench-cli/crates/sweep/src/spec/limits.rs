@@ -1,4 +1,4 @@
-//! Limits that a user wants runs to stay below: those of Gossip Glomers' challenges, or own ones.
+//! Upper limits on a run's metrics, from a Gossip Glomers challenge or from the user.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,13 +8,13 @@ use bench_test::options::durations;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// What every figure of a run is to stay below; a limit that is absent does not count.
+/// Exclusive upper limits on a run's metrics. `None` means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 #[serde(into = "LimitsTable")]
 pub struct Limits {
-    /// The name of a challenge for `--limit`, such as 3d; empty for limits of the user's own.
+    /// The challenge's name for `--limit`, such as `3d`; empty for user-defined limits.
     pub name: &'static str,
-    /// Messages between nodes for each operation.
+    /// Messages between nodes per operation.
     pub msgs_per_op: Option<f64>,
     /// The median stable latency.
     pub median: Option<Duration>,
@@ -23,21 +23,21 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Those of challenges 3d and 3e.
+    /// The limits of challenges 3d and 3e.
     pub const CHALLENGES: [Limits; 2] =
-        [Limits::of_challenge("3d", 30.0, [400, 600]), Limits::of_challenge("3e", 20.0, [1_000, 2_000])];
+        [Limits::challenge("3d", 30.0, [400, 600]), Limits::challenge("3e", 20.0, [1_000, 2_000])];
 
-    const fn of_challenge(name: &'static str, msgs_per_op: f64, [median, max]: [u64; 2]) -> Limits {
+    const fn challenge(name: &'static str, msgs_per_op: f64, [median, max]: [u64; 2]) -> Limits {
         let (median, max) = (Duration::from_millis(median), Duration::from_millis(max));
         Limits { name, msgs_per_op: Some(msgs_per_op), median: Some(median), max: Some(max) }
     }
 
-    /// Whether nothing is limited.
     pub fn is_empty(&self) -> bool {
         self.msgs_per_op.is_none() && self.median.is_none() && self.max.is_none()
     }
 
-    /// The flags that set several limits, with their values. Of the user's own there can be one.
+    /// Returns the flags and values that select `several`. Flags can express only one set of user-defined
+    /// limits, so any further ones are dropped.
     pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
         let (own, challenges): (Vec<&Limits>, Vec<&Limits>) =
             several.iter().partition(|limits| limits.name.is_empty());
@@ -52,21 +52,22 @@ impl Limits {
         flags.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
-    /// Their name, or the limits themselves if they have none: a heading.
+    /// Returns a heading: the challenge's name, or else the limits themselves.
     pub fn short(&self) -> String {
         if self.name.is_empty() { self.to_string() } else { self.name.to_owned() }
     }
 
-    /// The longest batch timeout that can meet the limits, in milliseconds: the median and the maximum are at
-    /// least half of it and all of it. `None` if no latency is limited.
+    /// Returns the longest batch timeout that could meet the limits, or `None` if latency is unlimited.
+    ///
+    /// The median latency is at least half the timeout, and the maximum at least the whole timeout.
     pub fn timeout_bound_ms(&self) -> Option<u64> {
-        let of_median = self.median.map(|median| median * 2);
-        let bound = self.max.into_iter().chain(of_median).min()?;
+        let from_median = self.median.map(|median| median * 2);
+        let bound = self.max.into_iter().chain(from_median).min()?;
         u64::try_from(bound.as_millis()).ok()
     }
 }
 
-/// Limits in `sweep.toml`: the name of a challenge, or own ones.
+/// A `[[limits]]` table of `sweep.toml`: either a challenge's name or explicit limits.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct LimitsTable {

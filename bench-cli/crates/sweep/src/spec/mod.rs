@@ -1,18 +1,18 @@
-//! What is to be measured, described once: a [`SweepSpec`] expands to a [`RunSpec`] for each run.
+//! The specification of a sweep: a [`SweepSpec`] expands to one [`RunSpec`] per run.
 //!
-//! | module | what it defines |
+//! | module | contents |
 //! |---|---|
 //! | [`sweep`] | a sweep: engine, node, grid of parameters, repetitions, seed, limits |
-//! | [`run`], [`shard`] | one run of it; a part of its runs, for one of several machines |
+//! | [`run`], [`shard`] | a single run; the subset of runs for one of several machines |
 //! | `sample`, `seed` | a space-filling subset of a grid; the seed of a run |
-//! | [`mod@file`] | `sweep.toml`, and what flags add to it |
-//! | [`setting`], [`settings`] | the table of Maelstrom's settings; a run's values of them |
-//! | [`parameter`] | what varies from one run to another, the user's own parameters among it |
-//! | [`value`], [`durations`], [`list`] | values, and how users write lists and ranges of them |
-//! | [`template`] | arguments with placeholders for parameters |
-//! | [`node`], [`engine`], [`limits`] | what runs as a node, what executes it, what it should stay below |
-//! | [`names`] | names that tell runs and series apart |
-//! | [`command`], [`shell`] | a sweep as a command line; words as they are typed |
+//! | [`mod@file`] | `sweep.toml`, and how flags override it |
+//! | [`parameter`] | the built-in and user-defined parameters that a sweep varies |
+//! | [`template`] | node arguments with placeholders for parameters |
+//! | [`limits`] | upper limits on a run's metrics |
+//! | [`names`] | unique names for runs, series and directories |
+//! | [`command`] | a sweep as a command line |
+//!
+//! Settings, values and the syntax of lists are defined in [`bench_test::options`].
 
 pub mod command;
 pub mod file;

@@ -1,40 +1,40 @@
-//! Names that tell series and runs apart: they say a parameter where not all runs have the same value.
+//! Names for series and runs. A name mentions only the parameters that differ between runs.
 
 use std::collections::BTreeSet;
 
 use super::parameter::Parameter;
 use super::run::RunSpec;
 
-/// The most characters of a name in a file name.
-const LONGEST_NAME: usize = 60;
+/// The length at which [`plain_name`] truncates.
+const MAX_NAME_CHARS: usize = 60;
 
-/// The parameters in which some runs differ.
+/// Generates names for a set of runs from the parameters in which they differ.
 #[derive(Clone, Debug)]
 pub struct Names {
-    /// The parameter that every run's name says: the horizontal axis of plots.
+    /// The horizontal axis of plots. Its value appears in the names of runs, but not of series.
     pub axis: Parameter,
     /// Whether the engines differ, so that names include them.
     engine: bool,
     settings: Vec<Parameter>,
-    /// Those that a user of the node chooses, the axis not among them.
+    /// The node parameters that vary: the batch timeout and user parameters.
     choices: Vec<Parameter>,
 }
 
 impl Names {
-    /// For the runs of one sweep.
+    /// Creates names for the runs of one sweep, mentioning the engine if it varies.
     pub fn among<'a>(runs: impl IntoIterator<Item = &'a RunSpec>) -> Names {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
         let engine = runs.iter().any(|run| run.engine != runs[0].engine);
         Names { engine, ..Names::among_sweeps(runs) }
     }
 
-    /// For the runs of several sweeps that are compared: the engine may be what is compared.
+    /// Creates names that omit the engine, so that the series of sweeps on different engines match.
     pub fn among_sweeps<'a>(runs: impl IntoIterator<Item = &'a RunSpec>) -> Names {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
         let (settings, others): (Vec<Parameter>, Vec<Parameter>) = Parameter::varying(runs.iter().copied())
             .into_iter()
             .partition(|parameter| matches!(parameter, Parameter::Setting(_)));
-        // The name of a series says its strategy anyway.
+        // The series name already includes the strategy.
         let choices = others.into_iter().filter(|one| *one != Parameter::Strategy).collect();
         let axis = Parameter::default_axis(runs);
         Names { axis, engine: false, settings, choices }
@@ -44,29 +44,29 @@ impl Names {
         parameters.iter().filter(|one| **one != self.axis).map(|one| one.label(run)).collect()
     }
 
-    /// The settings of a run that others do not share; empty if all have the same.
+    /// Lists the values of the varying settings in `run`; empty if no setting varies.
     pub fn settings(&self, run: &RunSpec) -> String {
         let engine = self.engine.then(|| run.engine.to_string());
         engine.into_iter().chain(self.labels(&self.settings, run)).collect::<Vec<_>>().join(", ")
     }
 
-    /// What runs as a node, with those of its parameters that others do not share and that are not the axis.
+    /// Names the node of `run`, followed by its varying parameters other than the axis.
     pub fn subject(&self, run: &RunSpec) -> String {
         [vec![run.series()], self.labels(&self.choices, run)].concat().join(", ")
     }
 
-    /// The name of a run's series.
+    /// Returns the name of the series that `run` belongs to.
     pub fn series(&self, run: &RunSpec) -> String {
         let (settings, subject) = (self.settings(run), self.subject(run));
         if settings.is_empty() { subject } else { format!("{subject}, {settings}") }
     }
 
-    /// The name of a run, unique in its sweep.
+    /// Returns a display name that is unique within the sweep.
     pub fn run(&self, run: &RunSpec) -> String {
         run_name(&self.axis, &self.subject(run), &self.settings(run), run)
     }
 
-    /// The name of a run's directory, unique in its sweep.
+    /// Returns a directory name that is unique within the sweep.
     pub fn directory(&self, run: &RunSpec) -> String {
         let mut name = plain_name(&run.series());
         let engine = self.engine.then(|| run.engine.to_string());
@@ -76,7 +76,7 @@ impl Names {
             name.push('-');
             name.push_str(&plain_name(&setting.replace(' ', "")));
         }
-        if self.loses_letters(run) {
+        if self.may_collide(run) {
             name.push_str(&format!("-{:08x}", run.seed_from(0)));
         }
         if let Some(ms) = run.batch_timeout_ms() {
@@ -85,35 +85,34 @@ impl Names {
         format!("{name}-r{}", run.repetition)
     }
 
-    /// Whether the user's words do not fit into a file name as they are, so that others could look the same.
-    fn loses_letters(&self, run: &RunSpec) -> bool {
+    /// Returns whether [`plain_name`] truncates the series name or alters a parameter value, so that two
+    /// directory names could collide.
+    fn may_collide(&self, run: &RunSpec) -> bool {
         let values = self.choices.iter().filter_map(|one| Some(format!("{}{}", one.name(), one.of(run)?)));
-        run.series().chars().count() > LONGEST_NAME
+        run.series().chars().count() > MAX_NAME_CHARS
             || values.into_iter().any(|text| plain_name(&text) != text)
     }
 }
 
-/// The name of a run whose sweep needs this `subject` and these `settings`, in words, to distinguish its
-/// series.
+/// Formats a run's display name, such as `hub 50 ms #1 (5 nodes)`.
 pub fn run_name(axis: &Parameter, subject: &str, settings: &str, run: &RunSpec) -> String {
     let name = format!("{subject} {} #{}", axis.label(run), run.repetition);
     if settings.is_empty() { name } else { format!("{name} ({settings})") }
 }
 
-/// A name as a part of a file name: nothing in it that a file system or a shell would take for something
-/// else.
+/// Makes `name` safe in file names and shells: replaces special characters with `_`, and truncates.
 pub fn plain_name(name: &str) -> String {
     let plain = |c: char| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '_' };
-    name.chars().map(plain).take(LONGEST_NAME).collect()
+    name.chars().map(plain).take(MAX_NAME_CHARS).collect()
 }
 
-/// The first `most` names, and how many others there are.
-pub fn first_names(names: &[String], most: usize) -> String {
-    let shown = names[..most.min(names.len())].join(", ");
-    if names.len() > most { format!("{shown} and {} more", names.len() - most) } else { shown }
+/// Joins up to `max` names with commas, followed by "and N more" if there are others.
+pub fn first_names(names: &[String], max: usize) -> String {
+    let shown = names[..max.min(names.len())].join(", ");
+    if names.len() > max { format!("{shown} and {} more", names.len() - max) } else { shown }
 }
 
-/// The different values, in the order in which they first appear.
+/// Removes duplicates, keeping the order of first appearance.
 pub fn distinct<T: Ord + Clone>(values: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut seen = BTreeSet::new();
     values.into_iter().filter(|value| seen.insert(value.clone())).collect()

@@ -12,17 +12,17 @@ use node::StrategyKind;
 
 use super::run::RunSpec;
 
-/// The parameter that is the node's batch timeout.
+/// The name of the batch timeout parameter.
 pub const BATCH_TIMEOUT: &str = "batch_timeout";
 /// The value of [`BATCH_TIMEOUT`] for a node that has none.
 pub const NO_BATCH_TIMEOUT: &str = "none";
-/// The parameter that is the strategy of this repository's node.
+/// The name of the bundled node's strategy parameter.
 pub const STRATEGY: &str = "strategy";
 
-/// The parameter that somebody may have meant by a name that is not one, as the end of an error message.
+/// Returns `; did you mean …?` if `name` resembles a built-in parameter, and an empty string otherwise.
 pub(super) fn did_you_mean(name: &str) -> String {
-    /// As similar as `nodes` and `node_count`. Parameters of users' own, such as `fanout`, are less so.
-    const SIMILAR: f64 = 0.8;
+    /// The Jaro-Winkler similarity of a likely typo. Real user parameters such as `fanout` score lower.
+    const MIN_SIMILARITY: f64 = 0.8;
     let known =
         [BATCH_TIMEOUT, STRATEGY].into_iter().chain(SettingDef::ALL.iter().map(|setting| setting.name));
     let similarity = |known: &str| match known.contains(name.trim_end_matches('s')) {
@@ -30,20 +30,20 @@ pub(super) fn did_you_mean(name: &str) -> String {
         false => strsim::jaro_winkler(known, name),
     };
     let best = known.map(|known| (similarity(known), known)).max_by(|a, b| a.0.total_cmp(&b.0));
-    let best = best.filter(|(similarity, _)| name.len() > 2 && *similarity >= SIMILAR);
+    let best = best.filter(|(similarity, _)| name.len() > 2 && *similarity >= MIN_SIMILARITY);
     best.map_or_else(String::new, |(_, known)| format!("; did you mean {known}?"))
 }
 
 /// Anything that a sweep varies from one run to another, except for the repetition.
 #[derive(Clone, Debug)]
 pub enum Parameter {
-    /// How long the node batches.
+    /// How long the node collects values before sending them.
     BatchTimeout,
-    /// The strategy of this repository's node.
+    /// The bundled node's broadcast strategy.
     Strategy,
-    /// Network, workload and faults.
+    /// A setting of the network, the workload or the nemesis.
     Setting(&'static SettingDef),
-    /// A parameter that the user added.
+    /// A user-defined parameter, passed to the node through a placeholder.
     User(String),
 }
 
@@ -62,10 +62,10 @@ impl Hash for Parameter {
 }
 
 impl Parameter {
-    /// The parameter of this name; one that is not built in is the user's.
+    /// Looks up a parameter by name. A name that is not built in denotes a user parameter.
     ///
     /// # Errors
-    /// If the name cannot be a placeholder and a column.
+    /// If the name is not usable as a placeholder and column name.
     pub fn named(name: &str) -> anyhow::Result<Parameter> {
         match name {
             BATCH_TIMEOUT => return Ok(Parameter::BatchTimeout),
@@ -83,17 +83,17 @@ impl Parameter {
         );
         if let Some(bare) = name.strip_suffix("_ms").or_else(|| name.strip_suffix("_s")) {
             bail!(
-                "the name {name:?} ends in a unit; leave it out and write the unit at the values, as in {bare}=50ms: \
+                "the name {name:?} ends in a unit; leave it out and put the unit on the values, as in {bare}=50ms: \
                  {{{bare}_ms}} and {{{bare}_s}} are the value as a number"
             );
         }
         Ok(Parameter::User(name.to_owned()))
     }
 
-    /// Reads a list of its values; the list of a node without a batch timeout is empty.
+    /// Parses a list of values. For the batch timeout, `none` yields an empty list.
     ///
     /// # Errors
-    /// If the list cannot be read, or one is not a value of this parameter.
+    /// If the list is malformed or a value is invalid for this parameter.
     pub fn read(&self, list: &str) -> anyhow::Result<Vec<Choice>> {
         match self {
             Parameter::BatchTimeout if list.eq_ignore_ascii_case(NO_BATCH_TIMEOUT) => Ok(Vec::new()),
@@ -115,7 +115,7 @@ impl Parameter {
         }
     }
 
-    /// A value with the text that one would type.
+    /// Pairs `value` with its command-line spelling.
     pub(crate) fn choice(&self, value: Value) -> Choice {
         match self {
             Parameter::Setting(setting) => Choice { text: setting.text(&value), value },
@@ -123,7 +123,7 @@ impl Parameter {
         }
     }
 
-    /// Gives a run this value, which [`Parameter::read`] has checked.
+    /// Sets this parameter in `run`. `choice` must have been validated by [`Parameter::read`].
     pub(super) fn set(&self, run: &mut RunSpec, choice: &Choice) {
         match self {
             Parameter::BatchTimeout => run.batch_timeout = choice.value.as_duration(),
@@ -137,7 +137,8 @@ impl Parameter {
         }
     }
 
-    /// The parameters of some runs: batch timeout, strategy, those of the user by name, settings.
+    /// Returns the parameters of `runs` in this order: batch timeout, strategy, user parameters by name,
+    /// settings.
     pub fn all<'a>(runs: impl IntoIterator<Item = &'a RunSpec>) -> Vec<Parameter> {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
         let mut users: Vec<&str> =
@@ -151,7 +152,7 @@ impl Parameter {
         built_in.chain(users).chain(SettingDef::ALL.iter().map(Parameter::Setting)).collect()
     }
 
-    /// Those of [`Parameter::all`] that do not have the same value in every run.
+    /// Returns the parameters whose value differs between `runs`.
     pub fn varying<'a>(runs: impl IntoIterator<Item = &'a RunSpec>) -> Vec<Parameter> {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
         let varies =
@@ -159,9 +160,8 @@ impl Parameter {
         Parameter::all(runs.iter().copied()).into_iter().filter(varies).collect()
     }
 
-    /// The parameter that is the horizontal axis of fits and plots unless somebody asks for another: the
-    /// batch timeout, else the first numeric parameter of the user's, else the first numeric setting, those
-    /// that vary first.
+    /// Chooses the default horizontal axis of fits and plots: the batch timeout if the runs have one,
+    /// otherwise the first numeric parameter of [`Parameter::all`], preferring one that varies.
     pub fn default_axis<'a>(runs: impl IntoIterator<Item = &'a RunSpec>) -> Parameter {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
         let all = Parameter::all(runs.iter().copied());
@@ -174,7 +174,7 @@ impl Parameter {
         first.cloned().unwrap_or(Parameter::BatchTimeout)
     }
 
-    /// The parameter of this name, if runs can be placed on a horizontal axis by it.
+    /// Looks up the parameter that `--x` names as the horizontal axis.
     ///
     /// # Errors
     /// If the runs have no such parameter, or not all have a number or a duration for it.
@@ -190,12 +190,12 @@ impl Parameter {
         })
     }
 
-    /// Whether every one of these runs has a number or a duration for it.
+    /// Returns whether this parameter is a number or a duration in every run.
     pub fn is_numeric(&self, runs: &[&RunSpec]) -> bool {
         runs.iter().all(|run| self.number(run).is_some())
     }
 
-    /// Its name, as `--param` and `sweep.toml` have it.
+    /// Returns the name used by `--param` and `sweep.toml`.
     pub fn name(&self) -> &str {
         match self {
             Parameter::BatchTimeout => BATCH_TIMEOUT,
@@ -205,18 +205,18 @@ impl Parameter {
         }
     }
 
-    /// Its name in words.
+    /// Returns the name with spaces instead of underscores.
     pub fn words(&self) -> String {
         self.name().replace('_', " ")
     }
 
-    /// The title of an axis with its values: the name with the unit of [`Parameter::number`].
+    /// Returns the title of a plot axis: the name and the unit of [`Parameter::number`].
     pub fn axis_title(&self, run: &RunSpec) -> String {
         let unit = self.unit(run);
         if unit.is_empty() { self.words() } else { format!("{} ({unit})", self.words()) }
     }
 
-    /// The unit of its numbers; empty if they have none.
+    /// Returns the unit of [`Parameter::number`]; empty if there is none.
     pub fn unit(&self, run: &RunSpec) -> &'static str {
         match (self, self.of(run)) {
             (Parameter::Setting(setting), _) if setting.kind == ValueKind::Seconds => "s",
@@ -226,7 +226,7 @@ impl Parameter {
         }
     }
 
-    /// Its value in a run, if the run has it.
+    /// Returns this parameter's value in `run`, if the run has it.
     pub fn of(&self, run: &RunSpec) -> Option<Value> {
         match self {
             Parameter::BatchTimeout => run.batch_timeout.map(Value::Duration),
@@ -238,8 +238,8 @@ impl Parameter {
         }
     }
 
-    /// Its value in a run as a number in the axis's unit: milliseconds for durations, but seconds for
-    /// settings that Maelstrom has in seconds. `None` for words.
+    /// Returns the value in `run` as a number, or `None` for a word. Durations are in milliseconds, except
+    /// for settings that Maelstrom takes in seconds.
     pub fn number(&self, run: &RunSpec) -> Option<f64> {
         match self.of(run)? {
             Value::Duration(duration) if self.unit(run) == "s" => Some(duration.as_secs_f64()),
@@ -247,7 +247,7 @@ impl Parameter {
         }
     }
 
-    /// Its value in a run, in words that tell runs apart: `50 ms`, `hub`, `25 nodes`, `fanout 3`.
+    /// Formats the value in `run` for the name of a series: `50 ms`, `hub`, `25 nodes`, `fanout 3`.
     pub fn label(&self, run: &RunSpec) -> String {
         match self {
             Parameter::BatchTimeout => {
@@ -262,7 +262,7 @@ impl Parameter {
         }
     }
 
-    /// Its value in a run without its name: `50 ms`, `3`, `grid`.
+    /// Formats the value in `run` without the parameter's name: `50 ms`, `3`, `grid`.
     pub fn shown(&self, run: &RunSpec) -> String {
         match (self, self.of(run)) {
             (Parameter::Setting(setting), Some(value @ Value::Duration(_))) => spaced(&setting.text(&value)),
@@ -271,7 +271,7 @@ impl Parameter {
     }
 }
 
-/// A value for people.
+/// Formats a value for display, with a space before `ms`.
 fn shown(value: &Value) -> String {
     match value {
         Value::Duration(duration) => format!("{} ms", duration.as_millis()),
@@ -279,10 +279,7 @@ fn shown(value: &Value) -> String {
     }
 }
 
-/// The strategy of this name.
-///
-/// # Errors
-/// If there is none; the message lists them.
+/// Parses a strategy name, ignoring case. The error lists the valid names.
 pub fn strategy(text: &str) -> Result<StrategyKind, String> {
     let named = |strategy: &StrategyKind| strategy.name().eq_ignore_ascii_case(text.trim());
     StrategyKind::ALL.into_iter().find(named).ok_or_else(|| {

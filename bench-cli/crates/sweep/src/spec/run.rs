@@ -11,18 +11,16 @@ use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_test::options::value::Value;
 use node::StrategyKind;
 
-/// A run, described completely. Two runs are the same if their descriptions are equal.
+/// The complete description of one run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RunSpec {
-    /// The engine that executes it.
     pub engine: EngineKind,
-    /// What runs as a node.
     pub node: Node,
-    /// What the user calls its series.
+    /// The user's name for the run's series.
     pub label: Option<String>,
-    /// The strategy of this repository's node; `None` for any other.
+    /// The bundled node's strategy; `None` for any other node.
     pub strategy: Option<StrategyKind>,
-    /// How long the node batches, whole milliseconds; `None` for a node that has no batch timeout.
+    /// The node's batch timeout, a whole number of milliseconds; `None` if it has none.
     pub batch_timeout: Option<Duration>,
     /// The values of the user's parameters, by name.
     pub parameters: Vec<(String, Value)>,
@@ -30,9 +28,9 @@ pub struct RunSpec {
     pub settings: Settings,
     /// The node's arguments.
     pub args: Vec<String>,
-    /// Variables that the user added to its environment.
+    /// The user's additions to the node's environment.
     pub env: Vec<(String, String)>,
-    /// Which repetition of this point of the grid, from 1.
+    /// The repetition number within the run's grid point, starting at 1.
     pub repetition: u32,
     /// The seed, for engines that take one.
     pub seed: Option<u64>,
@@ -44,7 +42,7 @@ impl RunSpec {
         Backend::new(self.engine, &self.node)
     }
 
-    /// The first run of a node that has no parameters, with the default settings.
+    /// Creates an unseeded first repetition with default settings and no parameters.
     pub fn of(engine: EngineKind, node: Node) -> RunSpec {
         RunSpec {
             engine,
@@ -61,14 +59,12 @@ impl RunSpec {
         }
     }
 
-    /// The run without its seed and label: which of the sweep's runs it is, whatever its random choices are
-    /// and whatever it is called.
+    /// Returns the run without its seed and label, as a key that identifies it within a sweep.
     pub fn identity(&self) -> RunSpec {
         RunSpec { seed: None, label: None, ..self.clone() }
     }
 
-    /// What this run is a sample of: the user's label, or else the strategy of this repository's node or
-    /// another node's program name.
+    /// Returns the name of the run's series: the user's label, else the strategy, else the program's name.
     pub fn series(&self) -> String {
         if let Some(label) = &self.label {
             return label.clone();
@@ -76,23 +72,22 @@ impl RunSpec {
         self.strategy.map_or_else(|| self.node.program_name(), |strategy| strategy.name().to_owned())
     }
 
-    /// The batch timeout in milliseconds, if the node has one.
     pub fn batch_timeout_ms(&self) -> Option<u64> {
         self.batch_timeout.map(|timeout| u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX))
     }
 
-    /// The configuration of this repository's node, if that is what runs.
+    /// Returns the bundled node's configuration, or `None` for any other node.
     pub fn config(&self) -> Option<node::Config> {
         let (strategy, batch_timeout) = self.strategy.zip(self.batch_timeout)?;
         Some(node::Config { strategy, batch_timeout })
     }
 
-    /// The node's arguments as one would type them.
+    /// Returns the node's arguments, quoted for a shell.
     pub fn args_shown(&self) -> String {
         shell::join(&self.args)
     }
 
-    /// The variables that are added to the node's environment.
+    /// Returns the variables to add to the node's environment: the batch timeout, then the user's.
     pub fn environment(&self) -> Vec<(String, String)> {
         let batch_timeout =
             self.batch_timeout_ms().map(|ms| (BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));

@@ -7,22 +7,22 @@
 
 use std::collections::BTreeSet;
 
-/// The length of the sequence.
-const LONGEST: u32 = 1 << 16;
+/// The number of points that `sobol_burley` can generate.
+const MAX_SOBOL_POINTS: u32 = 1 << 16;
 
-/// The places of `count` points in a grid whose axes have `lengths` values, the last one's changing fastest.
-/// They are in rising order. All places if there are no more.
+/// Picks `count` points of a grid whose axes have `lengths` values, or all points if there are no more.
+/// Returns their row-major indices in ascending order.
 pub(crate) fn sample(lengths: &[usize], count: usize, seed: u64) -> Vec<usize> {
     let all: usize = lengths.iter().product();
     if count >= all {
         return (0..all).collect();
     }
     let seed = (seed ^ (seed >> 32)) as u32;
-    let sequence = (0..LONGEST).map(|point| place(lengths, point, seed));
+    let sequence = (0..MAX_SOBOL_POINTS).map(|point| sobol_index(lengths, point, seed));
     let mut chosen = BTreeSet::new();
-    // If the sample is nearly the whole of a large grid, the sequence ends before it has met the last few.
-    for place in sequence.chain(0..all) {
-        chosen.insert(place);
+    // For a sample of nearly all of a large grid, the sequence may miss some points; fill up in index order.
+    for index in sequence.chain(0..all) {
+        chosen.insert(index);
         if chosen.len() == count {
             break;
         }
@@ -30,9 +30,9 @@ pub(crate) fn sample(lengths: &[usize], count: usize, seed: u64) -> Vec<usize> {
     chosen.into_iter().collect()
 }
 
-/// The place along each axis of the point at `place` in the grid, of which the last axis changes fastest.
-pub(crate) fn coordinates(lengths: &[usize], place: usize) -> Vec<usize> {
-    let (mut rest, mut point) = (place, vec![0; lengths.len()]);
+/// Converts a row-major grid index to one value index per axis.
+pub(crate) fn coordinates(lengths: &[usize], index: usize) -> Vec<usize> {
+    let (mut rest, mut point) = (index, vec![0; lengths.len()]);
     for (along, length) in point.iter_mut().zip(lengths).rev() {
         *along = rest % length;
         rest /= length;
@@ -40,15 +40,15 @@ pub(crate) fn coordinates(lengths: &[usize], place: usize) -> Vec<usize> {
     point
 }
 
-/// The place of the sequence's `point`: an axis with one value takes no dimension of it.
-fn place(lengths: &[usize], point: u32, seed: u32) -> usize {
+/// Maps the Sobol sequence's `point` to a row-major grid index. Single-valued axes use no Sobol dimension.
+fn sobol_index(lengths: &[usize], point: u32, seed: u32) -> usize {
     let mut dimensions = 0..sobol_burley::NUM_DIMENSIONS;
-    lengths.iter().fold(0, |place, &length| {
+    lengths.iter().fold(0, |index, &length| {
         let share = match length {
             1 => 0.0,
             _ => dimensions.next().map_or(0.0, |dimension| sobol_burley::sample(point, dimension, seed)),
         };
-        place * length + ((f64::from(share) * length as f64) as usize).min(length - 1)
+        index * length + ((f64::from(share) * length as f64) as usize).min(length - 1)
     })
 }
 
@@ -58,21 +58,21 @@ mod tests {
 
     #[test]
     fn the_last_axis_changes_fastest() {
-        let points: Vec<Vec<usize>> = (0..6).map(|place| coordinates(&[2, 1, 3], place)).collect();
+        let points: Vec<Vec<usize>> = (0..6).map(|index| coordinates(&[2, 1, 3], index)).collect();
         assert_eq!(points, [[0, 0, 0], [0, 0, 1], [0, 0, 2], [1, 0, 0], [1, 0, 1], [1, 0, 2]]);
     }
 
     #[test]
     fn values_are_evenly_used_and_pairs_too() {
         let lengths = [8, 1, 8, 8];
-        let places = sample(&lengths, 64, 7);
-        assert_eq!(places, sample(&lengths, 64, 7));
-        assert_ne!(places, sample(&lengths, 64, 8));
+        let indices = sample(&lengths, 64, 7);
+        assert_eq!(indices, sample(&lengths, 64, 7));
+        assert_ne!(indices, sample(&lengths, 64, 8));
         for axis in [1, 8, 64] {
-            let of_value = |value| places.iter().filter(|place| *place / axis % 8 == value).count();
-            assert!((0..8).all(|value| (6..=10).contains(&of_value(value))), "{places:?}");
+            let of_value = |value| indices.iter().filter(|index| *index / axis % 8 == value).count();
+            assert!((0..8).all(|value| (6..=10).contains(&of_value(value))), "{indices:?}");
         }
-        let pairs: BTreeSet<usize> = places.iter().map(|place| place % 64).collect();
+        let pairs: BTreeSet<usize> = indices.iter().map(|index| index % 64).collect();
         assert!(pairs.len() > 40, "{} of 64 pairs; 40 are expected of chance", pairs.len());
     }
 

@@ -1,4 +1,4 @@
-//! The seed of a run, which follows from the run itself.
+//! Derives the seed of each run from the sweep's seed.
 
 use bench_harness::settings::Settings;
 
@@ -6,21 +6,22 @@ use super::parameter::Parameter;
 use super::run::RunSpec;
 
 impl RunSpec {
-    /// The seed that it has in a sweep with the seed `base`. It follows from the repetition and the values of
-    /// the parameters alone, so it stays the same however a sweep grows or is divided. Nodes that are
-    /// compared meet the same network.
+    /// Derives this run's seed from the sweep's seed `base`.
+    ///
+    /// Only the repetition and the parameter values enter the hash, so the seed does not change when a sweep
+    /// is extended or sharded, and different programs are compared on the same network.
     pub fn seed_from(&self, base: u64) -> u64 {
         let default = Settings::default();
-        // Later versions may have more settings.
-        let is_said = |parameter: &Parameter| match parameter {
+        // Skip settings at their default, so that adding a setting does not change existing seeds.
+        let is_hashed = |parameter: &Parameter| match parameter {
             Parameter::Setting(setting) => (setting.get)(&self.settings) != (setting.get)(&default),
             _ => true,
         };
         let value = |parameter: Parameter| Some(format!("{}={}\n", parameter.name(), parameter.of(self)?));
-        let said: String = Parameter::all([self]).into_iter().filter(is_said).filter_map(value).collect();
-        // FNV-1a. Half of its bits make a number that one can type.
+        let key: String = Parameter::all([self]).into_iter().filter(is_hashed).filter_map(value).collect();
+        // FNV-1a, folded to 32 bits so that the seed is short enough to type.
         let bytes =
-            base.to_le_bytes().into_iter().chain(self.repetition.to_le_bytes()).chain(said.into_bytes());
+            base.to_le_bytes().into_iter().chain(self.repetition.to_le_bytes()).chain(key.into_bytes());
         let hash = bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
         });

@@ -1,4 +1,4 @@
-//! A part of a sweep's runs, so that several machines measure one sweep.
+//! Divides a sweep's runs among several machines.
 
 use std::fmt;
 use std::num::NonZeroU32;
@@ -16,28 +16,28 @@ pub struct Shard {
 }
 
 impl Shard {
-    /// The shard `index` of `count`. `None` unless 1 ≤ index ≤ count.
+    /// Creates shard `index` of `count`. Returns `None` unless 1 ≤ `index` ≤ `count`.
     pub fn new(index: u32, count: u32) -> Option<Shard> {
         let (index, count) = (NonZeroU32::new(index)?, NonZeroU32::new(count)?);
         (index <= count).then_some(Shard { index, count })
     }
 
-    /// All shards of a sweep that is divided into `count`.
+    /// Returns the shards `1/count` to `count/count`.
     pub fn all(count: u32) -> impl Iterator<Item = Shard> + Clone {
         (1..=count).filter_map(move |index| Shard::new(index, count))
     }
 
-    /// Which one it is, from 1.
+    /// Returns the shard's number, starting at 1.
     pub fn index(self) -> u32 {
         self.index.get()
     }
 
-    /// How many shards the sweep has.
+    /// Returns the total number of shards.
     pub fn count(self) -> u32 {
         self.count.get()
     }
 
-    /// The name of its folder.
+    /// Returns the name of the shard's folder, such as `3-of-16`.
     pub fn folder_name(self) -> String {
         format!("{}-of-{}", self.index, self.count)
     }
@@ -65,14 +65,14 @@ impl FromStr for Shard {
 as_text!(Shard);
 
 impl SweepSpec {
-    /// The runs of one shard, or of the whole sweep, in the order in which they are executed.
+    /// Returns the runs of `shard`, or of the whole sweep, in execution order.
     ///
-    /// The repetitions of a point go to as many shards as possible, so that a missing shard costs repetitions
-    /// and not points; of two shards neither has more than one run more than the other. In a sweep that is
-    /// extended, a run may belong to another shard than before.
+    /// The repetitions of a point are spread over as many shards as possible, so a missing shard loses
+    /// repetitions rather than points. Shard sizes differ by at most one run. Extending a sweep may move a
+    /// run to another shard.
     ///
     /// # Errors
-    /// If the node's arguments have a placeholder that no parameter fills.
+    /// As [`SweepSpec::runs`].
     pub fn runs_of(&self, shard: Option<Shard>) -> anyhow::Result<Vec<RunSpec>> {
         match shard {
             None => self.runs(),
@@ -80,7 +80,7 @@ impl SweepSpec {
         }
     }
 
-    /// Every shard of the sweep with its runs, if there are `count`.
+    /// Divides the sweep into `count` shards and returns each with its runs.
     ///
     /// # Errors
     /// As [`SweepSpec::runs_of`].
@@ -90,10 +90,10 @@ impl SweepSpec {
         let runs = self.runs()?;
         let repetitions = self.grid.repetitions as usize;
         let points = runs.len() / repetitions;
-        for (place, run) in runs.into_iter().enumerate() {
-            // Dealt out with the repetitions of each point one after the other.
-            let dealt = place % points * repetitions + place / points;
-            shards[dealt % count as usize].1.push(run);
+        for (index, run) in runs.into_iter().enumerate() {
+            // Deal round-robin, with the repetitions of each point in consecutive turns.
+            let turn = index % points * repetitions + index / points;
+            shards[turn % count as usize].1.push(run);
         }
         Ok(shards)
     }
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn a_missing_shard_costs_repetitions_and_not_points() {
-        // As many points as shards: dealt out in the order of execution, a shard would have all of one point.
+        // With as many points as shards, dealing in execution order would put a whole point in one shard.
         for (points, repetitions, count) in [(4, 4, 4), (6, 3, 6), (6, 5, 3), (8, 2, 4)] {
             for shard in shards(&spec(points, repetitions), count) {
                 for timeout in (1..=points).map(|ms| ms * 10) {

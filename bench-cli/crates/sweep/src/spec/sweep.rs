@@ -1,5 +1,4 @@
-//! A sweep, described once: what is run, with which values of which parameters, how often, and from which
-//! seed.
+//! The specification of a sweep, and its expansion into runs.
 
 use std::time::Duration;
 
@@ -21,45 +20,41 @@ use super::sample::{coordinates, sample};
 use super::template::{ArgsTemplate, EnvTemplate};
 use crate::engine::Backend;
 
-/// Everything that decides which runs a sweep makes, and from which random choices.
+/// A complete description of a sweep, which determines its runs and their seeds.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SweepSpec {
-    /// What executes the runs.
     pub engine: EngineKind,
-    /// What runs as a node.
     pub node: Node,
-    /// What the user calls the node in tables and plots, in place of its strategy or program name.
+    /// The node's name in tables and plots, replacing its strategy or program name.
     pub label: Option<String>,
-    /// The node's arguments, after those for strategy and batch timeout that this repository's node is
-    /// given.
+    /// The node's arguments. For the bundled node, they follow `--batch-timeout` and `--strategy`.
     pub args: ArgsTemplate,
     /// Variables added to the node's environment, in addition to the batch timeout.
     pub env: Vec<EnvTemplate>,
-    /// The points, and how often each is measured.
+    /// The parameter combinations to measure, and the number of repetitions.
     pub grid: Grid,
-    /// The seed from which those of all runs follow ([`RunSpec::seed_from`]).
+    /// The base seed from which each run's seed is derived ([`RunSpec::seed_from`]).
     pub seed: u64,
-    /// What the user wants runs to stay below.
+    /// The upper limits that the runs' metrics are compared with.
     pub limits: Vec<Limits>,
     /// The horizontal axis of plots and fits, if the user asked for one.
     pub axis: Option<Parameter>,
 }
 
-/// Every combination of some parameters' values, and how often each is measured.
+/// The Cartesian product of the parameters' values. Each combination is a *point*.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Grid {
-    /// How often each point is measured. At least 1.
+    /// The number of runs per point; at least 1.
     pub repetitions: u32,
-    /// How many points of the grid are measured, spread evenly over it; `None` for all.
+    /// The number of points to measure, spread evenly over the grid; `None` for all.
     pub sample: Option<u32>,
-    /// Each parameter with its values, the one whose values change slowest first: the settings, the
-    /// strategy, the user's parameters, the batch timeout. A parameter that the node lacks is not among
-    /// them.
+    /// Each parameter with its values, from slowest- to fastest-varying: settings, strategy, user parameters,
+    /// batch timeout. Parameters that the node lacks are omitted.
     pub axes: Vec<(Parameter, Vec<Choice>)>,
 }
 
 impl Grid {
-    /// The one point that has these settings and no other parameters, measured once.
+    /// Creates a grid with a single point, `settings`, and one repetition.
     pub fn of(settings: &Settings) -> Grid {
         let axis = |setting: &'static SettingDef| {
             let parameter = Parameter::Setting(setting);
@@ -69,17 +64,17 @@ impl Grid {
         Grid { repetitions: 1, sample: None, axes: SettingDef::ALL.iter().map(axis).collect() }
     }
 
-    /// The values of a parameter; none if the node does not have it.
+    /// Returns the values of `parameter`; empty if the grid lacks it.
     pub fn values(&self, parameter: &Parameter) -> &[Choice] {
         self.axes.iter().find(|(own, _)| own == parameter).map_or(&[], |(_, values)| values)
     }
 
-    /// The parameters that the user added.
+    /// Returns the axes of user-defined parameters.
     pub fn users(&self) -> impl Iterator<Item = &(Parameter, Vec<Choice>)> {
         self.axes.iter().filter(|(parameter, _)| matches!(parameter, Parameter::User(_)))
     }
 
-    /// Whether two grids have the same values of all parameters but the strategy and the batch timeout.
+    /// Returns whether two grids have the same axes, ignoring strategy and batch timeout.
     pub fn has_same_settings(&self, other: &Grid) -> bool {
         let varies =
             |parameter: &Parameter| matches!(parameter, Parameter::Strategy | Parameter::BatchTimeout);
@@ -88,17 +83,17 @@ impl Grid {
         settings(self) == settings(other)
     }
 
-    /// The axes for people: the node's parameters before network, workload and faults.
+    /// Returns the axes in display order: the node's parameters first, then the settings.
     pub fn own_first(&self) -> impl Iterator<Item = &(Parameter, Vec<Choice>)> {
         let (settings, own): (Vec<_>, Vec<_>) =
             self.axes.iter().partition(|(parameter, _)| matches!(parameter, Parameter::Setting(_)));
         own.into_iter().chain(settings)
     }
 
-    /// Gives a parameter the values of a list as it is typed.
+    /// Parses `list` and sets it as the values of the parameter `name`.
     ///
     /// # Errors
-    /// If the name cannot be one of a parameter, or the list is not one of its values.
+    /// If the name or a value is invalid.
     pub fn give(&mut self, name: &str, list: &str) -> anyhow::Result<()> {
         let parameter = Parameter::named(name)?;
         let values = parameter.read(list)?;
@@ -106,9 +101,9 @@ impl Grid {
         Ok(())
     }
 
-    /// Gives a parameter these values, batch timeouts in rising order; without any the node does not have it.
+    /// Sets the values of `parameter`, or removes the axis if `values` is empty. Batch timeouts are sorted.
     pub(crate) fn set(&mut self, parameter: Parameter, mut values: Vec<Choice>) {
-        let place = |(parameter, _): &(Parameter, _)| match parameter {
+        let rank = |(parameter, _): &(Parameter, _)| match parameter {
             Parameter::Setting(_) => 0,
             Parameter::Strategy => 1,
             Parameter::User(_) => 2,
@@ -122,16 +117,15 @@ impl Grid {
             None => self.axes.push((parameter, values)),
         }
         self.axes.retain(|(_, values)| !values.is_empty());
-        self.axes.sort_by_key(place);
+        self.axes.sort_by_key(rank);
     }
 
-    /// Gives the node these batch timeouts.
     pub fn set_timeouts(&mut self, timeouts: impl IntoIterator<Item = Duration>) {
         let values = timeouts.into_iter().map(|timeout| Value::Duration(timeout).into());
         self.set(Parameter::BatchTimeout, values.collect());
     }
 
-    /// Adds the values of another grid over the same parameters.
+    /// Extends each axis with the values that only `other` has.
     pub fn include(&mut self, other: &Grid) {
         for (parameter, mut values) in self.axes.clone() {
             let new = other.values(&parameter).iter().filter(|one| !values.contains(one));
@@ -141,8 +135,7 @@ impl Grid {
         }
     }
 
-    /// The grid with the values that its parameters have in some runs, in the order in which they first
-    /// appear.
+    /// Replaces the values of each axis with those that occur in `runs`, in order of first appearance.
     pub(crate) fn among(mut self, runs: &[&RunSpec]) -> Grid {
         for (parameter, typed) in self.axes.clone() {
             let choice = |value: Value| {
@@ -167,9 +160,9 @@ impl SweepSpec {
         self.ensure_runnable(&self.outline()?)
     }
 
-    /// Refuses settings that the engine or the node does not have.
+    /// Fails if one of `runs` uses a setting that the engine or the node does not support.
     pub(super) fn ensure_runnable(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
-        let any = |is_such: fn(&Settings) -> bool| runs.iter().any(|run| is_such(&run.settings));
+        let any = |predicate: fn(&Settings) -> bool| runs.iter().any(|run| predicate(&run.settings));
         if self.node == Node::Bundled && any(|settings| settings.workload != WorkloadKind::default()) {
             bail!(
                 "the bundled node is for {}; name a node for this workload with --bin",
@@ -177,12 +170,12 @@ impl SweepSpec {
             );
         }
         let default = Settings::default();
-        let lacked = SettingDef::ALL.iter().filter(|setting| !setting.engines.contains(&self.engine));
-        for setting in lacked {
+        let unsupported = SettingDef::ALL.iter().filter(|setting| !setting.engines.contains(&self.engine));
+        for setting in unsupported {
             if runs.iter().any(|run| (setting.get)(&run.settings) != (setting.get)(&default)) {
                 let engines: Vec<&str> = setting.engines.iter().map(|engine| engine.name()).collect();
                 bail!(
-                    "the engine {} has no --{}, so that it is always {}; use --engine {}",
+                    "the engine {} has no --{}, which is always {}; use --engine {}",
                     self.engine,
                     setting.flag(),
                     setting.text_of(&default),
@@ -193,10 +186,7 @@ impl SweepSpec {
         Ok(())
     }
 
-    /// Refuses to compare runs that differ in nothing but a setting that makes no difference to them.
-    ///
-    /// # Errors
-    /// If such a setting has several values.
+    /// Fails if the sweep varies a setting that affects none of its runs, which would compare identical runs.
     pub fn refuse_idle_settings(&self) -> anyhow::Result<()> {
         let runs = self.outline()?;
         for (parameter, values) in self.grid.axes.iter().filter(|(_, values)| values.len() > 1) {
@@ -212,8 +202,8 @@ impl SweepSpec {
         Ok(())
     }
 
-    /// The sweep that runs this repository's node at these timeouts, and is made by default otherwise: the
-    /// hub, three repetitions, the challenge's settings.
+    /// Creates a sweep of the bundled node over `strategies` and `batch_timeouts`, with three repetitions and
+    /// the default settings.
     pub fn bundled(
         engine: EngineKind,
         strategies: &[StrategyKind],
@@ -235,48 +225,50 @@ impl SweepSpec {
         }
     }
 
-    /// The runs in the order in which they are executed: the whole grid (or its sample) once, then again for
-    /// each repetition. So a sweep that is stopped early has every point, and a machine that gets slower does
-    /// not look like an effect of the timeout.
+    /// Returns the runs in execution order: the whole grid (or its sample) once per repetition.
+    ///
+    /// In this order an interrupted sweep covers as many points as possible, and a machine that slows down
+    /// over time is not mistaken for the effect of a parameter.
     ///
     /// # Errors
-    /// If the node's arguments have a placeholder that no parameter fills, or a parameter is in none of them.
+    /// If a placeholder has no parameter, or a user parameter has no placeholder.
     pub fn runs(&self) -> anyhow::Result<Vec<RunSpec>> {
         self.first_runs(usize::MAX)
     }
 
-    /// The first `most` runs, without making the others.
+    /// Returns the first `max` runs without generating the rest.
     ///
     /// # Errors
     /// As [`SweepSpec::runs`].
-    pub fn first_runs(&self, most: usize) -> anyhow::Result<Vec<RunSpec>> {
-        self.refuse_unused()?;
+    pub fn first_runs(&self, max: usize) -> anyhow::Result<Vec<RunSpec>> {
+        self.ensure_parameters_used()?;
         let lengths = self.lengths();
-        let run = |place: usize| self.run_at(&coordinates(&lengths, place));
-        let once = self.points().into_iter().take(most).map(run).collect::<Result<Vec<RunSpec>, _>>()?;
+        let run = |index: usize| self.run_at(&coordinates(&lengths, index));
+        let once = self.points().into_iter().take(max).map(run).collect::<Result<Vec<RunSpec>, _>>()?;
         let repeated = |repetition| once.iter().map(move |run| RunSpec { repetition, ..run.clone() });
-        let mut runs: Vec<RunSpec> = (1..=self.grid.repetitions).flat_map(repeated).take(most).collect();
+        let mut runs: Vec<RunSpec> = (1..=self.grid.repetitions).flat_map(repeated).take(max).collect();
         if self.engine.takes_seed() {
             runs.iter_mut().for_each(|run| run.seed = Some(run.seed_from(self.seed)));
         }
         Ok(runs)
     }
 
-    /// How many runs there are, without making them.
+    /// Counts the runs without generating them. Saturates at `usize::MAX`.
     pub fn run_count(&self) -> usize {
         let all = self.size();
         let points = self.grid.sample.map_or(all, |sample| all.min(sample as usize));
         points.saturating_mul(self.grid.repetitions as usize)
     }
 
-    /// How many points the grid has.
+    /// Counts the points of the full grid, ignoring `sample`.
     fn size(&self) -> usize {
         self.lengths().into_iter().fold(1, usize::saturating_mul)
     }
 
-    /// A run for each value of each parameter, the other parameters at their first values: enough to tell
-    /// which parameters vary and whether the node's arguments can be made, however large the grid is. The
-    /// runs have no seeds.
+    /// Returns one unseeded run per parameter value, with all other parameters at their first value.
+    ///
+    /// However large the grid is, these runs show which parameters vary and whether the templates can be
+    /// filled.
     ///
     /// # Errors
     /// As [`SweepSpec::runs`].
@@ -293,16 +285,16 @@ impl SweepSpec {
         Ok(runs)
     }
 
-    /// The run of the first value of each parameter, without a seed.
+    /// Returns the unseeded run in which every parameter has its first value.
     ///
     /// # Errors
     /// As [`SweepSpec::runs`].
     pub fn first_run(&self) -> anyhow::Result<RunSpec> {
-        self.refuse_unused()?;
+        self.ensure_parameters_used()?;
         self.run_at(&vec![0; self.lengths().len()])
     }
 
-    fn refuse_unused(&self) -> anyhow::Result<()> {
+    fn ensure_parameters_used(&self) -> anyhow::Result<()> {
         let unused =
             self.grid.users().map(|(parameter, _)| parameter.name()).find(|name| !self.mentions(name));
         let Some(name) = unused else { return Ok(()) };
@@ -312,12 +304,12 @@ impl SweepSpec {
         )
     }
 
-    /// The first run of the point at this place along each axis of [`SweepSpec::lengths`].
+    /// Builds the first repetition of a point, given as one value index per axis.
     fn run_at(&self, point: &[usize]) -> anyhow::Result<RunSpec> {
         let mut run = RunSpec::of(self.engine, self.node.clone());
         let mut bindings = Vec::new();
-        for ((parameter, values), &place) in self.axes().zip(point) {
-            let choice = &values[place];
+        for ((parameter, values), &index) in self.axes().zip(point) {
+            let choice = &values[index];
             parameter.set(&mut run, choice);
             if let Parameter::User(_) | Parameter::BatchTimeout = parameter {
                 bindings.push((parameter.name(), choice.value.clone(), choice.text.clone()));
@@ -330,13 +322,13 @@ impl SweepSpec {
         Ok(run)
     }
 
-    /// The axes of the grid; only this repository's node has strategies.
+    /// Returns the grid's axes, omitting the strategy unless the node is the bundled one.
     fn axes(&self) -> impl Iterator<Item = &(Parameter, Vec<Choice>)> {
         let is_bundled = self.node == Node::Bundled;
         self.grid.axes.iter().filter(move |(parameter, _)| is_bundled || *parameter != Parameter::Strategy)
     }
 
-    /// The places of the points that are measured, among all of the grid's.
+    /// Returns the flat indices of the points to measure.
     fn points(&self) -> Vec<usize> {
         match self.grid.sample {
             Some(count) => sample(&self.lengths(), count as usize, self.seed),
@@ -344,12 +336,12 @@ impl SweepSpec {
         }
     }
 
-    /// How many values each axis of the grid has, the one whose values change slowest first.
+    /// Returns the number of values on each axis, slowest-varying first.
     fn lengths(&self) -> Vec<usize> {
         self.axes().map(|(_, values)| values.len()).collect()
     }
 
-    /// Which part of the grid is measured, in words; `None` if it is the whole.
+    /// Describes the sample for the user, or returns `None` if the whole grid is measured.
     pub fn sampled(&self) -> Option<String> {
         let all = self.size();
         let sample = self.grid.sample.map(|sample| sample as usize).filter(|sample| *sample < all)?;
@@ -357,8 +349,8 @@ impl SweepSpec {
         Some(format!("{sample} of {all} configurations, spread evenly; {rest} {} left out", are(rest)))
     }
 
-    /// The label of a strategy's runs; `None` if the user gives none. Of several strategies a label
-    /// alone would make one series.
+    /// Returns the user's label for the runs of `strategy`. If the sweep has other strategies, the strategy's
+    /// name is appended so that each remains a separate series.
     pub fn label_of(&self, strategy: Option<StrategyKind>) -> Option<String> {
         let label = self.label.as_ref()?;
         let mut all = self.grid.values(&Parameter::Strategy).iter();
@@ -368,14 +360,15 @@ impl SweepSpec {
         }
     }
 
-    /// Whether the node's arguments or environment mention a parameter.
+    /// Returns whether the node's arguments or environment have a placeholder for `parameter`.
     pub fn mentions(&self, parameter: &str) -> bool {
         self.args.uses(parameter) || self.env.iter().any(|variable| variable.uses(parameter))
     }
 
-    /// The sweep over the values that `runs` have, of the same node. `spec` describes the sweep that made
-    /// them. `None` if there are no runs, or if without a description it is not known what arguments the node
-    /// has at other timeouts.
+    /// Returns a sweep of the same node over exactly the parameter values in `runs`.
+    ///
+    /// `spec` is the sweep that produced the runs. Returns `None` if there are no runs, or if `spec` is
+    /// `None` and [`RunSpec::as_sweep`] cannot reconstruct it.
     pub fn like(spec: Option<&SweepSpec>, runs: &[&RunSpec]) -> Option<SweepSpec> {
         let first = runs.first()?;
         let like = spec.cloned().or_else(|| first.as_sweep())?;
@@ -383,7 +376,7 @@ impl SweepSpec {
     }
 }
 
-/// The arguments that tell this repository's node its strategy and batch timeout.
+/// Returns the arguments that pass the strategy and batch timeout to the bundled node.
 fn bundled_args(strategy: Option<StrategyKind>, batch_timeout: Option<Duration>) -> Vec<String> {
     let Some((strategy, batch_timeout)) = strategy.zip(batch_timeout) else { return Vec::new() };
     let batch_timeout = format!("{}ms", batch_timeout.as_millis());
@@ -391,8 +384,10 @@ fn bundled_args(strategy: Option<StrategyKind>, batch_timeout: Option<Duration>)
 }
 
 impl RunSpec {
-    /// The sweep of this run alone, for a sweep of which only the records are left. `None` if the arguments
-    /// of the node may hold the batch timeout, so that they would be wrong for another one.
+    /// Reconstructs a sweep of this single run, for records whose `sweep.toml` is missing.
+    ///
+    /// Returns `None` if the node has user-supplied arguments or variables: they may contain the batch
+    /// timeout, and would then be wrong for any other timeout.
     pub fn as_sweep(&self) -> Option<SweepSpec> {
         let own = self.args.strip_prefix(bundled_args(self.strategy, self.batch_timeout).as_slice())?;
         let strategies = self.strategy.as_slice();

@@ -8,14 +8,14 @@ use bench_test::options::value::Value;
 
 use super::parameter::BATCH_TIMEOUT;
 
-/// The parameters of one run, for placeholders: each name with its value and the value as it was typed.
+/// The placeholder values of one run, as (parameter name, value, original spelling).
 pub type Bindings<'a> = [(&'a str, Value, String)];
 
-/// The arguments of a program in which placeholders are still open.
+/// A node's arguments with unfilled placeholders.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ArgsTemplate(String);
 
-/// A variable of a program's environment in whose value placeholders are still open: `NAME=TEMPLATE`.
+/// An environment variable whose value has unfilled placeholders: `NAME=TEMPLATE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnvTemplate {
     name: String,
@@ -34,7 +34,7 @@ impl FromStr for ArgsTemplate {
 }
 
 impl ArgsTemplate {
-    /// The arguments of one run.
+    /// Splits the template into arguments and fills in their placeholders.
     ///
     /// # Errors
     /// If no parameter fills a placeholder.
@@ -46,19 +46,19 @@ impl ArgsTemplate {
         shlex::split(&self.0).expect("its quotes are closed")
     }
 
-    /// Whether it mentions a parameter.
+    /// Returns whether the template has a placeholder for `parameter`.
     pub fn uses(&self, parameter: &str) -> bool {
         self.words().iter().any(|word| uses(word, parameter))
     }
 
-    /// Whether it gives no arguments.
+    /// Returns whether the template yields no arguments.
     pub fn is_empty(&self) -> bool {
         self.words().is_empty()
     }
 }
 
 impl EnvTemplate {
-    /// The variable for one run.
+    /// Returns the variable's name and its value with the placeholders filled in.
     ///
     /// # Errors
     /// If no parameter fills a placeholder.
@@ -66,7 +66,7 @@ impl EnvTemplate {
         Ok((self.name.clone(), fill(&self.value, bindings)?))
     }
 
-    /// Whether it mentions a parameter.
+    /// Returns whether the value has a placeholder for `parameter`.
     pub fn uses(&self, parameter: &str) -> bool {
         uses(&self.value, parameter)
     }
@@ -92,7 +92,7 @@ impl fmt::Display for EnvTemplate {
     }
 }
 
-/// The word with a value for each placeholder. Double braces stand for one.
+/// Replaces each `{name}` in `word` with `value(name)`. `{{` and `}}` are literal braces.
 fn replace(word: &str, mut value: impl FnMut(&str) -> anyhow::Result<String>) -> anyhow::Result<String> {
     let mut text = String::new();
     let mut rest = word;
@@ -104,7 +104,7 @@ fn replace(word: &str, mut value: impl FnMut(&str) -> anyhow::Result<String>) ->
             rest = after;
             continue;
         }
-        let brace = || format!("{word:?} has a brace without its partner; write {{{{ or }}}} for a brace");
+        let brace = || format!("{word:?} has an unmatched brace; write {{{{ or }}}} for a brace");
         let (name, after) =
             tail.strip_prefix('{').and_then(|tail| tail.split_once('}')).with_context(brace)?;
         text.push_str(&value(name)?);
@@ -117,7 +117,7 @@ fn fill(word: &str, bindings: &Bindings<'_>) -> anyhow::Result<String> {
     replace(word, |name| filled(name, bindings).with_context(|| unknown(name, bindings)))
 }
 
-/// Whether a placeholder of the word is for this parameter, in whatever unit.
+/// Returns whether `word` has a placeholder for `parameter`, with or without a unit suffix.
 fn uses(word: &str, parameter: &str) -> bool {
     let mut is_used = false;
     let found = replace(word, |name| {
@@ -127,7 +127,8 @@ fn uses(word: &str, parameter: &str) -> bool {
     found.is_ok() && is_used
 }
 
-/// `{name}` is the value as it was typed; `{name_ms}` and `{name_s}` are a duration as a number.
+/// Looks up a placeholder. `{name}` is the value as typed; `{name_ms}` and `{name_s}` are a duration as a
+/// bare number.
 fn filled(name: &str, bindings: &Bindings<'_>) -> Option<String> {
     let of = |name: &str| bindings.iter().find(|(bound, ..)| *bound == name);
     let duration = |name: &str| of(name)?.1.as_duration();
@@ -167,7 +168,7 @@ impl fmt::Display for ArgsTemplate {
     }
 }
 
-/// Writes and reads a value as its text.
+/// Implements `Serialize` and `Deserialize` through `Display` and `FromStr`.
 macro_rules! as_text {
     ($type:ty) => {
         impl serde::Serialize for $type {
@@ -215,10 +216,10 @@ mod tests {
     }
 
     #[test]
-    fn slips_are_named() {
+    fn errors_name_the_mistake() {
         let error = |text| fill(text).unwrap_err().to_string();
         assert_eq!(error("'open"), "\"'open\" has a quote that is not closed");
-        let brace = " has a brace without its partner; write {{ or }} for a brace";
+        let brace = " has an unmatched brace; write {{ or }} for a brace";
         assert_eq!([error("a}"), error("{a")], [format!("\"a}}\"{brace}"), format!("\"{{a\"{brace}")]);
         let unknown = error("{timeout}");
         assert!(unknown.starts_with("{timeout} is not a placeholder; there are "), "{unknown}");

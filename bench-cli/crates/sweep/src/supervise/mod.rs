@@ -1,8 +1,7 @@
-//! Starting, watching and ending processes.
+//! Supervision of child processes.
 //!
-//! [`process`] runs a process in a group of its own and ends the whole group. [`guard`] does so if this
-//! process is killed. [`orphans`] finds processes that outlived both. [`stop`] tells runs to stop.
-//! [`init`] is for containers. `capabilities` keeps nodes from setting the machine's clock.
+//! [`process`] runs a child in its own process group under a deadline. [`stop`] tells runs to stop early.
+//! Cleaning up after a killed supervisor is the job of [`bench_test::process`].
 
 pub mod process;
 pub mod stop;

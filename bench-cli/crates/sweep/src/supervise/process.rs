@@ -1,7 +1,7 @@
-//! Processes in a group of their own, which is ended as a whole.
+//! Runs a child in its own process group, and terminates the whole group.
 //!
-//! To kill only the process itself would leave the nodes that it started. A group of its own also keeps the
-//! terminal's Ctrl-C from the process, so that the supervisor decides.
+//! Killing only the child would orphan the nodes that it started. A separate group also shields the child
+//! from the terminal's Ctrl-C, so the supervisor decides when it stops.
 
 use std::io;
 use std::process::ExitStatus;
@@ -27,16 +27,16 @@ const TICK: Duration = Duration::from_millis(200);
 /// How a supervised process ended.
 #[derive(Debug)]
 pub enum Exit {
-    /// It ended by itself.
+    /// The process exited without the supervisor's intervention.
     Ended(ExitStatus),
-    /// It was killed at its deadline.
+    /// The process was killed at its deadline.
     TimedOut,
-    /// It was killed on request.
+    /// The process was killed because a stop was requested.
     Interrupted,
 }
 
-/// Runs `command` until it ends, `deadline` is over or `stop` asks for it. Calls `on_tick` every 200 ms. No
-/// process of its group is left afterwards.
+/// Runs `command` until it exits, `deadline` elapses or `stop` is signalled, and then kills what remains of
+/// its process group. Calls `on_tick` every 200 ms.
 ///
 /// # Errors
 /// If the process cannot be started.
@@ -48,7 +48,7 @@ pub async fn supervise(
 ) -> io::Result<Exit> {
     capabilities::drop_sys_time()?;
     let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
-    // Its drop ends the group on every way out, even a panic.
+    // Dropping `group` kills the group on every exit path, including a panic.
     let group = ProcessGroup::led_by(child.id().expect("nobody has waited for it"));
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -59,12 +59,12 @@ pub async fn supervise(
             biased;
             status = child.wait() => return Ok(Exit::Ended(status?)),
             () = stop.at_least(Stop::Soon) => {
-                end(&group, &mut child, &mut stop).await;
+                terminate(&group, &mut child, &mut stop).await;
                 return Ok(Exit::Interrupted);
             }
             () = &mut deadline => {
                 log::info!("{group} has reached its deadline");
-                end(&group, &mut child, &mut stop).await;
+                terminate(&group, &mut child, &mut stop).await;
                 return Ok(Exit::TimedOut);
             }
             _ = ticks.tick() => on_tick(),
@@ -72,28 +72,28 @@ pub async fn supervise(
     }
 }
 
-/// The processor time of all processes that this one has started and waited for, and of theirs.
+/// Returns the CPU time (user and system) of all reaped descendants of this process.
 pub fn children_cpu() -> Duration {
     let Ok(usage) = getrusage(UsageWho::RUSAGE_CHILDREN) else { return Duration::ZERO };
     let part = |time: TimeVal| Duration::from_micros(time.num_microseconds().unsigned_abs());
     part(usage.user_time()) + part(usage.system_time())
 }
 
-/// Ends a group by SIGTERM and, after [`GRACE`] or at [`Stop::Now`], by SIGKILL.
-async fn end(group: &ProcessGroup, leader: &mut Child, stop: &mut StopSignal) {
+/// Sends SIGTERM to a group, then SIGKILL after [`GRACE`] or on [`Stop::Now`].
+async fn terminate(group: &ProcessGroup, leader: &mut Child, stop: &mut StopSignal) {
     if stop.current() < Stop::Now && group.signal(Signal::TERM).is_ok() {
         tokio::select! {
             () = stop.at_least(Stop::Now) => {}
-            _ = timeout(GRACE, gone(group, leader)) => {}
+            _ = timeout(GRACE, wait_until_empty(group, leader)) => {}
         }
     }
     let _ = group.signal(Signal::KILL);
     let _ = leader.wait().await;
 }
 
-/// Returns when no process of the group is left.
-async fn gone(group: &ProcessGroup, leader: &mut Child) {
-    // Without a wait, the leader would stay in the group as a zombie.
+/// Waits until the group has no processes left.
+async fn wait_until_empty(group: &ProcessGroup, leader: &mut Child) {
+    // Reap the leader first, or it would stay in the group as a zombie.
     let _ = leader.wait().await;
     while group.exists() {
         sleep(POLL).await;

@@ -1,40 +1,39 @@
-//! The request to stop runs.
+//! Cancellation of running tests.
 
 use tokio::sync::watch;
 
-/// Whether runs are to stop, and how soon.
+/// How urgently runs must stop, in increasing order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stop {
     /// Do not stop.
     #[default]
     No,
-    /// End running processes, with a few seconds to clean up.
+    /// Terminate running processes, allowing a few seconds for cleanup.
     Soon,
     /// Kill running processes.
     Now,
 }
 
-/// The signal by which runs learn that they are to stop.
+/// The receiving end of stop requests.
 #[derive(Clone, Debug)]
 pub struct StopSignal(watch::Receiver<Stop>);
 
 impl StopSignal {
-    /// Follows `receiver`.
     pub fn new(receiver: watch::Receiver<Stop>) -> StopSignal {
         StopSignal(receiver)
     }
 
-    /// A signal that never comes.
+    /// Returns a signal that never fires.
     pub fn never() -> StopSignal {
         StopSignal(watch::channel(Stop::No).1)
     }
 
-    /// The last request so far.
+    /// Returns the most recent request.
     pub fn current(&self) -> Stop {
         *self.0.borrow()
     }
 
-    /// Returns once at least `level` is requested. Safe to cancel.
+    /// Waits until `level` or a more urgent stop is requested. Cancel-safe.
     pub async fn at_least(&mut self, level: Stop) {
         if self.0.wait_for(|current| *current >= level).await.is_err() {
             // The sender is gone, so no request can come.

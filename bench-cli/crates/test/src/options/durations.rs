@@ -1,5 +1,4 @@
-//! Durations as a user writes them: a number with a unit (`50ms`, `1.5s`, `2min`) or without (then the
-//! flag's own unit).
+//! Parses and formats durations such as `50ms`, `1.5s` or `2min`. A bare number has the flag's default unit.
 
 use std::time::Duration;
 
@@ -8,13 +7,11 @@ use anyhow::{Context as _, ensure};
 /// The unit of a number that is written without one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DefaultUnit {
-    /// Milliseconds.
     Milliseconds,
-    /// Seconds.
     Seconds,
 }
 
-/// Reads one duration, a whole number of milliseconds.
+/// Parses a duration, which must be a whole number of milliseconds.
 ///
 /// # Errors
 /// If `text` is not a duration or has a fraction of a millisecond.
@@ -27,7 +24,7 @@ pub fn parse_duration(text: &str, default: DefaultUnit) -> anyhow::Result<Durati
         DefaultUnit::Milliseconds => "ms",
         DefaultUnit::Seconds => "s",
     };
-    // One that has no number of nanoseconds is longer than any run.
+    // Reject durations whose nanoseconds overflow `u64`; no run is that long.
     let duration = humantime::parse_duration(&format!("{text}{unit}")).ok();
     let duration = duration.filter(|duration| u64::try_from(duration.as_nanos()).is_ok());
     let duration = duration.with_context(|| {
@@ -40,7 +37,7 @@ pub fn parse_duration(text: &str, default: DefaultUnit) -> anyhow::Result<Durati
     Ok(duration)
 }
 
-/// A duration as people type it: `500ms`, `1.5s`.
+/// Formats a duration for a command line: `500ms`, `1.5s`.
 pub fn typed(duration: Duration) -> String {
     match duration.as_millis() {
         ms @ 1..1000 => format!("{ms}ms"),
@@ -48,7 +45,7 @@ pub fn typed(duration: Duration) -> String {
     }
 }
 
-/// A duration in milliseconds. Unlike a thousand times its seconds, whole milliseconds stay whole.
+/// Converts to milliseconds. Unlike `as_secs_f64() * 1000.0`, this is exact for whole milliseconds.
 pub fn milliseconds(duration: Duration) -> f64 {
     duration.as_nanos() as f64 / 1e6
 }

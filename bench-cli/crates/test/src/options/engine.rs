@@ -1,25 +1,25 @@
-//! What executes runs.
+//! The choice of engine and clock.
 
 use bench_harness::named;
 use serde::{Deserialize, Serialize};
 
 use super::node::Node;
 
-/// What executes a sweep's runs.
+/// The engine of a sweep: the value of `--engine` and of the `engine` column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EngineKind {
-    /// Real Maelstrom.
+    /// `maelstrom test`.
     Maelstrom,
-    /// This program's own `test`, in place of Maelstrom: real processes and the real clock.
+    /// `bench-cli test` with real processes and the real clock.
     Embedded,
-    /// Simulated time: this repository's node in this process, any other program under a simulated clock.
+    /// Simulated time: the bundled node runs in this process, any other program under a simulated clock.
     Simulated,
 }
 
 named!(EngineKind, "engine", Maelstrom => "maelstrom", Embedded => "embedded", Simulated => "simulated");
 
-/// Which clock a run has.
+/// The clock that a run uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ClockKind {
     /// The machine's clock: waiting takes real time.
@@ -32,7 +32,7 @@ pub enum ClockKind {
 named!(ClockKind, "clock", Real => "real", Simulated => "simulated");
 
 impl EngineKind {
-    /// The clock of its runs, unless they fall back to real time.
+    /// Returns the clock that this engine's runs use unless they fall back to real time.
     pub const fn clock(self) -> ClockKind {
         match self {
             EngineKind::Simulated => ClockKind::Simulated,
@@ -40,14 +40,14 @@ impl EngineKind {
         }
     }
 
-    /// Whether a run can be repeated exactly, or at least with the same operations, by its seed.
+    /// Returns whether a seed reproduces a run: exactly in simulated time, and its operations in real time.
     pub const fn takes_seed(self) -> bool {
         !matches!(self, EngineKind::Maelstrom)
     }
 
-    /// Whether its runs of this node are processes, which leave logs and stores in directories of their own.
-    /// Runs that leave none are over so soon that repeating them costs less than forcing each record onto the
-    /// disk.
+    /// Returns whether runs of `node` are child processes, each with a directory for its log and store.
+    ///
+    /// Other runs are so fast that repeating them costs less than syncing each record to disk.
     pub fn leaves_files(self, node: &Node) -> bool {
         self != EngineKind::Simulated || *node != Node::Bundled
     }

@@ -11,14 +11,12 @@ use super::durations::{DefaultUnit, parse_duration};
 use super::value::Value;
 use crate::spacing::round_down;
 
-/// More values than any parameter of a sweep has: a range that gives more has a slip in it.
-const MOST: usize = 10_000;
+/// The limit on the length of a list. A range with more values is almost certainly a typo.
+const MAX_VALUES: usize = 10_000;
 
-/// A value of a parameter, and how the user wrote it. Equal values are the same choice, however they are
-/// written.
+/// A parameter value with its original spelling. Equality ignores the spelling.
 #[derive(Clone, Debug)]
 pub struct Choice {
-    /// The value.
     pub value: Value,
     /// The value as it was typed.
     pub text: String,
@@ -38,12 +36,13 @@ impl From<Value> for Choice {
     }
 }
 
-/// Reads a list of values, each once. If there is a `unit`, all are durations, numbers are in that unit, and
-/// the list is sorted. Else numbers are numbers, and durations next to words are words, too: the column of a
-/// parameter has one unit.
+/// Parses a list of values and ranges, dropping duplicates.
+///
+/// With a `unit`, every value is a duration, bare numbers have that unit, and the result is sorted. Without
+/// one, durations in a list that also has words are treated as words, because a CSV column has only one unit.
 ///
 /// # Errors
-/// If a part is missing, a range cannot be read, or numbers are next to durations; the error names the part.
+/// If a value is missing, a range is malformed, or bare numbers are mixed with durations.
 pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     let mut choices: Vec<Choice> = Vec::new();
     for part in text.split(',').map(str::trim) {
@@ -63,7 +62,7 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
                 choices.push(choice);
             }
         }
-        ensure!(choices.len() <= MOST, "the list has more than {MOST} points; use a larger step");
+        ensure!(choices.len() <= MAX_VALUES, "the list has more than {MAX_VALUES} points; use a larger step");
     }
     let is_duration = |choice: &Choice| choice.value.as_duration().is_some();
     if unit.is_some() {
@@ -77,13 +76,13 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
     Ok(choices)
 }
 
-/// A value as it is typed: a number, a duration with its unit, or else a word.
+/// Parses a single value: a number, a duration with a unit, or else a word.
 fn typed(text: &str) -> anyhow::Result<Choice> {
     ensure!(!text.is_empty(), "a value is missing; write a list such as 5,10 or 1..=5");
     if let Some(quote) = text.chars().next().filter(|first| ['"', '\''].contains(first))
         && (text.len() == 1 || !text.ends_with(quote))
     {
-        bail!("{text:?} has half a pair of quotes; a comma always ends a value, so no value can have one");
+        bail!("{text:?} has an unmatched quote; a comma always ends a value, even inside quotes");
     }
     let value = match Value::typed(text) {
         Value::Word(_) if humantime::parse_duration(text).is_ok() => {
@@ -94,7 +93,7 @@ fn typed(text: &str) -> anyhow::Result<Choice> {
     Ok(Choice { value, text: text.to_owned() })
 }
 
-/// The numbers or durations of a range.
+/// Expands a range of numbers or durations.
 fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     let wrong =
         || format!("the range {text:?} should be written with ..= between its ends, as in 100..=400:50");
@@ -106,10 +105,10 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     {
         let is_whole = numbers.iter().all(|number| number.fract() == 0.0);
         let step = numbers.get(2).copied().or(is_whole.then_some(1.0));
-        let step = step.with_context(|| no_step(text, [numbers[0], numbers[1]], 0.0, ""))?;
+        let step = step.with_context(|| missing_step_message(text, [numbers[0], numbers[1]], 0.0, ""))?;
         return Ok(steps(text, numbers[0], numbers[1], step)?.map(|one| Value::number(one).into()).collect());
     }
-    // Whole milliseconds, which a float holds exactly.
+    // Work in whole milliseconds, which `f64` represents exactly.
     let ms = |text: &str| {
         let duration = parse_duration(text, unit.unwrap_or(DefaultUnit::Milliseconds));
         duration.map(|duration| duration.as_millis() as f64)
@@ -119,37 +118,37 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     }
     let ends = [ms(from)?, ms(to)?];
     let step = step.with_context(|| match [from, to].map(|end| Value::typed(end.trim()).as_number()) {
-        // In the unit that they have without one.
-        [Some(from), Some(to)] => no_step(text, [from, to], 1.0, ""),
-        _ => no_step(text, ends, 1.0, "ms"),
+        // The ends have no unit, so suggest a step without one.
+        [Some(from), Some(to)] => missing_step_message(text, [from, to], 1.0, ""),
+        _ => missing_step_message(text, ends, 1.0, "ms"),
     })?;
     let all = steps(text, ends[0], ends[1], ms(step)?)?;
     Ok(all.map(|ms| Value::Duration(Duration::from_millis(ms as u64)).into()).collect())
 }
 
-/// Asks for the step of a range with these ends, and proposes one of at least `least`: 1, 2 or 5 times a
-/// power of ten that gives about five values.
-fn no_step(text: &str, [first, last]: [f64; 2], least: f64, unit: &str) -> String {
-    // A little more than a quarter, because 0.5 - 0.1 is not exact.
+/// Formats the error for a range without a step. The suggested step is at least `min_step`, and is 1, 2 or 5
+/// times a power of ten that yields about five values.
+fn missing_step_message(text: &str, [first, last]: [f64; 2], min_step: f64, unit: &str) -> String {
+    // Slightly more than a quarter of the span, because 0.5 - 0.1 is inexact.
     let most = (last - first).abs() / 4.0 * (1.0 + 1e-9);
     let step = round_down(most);
-    let step = if step.is_normal() { (step.max(least) * 1e9).round() / 1e9 } else { 1.0 };
+    let step = if step.is_normal() { (step.max(min_step) * 1e9).round() / 1e9 } else { 1.0 };
     format!("the range {text:?} has no step; write {text}:{step}{unit} for steps of {step}{unit}")
 }
 
-/// The values from `first` to `last`.
+/// Returns `first`, `first + step`, … up to and including `last`. `text` is the range, for errors.
 fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<impl Iterator<Item = f64>> {
     ensure!(step > 0.0, "the range {text:?} has a step of 0; write one above 0");
     ensure!(first <= last, "the range {text:?} goes down; write its smaller end first");
-    // A little more than whole, so that a step that falls on the end counts although 0.1 is not exact.
+    // The epsilon keeps an end that falls on a step, although steps like 0.1 are inexact.
     let count = ((last - first) / step + 1e-9).floor();
-    ensure!(count < MOST as f64, "the list has more than {MOST} points; use a larger step");
-    // Rounded for the same reason: 0.1 + 0.2 should read 0.3.
+    ensure!(count < MAX_VALUES as f64, "the list has more than {MAX_VALUES} points; use a larger step");
+    // Round so that 0.1 + 0.2 prints as 0.3.
     let rounded = |value: f64| (value * 1e9).round() / 1e9;
     Ok((0..=count as u32).map(move |count| rounded(first + f64::from(count) * step)))
 }
 
-/// Refuses `50-200`, which people write for a range. `hint` is what follows the ends if no step was typed.
+/// Rejects a range written as `50-200`. If it has no step, `hint` is appended to the suggested spelling.
 pub(crate) fn ensure_no_dash_range(text: &str, hint: &str) -> anyhow::Result<()> {
     let is_value = |end: &str| end.starts_with(|c: char| c.is_ascii_digit());
     let (ends, step) =
@@ -157,7 +156,7 @@ pub(crate) fn ensure_no_dash_range(text: &str, hint: &str) -> anyhow::Result<()>
     if let Some((from, to)) = ends.split_once(['-', '–']).map(|(from, to)| (from.trim(), to.trim()))
         && is_value(from)
         && is_value(to)
-        // Such as 1e-3.
+        // Scientific notation such as 1e-3 is not a range.
         && text.parse::<f64>().is_err()
     {
         bail!("the range {text:?} should be written as {from}..={to}{step}");
@@ -252,7 +251,7 @@ mod tests {
         for (text, problem) in [
             ("", "a value is missing"),
             ("a,,b", "a value is missing"),
-            ("\"1,2\",\"3\"", "\"\\\"1\" has half a pair of quotes; a comma always ends a value"),
+            ("\"1,2\",\"3\"", "\"\\\"1\" has an unmatched quote; a comma always ends a value"),
             ("0,50ms", "\"0\" has no unit, but other values of the list have one; write 0ms or 0s"),
             ("1..3", "should be written with ..="),
             ("1..=x", "should be written as FROM..=TO:STEP"),

@@ -1,4 +1,9 @@
-//! TODO
+//! The options that `bench-cli test` and sweeps share, and their command-line syntax.
+//!
+//! - [`setting_table`] defines each setting of a run once; [`settings_args`] derives the flags from it.
+//! - [`value`], [`durations`], [`list`] and [`value_list`] parse values, lists and ranges.
+//! - [`engine`] and [`node`] select how a run is executed and which program it tests.
+//! - [`usage`] and [`shell`] report usage errors and print commands that can be pasted.
 
 pub mod durations;
 pub mod engine;

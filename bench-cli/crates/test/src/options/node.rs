@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-/// What runs as a node.
+/// The program under test.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Node {
-    /// This repository's node.
+    /// The broadcast node that ships with bench-cli (the `node` crate).
     #[default]
     Bundled,
     /// Any other program, as the user gave it; a relative path is relative to the working directory.
@@ -13,7 +13,7 @@ pub enum Node {
 }
 
 impl Node {
-    /// Its name in the CSV and in names of series, without the strategy.
+    /// Returns the text of the `node_bin` column: the program's path, or `node` for the bundled node.
     pub fn shown(&self) -> String {
         match self {
             Node::Bundled => "node".to_owned(),
@@ -21,7 +21,7 @@ impl Node {
         }
     }
 
-    /// The file name of the program without its extension.
+    /// Returns the program's file name without its extension.
     pub fn program_name(&self) -> String {
         match self {
             Node::Bundled => self.shown(),

@@ -1,8 +1,7 @@
 //! The table of settings: each of Maelstrom's options that a sweep can vary, defined once.
 //!
-//! The flags, the keys of `sweep.toml`, the CSV's columns, the names of series and the arguments of each
-//! run all come from here. A new setting is a field of [`Settings`] and an entry of [`SettingDef::ALL`];
-//! nothing else has to know of it.
+//! Flags, keys of `sweep.toml`, CSV columns, series names and each run's arguments are derived from this
+//! table. To add a setting, add a field to [`Settings`] and an entry to [`SettingDef::ALL`].
 
 use std::time::Duration;
 
@@ -14,65 +13,65 @@ use super::engine::EngineKind;
 use super::value::Value;
 use super::{durations, list};
 
-/// One setting of a run.
+/// The definition of one setting: its names, syntax, help and accessors.
 #[derive(Clone, Copy, Debug)]
 pub struct SettingDef {
-    /// Its name in `sweep.toml`; with dashes, its flag.
+    /// The key in `sweep.toml`. With dashes for underscores, also the flag.
     pub name: &'static str,
-    /// Its column in the CSV.
+    /// The name of the column in `sweep.csv`.
     pub column: &'static str,
     /// The column's unit.
     pub unit: &'static str,
-    /// What kind of value it has, and so how lists of it are written.
+    /// The type of the value, which determines the syntax of lists.
     pub kind: ValueKind,
-    /// The value for which the CSV has an empty field.
+    /// The value that is written as an empty CSV field.
     pub left_empty: Option<&'static str>,
-    /// The placeholder in its flag's help.
+    /// The placeholder for the value in the flag's help.
     pub value_name: &'static str,
-    /// Its flag's help. Short help ends at the first semicolon.
+    /// The flag's help. Short help ends at the first semicolon.
     pub help: &'static str,
-    /// The engines that have it. Others take only its default.
+    /// The engines that support the setting. Others accept only its default.
     pub engines: &'static [EngineKind],
-    /// The runs to which it makes a difference.
+    /// The runs that the setting affects.
     pub scope: Scope,
-    /// The value in a run's settings.
+    /// Reads the value from a run's settings.
     pub get: fn(&Settings) -> Value,
-    /// Sets it to a value, unless that is out of range or of another kind.
+    /// Validates a value and stores it in a run's settings.
     set: fn(&mut Settings, &Value) -> Result<(), Problem>,
-    /// A value as the name of a series shows it.
+    /// Formats a value's text for a series name, such as `25 nodes`.
     label: fn(&str) -> String,
 }
 
-/// How a setting's values are written.
+/// The type and syntax of a setting's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValueKind {
     /// A whole number.
     Count,
-    /// A number.
+    /// A number that may have a fraction.
     Number,
     /// A duration; without a unit it is in milliseconds.
     Milliseconds,
     /// A duration; without a unit it is in seconds, as for Maelstrom.
     Seconds,
-    /// A word.
+    /// A name or other text that the setting's own type parses.
     Word,
-    /// A set of words with `+` or commas between. So a list of settings has one value of it.
+    /// Words separated by `+` or commas. The whole set is one value, so a sweep cannot list several.
     Set,
 }
 
-/// The runs to which a setting makes a difference.
+/// The runs that a setting affects.
 #[derive(Clone, Copy, Debug)]
 pub enum Scope {
     /// All runs.
     All,
-    /// Those of some workloads.
+    /// Runs whose workload satisfies the predicate.
     Workloads(fn(WorkloadKind) -> bool),
-    /// Those with faults.
+    /// Runs in which the nemesis injects faults.
     Faults,
 }
 
 impl Scope {
-    /// Whether runs with these settings are among them.
+    /// Returns whether a run with `settings` is in scope.
     pub fn includes(self, settings: &Settings) -> bool {
         match self {
             Scope::All => true,
@@ -81,29 +80,29 @@ impl Scope {
         }
     }
 
-    /// What makes a run one of them, as the end of an error message.
+    /// Names the option that brings a run into scope, for the end of an error message.
     pub fn remedy(self) -> String {
         match self {
             Scope::All => String::new(),
             Scope::Workloads(includes) => {
                 let all = WorkloadKind::ALL.iter().filter(|workload| includes(**workload));
                 let names: Vec<&str> = all.map(|workload| workload.name()).collect();
-                format!("a workload of these: {}", names.join(", "))
+                format!("one of these workloads: {}", names.join(", "))
             }
             Scope::Faults => "--nemesis".to_owned(),
         }
     }
 }
 
-/// The engines that conduct runs themselves.
+/// The engines that bench-cli implements itself: all but Maelstrom.
 const OWN_ENGINES: &[EngineKind] = &[EngineKind::Embedded, EngineKind::Simulated];
 /// The workloads whose clients choose keys to write to.
 const WITH_KEYS: Scope =
     Scope::Workloads(|workload| workload == WorkloadKind::Kafka || workload.has_transactions());
 const TRANSACTIONS: Scope = Scope::Workloads(WorkloadKind::has_transactions);
 
-/// A setting: its name and kind, its place in [`Settings`], how a value is checked, its label, and its flag's
-/// help. Last are the fields that do not follow from the kind.
+/// Defines a [`SettingDef`] from its name and kind, field path in [`Settings`], validator, label function and
+/// help. Trailing `field: value` pairs override the defaults.
 macro_rules! setting {
     (
         $name:literal: $kind:ident, $($place:ident).+, $read:expr, $label:expr,
@@ -162,8 +161,8 @@ impl ValueKind {
 }
 
 impl SettingDef {
-    /// Every setting, in the order in which a sweep varies them and names say them. A new one comes last, as
-    /// its column does.
+    /// Every setting, in the order in which sweeps vary them and series names list them. Append new settings
+    /// at the end, because this is also the order of the CSV columns.
     pub const ALL: &[SettingDef] = &[
         setting!("node_count": Count, node_count, at_least_one, |text| counted(text, "node"),
             "Number of nodes"),
@@ -178,11 +177,11 @@ impl SettingDef {
         setting!("latency_dist": Word, latency.distribution, named, str::to_owned,
             "Distribution of the latency: constant, uniform or exponential"),
         setting!("topology": Word, topology, named, str::to_owned,
-            "Neighbours that nodes are told of: grid, line, tree, tree2, tree3, tree4 or total",
+            "Topology sent to the nodes: grid, line, tree, tree2, tree3, tree4 or total",
             scope: Scope::Workloads(|workload| workload == WorkloadKind::Broadcast)),
         setting!("nemesis": Set, nemesis.faults, named,
             |text| if text == "none" { "no faults" } else { text }.to_owned(),
-            "Faults: partition, kill, pause; several with commas between. Maelstrom v0.2.4 has only partition",
+            "Faults: partition, kill, pause; separate several with commas. Maelstrom v0.2.4 has only partition",
             value_name: "FAULTS"),
         setting!("nemesis_interval": Seconds, nemesis.interval, positive,
             |text| format!("faults every {}", spaced(text)), "Mean time between fault operations",
@@ -199,7 +198,7 @@ impl SettingDef {
             "Fraction of messages between nodes that arrive twice (not under Maelstrom)",
             column: "message_duplication", engines: OWN_ENGINES),
         setting!("noise": Word, noise, named, |text| format!("{text} machine"),
-            "Machine that runs are simulated on: idle, or busy with other programs (simulated engine only)",
+            "Load of the simulated machine: idle, or busy with other programs (simulated engine only)",
             left_empty: Some("idle"), engines: &[EngineKind::Simulated]),
         setting!("workload": Word, workload, named, str::to_owned,
             "Workload, such as kafka or echo; what clients do to the nodes, and what is checked",
@@ -207,30 +206,30 @@ impl SettingDef {
         setting!("key_count": Count, key_count, at_least_one, |text| counted(text, "key"),
             "Number of keys that transactions use at a time", left_empty: Some("10"), scope: WITH_KEYS),
         setting!("max_txn_length": Count, max_txn_length, at_least_one,
-            |text| format!("transactions up to {text}"), "Most operations in a transaction",
+            |text| format!("transactions up to {text}"), "Maximum operations per transaction",
             left_empty: Some("4"), scope: TRANSACTIONS),
         setting!("max_writes_per_key": Count, max_writes_per_key, at_least_one,
             |text| format!("{text} per key"),
             "Writes to a key before another key replaces it", left_empty: Some("16"), scope: WITH_KEYS),
         setting!("consistency_models": Set, consistency_models, named, str::to_owned,
-            "What transactions must be, such as serializable or snapshot-isolation; several with commas between",
+            "Consistency models to check, such as serializable or snapshot-isolation; comma-separated",
             value_name: "MODELS", left_empty: Some("strict-serializable"), scope: TRANSACTIONS),
         setting!("recovery": Seconds, recovery, duration, |text| format!("{} of recovery", spaced(text)),
-            "Quiet time before the last reads; less makes runs shorter (not under Maelstrom)",
+            "Quiet time before the final reads; lower it for shorter runs (not under Maelstrom)",
             column: "recovery_s", left_empty: Some("10s"), engines: OWN_ENGINES),
     ];
 
-    /// The setting of this name.
+    /// Looks up a setting by its name in `sweep.toml`.
     pub fn named(name: &str) -> Option<&'static SettingDef> {
         SettingDef::ALL.iter().find(|setting| setting.name == name)
     }
 
-    /// Its flag, without the dashes in front.
+    /// Returns the flag's name without the leading `--`.
     pub fn flag(&self) -> String {
         self.name.replace('_', "-")
     }
 
-    /// A value as it is typed.
+    /// Formats `value` for a command line.
     pub fn text(&self, value: &Value) -> String {
         match (value, self.kind) {
             (Value::Duration(duration), ValueKind::Seconds) => durations::typed(*duration),
@@ -238,17 +237,17 @@ impl SettingDef {
         }
     }
 
-    /// The value in some settings, as it is typed.
+    /// Formats this setting's value in `settings` for a command line.
     pub fn text_of(&self, settings: &Settings) -> String {
         self.text(&(self.get)(settings))
     }
 
-    /// Its form in the name of a series.
+    /// Formats this setting's value in `settings` for a series name.
     pub fn label_of(&self, settings: &Settings) -> String {
         (self.label)(&self.text_of(settings))
     }
 
-    /// Reads a list of values: `5,25`, and for numbers and durations ranges, too: `5..=25:5`.
+    /// Parses a list such as `5,25`. Numbers and durations may also be ranges, such as `5..=25:5`.
     ///
     /// # Errors
     /// If a part cannot be read or is out of range.
@@ -258,7 +257,7 @@ impl SettingDef {
             ValueKind::Set => vec![Value::word(text.replace(',', "+"))],
             _ => {
                 let read = list::choices(text, self.default_unit()).and_then(|choices| {
-                    // Of durations the list has refused them.
+                    // `choices` rejects `50-200` only for durations; otherwise it yields a word.
                     choices.iter().try_for_each(|choice| list::ensure_no_dash_range(&choice.text, ""))?;
                     Ok(choices)
                 });
@@ -270,7 +269,7 @@ impl SettingDef {
         let mut read = Vec::new();
         for value in values {
             self.apply(&mut probe, &value)?;
-            // As the settings have it, so that `Grid` and `grid` are one value.
+            // Read the value back to normalise it, so that `Grid` and `grid` are duplicates.
             let value = (self.get)(&probe);
             if !read.contains(&value) {
                 read.push(value);
@@ -279,27 +278,26 @@ impl SettingDef {
         Ok(read)
     }
 
-    /// The value of its option of `maelstrom test`, which `bench-cli test` has, too. `None` if a run needs no
-    /// such option.
+    /// Returns the value to pass to `maelstrom test` or `bench-cli test`, or `None` to omit the option.
     pub fn option(&self, settings: &Settings) -> Option<String> {
         let value = (self.get)(settings);
-        // Maelstrom's defaults are not those of a sweep, so that its options are always given.
+        // Maelstrom's defaults differ from a sweep's, so its options are passed even at our default.
         let is_default = value == (self.get)(&Settings::default());
         let may_differ = self.engines.contains(&EngineKind::Maelstrom) && self.scope.includes(settings);
         let text = match (&value, self.kind) {
             (Value::Duration(duration), ValueKind::Seconds) => duration.as_secs_f64().to_string(),
             (Value::Duration(duration), _) => duration.as_millis().to_string(),
-            // Maelstrom separates some names only at commas between spaces.
+            // Maelstrom splits some names only at commas surrounded by spaces.
             (Value::Word(set), ValueKind::Set) => set.replace('+', " , "),
             _ => value.to_string(),
         };
         ((may_differ || !is_default) && text != "none").then_some(text)
     }
 
-    /// Reads one value as the CSV has it.
+    /// Parses a CSV field and stores the value in `settings`.
     ///
     /// # Errors
-    /// If it is not a value of this setting.
+    /// If the field is not a valid value of this setting.
     pub fn apply_cell(&self, settings: &mut Settings, cell: &str) -> Result<(), InvalidSetting> {
         let value = match (self.kind, self.default_unit()) {
             (ValueKind::Word | ValueKind::Set, _) => Value::word(cell),
@@ -312,20 +310,20 @@ impl SettingDef {
         self.apply(settings, &value)
     }
 
-    /// Sets it to a value.
+    /// Validates `value` and stores it in `settings`.
     ///
     /// # Errors
     /// If the value is out of range or of another kind.
     pub fn apply(&self, settings: &mut Settings, value: &Value) -> Result<(), InvalidSetting> {
         (self.set)(settings, value).map_err(|problem| match problem {
-            Problem::Unnamed(error) => error,
+            Problem::Parse(error) => error,
             Problem::Remedy(remedy) => {
                 InvalidSetting(format!("{:?} is not a valid {}; {remedy}", self.text(value), self.flag()))
             }
         })
     }
 
-    /// The unit of its durations.
+    /// Returns the unit of bare numbers, if the setting is a duration.
     const fn default_unit(&self) -> Option<DefaultUnit> {
         match self.kind {
             ValueKind::Seconds => Some(DefaultUnit::Seconds),
@@ -335,17 +333,17 @@ impl SettingDef {
     }
 }
 
-/// Why a value was refused.
+/// Why a value was rejected.
 enum Problem {
-    /// Its type has no value of that name.
-    Unnamed(InvalidSetting),
-    /// How to write it.
+    /// The setting's type failed to parse the word, and supplied the whole message.
+    Parse(InvalidSetting),
+    /// The value is out of range or of the wrong kind. The text says what is expected.
     Remedy(&'static str),
 }
 
-/// A word that its type reads.
+/// Parses a word with the `FromStr` of the setting's type.
 fn named<T: std::str::FromStr<Err = InvalidSetting>>(value: &Value) -> Result<T, Problem> {
-    value.as_word().unwrap_or_default().parse().map_err(Problem::Unnamed)
+    value.as_word().unwrap_or_default().parse().map_err(Problem::Parse)
 }
 
 fn availability(value: &Value) -> Result<Option<Availability>, Problem> {
@@ -368,7 +366,7 @@ fn at_least_zero(value: &Value) -> Result<f64, Problem> {
 }
 
 fn duration(value: &Value) -> Result<Duration, Problem> {
-    value.as_duration().ok_or(Problem::Remedy("it is not a value of this setting"))
+    value.as_duration().ok_or(Problem::Remedy("give a duration, such as 50ms"))
 }
 
 fn positive(value: &Value) -> Result<Duration, Problem> {
@@ -390,12 +388,12 @@ fn fraction(value: &Value) -> Result<f64, Problem> {
     fraction.ok_or(Problem::Remedy("give a fraction of at least 0 and less than 1, such as 0.05"))
 }
 
-/// Things that a text counts: `1 node`, `25 nodes`, `2n clients`.
+/// Appends `noun` to a count, pluralised as needed: `1 node`, `25 nodes`, `2n clients`.
 fn counted(text: &str, noun: &str) -> String {
     text.parse().map_or_else(|_| format!("{text} {noun}s"), |number| count(number, noun))
 }
 
-/// A number apart from its unit.
+/// Inserts a space between a number and its unit: `50ms` becomes `50 ms`.
 pub fn spaced(text: &str) -> String {
     let number = text.trim_end_matches(char::is_alphabetic);
     format!("{number} {}", &text[number.len()..])

@@ -1,5 +1,4 @@
-//! The flags of a run's settings: its network, workload and faults. They come from the table that defines
-//! them.
+//! The clap flags for a run's settings, generated from [`SettingDef::ALL`].
 
 use std::collections::BTreeMap;
 
@@ -12,15 +11,15 @@ use crate::options::setting_table::SettingDef;
 use crate::options::usage::UsageError;
 use crate::options::value_list::ValueList;
 
-/// The settings that were typed. Each may be a list; numbers and durations may be ranges.
+/// The settings given on the command line. Each may be a list; numbers and durations may be ranges.
 #[derive(Clone, Debug, Default)]
 pub struct SettingsArgs {
-    /// The values that were typed, by name.
+    /// The argument of each given flag, by setting name.
     pub given: BTreeMap<String, ValueList>,
 }
 
 impl SettingsArgs {
-    /// These settings with those that the flags say.
+    /// Overrides `settings` with the given flags.
     ///
     /// # Errors
     /// If a flag has several values.
@@ -45,7 +44,7 @@ const HEADING: &str = "Network, workload and faults";
 /// The settings that `-h` shows; `--help` shows all.
 const COMMON: [&str; 6] = ["node_count", "rate", "time_limit", "latency", "nemesis", "workload"];
 
-/// Changes the flags' heading in the help of a command that takes lists.
+/// Adds a note about lists to the help heading of a settings flag. Other flags are returned unchanged.
 pub fn with_lists(arg: Arg) -> Arg {
     match arg.get_help_heading() {
         Some(HEADING) => arg.help_heading(format!("{HEADING} (also lists, such as 5,25)")),
@@ -53,7 +52,7 @@ pub fn with_lists(arg: Arg) -> Arg {
     }
 }
 
-/// A flag with its help, in a command with these defaults.
+/// Sets the short and long help of `arg`, showing the setting's value in `default`.
 pub fn described(arg: Arg, setting: &SettingDef, default: &Settings) -> Arg {
     let short = setting.help.split_once("; ").map_or(setting.help, |(short, _)| short);
     let with_default = |help: &str| format!("{help} [default: {}]", setting.text_of(default));
@@ -89,7 +88,7 @@ impl Args for SettingsArgs {
             let arg = described(arg, setting, &Settings::default());
             match setting.name {
                 "workload" => arg.short('w'),
-                // Names that people type before they have read the help.
+                // Aliases for names that users tend to guess.
                 "node_count" => arg.alias("nodes"),
                 "time_limit" => arg.alias("duration"),
                 _ => arg,
@@ -103,7 +102,7 @@ impl Args for SettingsArgs {
     }
 }
 
-/// A duration above 0 for a flag; a number without a unit is in this one.
+/// Parses a flag's duration, which must not be zero. A bare number is in `unit`.
 pub fn positive(text: &str, unit: DefaultUnit) -> Result<std::time::Duration, String> {
     let duration = parse_duration(text, unit).map_err(|error| error.to_string())?;
     if duration.is_zero() { Err("it must be more than 0".to_owned()) } else { Ok(duration) }

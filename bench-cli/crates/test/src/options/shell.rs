@@ -1,24 +1,24 @@
-//! Words as they are typed in a shell: the one place that quotes.
+//! Shell quoting for the commands that bench-cli prints.
 
 use std::borrow::Cow;
 use std::path::Path;
 
-/// A word as it is typed: quoted only if a shell would take it for something else.
+/// Quotes `word` if a shell would otherwise split or expand it.
 pub fn quote(word: &str) -> Cow<'_, str> {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./,:=@%+".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
         return Cow::Borrowed(word);
     }
-    // Only a NUL cannot be quoted, and no argument that came from a command line has one.
+    // Quoting fails only on NUL, which a command-line argument cannot contain.
     shlex::try_quote(word).unwrap_or(Cow::Borrowed(word))
 }
 
-/// A path as it is typed.
+/// Quotes a path for a shell, if necessary.
 pub fn path(path: &Path) -> String {
     quote(&path.to_string_lossy()).into_owned()
 }
 
-/// Words as one line that a shell would split into them again.
+/// Joins `words` into a command line, quoting as necessary.
 pub fn join<S: AsRef<str>>(words: &[S]) -> String {
     words.iter().map(|word| quote(word.as_ref())).collect::<Vec<_>>().join(" ")
 }

@@ -1,4 +1,4 @@
-//! The value of a parameter: a number, a duration or a word, as it can be typed, compared and hashed.
+//! The value of a parameter: a number, a duration or a word.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -6,18 +6,17 @@ use std::time::Duration;
 
 use super::durations::milliseconds;
 
-/// A finite number that has an identity: equal numbers are equal runs.
+/// A finite `f64` that implements `Eq`, `Ord` and `Hash`, so that it can be part of a run's identity.
 #[derive(Clone, Copy, Debug)]
 pub struct Number(f64);
 
 impl Number {
-    /// The number, or `None` if it is infinite or not a number.
+    /// Wraps `value`, or returns `None` if it is infinite or NaN.
     pub fn new(value: f64) -> Option<Number> {
         // Adding zero turns -0 into 0, which is the same value and should have the same hash.
         value.is_finite().then_some(Number(value + 0.0))
     }
 
-    /// The number as a float.
     pub fn get(self) -> f64 {
         self.0
     }
@@ -55,19 +54,17 @@ impl fmt::Display for Number {
     }
 }
 
-/// One value of a parameter. The order is that of a plot's axis: numbers and durations by size, words by
-/// letter.
+/// One value of a parameter. Ordered as on a plot's axis: numbers and durations by size, words lexically.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Value {
     /// A number without a unit.
     Number(Number),
-    /// A duration.
     Duration(Duration),
-    /// Anything else.
+    /// Any text that is neither a number nor a duration.
     Word(String),
 }
 
-/// As it is typed.
+/// Formats the value for a command line.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -79,50 +76,45 @@ impl fmt::Display for Value {
 }
 
 impl Value {
-    /// A whole number as a value.
     pub fn count(count: usize) -> Value {
         Value::Number(Number(count as f64))
     }
 
-    /// A number as a value. A number that is not finite counts as zero; settings are finite by construction.
+    /// Creates a number. Infinity and NaN become zero; settings are always finite.
     pub fn number(number: f64) -> Value {
         Value::Number(Number::new(number).unwrap_or(Number(0.0)))
     }
 
-    /// A number as it is typed, or else a word: `inf` and `nan` are words.
+    /// Parses `text` as a finite number, or else keeps it as a word. `inf` and `nan` are words.
     pub fn typed(text: &str) -> Value {
         let digits = text.trim_start_matches(['-', '+', '.']);
         let number = text.parse().ok().filter(|_| digits.starts_with(|c: char| c.is_ascii_digit()));
         number.and_then(Number::new).map_or_else(|| Value::word(text), Value::Number)
     }
 
-    /// A word as a value.
     pub fn word(word: impl ToString) -> Value {
         Value::Word(word.to_string())
     }
 
-    /// The number, if it is a whole one that is not negative.
+    /// Returns the number if it is a non-negative integer below 10^15.
     pub fn as_count(&self) -> Option<usize> {
         let number = self.as_number()?;
         (number >= 0.0 && number.fract() == 0.0 && number < 1e15).then_some(number as usize)
     }
 
-    /// The number, if it is one.
     pub fn as_number(&self) -> Option<f64> {
         if let Value::Number(number) = self { Some(number.get()) } else { None }
     }
 
-    /// The number, or the milliseconds of a duration; `None` for words.
+    /// Returns the number, or a duration in milliseconds; `None` for a word.
     pub fn size(&self) -> Option<f64> {
         self.as_number().or_else(|| self.as_duration().map(milliseconds))
     }
 
-    /// The duration, if it is one.
     pub fn as_duration(&self) -> Option<Duration> {
         if let Value::Duration(duration) = self { Some(*duration) } else { None }
     }
 
-    /// The word, if it is one.
     pub fn as_word(&self) -> Option<&str> {
         if let Value::Word(word) = self { Some(word) } else { None }
     }

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use bench_harness::settings::{NodeCommand, Settings};
 use bench_test::options::setting_table::SettingDef;
 
-/// The arguments of `maelstrom test` for these settings, up to the node's own.
+/// Returns `test` and the options for `settings`, without those that name the node.
 pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
     let options =
         SettingDef::ALL.iter().filter_map(|setting| Some((setting.flag(), setting.option(settings)?)));
@@ -13,7 +13,7 @@ pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
     std::iter::once("test".to_owned()).chain(words).map(OsString::from).collect()
 }
 
-/// The arguments that name the node's program, followed by the node's own.
+/// Returns `--bin PROGRAM`, followed by `--` and the node's arguments if it has any.
 pub(super) fn node_arguments(node: &NodeCommand) -> Vec<OsString> {
     let mut args: Vec<OsString> = vec!["--bin".into(), node.bin.clone().into()];
     if !node.args.is_empty() {
@@ -65,7 +65,7 @@ mod tests {
         assert!(joined(&test_arguments(&transactions)).ends_with(options));
     }
 
-    /// Else rows would say that runs differ although they do not.
+    /// Otherwise `sweep.csv` would show different settings for runs that were identical.
     #[test]
     fn each_setting_that_is_recorded_reaches_the_run_or_is_refused() {
         let mut passed = 0;

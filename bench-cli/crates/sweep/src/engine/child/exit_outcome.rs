@@ -1,4 +1,4 @@
-//! The outcome of a run whose process has ended, from its exit status, its files and the end of its output.
+//! Derives a run's outcome from the child's exit status, its store and the end of its log.
 
 use std::cell::OnceCell;
 use std::fs::File;
@@ -24,19 +24,17 @@ use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, re
 const TAIL_BYTES: u64 = 256 << 10;
 
 /// The messages of a JVM that is out of memory, or cannot get any.
-const LACKS_MEMORY: [&str; 3] =
+const OUT_OF_MEMORY_MESSAGES: [&str; 3] =
     ["java.lang.OutOfMemoryError", "There is insufficient memory for the Java Runtime", "Could not allocate"];
 
-/// What a run left in its directory. Its history is long, so that it is read once, and only if it is asked
-/// for.
+/// The files in a run's store. The history is large, so it is parsed lazily and only once.
 pub(super) struct RunFiles {
     store: PathBuf,
     history: OnceCell<Option<History>>,
 }
 
 impl RunFiles {
-    /// The files in the store of a run.
-    pub(super) fn of(store: PathBuf) -> RunFiles {
+    pub(super) fn new(store: PathBuf) -> RunFiles {
         RunFiles { store, history: OnceCell::new() }
     }
 
@@ -44,7 +42,7 @@ impl RunFiles {
         std::fs::read_to_string(self.store.join(name)).ok()
     }
 
-    /// `None` if its file cannot be read.
+    /// Returns the parsed history, or `None` if `history.edn` is missing or malformed.
     pub(super) fn history(&self) -> Option<&History> {
         self.history.get_or_init(|| history::file::read_edn(&self.text("history.edn")?).ok()).as_ref()
     }
@@ -53,47 +51,47 @@ impl RunFiles {
         results_edn::parse(&self.text("results.edn")?).ok()
     }
 
-    /// What our runner wrote of itself; `None` for Maelstrom.
+    /// Parses the metrics file of `bench-cli test`. Maelstrom writes none.
     fn metrics(&self) -> Option<edn::Value> {
         edn::parse(&self.text(METRICS_FILE)?).ok()
     }
 
-    /// Why our runner fell back to real time, if it did.
+    /// Returns why the runner fell back to real time, if it did.
     pub(super) fn fallback(&self) -> Option<String> {
         self.text(FALLBACK_FILE).map(|reason| on_one_line(&reason))
     }
 
-    /// How our runner's run broke, if it did.
-    fn broken(&self) -> Option<AbortReason> {
+    /// Returns why the runner aborted the run, if it did.
+    fn abort_reason(&self) -> Option<AbortReason> {
         AbortReason::read(&self.metrics()?)
     }
 
-    /// Why the run has no results: what our runner says, or else what Maelstrom printed.
+    /// Returns why the run has no results: the runner's abort reason, or else the error in `log`.
     fn reason(&self, log: &str) -> String {
-        self.broken().map_or_else(|| failure_reason(log), |broken| broken.reason)
+        self.abort_reason().map_or_else(|| failure_reason(log), |abort| abort.reason)
     }
 
-    /// Whether a node did not answer in the time that it had before the test.
+    /// Returns whether a node timed out on a setup request (`init` or `topology`).
     pub(super) fn is_slow_start(&self, log: &str) -> bool {
         let silent = "to respond to ";
-        let maelstroms = || {
+        let from_maelstrom_log = || {
             log.split(silent).skip(1).any(|rest| {
                 ["an init message,", "a topology message,"].iter().any(|request| rest.starts_with(request))
             })
         };
-        self.broken().map_or_else(maelstroms, |broken| broken.is_slow_start)
+        self.abort_reason().map_or_else(from_maelstrom_log, |abort| abort.is_slow_start)
     }
 
-    /// The lateness of our runner's timers (99th percentile).
+    /// Returns the 99th percentile of the runner's timer lateness.
     pub(super) fn timer_p99(&self) -> Option<Duration> {
         let p99 = self.metrics()?.at(&[":timer-lateness-us", ":p99"])?.as_int()?;
         u64::try_from(p99).ok().map(Duration::from_micros)
     }
 }
 
-/// The outcome of a process that ended by itself.
-pub(super) fn of(status: ExitStatus, files: &RunFiles, log: &str, settings: &Settings) -> Outcome {
-    let lacks_memory = LACKS_MEMORY.iter().any(|text| log.contains(text));
+/// Classifies a run whose process exited before its deadline. `log` is the tail of its output.
+pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings: &Settings) -> Outcome {
+    let lacks_memory = OUT_OF_MEMORY_MESSAGES.iter().any(|text| log.contains(text));
     let expected = status.code().and_then(Validity::of_exit_status);
     let expected = match (expected, status.code()) {
         (Some(expected), _) => expected,
@@ -105,17 +103,17 @@ pub(super) fn of(status: ExitStatus, files: &RunFiles, log: &str, settings: &Set
         (None, Some(code)) => {
             let reason = format!("exit status {code}: {}", files.reason(log));
             let crash = Outcome::failed(Status::Crashed, reason);
-            // The exit status of a start script if a signal ended the JVM.
+            // Maelstrom's wrapper script exits with 128 + N if signal N killed the JVM.
             let signalled = (128 + 1..=128 + 31).contains(&code);
             return if signalled || lacks_memory { crash.transient() } else { crash };
         }
-        // Neither this program nor a node killed it: the JVM crashed, or memory ran out.
+        // Killed by a signal that we did not send: the JVM crashed, or the machine ran out of memory.
         (None, None) => {
             let signal = status.signal().unwrap_or_default();
             return Outcome::failed(Status::Crashed, format!("killed by signal {signal}")).transient();
         }
     };
-    // Java has these exit statuses, too.
+    // Without a store, status 1 or 2 comes from Java itself and is not a verdict.
     if expected != Validity::Valid && !files.store.exists() {
         let crash =
             Outcome::failed(Status::Crashed, format!("Maelstrom did not start: {}", java_complaint(log)));
@@ -138,7 +136,7 @@ pub(super) fn of(status: ExitStatus, files: &RunFiles, log: &str, settings: &Set
         Ok(mut figures) => {
             figures.operation_latencies = files.history().and_then(StableLatencies::of_operations);
             if let Some(history) = files.history().filter(|_| figures.operations == 0) {
-                // Maelstrom's checker stopped before it had counted them.
+                // Maelstrom's checker aborted before counting the operations, so count them here.
                 let stats = Stats::of(history);
                 let Outcomes { ok, fail, info } = stats.all();
                 (figures.operations, figures.fail_count, figures.info_count) =
@@ -151,8 +149,8 @@ pub(super) fn of(status: ExitStatus, files: &RunFiles, log: &str, settings: &Set
     }
 }
 
-/// The outcome with the nodes that lack values, or else the first fault that the history shows, or the
-/// requests that none answered, if it is a failure and there is a history.
+/// Appends the best explanation in the history to a failed outcome: missing values, else the checker's note
+/// or first anomaly, else unanswered requests.
 fn explained(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
     if outcome.status() == Status::Ok {
         return outcome;
@@ -168,7 +166,7 @@ fn explained(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome
     if detail.is_empty() { outcome } else { outcome.explained(&detail) }
 }
 
-/// The distribution of an ok run's stable latencies, if there is a history.
+/// Computes the distribution of stable latencies, for an ok run of a set workload that has a history.
 pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distribution> {
     if outcome.status() != Status::Ok {
         return None;
@@ -177,16 +175,16 @@ pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distri
     Distribution::of(&set_full::check(history).sorted_stable_latencies)
 }
 
-/// Puts the reason why a run is not ok in front of its log, where a reader looks first.
-pub(super) fn head_log(log: &Path, outcome: &Outcome) -> io::Result<()> {
-    let headed = log.with_extension("txt.new");
-    let mut file = File::create(&headed)?;
+/// Prepends the reason for a failure to the run's log, where a reader looks first.
+pub(super) fn prepend_reason(log: &Path, outcome: &Outcome) -> io::Result<()> {
+    let temporary = log.with_extension("txt.new");
+    let mut file = File::create(&temporary)?;
     writeln!(file, "This run is not ok ({}): {}\n", outcome.status(), outcome.reason())?;
     io::copy(&mut File::open(log)?, &mut file)?;
-    std::fs::rename(headed, log)
+    std::fs::rename(temporary, log)
 }
 
-/// The end of a log. Replaces bytes that are not UTF-8, because a node may print anything.
+/// Reads the last [`TAIL_BYTES`] of a log. Decodes lossily, because a node may print anything.
 pub(super) fn tail(log: &Path) -> io::Result<String> {
     let mut file = File::open(log)?;
     let length = file.metadata()?.len();
@@ -196,23 +194,23 @@ pub(super) fn tail(log: &Path) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// The reason for the failure in a log: the last reported crash, or the last line.
+/// Extracts the reason for a failure from a log: the last crash report, or else the last non-empty line.
 fn failure_reason(log: &str) -> String {
     let last = || log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("it printed nothing");
     crash_in(log).unwrap_or_else(|| on_one_line(last()))
 }
 
-/// How the run of Maelstrom broke that has this log, if it did.
+/// Returns the message of the last crash report in a Maelstrom log file, if there is one.
 pub fn reported_crash(log: &Path) -> Option<String> {
     crash_in(&tail(log).ok()?.replace("\r\n", "\n"))
 }
 
-/// The last reported crash.
+/// Returns the message after the last "Test crashed!" in `log`, on one line.
 fn crash_in(log: &str) -> Option<String> {
     log.rsplit_once("Test crashed!\n").map(|(_, report)| on_one_line(&crash_message(report)))
 }
 
-/// The message of a crash report, with the stderr of a node that crashed.
+/// Condenses a crash report to its message and, if a node crashed, that node's stderr.
 fn crash_message(report: &str) -> String {
     let message = report.lines().next().unwrap_or_default();
     // "clojure.lang.ExceptionInfo: Node n1 crashed with …"
@@ -253,7 +251,7 @@ mod tests {
         assert_eq!(failure_reason(""), "it printed nothing");
     }
 
-    /// Its checker of transactions stops all others, so that nothing is counted.
+    /// An exception in Maelstrom's transaction checker aborts all checkers, so the results have no counts.
     #[test]
     fn a_run_that_maelstrom_cannot_check_is_unknown_with_the_reason() {
         let directory = tempfile::tempdir().unwrap();
@@ -265,7 +263,7 @@ mod tests {
                        {:index 1, :time 1, :type :ok, :process 0, :f :txn, :value [[:w \"1\" 1]]}\n";
         std::fs::write(store.join("history.edn"), history).unwrap();
         let settings = Settings { workload: WorkloadKind::TxnRwRegister, ..Settings::default() };
-        let outcome = of(ExitStatus::from_raw(2 << 8), &RunFiles::of(store), "", &settings);
+        let outcome = classify(ExitStatus::from_raw(2 << 8), &RunFiles::new(store), "", &settings);
         assert_eq!(outcome.status(), Status::Unknown);
         assert!(outcome.reason().contains("the key \"1\" has another type"), "{}", outcome.reason());
         assert_eq!(outcome.figures().map(|figures| figures.operations), Some(1));
@@ -276,8 +274,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let settings = Settings::default();
         let ended = |status: i32, log: &str| {
-            let files = RunFiles::of(directory.path().join("store/latest"));
-            of(ExitStatus::from_raw(status), &files, log, &settings)
+            let files = RunFiles::new(directory.path().join("store/latest"));
+            classify(ExitStatus::from_raw(status), &files, log, &settings)
         };
         let exit = |code: i32| ended(code << 8, "bad flag\n");
         assert_eq!(exit(0).status(), Status::Unreadable);
@@ -309,8 +307,8 @@ mod tests {
         assert!(!exit(255).is_transient() && !exit(1).is_transient() && !exit(254).is_transient());
         let full = ended(255 << 8, "java.lang.OutOfMemoryError: x");
         assert!(full.is_transient());
-        assert_eq!(RunFiles::of(store.clone()).timer_p99(), None);
+        assert_eq!(RunFiles::new(store.clone()).timer_p99(), None);
         std::fs::write(store.join("embedded.edn"), "{:timer-lateness-us {:p50 8, :p99 120}}").unwrap();
-        assert_eq!(RunFiles::of(store).timer_p99(), Some(Duration::from_micros(120)));
+        assert_eq!(RunFiles::new(store).timer_p99(), Some(Duration::from_micros(120)));
     }
 }

@@ -1,12 +1,10 @@
-//! Replies that real Maelstrom lost, which explain a run in which no operation succeeded.
+//! Detects runs in which no operation succeeded because Maelstrom lost the nodes' replies.
 //!
-//! `:net :clients` counts every message between clients and nodes when it is sent. Each node has answered the
-//! requests of the set-up; otherwise operations would not have begun. Each operation is one request. All
-//! other messages are the nodes' replies to operations.
+//! `:net :clients` counts every message sent between clients and nodes. Subtracting the setup messages (all
+//! were answered, or no operation would have begun) and one request per operation leaves the nodes' replies.
 //!
-//! If there were replies and yet each operation timed out, Maelstrom lost the replies. Then the run says
-//! nothing about the nodes. If there were no replies, the nodes were silent. That may be the nodes' fault, so
-//! such a run is a result like any other and counts in the pass rate.
+//! If there were replies and yet every operation timed out, Maelstrom lost them, and the run says nothing
+//! about the nodes. If there were none, the nodes may be to blame, so the run counts towards the pass rate.
 
 use bench_harness::edn::Value;
 use bench_harness::history::{History, OpType, Process};
@@ -14,13 +12,12 @@ use bench_harness::settings::{Settings, WorkloadKind};
 
 use super::exit_outcome::RunFiles;
 
-/// Messages for each node during set-up: `init`, the workload's own first request if it has one, and their
-/// replies.
+/// Returns the number of setup messages per node: `init`, `topology` for broadcast, and their replies.
 fn setup_messages(workload: WorkloadKind) -> i64 {
     if workload == WorkloadKind::default() { 4 } else { 2 }
 }
 
-/// The number of lost replies, if they are why no operation of a run succeeded.
+/// Returns the number of replies that nodes sent, if there were any and yet every operation timed out.
 pub(super) fn count(files: &RunFiles, settings: &Settings) -> Option<i64> {
     let results = files.results()?;
     let int = |path: &[&str]| results.at(path).and_then(Value::as_int);
@@ -33,7 +30,6 @@ pub(super) fn count(files: &RunFiles, settings: &Settings) -> Option<i64> {
     Some(sent - setup - operations?).filter(|&replies| replies > 0)
 }
 
-/// Whether every operation timed out.
 fn all_timed_out(history: &History) -> bool {
     let of_clients = history.events().iter().filter(|event| event.process != Process::Nemesis);
     let mut ended = of_clients.filter(|event| event.kind != OpType::Invoke);
@@ -49,8 +45,8 @@ mod tests {
 
     use super::*;
 
-    /// The lost replies of a run of three nodes and two operations, with these counts and this end of the
-    /// second one.
+    /// Counts the lost replies of a run with three nodes and two operations. The first operation timed out;
+    /// `second` is the completion of the other.
     fn lost_replies(ok: u32, sent: u32, second: &str) -> Option<i64> {
         let store = tempfile::tempdir().unwrap();
         let results = format!(
@@ -63,7 +59,7 @@ mod tests {
              {{:index 2, :time 9, :type :info, :process 0, :f :broadcast, :value 0, :error :net-timeout}}\n{second}\n"
         );
         fs::write(store.path().join("history.edn"), history).unwrap();
-        count(&RunFiles::of(store.path().to_owned()), &Settings { node_count: 3, ..Settings::default() })
+        count(&RunFiles::new(store.path().to_owned()), &Settings { node_count: 3, ..Settings::default() })
     }
 
     const TIMED_OUT: &str =
@@ -83,7 +79,7 @@ mod tests {
         let recorded = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/maelstrom");
         for (run, nodes) in [("pass", 3), ("fail-noread", 3), ("noack", 3), ("article-T200", 25)] {
             let settings = Settings { node_count: nodes, ..Settings::default() };
-            assert_eq!(count(&RunFiles::of(recorded.join(run)), &settings), None, "{run}");
+            assert_eq!(count(&RunFiles::new(recorded.join(run)), &settings), None, "{run}");
             let text = fs::read_to_string(recorded.join(run).join("results.edn")).unwrap();
             let results = edn::parse(&text).unwrap();
             let int = |path: &[&str]| results.at(path).and_then(Value::as_int).unwrap();

@@ -1,4 +1,4 @@
-//! Runs in a child process: `maelstrom test`, or this program's own `test`.
+//! Executes a run in a child process: `maelstrom test` or `bench-cli test`.
 
 mod arguments;
 mod exit_outcome;
@@ -28,19 +28,19 @@ use crate::spec::RunSpec;
 use crate::supervise::process::{Exit, supervise};
 pub use exit_outcome::reported_crash;
 
-/// The file in a run's directory with the process's output.
+/// The file in a run's directory that captures the child's stdout and stderr.
 pub const LOG_FILE: &str = "log.txt";
 
-/// The folder in a run's directory for what nodes that are killed must keep.
+/// The folder in a run's directory where nodes keep state that must survive a kill.
 pub const DATA_FOLDER: &str = "data";
-/// The folder in a run's directory in which the engine leaves its files.
+/// The folder in a run's directory where the engine writes the history and results.
 pub const STORE_FOLDER: &str = "store";
 
 impl Engine {
-    /// The command that executes `request`.
+    /// Builds the child's command, and creates its log file and data folder.
     fn command(&self, request: &RunRequest) -> io::Result<Command> {
         let log = File::create(request.directory.join(LOG_FILE))?;
-        if has_data(&request.run) {
+        if needs_data_folder(&request.run) {
             std::fs::create_dir_all(request.directory.join(DATA_FOLDER))?;
         }
         let mut command = Command::new(&self.program);
@@ -70,7 +70,7 @@ impl Engine {
         arguments
     }
 
-    /// The command that executes a run, as one would type it in any directory. `None` if it takes no process.
+    /// Returns a shell command that repeats `run` from any directory, or `None` for an in-process run.
     pub fn command_line(&self, run: &RunSpec, node: &NodeCommand) -> Option<String> {
         if self.backend(run) == Backend::InProcess {
             return None;
@@ -79,16 +79,13 @@ impl Engine {
         let arguments = self.arguments(run, node);
         let words = arguments.iter().map(|word| word.to_string_lossy().into_owned());
         let words: Vec<String> = std::iter::once(program).chain(words).collect();
-        // The directory of the run is not there before it starts.
-        let data = has_data(run).then(|| format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
+        // The run's directory does not exist yet, so use a temporary one.
+        let data = needs_data_folder(run).then(|| format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
         let variables = node.env.iter().map(|(name, value)| format!("{name}={}", shell::quote(value)));
         Some(data.into_iter().chain(variables).chain([shell::join(&words)]).collect::<Vec<_>>().join(" "))
     }
 
-    /// Executes one run in a process, and reads the `results.edn` that this leaves.
-    ///
-    /// # Errors
-    /// If it was stopped.
+    /// Executes one run in a child process and reads its `results.edn`.
     pub(super) async fn run_process(
         &self,
         request: RunRequest,
@@ -118,7 +115,7 @@ impl Engine {
         };
         let ended = supervise(command, request.deadline, stop, on_tick).await;
         orphans::end_run(&request.directory);
-        let files = RunFiles::of(request.directory.join(STORE_FOLDER).join("latest"));
+        let files = RunFiles::new(request.directory.join(STORE_FOLDER).join("latest"));
         let fallback = files.fallback();
         let status = match ended? {
             Exit::Ended(status) => status,
@@ -132,10 +129,10 @@ impl Engine {
             }
         };
         let output = exit_outcome::tail(&log)?;
-        let outcome = exit_outcome::of(status, &files, &output, &request.run.settings);
-        let outcome = self.excused(outcome, &files, &request.run);
+        let outcome = exit_outcome::classify(status, &files, &output, &request.run.settings);
+        let outcome = self.blame_maelstrom(outcome, &files, &request.run);
         if outcome.status() != Status::Ok {
-            exit_outcome::head_log(&log, &outcome)?;
+            exit_outcome::prepend_reason(&log, &outcome)?;
         }
         Ok(Ok(EngineResult {
             distribution: exit_outcome::distribution(&outcome, &files),
@@ -146,8 +143,8 @@ impl Engine {
         }))
     }
 
-    /// The outcome, blamed on Maelstrom if it lost the nodes' replies.
-    fn excused(&self, outcome: Outcome, files: &RunFiles, run: &RunSpec) -> Outcome {
+    /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.
+    fn blame_maelstrom(&self, outcome: Outcome, files: &RunFiles, run: &RunSpec) -> Outcome {
         if self.backend(run) != Backend::Maelstrom
             || outcome.status() == Status::Ok
             || outcome.figures().is_none()
@@ -163,29 +160,29 @@ impl Engine {
     }
 }
 
-/// Whether nodes of a run are killed, and so get a directory for what they must keep.
-fn has_data(run: &RunSpec) -> bool {
+/// Returns whether the nemesis kills nodes, which then need a directory for durable state.
+fn needs_data_folder(run: &RunSpec) -> bool {
     run.settings.nemesis.faults.contains(Fault::Kill)
 }
 
-/// What is added to the environment of a run's nodes. Those that are killed get a directory of the run's own.
+/// Returns the variables to add to the nodes' environment, including the data directory if they need one.
 fn variables(run: &RunSpec, node: &NodeCommand, directory: &Path) -> Vec<(String, String)> {
     let data =
         std::path::absolute(directory.join(DATA_FOLDER)).unwrap_or_else(|_| directory.join(DATA_FOLDER));
-    let data = has_data(run).then(|| (DATA_VARIABLE.to_owned(), data.display().to_string()));
-    // The user's own variables come later, and so replace it.
+    let data = needs_data_folder(run).then(|| (DATA_VARIABLE.to_owned(), data.display().to_string()));
+    // The user's variables come last, so they can override the data directory.
     data.into_iter().chain(node.env.iter().cloned()).collect()
 }
 
-/// After how long a run of these settings is given up.
+/// Returns a wall-clock limit that only a hung run exceeds.
 pub(super) fn default_deadline(settings: &Settings) -> Duration {
-    // Generous starts and checks around what is known.
+    // Generous allowances for startup and checking.
     const START: Duration = Duration::from_secs(60);
     const CHECK: Duration = Duration::from_secs(60);
-    // The last reads time out after 5 s.
-    const LAST: Duration = Duration::from_secs(10);
+    // Final reads time out after 5 s.
+    const FINAL_READS: Duration = Duration::from_secs(10);
     let operations = settings.rate * settings.time_limit.as_secs_f64();
-    // A checker that needed 10 ms for each operation would be very slow.
+    // Allow 10 ms per operation, which only a very slow checker needs.
     let checks = CHECK + Duration::from_secs_f64(operations.min(1e6) / 100.0);
-    START + settings.time_limit + settings.recovery + LAST + checks
+    START + settings.time_limit + settings.recovery + FINAL_READS + checks
 }

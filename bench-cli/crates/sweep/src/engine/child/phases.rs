@@ -1,4 +1,4 @@
-//! The phases of a run, read from its output.
+//! Tracks the phase of a run by following its log.
 
 use std::fs::File;
 use std::io;
@@ -12,23 +12,23 @@ use crate::engine::Phase;
 /// Reads phases from a log as it grows.
 pub(super) struct PhaseReader {
     log: File,
-    /// The beginning of a line whose end has not come yet.
+    /// The last line read, if it has no newline yet.
     partial: Vec<u8>,
 }
 
 impl PhaseReader {
-    /// Lines of more bytes do not announce phases, and are dropped.
+    /// An unfinished line is dropped beyond this length; phase announcements are much shorter.
     const MAX_LINE_BYTES: usize = 64 << 10;
 
     pub(super) fn open(log: &Path) -> io::Result<PhaseReader> {
         Ok(PhaseReader { log: File::open(log)?, partial: Vec::new() })
     }
 
-    /// The last phase that began since the previous call, if any. Ignores errors.
+    /// Returns the latest phase announced since the previous call. Ignores read errors.
     pub(super) fn poll(&mut self) -> Option<Phase> {
         self.log.read_to_end(&mut self.partial).ok()?;
         let end = self.partial.iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1);
-        let phase = String::from_utf8_lossy(&self.partial[..end]).lines().filter_map(phase_of).next_back();
+        let phase = String::from_utf8_lossy(&self.partial[..end]).lines().filter_map(parse_phase).next_back();
         self.partial.drain(..end);
         if self.partial.len() > Self::MAX_LINE_BYTES {
             self.partial.clear();
@@ -37,9 +37,9 @@ impl PhaseReader {
     }
 }
 
-/// The phase that a line of the log announces.
-fn phase_of(line: &str) -> Option<Phase> {
-    // The texts in quotes are Maelstrom's.
+/// Returns the phase that a log line announces, if any.
+fn parse_phase(line: &str) -> Option<Phase> {
+    // The string literals are Maelstrom's log messages.
     if line.ends_with("Relative time begins now") || line.ends_with(OPERATIONS_BEGIN) {
         Some(Phase::Operations)
     } else if line.ends_with(RECOVERY_BEGINS) {

@@ -1,4 +1,4 @@
-//! The simulated engine: the harness and the `node` crate's state machines in one process, in simulated time.
+//! The in-process backend: the harness and the `node` crate's state machines, in simulated time.
 //!
 //! Network, workload, faults, history and checks come from the harness, which the embedded runner drives as
 //! well. Only the clock and the way to reach a node differ. Time jumps from one deadline to the next, so a
@@ -8,11 +8,11 @@
 //!  harness ──► processes (stdin, wake-ups) ──► node's state machine ──► pipes (stdout) ──► harness
 //! ```
 //!
-//! # What a run costs
+//! # Performance
 //!
-//! `make bench` measures it. The profile is flat: the loop over events, the nodes, the
-//! [timer queues](node::TimerQueue), random delays and the checker. Each message passes up to four queues,
-//! and the order in which they hand messages on decides the history.
+//! `make bench` measures the cost of a run. Time is spread evenly over the event loop, the nodes, the
+//! [timer queues](node::TimerQueue), random delays and the checker. A message passes through up to four
+//! queues, and changing the order in which they are served changes the history.
 
 mod payload;
 mod pipes;
@@ -27,10 +27,10 @@ use crate::record::{Distribution, Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::stop::{Stop, StopSignal};
 
-/// Executes a run of this repository's node.
+/// Executes a run of the bundled node on a blocking thread.
 ///
 /// # Errors
-/// If it was stopped.
+/// If a stop was requested before the run began.
 pub(super) async fn execute(
     request: RunRequest,
     progress: Progress,
@@ -44,14 +44,14 @@ pub(super) async fn execute(
         return Ok(Outcome::failed(Status::BadArguments, reason).into());
     };
     progress.enter(Phase::Operations);
-    // Also condensed there: memory is best returned by the thread that asked for it.
+    // Summarise on the same thread, because memory is cheapest to free on the thread that allocated it.
     let simulation = tokio::task::spawn_blocking(move || record(&request.run, config));
     Ok(simulation.await.unwrap_or_else(|panic| {
         Outcome::failed(Status::Crashed, format!("the simulation failed: {panic}")).into()
     }))
 }
 
-/// Executes one run, and condenses it to what a sweep records.
+/// Simulates one run and reduces it to the result that a sweep records.
 fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     let RunSpec { settings, seed, .. } = spec;
     let finished = match run(settings, config, seed.unwrap_or_default()) {
@@ -102,8 +102,8 @@ mod tests {
         }
     }
 
-    /// Requests wait behind messages of 8 s for longer than the clients' time-out. A reply to a client that
-    /// has gone is the last message read from its node.
+    /// Requests queue behind messages with 8 s of latency, so their clients time out. After a reply to such a
+    /// client, the network stops reading from the node.
     #[test]
     fn nothing_more_is_read_from_a_node_that_answers_too_late() {
         let latency = Latency { mean: Duration::from_secs(8), distribution: LatencyDistribution::Constant };

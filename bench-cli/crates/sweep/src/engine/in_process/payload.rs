@@ -1,4 +1,4 @@
-//! Messages as typed values, never encoded.
+//! Message bodies as typed values, so that the simulation needs no JSON encoding.
 
 use bench_harness::address::NodeId;
 use bench_harness::edn::Value as Edn;
@@ -9,21 +9,21 @@ use bench_harness::payload::{Call, Payload, Reply as Answer};
 use node::{PeerMessage, Reply, Value};
 use serde_json::{Value as Json, json};
 
-/// The body of a message. Small, because messages move through several queues on their way.
+/// The body of a message. Kept small because every message is moved through several queues.
 #[derive(Clone, Debug)]
 pub(super) enum TypedBody {
     /// From a client to a node.
     Request { request: node::Request, msg_id: u64 },
     /// From a node to a client: the values that a read lists, or an error.
     Reply { reply: Result<Option<ReadValue>, Box<Answer>>, in_reply_to: u64 },
-    /// From a node to another.
+    /// From one node to another.
     Peer(PeerMessage),
 }
 
 const _: () = assert!(size_of::<TypedBody>() <= 40);
 
 impl TypedBody {
-    /// A node's reply, with the log that has the values of a read.
+    /// Converts a node's reply. For a read, `log` is the history's list of that node's values.
     pub(super) fn reply_to(in_reply_to: u64, reply: Reply, log: Option<LogId>) -> TypedBody {
         let reply = match reply {
             Reply::ReadOk { len } => Ok(log.map(|log| ReadValue { log, len: len as u32 })),
@@ -36,7 +36,7 @@ impl TypedBody {
         TypedBody::Reply { reply, in_reply_to }
     }
 
-    /// The body as a process would write it. `history` has the values of reads.
+    /// Encodes the body as JSON for the journal, looking up the values of a read in `history`.
     pub(super) fn to_json(&self, history: &History) -> String {
         match self {
             TypedBody::Request { request: node::Request::Init { .. }, .. } => r#"{"type":"init"}"#.to_owned(),
@@ -92,15 +92,15 @@ impl Payload for TypedBody {
     }
 
     fn body(&self) -> Object {
-        unreachable!("this repository's node uses no services")
+        unreachable!("the bundled node uses no services")
     }
 
     fn of_service(_body: &Json) -> TypedBody {
-        unreachable!("this repository's node uses no services")
+        unreachable!("the bundled node uses no services")
     }
 }
 
-/// A value as the history stores it. The workload broadcasts only small whole numbers.
+/// Converts a value to a history element. Panics unless it is a small integer, as the workload's values are.
 pub(super) fn element(value: &Value) -> Element {
     match value {
         Value::Int(value) => Element::from_int(*value),

@@ -9,8 +9,8 @@ use node::{Time, TimerQueue};
 
 use super::payload::TypedBody;
 
-/// One pipe for each node. The network reads all messages that a node writes at one time together. That
-/// happens [a delay](StageDelays::stdout) later, and never before it has read the node's earlier messages.
+/// One stdout pipe per node. Messages written at the same time are read together, after [a
+/// delay](StageDelays::stdout) and in FIFO order.
 #[derive(Debug)]
 pub(super) struct Pipes {
     pipes: Vec<Pipe>,
@@ -31,14 +31,13 @@ struct Pipe {
 /// A message on its way from a node to the network.
 #[derive(Debug)]
 pub(super) struct Outbound {
-    /// When the network reads it.
+    /// When the network reads the message.
     pub(super) at: Time,
     pub(super) dest: Address,
     pub(super) body: TypedBody,
 }
 
 impl Pipes {
-    /// Empty pipes.
     pub(super) fn new(nodes: usize, seed: u64) -> Pipes {
         let pipe = || Pipe { messages: VecDeque::new(), busy_until: Time::ZERO, is_closed: false };
         Pipes {
@@ -48,8 +47,7 @@ impl Pipes {
         }
     }
 
-    /// Writes messages of a node, and takes them out of `messages`. They are lost if the network has stopped
-    /// reading.
+    /// Drains `messages` into the pipe of `node`. They are discarded if the pipe is closed.
     pub(super) fn write(
         &mut self,
         now: Time,
@@ -67,17 +65,18 @@ impl Pipes {
         self.update_timer(node);
     }
 
-    /// When the network reads the next message, or [`Time::NEVER`].
+    /// Returns when the network next reads a message, or [`Time::NEVER`].
     pub(super) fn next_deadline(&self) -> Time {
         self.timers.earliest()
     }
 
-    /// The first node from which the network reads a message now.
+    /// Returns the earliest node whose pipe is readable at `now`.
     pub(super) fn readable(&self, now: Time) -> Option<NodeId> {
         self.timers.due(now).map(|index| NodeId(index as u32))
     }
 
-    /// The next message that the network reads from this node now. Call it until it returns `None`.
+    /// Pops the next message of `node` that is due at `now`. Call this until it returns `None`, which rearms
+    /// the pipe's timer.
     pub(super) fn read(&mut self, now: Time, node: NodeId) -> Option<Outbound> {
         let messages = &mut self.pipes[node.index()].messages;
         if messages.front().is_some_and(|outbound| outbound.at <= now) {
@@ -95,7 +94,7 @@ impl Pipes {
         self.update_timer(node);
     }
 
-    /// The node was killed: its unread output is lost. Its next process has a new pipe.
+    /// Replaces the pipe of a killed node with a new one, discarding unread output.
     pub(super) fn reset(&mut self, node: NodeId) {
         self.close(node);
         self.pipes[node.index()].is_closed = false;
@@ -131,7 +130,7 @@ mod tests {
         pipes.write(now, NodeId(node), stages(), &mut clients.into_iter().map(read).collect());
     }
 
-    /// The next message of all, when its time has come.
+    /// Advances to the next message on any pipe and reads it.
     fn next(pipes: &mut Pipes) -> Option<(NodeId, Outbound)> {
         loop {
             let now = pipes.next_deadline();

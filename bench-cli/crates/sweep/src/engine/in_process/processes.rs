@@ -1,7 +1,7 @@
-//! The nodes' processes: the messages in each one's standard input, and when each wakes.
+//! Simulated node processes: their stdin queues and wake-up times.
 //!
-//! A node sleeps until a message arrives or its deadline comes. When it wakes, it reads every message that
-//! has reached it by then. So it answers, and forwards, messages that arrive close together in one batch.
+//! A node sleeps until a message arrives or its deadline expires. On waking it reads every message that is
+//! readable by then, so it answers and forwards messages that arrive close together in one batch.
 
 use std::collections::VecDeque;
 
@@ -12,11 +12,11 @@ use node::{Node, STALL, Time, TimerQueue};
 
 use super::payload::TypedBody;
 
-/// All processes.
+/// The simulated processes of all nodes, indexed by node.
 #[derive(Debug)]
 pub(super) struct Processes {
     processes: Vec<BundledProcess>,
-    /// When each is launched, or wakes next.
+    /// The time of each process's launch or next wake-up.
     timers: TimerQueue<Time>,
     delays: &'static HostDelays,
     recent: RecentDeliveries,
@@ -28,9 +28,9 @@ struct BundledProcess {
     /// `None` until the launch, and after a kill.
     node: Option<Node>,
     stdin: Stdin,
-    /// The deadline that it sleeps for, and when it wakes for that.
+    /// The node's deadline, and the slightly later time at which its timer fires.
     timer: Option<(Time, Time)>,
-    /// Since when it has been stopped.
+    /// When the nemesis paused the process; `None` unless it is paused.
     paused_at: Option<Time>,
 }
 
@@ -39,14 +39,12 @@ struct BundledProcess {
 pub(super) struct Stdin {
     /// Delivered messages that the node has not read, in order.
     messages: VecDeque<Inbound>,
-    /// What could be read by then waited for a process that was stopped for long, and its clients have given
-    /// up.
+    /// The end of the last long pause. Messages readable by then are late: their clients have timed out.
     late_until: Time,
 }
 
 impl Stdin {
-    /// The next message that the node can read by `now`, and whether it waited while the process was stopped
-    /// for long.
+    /// Pops the next message that is readable at `now`, with whether a long pause made it late.
     pub(super) fn poll(&mut self, now: Time) -> Option<(Inbound, bool)> {
         let readable_at = self.messages.front()?.readable_at;
         if readable_at > now {
@@ -56,17 +54,17 @@ impl Stdin {
     }
 }
 
-/// A message on its way into a node.
+/// A message queued on a node's stdin.
 #[derive(Debug)]
 pub(super) struct Inbound {
-    /// When the node can read it, if it is awake then.
+    /// The earliest time at which the node can read the message.
     readable_at: Time,
     pub(super) src: Address,
     pub(super) body: TypedBody,
 }
 
 impl Processes {
-    /// Processes that are launched at these times.
+    /// Creates `nodes` processes, each of which starts at its time in `launches`.
     pub(super) fn new(
         nodes: usize,
         launches: impl IntoIterator<Item = (Time, NodeId)>,
@@ -88,12 +86,12 @@ impl Processes {
         }
     }
 
-    /// The nodes that have been launched.
+    /// Returns the nodes that have been launched and not killed.
     pub(super) fn nodes(&self) -> impl Iterator<Item = &Node> {
         self.processes.iter().filter_map(|process| process.node.as_ref())
     }
 
-    /// This node and its standard input, once it is launched.
+    /// Returns a node and its stdin, or `None` before its launch and after a kill.
     pub(super) fn awake(&mut self, id: NodeId) -> Option<(&mut Node, &mut Stdin)> {
         let BundledProcess { node, stdin, .. } = &mut self.processes[id.index()];
         node.as_mut().map(|node| (node, stdin))
@@ -104,7 +102,7 @@ impl Processes {
         self.processes[id.index()].node = Some(node);
     }
 
-    /// Ends a process. Its memory and what it has not read are gone.
+    /// Kills a process, discarding its state and its unread input.
     pub(super) fn kill(&mut self, id: NodeId) {
         let process = &mut self.processes[id.index()];
         process.node = None;
@@ -114,18 +112,18 @@ impl Processes {
         self.timers.set(id.index(), Time::NEVER);
     }
 
-    /// Launches a process again.
+    /// Schedules a killed process to be launched at `now`.
     pub(super) fn restart(&mut self, now: Time, id: NodeId) {
         self.timers.set(id.index(), now);
     }
 
-    /// Stops a process.
+    /// Pauses a process, like `SIGSTOP`.
     pub(super) fn pause(&mut self, now: Time, id: NodeId) {
         self.processes[id.index()].paused_at = Some(now);
         self.timers.set(id.index(), Time::NEVER);
     }
 
-    /// Resumes a stopped process: it wakes, and all its timers that have expired fire at once.
+    /// Resumes a paused process, like `SIGCONT`. Expired timers fire immediately.
     pub(super) fn resume(&mut self, now: Time, id: NodeId) {
         let process = &mut self.processes[id.index()];
         let Some(paused_at) = process.paused_at.take() else { return };
@@ -139,12 +137,12 @@ impl Processes {
         self.sleep(now, id, deadline);
     }
 
-    /// When the next process is launched or wakes, or [`Time::NEVER`].
+    /// Returns the time of the next launch or wake-up, or [`Time::NEVER`].
     pub(super) fn next_deadline(&self) -> Time {
         self.timers.earliest()
     }
 
-    /// The process that is launched or wakes by `now`, earliest first.
+    /// Returns the earliest process that is due to launch or wake at `now`.
     pub(super) fn waking(&self, now: Time) -> Option<NodeId> {
         self.timers.due(now).map(|index| NodeId(index as u32))
     }
@@ -168,7 +166,7 @@ impl Processes {
         }
     }
 
-    /// How long nodes take now.
+    /// Returns the simulated host's I/O delays at `now`, which depend on recent deliveries.
     pub(super) fn stages(&self, now: Time) -> &'static StageDelays {
         self.delays.stages(now, &self.recent)
     }
@@ -210,7 +208,7 @@ mod tests {
         Time::ZERO + Duration::from_millis(ms)
     }
 
-    /// One node, which does nothing by itself.
+    /// Launches a single idle node.
     fn one(seed: u64) -> Processes {
         let mut processes = Processes::new(1, [(ms(1), ID)], HostDelays::of(Noise::Idle), seed);
         assert_eq!(processes.waking(ms(1)), Some(ID));
@@ -243,7 +241,7 @@ mod tests {
         }
     }
 
-    /// A node reads messages written one right after the other together, but not one that comes later.
+    /// A node reads back-to-back messages in one wake-up, but not a message that arrives later.
     #[test]
     fn messages_that_arrive_together_are_read_together() {
         for seed in 0..100 {

@@ -1,4 +1,4 @@
-//! A run in simulated time, from its first event to its last.
+//! The event loop of an in-process run.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -24,21 +24,21 @@ use super::processes::{Inbound, Processes};
 use crate::record;
 use crate::record::{Metrics, StableLatencies};
 
-/// A run that has ended.
+/// A finished and checked simulation.
 #[derive(Debug)]
 pub struct SimulatedRun {
     /// Every operation of the clients and the nemesis.
     pub history: History,
-    /// The messages up to the last final read.
+    /// The number of messages sent up to the last final read.
     pub counts: MessageCounts,
     /// The checkers' report.
     pub report: Report,
-    /// All messages, if they were to be kept.
+    /// All messages, if [`Simulation::with_journal`] was used.
     pub journal: Option<Journal>,
 }
 
 impl SimulatedRun {
-    /// The run's figures, read from its results as those of any other run.
+    /// Computes the metrics from the run's EDN results, exactly as for a run in a child process.
     pub fn figures(&self) -> Metrics {
         let SimulatedRun { history, counts, report, .. } = self;
         let results = results::results(history, *counts, report, Plots::Skipped);
@@ -48,7 +48,7 @@ impl SimulatedRun {
     }
 }
 
-/// Executes one run.
+/// Simulates one run and checks its history.
 ///
 /// # Errors
 /// If a node does not answer during set-up.
@@ -58,10 +58,10 @@ pub fn run(settings: &Settings, config: node::Config, seed: u64) -> Result<Simul
     Ok(simulation.finish(settings))
 }
 
-/// What a node still has of its values after it was killed.
+/// Where a node keeps its values, which decides whether they survive a kill.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Storage {
-    /// All that it acknowledged: it writes a log first, as with `--data-dir`.
+    /// In a write-ahead log, as with `--data-dir`: every acknowledged value survives.
     #[default]
     Log,
     /// In memory only: a killed node forgets everything.
@@ -77,22 +77,22 @@ pub struct Simulation {
     config: node::Config,
     seed: u64,
     now: Time,
-    /// The clients that the awake node has not answered yet, in the order of their requests.
+    /// The clients that await a reply from the node being woken, in request order.
     unanswered: VecDeque<ClientId>,
-    /// What the awake node has written.
+    /// The output of the node being woken. A field, so that the buffer is reused.
     written: Vec<(Address, TypedBody)>,
-    /// What each client is called. A constant name will do, because `unanswered` knows them.
+    /// The name given to every client. `unanswered` routes the replies, so names need not differ.
     client_name: Arc<str>,
-    /// Each node's values in the history, in the order in which its reads list them.
+    /// For each node, the history's list of its values. A read is recorded as a prefix of that list.
     values: Vec<Option<LogId>>,
-    /// Each node's log, which outlives its process, if nodes keep logs.
+    /// Each node's write-ahead log, which survives a kill. `None` if nodes keep no logs.
     logs: Option<Vec<Values>>,
-    /// All messages, if they are to be kept.
+    /// All messages, if [`Simulation::with_journal`] was used.
     journal: Option<Journal>,
 }
 
 impl Simulation {
-    /// A run that has not begun.
+    /// Creates a simulation at time zero, with no node launched yet.
     pub fn new(settings: &Settings, config: node::Config, seed: u64) -> Simulation {
         let names = node_names(settings.node_count);
         let nodes = names.len();
@@ -115,20 +115,20 @@ impl Simulation {
         }
     }
 
-    /// The same run, of which all messages are kept.
+    /// Records every message in a journal.
     #[must_use]
     pub fn with_journal(self) -> Simulation {
         Simulation { journal: Some(Journal::default()), ..self }
     }
 
-    /// The same run with nodes that keep their values in this way.
+    /// Selects whether the nodes' values survive a kill.
     #[must_use]
     pub fn with_storage(mut self, storage: Storage) -> Simulation {
         self.logs = self.logs.filter(|_| storage == Storage::Log);
         self
     }
 
-    /// The nodes that have been launched.
+    /// Returns the nodes that have been launched and not killed.
     pub fn nodes(&self) -> impl Iterator<Item = &Node> {
         self.processes.nodes()
     }
@@ -145,31 +145,29 @@ impl Simulation {
         }
     }
 
-    /// After the end: runs the nodes for up to `timeout` longer, until they send nothing more. Returns
-    /// whether all became idle.
+    /// Keeps the nodes running for up to `timeout` after the end of the run. Returns whether all became idle.
     pub fn settle(&mut self, timeout: Duration) -> bool {
         let limit = self.now + timeout;
         while self.step(Some(limit)) {}
         self.nodes().all(Node::is_idle)
     }
 
-    /// The values whose broadcasts were acknowledged, or that a read showed.
+    /// Returns the values whose broadcast was acknowledged or that appeared in a read.
     pub fn known_to_clients(&self) -> impl Iterator<Item = node::Value> + '_ {
         let history = self.run.history();
         let values = checker::known_to_clients(history).into_iter();
         values.filter_map(|element| history.edn(element).as_int().map(node::Value::Int))
     }
 
-    /// The current simulated time.
     pub fn now(&self) -> Time {
         self.now
     }
 
-    /// Checks the history.
+    /// Ends the simulation and checks its history.
     pub fn finish(mut self, settings: &Settings) -> SimulatedRun {
         let counts = self.run.message_counts();
         if let Some(journal) = &mut self.journal {
-            // Replies are never on their way, so no reads are among these.
+            // Replies to clients are never in flight, so no body here needs the history's read values.
             journal.complete(&mut self.run, self.now, |body| body.to_json(&History::default()).into());
         }
         let history = self.run.into_history();
@@ -177,13 +175,13 @@ impl Simulation {
         SimulatedRun { history, counts, report, journal: self.journal }
     }
 
-    /// The messages so far.
+    /// Returns the number of messages sent so far.
     pub fn message_counts(&self) -> MessageCounts {
         self.run.message_counts()
     }
 
-    /// Jumps to the next deadline and handles everything due then. Returns false if there is none up to
-    /// `limit`.
+    /// Advances to the next deadline and handles all events that are due. Returns `false` if there is no
+    /// deadline up to `limit`.
     fn step(&mut self, limit: Option<Time>) -> bool {
         let next =
             self.run.next_deadline().min(self.processes.next_deadline()).min(self.pipes.next_deadline());
@@ -193,39 +191,39 @@ impl Simulation {
         self.now = self.now.max(next);
         self.run.handle_timeout(self.now);
         while let Some(Delivery { src, dest, payload, sent, .. }) = self.run.poll_delivery(self.now) {
-            self.note((src, Address::Node(dest)), sent, &payload);
+            self.record_delivery((src, Address::Node(dest)), sent, &payload);
             self.processes.deliver(self.now, dest, src, payload);
         }
-        self.act_on_processes();
+        self.apply_process_actions();
         while let Some(node) = self.processes.waking(self.now) {
             self.wake(node);
         }
         while let Some(node) = self.pipes.readable(self.now) {
             while let Some(Outbound { dest, body, .. }) = self.pipes.read(self.now, node) {
                 if let Address::Client(_) = dest {
-                    self.note((Address::Node(node), dest), self.now, &body);
+                    self.record_delivery((Address::Node(node), dest), self.now, &body);
                 }
-                // A reply can come after its client has timed out and gone. As in real Maelstrom, nothing
-                // more is read from the node after such a reply.
+                // A reply can arrive after its client has timed out and closed. Like Maelstrom, stop reading
+                // from the node in that case.
                 if self.run.handle_message(self.now, Address::Node(node), dest, body).is_err() {
                     self.pipes.close(node);
                 }
             }
         }
-        self.act_on_processes();
+        self.apply_process_actions();
         true
     }
 
-    /// Notes a message that is delivered now.
-    fn note(&mut self, way: (Address, Address), sent: Time, body: &TypedBody) {
+    /// Records a delivery at the current time, if there is a journal.
+    fn record_delivery(&mut self, route: (Address, Address), sent: Time, body: &TypedBody) {
         if let Some(journal) = &mut self.journal {
             let text = body.to_json(self.run.history());
-            journal.deliver(way, (sent, self.now), text.into(), None);
+            journal.deliver(route, (sent, self.now), text.into(), None);
         }
     }
 
-    /// Does to processes what the nemesis wants.
-    fn act_on_processes(&mut self) {
+    /// Applies the nemesis's pending kills, restarts, pauses and resumes.
+    fn apply_process_actions(&mut self) {
         while let Some((node, action)) = self.run.poll_process_action() {
             match action {
                 ProcessAction::Kill => {
@@ -293,7 +291,7 @@ impl Simulation {
     }
 
     fn launch(&mut self, id: NodeId) {
-        // After a restart, it may list values in another order than before.
+        // A restarted node may list its values in a different order.
         self.values[id.index()] = None;
         let seed = self.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(u64::from(id.0));
         let mut node = Node::new(self.config, self.now, seed);
@@ -301,7 +299,7 @@ impl Simulation {
         let log = self.logs.as_ref().map(|logs| logs[id.index()].clone());
         if !is_first || log.is_some() {
             node.recover(Recovery {
-                // As by a wall clock, but zero for the first life.
+                // Milliseconds, as from a wall clock; zero for the first incarnation.
                 incarnation: Incarnation(if is_first { 0 } else { 1 + self.now.as_nanos() / 1_000_000 }),
                 start: if is_first { Start::First } else { Start::Restarted },
                 log,

@@ -1,4 +1,4 @@
-//! The columns of `sweep.csv` that are not settings: which run it is, what it measured, and how it was made.
+//! The fixed columns of `sweep.csv` other than settings: a run's identity, metrics and provenance.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::record::{Metrics, RunRecord, Validity};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 
-/// A column with its own way to write and to read fields.
+/// Defines a column with custom conversion functions.
 fn column(
     name: &'static str,
     unit: &'static str,
@@ -23,7 +23,7 @@ fn column(
     Column { name, unit, access: Access::Field { write, read } }
 }
 
-/// A column of what a record has at some place.
+/// Defines a column that maps directly to a field of the record.
 macro_rules! plain {
     ($name:literal, $unit:expr, $part:ident.$field:ident) => {
         column(
@@ -35,8 +35,8 @@ macro_rules! plain {
     };
 }
 
-/// A column of one of the run's figures, which may be empty for some workloads.
-macro_rules! figure {
+/// Defines a column for a field of [`Metrics`]. With `if`, it is empty unless the workload has that property.
+macro_rules! metric {
     ($field:ident, $unit:literal $(, if $has:ident)?) => {
         column(
             stringify!($field),
@@ -45,12 +45,12 @@ macro_rules! figure {
                 let figures = record.figures()$(.filter(|_| record.settings().workload.$has()))?;
                 figures.map_or(Cell::Empty, |figures| figures.$field.cell())
             },
-            |record, text| optional(text, |value| figures_of(record).$field = value),
+            |record, text| optional(text, |value| metrics_mut(record).$field = value),
         )
     };
 }
 
-/// A column of a quantile of some latencies, in milliseconds that are whole numbers or not.
+/// Defines a column for a latency quantile, in milliseconds of type `$number`.
 macro_rules! quantile {
     ($name:literal, $latencies:ident.$quantile:ident, $number:ty) => {
         column(
@@ -62,7 +62,7 @@ macro_rules! quantile {
             },
             |record, text| {
                 optional(text, |ms: $number| {
-                    let latencies = figures_of(record).$latencies.get_or_insert_default();
+                    let latencies = metrics_mut(record).$latencies.get_or_insert_default();
                     latencies.$quantile = Duration::from_micros((ms as f64 * 1e3).round() as u64);
                 })
             },
@@ -70,11 +70,11 @@ macro_rules! quantile {
     };
 }
 
-/// Maelstrom's verdicts.
+/// The spellings of Maelstrom's `:valid?` verdicts.
 const VALIDITIES: [(&str, Validity); 3] =
     [("true", Validity::Valid), ("false", Validity::Invalid), ("unknown", Validity::Unknown)];
 
-/// Which run it is, and what it measured.
+/// Returns the leading columns: the run's identity and metrics.
 pub(super) fn outcome() -> Vec<Column> {
     vec![
         plain!("engine", "text", run.engine),
@@ -106,28 +106,28 @@ pub(super) fn outcome() -> Vec<Column> {
             |record, text| {
                 let word = flag(text).map_or_else(|| text.to_lowercase(), |flag| flag.to_string());
                 match VALIDITIES.iter().find(|(name, _)| word == *name) {
-                    Some((_, validity)) => figures_of(record).validity = *validity,
+                    Some((_, validity)) => metrics_mut(record).validity = *validity,
                     None if text.is_empty() => {}
                     None => return Err(format!("{text:?} is not true, false or unknown")),
                 }
                 Ok(())
             },
         ),
-        figure!(operations, "number"),
-        figure!(msgs_per_op, "ratio"),
-        figure!(msgs_per_op_all, "ratio"),
+        metric!(operations, "number"),
+        metric!(msgs_per_op, "ratio"),
+        metric!(msgs_per_op_all, "ratio"),
         quantile!("stable_p0_ms", stable.p0, u64),
         quantile!("stable_p50_ms", stable.p50, u64),
         quantile!("stable_p95_ms", stable.p95, u64),
         quantile!("stable_p99_ms", stable.p99, u64),
         quantile!("stable_max_ms", stable.max, u64),
-        figure!(lost_count, "number", if has_stable_latencies),
-        figure!(ok_fraction, "ratio"),
-        figure!(attempt_count, "number", if has_stable_latencies),
-        figure!(stable_count, "number", if has_stable_latencies),
-        figure!(never_read_count, "number", if has_stable_latencies),
-        figure!(fail_count, "number"),
-        figure!(info_count, "number"),
+        metric!(lost_count, "number", if has_stable_latencies),
+        metric!(ok_fraction, "ratio"),
+        metric!(attempt_count, "number", if has_stable_latencies),
+        metric!(stable_count, "number", if has_stable_latencies),
+        metric!(never_read_count, "number", if has_stable_latencies),
+        metric!(fail_count, "number"),
+        metric!(info_count, "number"),
         column(
             "timer_p99_us",
             "µs",
@@ -138,7 +138,7 @@ pub(super) fn outcome() -> Vec<Column> {
     ]
 }
 
-/// What ran as a node, and how the run was made.
+/// Returns the columns for the node's command and the circumstances of the run.
 pub(super) fn provenance() -> Vec<Column> {
     vec![
         column(
@@ -195,16 +195,16 @@ pub(super) fn provenance() -> Vec<Column> {
     ]
 }
 
-/// The columns that came after those of the first settings.
-pub(super) fn later() -> Vec<Column> {
+/// Returns `series` and `host`, which a later release appended.
+pub(super) fn series_and_host() -> Vec<Column> {
     vec![
-        // It follows from the other columns and the description in the sweep's folder.
+        // Not parsed: the series is derived from the other columns and `sweep.toml`.
         column("series", "text", |record| Cell::Text(record.series()), |_, _| Ok(())),
         plain!("host", "text", measured.host),
     ]
 }
 
-/// How long operations took, in every workload.
+/// Returns the columns for the quantiles of operation latency, which every workload has.
 pub(super) fn operation_latencies() -> Vec<Column> {
     vec![
         quantile!("op_p50_ms", operation_latencies.p50, f64),
@@ -214,16 +214,16 @@ pub(super) fn operation_latencies() -> Vec<Column> {
     ]
 }
 
-/// The clock that the run really had.
+/// Returns the column for the clock actually used, after any fallback.
 pub(super) fn clock() -> Column {
     plain!("clock", "text", measured.clock)
 }
 
-/// Sets a value, unless the field is empty.
+/// Parses `text` and passes the value to `set`, unless `text` is empty.
 fn optional<T: Field>(text: &str, set: impl FnOnce(T)) -> Result<(), String> {
     if text.is_empty() { Ok(()) } else { T::read(text).map(set) }
 }
 
-fn figures_of(record: &mut RunRecord) -> &mut Metrics {
+fn metrics_mut(record: &mut RunRecord) -> &mut Metrics {
     record.measured.figures.get_or_insert_default()
 }

@@ -1,7 +1,6 @@
-//! The columns of `sweep.csv`: their names, and how a record has them. Nothing else knows them.
-//! `docs/files.md` says what they mean.
+//! The fixed columns of `sweep.csv`, and how each maps to a [`RunRecord`]. `docs/files.md` documents them.
 //!
-//! Names are stable: a column keeps its name, its meaning and its place. New ones come after the others.
+//! The format is stable: a column keeps its name, meaning and position, and new columns are appended.
 
 mod fields;
 
@@ -18,29 +17,29 @@ use super::parameter_columns::ParameterColumns;
 use super::{Measured, RunRecord};
 use crate::spec::{Node, RunSpec};
 
-/// The unit of columns of times.
+/// The unit of timestamp columns.
 pub(super) const TIME: &str = "RFC 3339";
 
-/// A column.
+/// A fixed column of `sweep.csv`.
 #[derive(Debug)]
 pub struct Column {
-    /// Its name, with the unit where it has one.
+    /// The name in the header, with a unit suffix where applicable.
     pub name: &'static str,
-    /// Its unit, or the kind of its fields.
+    /// The unit, such as `ms`, or the type of the fields, such as `text`.
     pub unit: &'static str,
     access: Access,
 }
 
 #[derive(Debug)]
 enum Access {
-    /// A figure, or what was run.
+    /// A metric or other record field, with its own conversion functions.
     Field { write: fn(&RunRecord) -> Cell, read: fn(&mut RunRecord, &str) -> Result<(), String> },
-    /// A setting.
+    /// A setting, converted as the settings table defines.
     Setting(&'static SettingDef),
 }
 
 impl Column {
-    /// A record's field.
+    /// Returns this column's value for `record`.
     pub fn cell(&self, record: &RunRecord) -> Cell {
         match self.access {
             Access::Field { write, .. } => write(record),
@@ -48,12 +47,11 @@ impl Column {
         }
     }
 
-    /// Whether its fields are numbers.
     pub fn is_number(&self) -> bool {
         !["text", TIME].contains(&self.unit)
     }
 
-    /// Whether it is a setting of network, workload or faults.
+    /// Returns whether the column holds a setting of the network, the workload or the nemesis.
     pub fn is_setting(&self) -> bool {
         matches!(self.access, Access::Setting(_))
     }
@@ -73,7 +71,7 @@ impl Column {
     }
 }
 
-/// A number in the unit that the column's name says.
+/// Returns a setting's cell, with durations in the column's unit.
 fn setting_cell(setting: &SettingDef, settings: &Settings) -> Cell {
     let value = (setting.get)(settings);
     if setting.left_empty == Some(setting.text(&value).as_str()) {
@@ -92,14 +90,14 @@ fn setting_cell(setting: &SettingDef, settings: &Settings) -> Cell {
     }
 }
 
-/// All columns, in order.
+/// Returns all fixed columns in file order.
 pub fn all() -> &'static [Column] {
     static ALL: LazyLock<Vec<Column>> = LazyLock::new(|| in_order(SettingDef::ALL));
     &ALL
 }
 
-/// The columns of a version with these settings. Those that were released keep their places, so the column of
-/// a new setting comes last.
+/// Interleaves the columns of `settings` with the others in the order in which they were released. The column
+/// of a new setting therefore comes last.
 fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     let column = |setting: &'static SettingDef| Column {
         name: setting.column,
@@ -112,7 +110,7 @@ fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     columns.sort_by_key(|column| column.name == "availability");
     columns.extend(fields::provenance());
     columns.extend(settings.next());
-    columns.extend(fields::later());
+    columns.extend(fields::series_and_host());
     columns.extend(settings.by_ref().take(6));
     columns.extend(fields::operation_latencies());
     columns.push(fields::clock());
@@ -120,7 +118,7 @@ fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     columns
 }
 
-/// The columns that say which run it is, other than the user's parameters.
+/// Returns the fixed columns that identify a run.
 pub(super) fn identity() -> impl Iterator<Item = &'static Column> {
     const FIELDS: [&str; 8] =
         ["engine", "strategy", "batch_timeout_ms", "repetition", "seed", "node_bin", "node_args", "node_env"];
@@ -129,49 +127,51 @@ pub(super) fn identity() -> impl Iterator<Item = &'static Column> {
     all().iter().filter(is_one)
 }
 
-/// A run's fields in [`identity`].
+/// Returns the cells of `run` for the [`identity`] columns.
 pub(super) fn identity_cells(run: &RunSpec) -> impl Iterator<Item = Cell> {
     let record = RunRecord { run: run.clone(), ..blank() };
     identity().map(move |column| column.cell(&record))
 }
 
-/// The names of all columns of a sweep with these parameters.
+/// Returns the names of the fixed columns, then of the parameter columns.
 pub fn names(parameters: &ParameterColumns) -> impl Iterator<Item = String> {
     all().iter().map(|column| column.name.to_owned()).chain(parameters.names())
 }
 
-/// A record's fields in these columns.
+/// Returns the cells of `record` in the order of [`names`].
 pub fn cells<'a>(record: &'a RunRecord, parameters: &'a ParameterColumns) -> impl Iterator<Item = Cell> + 'a {
     all().iter().map(|column| column.cell(record)).chain(parameters.cells(&record.run))
 }
 
-/// The columns' names, as a line of the file.
+/// Returns the header line, without a newline.
 pub fn header(parameters: &ParameterColumns) -> String {
     names(parameters).collect::<Vec<_>>().join(",")
 }
 
-/// Writes lines to memory.
+/// Creates an in-memory CSV writer.
 ///
-/// A line is much shorter than the usual buffer, which would be cleared for every line.
+/// The buffer is small because it is zeroed for every writer, and most writers produce a single line.
 pub(super) fn writer() -> csv::Writer<Vec<u8>> {
     csv::WriterBuilder::new().buffer_capacity(1 << 10).from_writer(Vec::new())
 }
 
-/// A record as a line of the file.
+/// Encodes `record` as a CSV line, including the newline.
 pub fn line(record: &RunRecord, parameters: &ParameterColumns) -> Vec<u8> {
     let mut writer = writer();
-    writer.write_record(cells(record, parameters).map(|cell| cell.text())).expect("memory takes everything");
-    writer.into_inner().expect("memory takes everything")
+    writer
+        .write_record(cells(record, parameters).map(|cell| cell.text()))
+        .expect("writing to a Vec cannot fail");
+    writer.into_inner().expect("writing to a Vec cannot fail")
 }
 
-/// A record before its fields are read. A field that a CSV does not have stays as it is here.
+/// Returns the record into which a row is parsed. Its values are the defaults for missing columns.
 pub(super) fn blank() -> RunRecord {
-    // Records from before there were attempts.
+    // Files without an `attempts` column predate retries.
     let measured = Measured { attempts: 1, ..Measured::default() };
     RunRecord { run: RunSpec::of(EngineKind::Maelstrom, Node::Bundled), measured }
 }
 
-/// Whether the column of this name has numbers.
+/// Returns whether `name`, in any case, is a numeric fixed column.
 pub(super) fn is_number(name: &str) -> bool {
     all().iter().any(|column| column.is_number() && name.eq_ignore_ascii_case(column.name))
 }

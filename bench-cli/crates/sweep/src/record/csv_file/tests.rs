@@ -28,7 +28,7 @@ fn rows_read_back_as_they_were() {
 #[test]
 fn a_torn_last_line_is_no_row() {
     let text = written(&[example(50, 1), example(100, 1)]);
-    // Only the end of the line is missing, as some spreadsheets leave it.
+    // Only the final newline is missing, as some spreadsheets save it.
     assert_eq!(parse(text.trim_end()).unwrap().records.len(), 2);
     for cut in 2..40 {
         let read = parse(&text[..text.len() - cut]).unwrap();
@@ -56,9 +56,9 @@ fn other_files_are_refused_with_the_reason() {
     assert!(said.contains("line 2, column batch_timeout_ms: \"fifty\" is not a number"), "{said}");
     for (column, number, problem) in [
         ("repetition", "1.5", "\"1.5\" is too large or not a whole number"),
-        ("msgs_per_op", "inf", "\"inf\" is not a number that a run can have"),
-        ("msgs_per_op", "NaN", "\"NaN\" is not a number that a run can have"),
-        ("stable_max_ms", "1e999", "\"1e999\" is not a number that a run can have"),
+        ("msgs_per_op", "inf", "\"inf\" is not a finite number"),
+        ("msgs_per_op", "NaN", "\"NaN\" is not a finite number"),
+        ("stable_max_ms", "1e999", "\"1e999\" is not a finite number"),
         ("msgs_per_op", "\"1,500\"", "\"1,500\" may have a decimal comma; write a point, or no comma"),
         ("started_at", "1/2/26", "\"1/2/26\" is not a time such as 2026-11-28T09:30:00Z"),
         (
@@ -72,7 +72,7 @@ fn other_files_are_refused_with_the_reason() {
     }
 }
 
-/// The text with another field in its last line.
+/// Replaces the value of `column` in the last line of `text`.
 fn with_field(text: &str, column: &str, field: &str) -> String {
     let place = text.lines().next().unwrap().split(',').position(|name| name == column).unwrap();
     let (above, last) = text.trim_end().rsplit_once('\n').unwrap();
@@ -88,7 +88,7 @@ fn a_file_means_the_same_whoever_saved_it() {
         record.measured.figures = None;
     });
     let parameters = vec![("push".to_owned(), Value::word("true")), ("share".to_owned(), Value::number(0.5))];
-    // Only the second says whether its day or its month comes first.
+    // Only the second date reveals the order of day and month.
     let rows = [(example(50, 1), "2026-12-05T09:30:00Z"), (failed, "2026-11-28T13:30:00Z")];
     let rows = rows.map(|(row, time)| {
         row.with(|record| {
@@ -100,7 +100,7 @@ fn a_file_means_the_same_whoever_saved_it() {
     let lines: Vec<u8> = rows.iter().flat_map(|row| columns::line(row, &columns)).collect();
     let clean = columns::header(&columns) + "\n" + std::str::from_utf8(&lines).unwrap();
     let last = clean.lines().next().unwrap().matches(',').count();
-    // The lines with other fields between other delimiters.
+    // Rewrites the file with another delimiter, passing each field through `change`.
     let saved = |delimiter: &str, change: &dyn Fn(&str) -> String| -> String {
         let line = |line: &str| line.split(',').map(change).collect::<Vec<_>>().join(delimiter) + "\n";
         clean.lines().map(line).collect()

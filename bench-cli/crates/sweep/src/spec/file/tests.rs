@@ -27,7 +27,7 @@ fn settings_without_effect_are_not_compared() {
     let keys = refused("key_count = [5, 50]").unwrap();
     assert_eq!(
         keys,
-        "--key-count 5,50 makes no difference to these runs; give one value, or a workload of these: kafka, \
+        "--key-count 5,50 makes no difference to these runs; give one value, or one of these workloads: kafka, \
          txn-list-append, txn-rw-register"
     );
     assert!(refused("nemesis_interval = ['5s', '9s']").unwrap().ends_with("or --nemesis"));
@@ -41,7 +41,7 @@ fn settings_without_effect_are_not_compared() {
 }
 
 #[test]
-fn a_program_has_timeouts_unless_somebody_says_otherwise() {
+fn a_program_has_batch_timeouts_by_default() {
     let timeouts = |rest: &str| {
         let file: SpecFile = toml::from_str(&format!("[node]\nbin = \"x\"\n{rest}")).unwrap();
         file.resolve(EngineKind::Embedded, 1).unwrap().grid.values(&Parameter::BatchTimeout).len()
@@ -77,13 +77,13 @@ fn a_written_description_reads_back_as_it_was() {
     assert_eq!(spec.runs().unwrap().len(), 2 * 3 * 2);
     let written = SpecFile::from(&spec).to_toml().unwrap();
     assert_eq!(resolve(&written).unwrap(), spec, "{written}");
-    // Earlier versions wrote how a sweep had grown.
+    // Earlier versions recorded the previous grids of an extended sweep under `extends`.
     let extended = format!("{written}[[extends]]\nrepetitions = 1\n[extends.parameters]\nrate = 0.5\n");
     assert_eq!(resolve(&extended).unwrap(), spec);
 }
 
 #[test]
-fn slips_are_named() {
+fn errors_name_the_mistake() {
     for (text, problem) in [
         ("engine = \"jepsen\"", "choose one of maelstrom, embedded, simulated"),
         ("sed = 5", "unknown field `sed`"),
@@ -102,14 +102,11 @@ fn slips_are_named() {
         ("[parameters]\nnode_count = 0", "the parameter node_count: \"0\" is not a valid node-count"),
         (
             "[node]\nbin = \"x\"\nargs = \"{p}\"\n[parameters]\np = [\"1,2\", \"3\"]",
-            "the parameter p: \"\\\"1\" has half a pair of quotes; a comma always ends a value",
+            "the parameter p: \"\\\"1\" has an unmatched quote; a comma always ends a value",
         ),
         ("[parameters]\nbatch_timeout = [\"x\"]", "the parameter batch_timeout: \"x\""),
         ("[node]\nargs = \"{x}\"", "{x} is not a placeholder"),
-        (
-            "[node]\nbin = \"x\"\n[parameters]\nstrategy = \"hub\"",
-            "only this repository's node has strategies",
-        ),
+        ("[node]\nbin = \"x\"\n[parameters]\nstrategy = \"hub\"", "only the bundled node has strategies"),
         ("engine = \"maelstrom\"\n[parameters]\nloss = 0.1", "--engine embedded or simulated"),
         ("repetitions = 0", "at least 1"),
         ("sample = 0", "sample must be at least 1"),

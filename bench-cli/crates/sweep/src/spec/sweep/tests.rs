@@ -76,7 +76,7 @@ fn a_seed_follows_from_the_run_and_does_not_depend_on_the_others() {
     assert_eq!(after.values().collect::<BTreeSet<_>>().len(), 12);
     let other = SweepSpec { seed: 101, ..spec(&[50, 75, 100], 2) };
     assert!(seeds(&other).values().all(|seed| !after.values().any(|one| one == seed)));
-    // Those of a released version, which a later one must not change.
+    // These seeds come from a released version and must not change.
     let known: Vec<u64> = spec(&[50], 2).runs().unwrap().iter().filter_map(|run| run.seed).collect();
     assert_eq!(known, [3625056377, 1170290271, 2113075255, 3296612887]);
 }
