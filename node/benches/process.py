@@ -40,7 +40,7 @@ def line(kind, msg_id, **fields):
 
 
 def init(nodes):
-    # The last one, because this repository's first one is the hub by default.
+    # Act as the last node, because the bundled node makes the first one the hub.
     return line("init", 1, node_id=f"n{nodes - 1}", node_ids=[f"n{i}" for i in range(nodes)])
 
 
@@ -56,7 +56,7 @@ class Process:
     def ask(self, lines):
         """Sends all lines at once, and takes one reply for each. Returns the seconds that it took."""
         began = time.perf_counter()
-        # A thread of its own writes: a node that answers before it has read everything must not block.
+        # Write from another thread, so that a node that replies before reading everything cannot block.
         writer = threading.Thread(target=self.write, args=(b"".join(lines),))
         writer.start()
         for _ in lines:
@@ -68,7 +68,7 @@ class Process:
         return time.perf_counter() - began
 
     def write(self, data):
-        with contextlib.suppress(BrokenPipeError):  # The reader says so.
+        with contextlib.suppress(BrokenPipeError):  # The reader reports it.
             self.process.stdin.write(data)
             self.process.stdin.flush()
 
@@ -79,7 +79,7 @@ class Process:
 
     def end(self):
         """CPU seconds, and resident memory in MB."""
-        # The system's own account of a child's peak includes what its parent held when it forked.
+        # The kernel's peak RSS for a child includes the memory that its parent held at the fork.
         resident = subprocess.run(["ps", "-o", "rss=", "-p", str(self.process.pid)], capture_output=True, check=True)
         self.process.stdin.close()
         _, _, usage = os.wait4(self.process.pid, 0)
@@ -130,7 +130,7 @@ def measure_large(command):
 
     process = Process(command, LARGE_CLUSTER)
     before = process.cpu()
-    # A node that sends every value to every peer needs longer than anybody would wait.
+    # Time out, because a node that sends every value to every peer would take too long.
     patience = threading.Timer(PATIENCE_S, process.process.kill)
     patience.start()
     try:

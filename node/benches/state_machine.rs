@@ -1,5 +1,5 @@
-//! The node's own CPU time, without processes and pipes: to parse a line, to handle it, to write the answers.
-//! A read is measured next to a plain copy of the same bytes, which is the least that it could cost.
+//! Measures the node's CPU time to parse a line, handle it and encode the replies, without processes or
+//! pipes. Reads are compared with a plain copy of the same bytes, which is their lower bound.
 
 use std::hint::black_box;
 use std::time::{Duration, Instant};
@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use node::wire::{Incoming, Wire};
 use node::{Config, Node, StrategyKind, Time};
 
-/// As many values as a batch has at 100 op/s and a second's window, or at 1,000 op/s and 100 ms.
+/// Values per batch: about 100 op/s with a 1 s window, or 1,000 op/s with 100 ms.
 const BATCH: u64 = 100;
 
-/// A node that knows who it is, as the runtime drives it.
+/// An initialised node, driven as the runtime would drive it.
 struct Driven {
     node: Node,
     wire: Wire,
@@ -19,7 +19,7 @@ struct Driven {
 }
 
 impl Driven {
-    /// `n1` of 25 nodes; the hub is `n0`.
+    /// Creates `n1` in a cluster of 25 nodes. The hub is `n0`.
     fn new(strategy: StrategyKind) -> Driven {
         let config = Config { strategy, batch_timeout: Duration::from_millis(200) };
         let node = Node::new(config, Time::ZERO, 1);
@@ -32,14 +32,14 @@ impl Driven {
         driven
     }
 
-    /// A node that knows this many values.
+    /// Creates a node that already knows `values` values.
     fn knowing(values: u64) -> Driven {
         let mut driven = Driven::new(StrategyKind::Hub);
         (0..values).for_each(|value| driven.take(&broadcast(value)));
         driven
     }
 
-    /// Handles a line, and writes what the node wants sent.
+    /// Handles an input line, and encodes the node's output into `sent`.
     fn take(&mut self, line: &str) {
         self.sent.clear();
         self.now = self.now + Duration::from_micros(10);
@@ -58,7 +58,7 @@ fn broadcast(value: u64) -> String {
     format!(r#"{{"src":"c7","dest":"n1","body":{{"type":"broadcast","message":{value},"msg_id":{value}}}}}"#)
 }
 
-/// The hub's batch of values from number `seq` on.
+/// Returns a line with a batch from the hub, starting at sequence number `seq`.
 fn batch(seq: u64) -> String {
     let values: Vec<String> = (seq..seq + BATCH).map(|value| value.to_string()).collect();
     let values = values.join(",");
@@ -67,8 +67,8 @@ fn batch(seq: u64) -> String {
     )
 }
 
-/// Prints the time of one call of `work`: the median and the range of several rounds. `input` makes what the
-/// call of this number gets, and is not measured.
+/// Prints the time per call of `work`: the median and range of several rounds. `input` builds the argument
+/// for the n-th call, and is not timed.
 fn measure<T>(name: &str, input: impl Fn(u64) -> T, mut work: impl FnMut(&T)) {
     const ROUNDS: u64 = 21;
     const CALLS: u64 = 1_000;
@@ -98,7 +98,7 @@ fn broadcasts() {
 fn batches() {
     let mut driven = Driven::new(StrategyKind::Hub);
     measure("batch of 100 new values", |call| batch(call * BATCH), |line| driven.take(line));
-    // As after a lost acknowledgement: each value is looked up.
+    // A retransmission after a lost acknowledgement: every value is a duplicate.
     measure("batch of 100 values, sent again", |_| batch(0), |line| driven.take(line));
     // The tree's protocol acknowledges each batch.
     let mut driven = Driven::new(StrategyKind::Tree);

@@ -13,7 +13,7 @@ use node::runtime::{Caller, Context, Error, Handler, serve};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_secs(1);
+const RPC_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -22,8 +22,8 @@ enum Request {
     Read,
 }
 
-/// The value in `seq-kv`. Each operation changes the version, even a read: `seq-kv` may answer a request that
-/// changes nothing from an old state.
+/// The value stored in `seq-kv`. Even a read increments the version, because `seq-kv` may serve a request
+/// that writes nothing from a stale state.
 #[derive(Clone, Copy, Default, Deserialize, Serialize)]
 struct Total {
     value: i64,
@@ -48,10 +48,10 @@ impl Handler for Counter {
     }
 }
 
-/// Adds `delta` to the total, and answers with the new one. Starts over if another node was faster.
+/// Adds `delta` to the total with a compare-and-set, and replies. Retries if another node wrote first.
 fn change(cx: &mut Context<Counter>, from: Caller, delta: i64, answer: fn(i64) -> Value) {
     let read = json!({"type": "read", "key": "total"});
-    cx.rpc("seq-kv", read, PATIENCE, move |_, cx, found: Result<ReadOk, Error>| {
+    cx.rpc("seq-kv", read, RPC_TIMEOUT, move |_, cx, found: Result<ReadOk, Error>| {
         let old = match found {
             Ok(found) => found.value,
             Err(error) if error.is(ErrorCode::KeyDoesNotExist) => Total::default(),
@@ -60,7 +60,7 @@ fn change(cx: &mut Context<Counter>, from: Caller, delta: i64, answer: fn(i64) -
         let new = Total { value: old.value + delta, version: old.version + 1 };
         let cas =
             json!({"type": "cas", "key": "total", "from": old, "to": new, "create_if_not_exists": true});
-        cx.rpc("seq-kv", cas, PATIENCE, move |_, cx, changed: Result<Value, Error>| match changed {
+        cx.rpc("seq-kv", cas, RPC_TIMEOUT, move |_, cx, changed: Result<Value, Error>| match changed {
             Ok(_) => cx.reply(from, answer(new.value)),
             Err(error) if error.is(ErrorCode::PreconditionFailed) => change(cx, from, delta, answer),
             Err(error) => cx.fail(from, error),

@@ -28,10 +28,10 @@ use node::runtime::{Caller, Context, Handler, serve};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// How long a node waits for a batch before it asks for it.
-const PATIENCE: Duration = Duration::from_secs(1);
-/// The most messages in the answer to a poll. Clients poll again for the others.
-const LONGEST_POLL: usize = 500;
+/// How long a node waits for a peer's batch before requesting it.
+const BATCH_WAIT: Duration = Duration::from_secs(1);
+/// The maximum number of messages in a poll reply. Clients poll again for the rest.
+const MAX_POLL_MESSAGES: usize = 500;
 
 type Offsets = HashMap<String, usize>;
 
@@ -66,13 +66,13 @@ struct Log {
     committed: Offsets,
     /// The round in progress.
     round: u64,
-    /// Batches by round and node: those of this round, of the one before, and early ones of the next.
+    /// Batches by round and node, for the previous, current and next round.
     batches: BTreeMap<u64, BTreeMap<String, Batch>>,
     /// Writes for this node's next batch.
     collected: Vec<Write>,
-    /// The round that the batch timeout has begun.
+    /// The last round whose batch timeout has expired on this node.
     due: Option<u64>,
-    /// Clients without an answer, in the order of their writes.
+    /// Clients waiting for a reply, in the order of their writes.
     waiting: VecDeque<Caller>,
 }
 
@@ -85,7 +85,7 @@ impl Handler for Log {
             Request::CommitOffsets { offsets } => self.write(cx, from, Write::Commit(offsets)),
             Request::Poll { offsets } => {
                 let mut found: HashMap<String, Vec<(usize, &Value)>> = HashMap::new();
-                let mut room = LONGEST_POLL;
+                let mut room = MAX_POLL_MESSAGES;
                 for (key, start) in offsets {
                     let messages = self.messages.get(&key).into_iter().flatten().enumerate();
                     let messages: Vec<_> = messages.skip(start).take(room).collect();
@@ -104,7 +104,7 @@ impl Handler for Log {
             Request::Batch(batch) => {
                 let round = batch.round;
                 self.receive(cx, from.id(), batch);
-                // The sender expects an answer only if it asks for a missing batch.
+                // The sender expects a reply only when it is requesting a missing batch.
                 if let Some(batch) = self.batches.get(&round).and_then(|batches| batches.get(cx.id())) {
                     cx.reply(from, batch);
                 }
@@ -135,7 +135,7 @@ impl Log {
         }
     }
 
-    /// Sends this node's batch if it is time, and ends the round if all batches are there.
+    /// Sends this node's batch once the round has begun, and ends the round once all batches have arrived.
     fn advance(&mut self, cx: &mut Context<Log>) {
         let round = self.round;
         let batches = self.batches.entry(round).or_default();
@@ -145,7 +145,7 @@ impl Log {
             batches.insert(cx.id().to_owned(), batch.clone());
             let message = Request::Batch(batch);
             cx.peers().for_each(|peer| cx.send(peer, &message));
-            cx.after(PATIENCE, move |log, cx| log.ask_for_missing(cx, round));
+            cx.after(BATCH_WAIT, move |log, cx| log.ask_for_missing(cx, round));
         }
         if batches.len() < cx.ids().len() {
             return;
@@ -159,12 +159,12 @@ impl Log {
             }
         }
         self.round += 1;
-        // Another node may still miss this round's batch.
+        // Keep this round's batches: another node may still request ours.
         self.batches.retain(|kept, _| *kept >= round);
         self.advance(cx);
     }
 
-    /// Returns the answer to the client.
+    /// Applies a write, and returns the reply for its client.
     fn apply(&mut self, write: Write) -> Value {
         match write {
             Write::Message { key, msg } => {
@@ -182,7 +182,7 @@ impl Log {
         }
     }
 
-    /// Sends this node's batch again to nodes whose batch is missing, and asks for theirs.
+    /// Retransmits this node's batch to each peer whose batch is missing, and requests that batch.
     fn ask_for_missing(&mut self, cx: &mut Context<Log>, round: u64) {
         if self.round > round {
             return;
@@ -190,17 +190,17 @@ impl Log {
         let batches = &self.batches[&round];
         for peer in cx.peers().filter(|peer| !batches.contains_key(*peer)) {
             let batch = Request::Batch(batches[cx.id()].clone());
-            cx.rpc(peer, batch, PATIENCE, move |log, cx, answer| {
+            cx.rpc(peer, batch, BATCH_WAIT, move |log, cx, answer| {
                 if let Ok(batch) = answer {
                     log.receive(cx, peer, batch);
                 }
             });
         }
-        cx.after(PATIENCE, move |log, cx| log.ask_for_missing(cx, round));
+        cx.after(BATCH_WAIT, move |log, cx| log.ask_for_missing(cx, round));
     }
 }
 
-/// A node that collects writes for so long before it sends them to the others.
+/// Creates a node that collects writes for `batch_timeout` before sending them to its peers.
 pub fn replica(batch_timeout: Duration) -> impl Handler {
     Log { batch_timeout, ..Log::default() }
 }

@@ -1,5 +1,5 @@
-//! The node's command line: flags, then [`runtime`]. The binary `node` is this alone; `bench-cli node` is the
-//! same, so that one program is enough.
+//! The node's command line, shared by its own binary and `bench-cli node`. Parses the flags and starts the
+//! [`runtime`].
 
 use std::env;
 use std::ffi::OsString;
@@ -48,7 +48,7 @@ struct Args {
     fsync: bool,
 }
 
-/// The command line, for completions.
+/// Returns the command-line definition, for help and shell completions.
 pub fn command() -> clap::Command {
     Args::command()
 }
@@ -82,8 +82,8 @@ enum Strategy {
     Auto,
 }
 
-/// Runs a node with these command-line arguments, the program's name first, until stdin ends. Wrong arguments
-/// end the process, with the exit status 2.
+/// Runs a node until stdin ends. `arguments` starts with the program's name. Invalid arguments exit the
+/// process with status 2.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let args = Args::parse_from(arguments);
     let batch_timeout = args.batch_timeout.or_else(|| match timeout_from_environment() {

@@ -13,17 +13,17 @@ pub enum StrategyKind {
     Hub,
     /// One hop: the origin sends to every other node.
     Direct,
-    /// `hub` or `direct`, and how long to collect values. The first node chooses once what meets the target
-    /// best at the rate and the latency that it measures.
+    /// Chooses `hub` or `direct`, and the batch timeout, to meet a target. The first node decides once, from
+    /// the rate and latency that it measures.
     Auto(Target),
 }
 
 /// The limit that [`StrategyKind::Auto`] stays within, while it minimises the other quantity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Target {
-    /// The most messages between nodes for each client operation.
+    /// The maximum number of messages between nodes per client operation.
     MsgsPerOp {
-        /// The number in thousandths.
+        /// The limit, multiplied by 1,000.
         thousandths: u32,
     },
     /// The longest time from a value's acceptance until every node has it.
@@ -34,7 +34,7 @@ impl StrategyKind {
     /// All strategies that need no target, in the order in which help texts list them.
     pub const ALL: [StrategyKind; 3] = [StrategyKind::Tree, StrategyKind::Hub, StrategyKind::Direct];
 
-    /// The name used on the command line.
+    /// Returns the name used on the command line.
     pub const fn name(self) -> &'static str {
         match self {
             StrategyKind::Tree => "tree",
@@ -45,10 +45,10 @@ impl StrategyKind {
     }
 }
 
-/// A node's settings. All nodes of a cluster must have the same.
+/// A node's settings. They must be equal on all nodes of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// To whom values go.
+    /// How values are routed between nodes.
     pub strategy: StrategyKind,
     /// How long the node collects values before it sends them to other nodes. Zero sends at once.
     ///
@@ -58,13 +58,13 @@ pub struct Config {
     pub batch_timeout: Duration,
 }
 
-/// The longest useful batch timeout. A node shortens longer ones to this.
+/// Longer batch timeouts are clamped to this.
 pub(crate) const MAX_BATCH_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
 impl Default for Config {
-    /// `hub` at 300 ms: well within challenge 3d (median < 400 ms, maximum < 600 ms) at 100 ms latency. At
-    /// twice the latency, 200 ms, the median depends on the phase between flushes and the clients' turns. It
-    /// is 130 ms in one run and 260 ms in the next.
+    /// Returns `hub` at 300 ms, which is well within challenge 3d (median < 400 ms, maximum < 600 ms) at 100
+    /// ms latency. A period of 200 ms would be unstable: the median then depends on the phase between flushes
+    /// and client requests, and varies from 130 to 260 ms between runs.
     fn default() -> Config {
         Config { strategy: StrategyKind::Hub, batch_timeout: Duration::from_millis(300) }
     }

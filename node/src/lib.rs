@@ -56,12 +56,12 @@
 //! | [`wire`] | their JSON form, Maelstrom's protocol |
 //! | `names` | the names of the nodes, from `init` |
 //! | [`values`] | JSON values, and the log of those that a node knows |
-//! | `node` | the state machine; `node::log` is the order between its log and its effects |
+//! | `node` | the state machine; `node::log` holds events back until their values are logged |
 //! | `config` | the user's settings |
 //! | `time` | time as the state machine sees it |
-//! | `timer_queue` | many deadlines, the earliest at hand |
+//! | `timer_queue` | a priority queue of deadlines |
 //! | `strategy` | to whom new values go, and when |
-//! | `strategy::hub` | two hops: the hub flushes periodically, leaves aim at it, a detour avoids it |
+//! | `strategy::hub` | two hops: the hub flushes periodically, and leaves time their batches to match |
 //! | `strategy::direct` | one hop, from the origin to every node |
 //! | `strategy::auto` | chooses one of these two for a user's target, by the public [`cost_model`] |
 //! | `strategy::tree` | the baseline, a published protocol; [`TreeGrid`] is its geometry |

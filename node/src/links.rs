@@ -1,35 +1,34 @@
-//! A node's links to all its peers: one timer queue for all, and messages made from the links' packets.
+//! A node's links to all its peers. They share one timer queue, and their packets are turned into messages
+//! here.
 
 use std::time::Duration;
 
-use crate::link::{ACK_DELAY, Heard, Link, Packet};
+use crate::link::{ACK_DELAY, HeaderInfo, Link, Packet};
 use crate::message::{Incarnation, LinkMessage, PeerId};
 use crate::rng::Rng;
 use crate::time::Time;
 use crate::timer_queue::TimerQueue;
 use crate::values::Values;
 
-/// The links of one node. Each is made when it is first used, because a leaf of a large cluster needs only
-/// one.
+/// A node's links. Each is created on first use, because a leaf of a large cluster needs only one.
 #[derive(Debug, Default)]
 pub(crate) struct Links {
-    /// By peer, up to the last one with a link.
+    /// Indexed by peer. Grows on demand.
     links: Vec<Option<Box<Link>>>,
     /// Each link's deadline.
     timers: TimerQueue<Time>,
     /// This node's incarnation.
     local: Incarnation,
-    /// When the process last ran again after it had not for a while. Links that are made then know it, too.
+    /// When the last pause of this process ended. Links created later are told of it too.
     stalled_until: Option<Time>,
 }
 
 impl Links {
-    /// No links yet.
     pub(crate) fn new(local: Incarnation) -> Links {
         Links { local, ..Links::default() }
     }
 
-    /// Changes by how much `peer` may delay acknowledgements, which is [`ACK_DELAY`] otherwise.
+    /// Sets how long `peer` may delay acknowledgements. The default is [`ACK_DELAY`].
     pub(crate) fn set_max_ack_delay(&mut self, peer: PeerId, max_ack_delay: Duration) {
         self.change(peer, |link| link.set_max_ack_delay(max_ack_delay));
     }
@@ -42,7 +41,7 @@ impl Links {
         self.get(peer).is_some_and(Link::has_unsent)
     }
 
-    /// All peers with a link.
+    /// Iterates over the existing links.
     pub(crate) fn peers(&self) -> impl Iterator<Item = (PeerId, &Link)> {
         (0..).map(PeerId).zip(&self.links).filter_map(|(peer, link)| Some((peer, link.as_deref()?)))
     }
@@ -52,14 +51,14 @@ impl Links {
         self.link_mut(peer).push(log_indices);
     }
 
-    /// Takes in a message's header. The caller hands the values on, and then calls [`Links::poll`] until it
-    /// returns `None`, which also sets the link's timer.
-    pub(crate) fn on_message(&mut self, now: Time, from: PeerId, message: &LinkMessage) -> Heard {
+    /// Processes an incoming message's header. The caller delivers the values, and then calls [`Links::poll`]
+    /// until it returns `None`, which also updates the link's timer.
+    pub(crate) fn on_message(&mut self, now: Time, from: PeerId, message: &LinkMessage) -> HeaderInfo {
         self.link_mut(from).on_packet(now, &message.header, message.values.len())
     }
 
-    /// After this node's restart: announces it to `peer`, and sends the first `known` values of the log when
-    /// the peer answers.
+    /// Announces this node's restart to `peer`, and sends the first `known` values of the log once it
+    /// answers.
     pub(crate) fn reopen(&mut self, now: Time, peer: PeerId, known: usize) {
         self.change(peer, |link| {
             link.resync(known as u32);
@@ -67,12 +66,12 @@ impl Links {
         });
     }
 
-    /// After the peer's restart: sends it the first `known` values of the log.
+    /// Queues the first `known` values of the log for a peer that has restarted.
     pub(crate) fn resync(&mut self, peer: PeerId, known: usize) {
         self.change(peer, |link| link.resync(known as u32));
     }
 
-    /// This node's process did not run for a while.
+    /// Tells every link that this process was paused until `now`.
     pub(crate) fn on_stall(&mut self, now: Time) {
         self.stalled_until = Some(now);
         for peer in (0..self.links.len() as u32).map(PeerId) {
@@ -82,14 +81,14 @@ impl Links {
         }
     }
 
-    /// Everything that is queued for `peer`, or an acknowledgement if nothing is. `None` if the peer is
-    /// suspect.
+    /// Returns a message with all unsent values for `peer`, or a bare acknowledgement if there are none.
+    /// Returns `None` if the peer is suspect.
     pub(crate) fn flush(&mut self, now: Time, peer: PeerId, values: &Values) -> Option<Box<LinkMessage>> {
         let packet = self.change(peer, |link| link.flush(now))?;
         Some(self.message(peer, packet, values))
     }
 
-    /// Everything that is queued for `peer`. `None` if nothing is, or if the peer is suspect.
+    /// Like [`Links::flush`], but returns `None` if there are no unsent values.
     pub(crate) fn flush_unsent(
         &mut self,
         now: Time,
@@ -99,7 +98,7 @@ impl Links {
         if self.has_unsent(peer) { self.flush(now, peer, values) } else { None }
     }
 
-    /// Like [`Links::flush_unsent`], but an acknowledgement that is due later is reason enough.
+    /// Like [`Links::flush_unsent`], but also sends a pending acknowledgement early.
     pub(crate) fn flush_owed(
         &mut self,
         now: Time,
@@ -110,7 +109,7 @@ impl Links {
         if owes { self.flush(now, peer, values) } else { None }
     }
 
-    /// The next message that the link to `peer` must send now, if any.
+    /// Returns the next acknowledgement, probe or retransmission that is due for `peer`.
     pub(crate) fn poll(
         &mut self,
         now: Time,
@@ -122,7 +121,7 @@ impl Links {
         Some(self.message(peer, packet, values))
     }
 
-    /// The next message of any link whose deadline has come.
+    /// Returns the next message of any link whose deadline has passed.
     pub(crate) fn poll_due(
         &mut self,
         now: Time,
@@ -133,7 +132,7 @@ impl Links {
         Some((peer, self.poll(now, peer, values, rng)?))
     }
 
-    /// The earliest of all links' deadlines.
+    /// Returns the earliest deadline of any link.
     pub(crate) fn deadline(&self) -> Option<Time> {
         Some(self.timers.earliest()).filter(|earliest| *earliest < Time::NEVER)
     }
@@ -155,7 +154,7 @@ impl Links {
         })
     }
 
-    /// Changes a link, and sets its timer.
+    /// Applies `change` to the link to `peer`, and updates the link's timer.
     fn change<T>(&mut self, peer: PeerId, change: impl FnOnce(&mut Link) -> T) -> T {
         let link = self.link_mut(peer);
         let result = change(link);

@@ -15,24 +15,24 @@ use crate::values::Value;
 pub struct PeerId(pub u32);
 
 impl PeerId {
-    /// The index of the node in tables with one entry per node.
+    /// Returns the ID as an index into per-node tables.
     pub const fn index(self) -> usize {
         self.0 as usize
     }
 }
 
-/// Values that travel together. Shared, because `tree` sends a batch to several peers, and keeps it until
-/// they have acknowledged it.
+/// The values of one message. Reference-counted, because `tree` sends a batch to several peers and keeps it
+/// until they acknowledge it.
 pub type Batch = Arc<[Value]>;
 
-/// The most bytes of values in a message: half of the longest line that a node reads. All values of a link's
-/// probe fit, however long they are.
+/// The maximum size of a message's values in bytes: half of the longest line that a node reads. Even a probe
+/// full of maximum-size values fits.
 pub(crate) const MAX_BATCH: usize = 32 << 20;
 
 /// The client that a reply goes to, and the request that it answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplyTo {
-    /// The requester's id, a client's under Maelstrom.
+    /// The requester's ID, such as `c1`.
     pub client: Arc<str>,
     /// The request's `msg_id`.
     pub msg_id: u64,
@@ -41,42 +41,41 @@ pub struct ReplyTo {
 /// A client's request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Who the node is and how many nodes there are. Must come first.
+    /// Tells the node its ID and the cluster's size. Must be the first request.
     Init {
         /// This node.
         me: PeerId,
         /// The size of the cluster.
         nodes: u32,
     },
-    /// Maelstrom's suggestion of neighbours. Each strategy has its own topology and ignores it. But the
-    /// request reaches all nodes at about the same time, which marks their common start.
+    /// Maelstrom's suggested topology, which all strategies ignore. It reaches all nodes at about the same
+    /// time, so it serves as a common start signal.
     Topology,
-    /// A new value for everyone.
+    /// Adds a value that must reach every node.
     Broadcast(Value),
-    /// A list of the values that the node knows.
+    /// Asks for all values that the node knows.
     Read,
 }
 
 /// The answer to a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// To `init`.
+    /// Acknowledges `init`.
     InitOk,
-    /// To `topology`.
+    /// Acknowledges `topology`.
     TopologyOk,
-    /// To `broadcast`: the value is accepted, and will reach every node. If the node keeps a log, the value
-    /// is in it.
+    /// Acknowledges `broadcast`: the value will reach every node, and is in this node's log if it keeps one.
     BroadcastOk,
-    /// To `read`: the first `len` values of the node's log. A length instead of a copy keeps a read cheap.
+    /// Answers `read` with the first `len` values of the node's log. Storing only the length avoids a copy.
     ReadOk {
-        /// How many values, from the log's start.
+        /// The number of values to return.
         len: usize,
     },
     /// The request failed.
     Error {
         /// The kind of failure.
         code: ErrorCode,
-        /// The cause, for a person.
+        /// A human-readable explanation.
         text: Cow<'static, str>,
     },
 }
@@ -84,7 +83,7 @@ pub enum Reply {
 /// Maelstrom's error codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorCode {
-    /// 0: no answer came in time. The request may still have its effect.
+    /// 0: no answer came in time. The request may still take effect.
     Timeout = 0,
     /// 1: the request's receiver does not exist.
     NodeNotFound = 1,
@@ -95,9 +94,9 @@ pub enum ErrorCode {
     TemporarilyUnavailable = 11,
     /// 12: a field is missing or has the wrong type.
     MalformedRequest = 12,
-    /// 13: something went wrong, and the request may have had its effect.
+    /// 13: an indefinite failure. The request may have taken effect.
     Crash = 13,
-    /// 14: something went wrong, and nothing happened.
+    /// 14: a definite failure. The request had no effect.
     Abort = 14,
     /// 20: there is no value for this key.
     KeyDoesNotExist = 20,
@@ -110,7 +109,7 @@ pub enum ErrorCode {
 }
 
 impl ErrorCode {
-    /// The number on the wire.
+    /// Returns the numeric code used on the wire.
     pub const fn number(self) -> u32 {
         self as u32
     }
@@ -147,36 +146,37 @@ pub enum PeerMessage {
 pub struct LinkMessage {
     /// Sequence number and acknowledgements.
     pub header: Header,
-    /// The values, the first of which has the number `header.seq`.
+    /// The values. The first has sequence number `header.seq`.
     #[serde(skip_serializing_if = "is_default")]
     pub values: Batch,
-    /// Leaf to hub: the batch should arrive just before a flush.
+    /// Leaf to hub: this batch was timed to arrive just before a flush.
     #[serde(skip_serializing_if = "is_default")]
     pub aimed: bool,
     /// Leaf to leaf: the sender cannot reach the hub.
     #[serde(skip_serializing_if = "is_default")]
     pub hub_unreachable: bool,
-    /// What the sender announces, if anything.
+    /// The hub's flush schedule or the cluster's plan, if there is one to announce.
     #[serde(skip_serializing_if = "is_default")]
     pub announcement: Option<Box<Announcement>>,
 }
 
-// Nearly all messages of a simulation are of this type. The size is also one that allocators serve quickly.
+// Simulations allocate one of these for nearly every message, and allocators are fast up to this size.
 const _: () = assert!(size_of::<LinkMessage>() <= 128);
 
 impl LinkMessage {
-    /// What the sender announces, perhaps nothing.
+    /// Returns the announcement, or an empty one.
     pub fn announcement(&self) -> Announcement {
         self.announcement.as_deref().copied().unwrap_or_default()
     }
 }
 
-/// What a node tells every peer.
+/// Scheduling information that is piggybacked on link messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Announcement {
-    /// From the hub, if leaves can aim at its flushes: the time from the sending of this message to the next.
+    /// The time from sending this message until the hub's next flush. Set only by a hub that flushes
+    /// periodically.
     pub next_flush: Option<Duration>,
-    /// In an `auto` cluster, once it is chosen: how to spread values.
+    /// The plan of an `auto` cluster, once it has been chosen.
     pub plan: Option<Plan>,
 }
 

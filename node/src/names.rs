@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::message::{ErrorCode, PeerId};
 
-/// What `init` tells a node.
+/// The body of an `init` request.
 #[derive(Deserialize)]
 pub(crate) struct Init {
     node_id: String,
@@ -20,12 +20,12 @@ pub(crate) struct Names {
     indices: FxHashMap<String, PeerId>,
 }
 
-/// The error that answers a request that cannot be served.
-pub(crate) type Refusal = (ErrorCode, String);
+/// The code and text of an error reply.
+pub(crate) type RequestError = (ErrorCode, String);
 
 impl Names {
-    /// Takes the fields of `init`, once. The same `init` may come again. Returns this node.
-    pub(crate) fn init(&mut self, fields: serde_json::Result<Init>) -> Result<PeerId, Refusal> {
+    /// Stores the names from `init`, and returns this node's ID. A repeated `init` must be identical.
+    pub(crate) fn init(&mut self, fields: serde_json::Result<Init>) -> Result<PeerId, RequestError> {
         let malformed = |text| Err((ErrorCode::MalformedRequest, text));
         let Init { node_id, node_ids } = match fields {
             Ok(fields) => fields,
@@ -50,22 +50,20 @@ impl Names {
         Ok(me)
     }
 
-    /// This node's name, once `init` has come.
+    /// Returns this node's name, or `None` before `init`.
     pub(crate) fn me(&self) -> Option<&str> {
-        self.me.map(|me| self.of(me))
+        self.me.map(|me| self.name(me))
     }
 
-    /// The names in the order of `init`.
+    /// Returns all names, in the order given by `init`.
     pub(crate) fn all(&self) -> &[String] {
         &self.all
     }
 
-    /// The name of a node.
-    pub(crate) fn of(&self, node: PeerId) -> &str {
+    pub(crate) fn name(&self, node: PeerId) -> &str {
         &self.all[node.index()]
     }
 
-    /// The node with this name.
     pub(crate) fn find(&self, name: &str) -> Option<PeerId> {
         self.indices.get(name).copied()
     }

@@ -19,7 +19,7 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// Uniform in `0..limit`; zero if `limit` is zero.
+    /// Returns a uniformly distributed duration in `0..limit`, or zero if `limit` is zero.
     pub(crate) fn below(&mut self, limit: Duration) -> Duration {
         let limit = u64::try_from(limit.as_nanos()).unwrap_or(u64::MAX);
         // The high word of the 128-bit product: no division, bias below 2^-32 for limits under 4 s.

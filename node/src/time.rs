@@ -12,27 +12,27 @@ impl Time {
     /// The time at which the driver started its clock.
     pub const ZERO: Time = Time(0);
 
-    /// Later than any other: the deadline of what is never due.
+    /// Later than any other time. Stands for "no deadline".
     pub const NEVER: Time = Time(u64::MAX);
 
-    /// The point `nanos` nanoseconds after the epoch.
+    /// Creates the time `nanos` nanoseconds after the epoch.
     pub const fn from_nanos(nanos: u64) -> Time {
         Time(nanos)
     }
 
-    /// Nanoseconds since the epoch.
+    /// Returns the nanoseconds since the epoch.
     pub const fn as_nanos(self) -> u64 {
         self.0
     }
 
-    /// The earliest of those that are set.
+    /// Returns the earliest of `times`, ignoring `None` and [`Time::NEVER`].
     pub fn earliest<const N: usize>(times: [Option<Time>; N]) -> Option<Time> {
         let earliest =
             times.iter().fold(Time::NEVER, |earliest, time| earliest.min(time.unwrap_or(Time::NEVER)));
         Some(earliest).filter(|earliest| *earliest < Time::NEVER)
     }
 
-    /// The time that passed from `earlier` to here, zero if `earlier` is later.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     pub const fn saturating_since(self, earlier: Time) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -56,16 +56,16 @@ impl Sub<Duration> for Time {
     }
 }
 
-/// The first of the times `grid`, `grid + period`, `grid + 2 * period` and so on that is not before `now`.
+/// Returns the first of `grid`, `grid + period`, `grid + 2 * period`, … that is not before `now`.
 pub(crate) fn next_point(grid: Time, period: Duration, now: Time) -> Time {
-    // Under `auto`, a leaf without a period may hear of the flushes of a restarted hub.
+    // The period can be zero: under `auto`, such a leaf may still get flush times from a restarted hub.
     let period = nanos(period).max(1);
     let periods = now.0.saturating_sub(grid.0).div_ceil(period);
     Time(grid.0.saturating_add(periods.saturating_mul(period)))
 }
 
-/// The duration in nanoseconds, at most `u64::MAX`. In `u64`, because a simulation does this many times for
-/// each message.
+/// Converts a duration to nanoseconds, saturating. Avoids the `u128` arithmetic of [`Duration::as_nanos`],
+/// since simulations call this many times per message.
 pub(crate) const fn nanos(duration: Duration) -> u64 {
     let seconds = duration.as_secs().saturating_mul(1_000_000_000);
     seconds.saturating_add(duration.subsec_nanos() as u64)

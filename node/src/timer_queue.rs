@@ -1,10 +1,10 @@
-//! A deadline for each of many things, with the earliest of all at hand.
+//! A priority queue of deadlines, addressed by index.
 
 use crate::time::Time;
 
 /// A point in time at which something is due.
 pub trait Deadline: Copy + Ord {
-    /// Later than every deadline: nothing is due.
+    /// Later than every real deadline. Stands for "no deadline".
     const NEVER: Self;
 }
 
@@ -12,20 +12,20 @@ impl Deadline for Time {
     const NEVER: Time = Time::NEVER;
 }
 
-/// A time, and a number that puts equal times in order.
+/// A time with a tie-breaker.
 impl Deadline for (Time, u64) {
     const NEVER: (Time, u64) = (Time::NEVER, u64::MAX);
 }
 
-/// A deadline for each of many numbered things, such as nodes. Among equal deadlines the lowest number comes
-/// first, so that a run is deterministic.
+/// Holds one deadline per index, for example per node. Ties go to the lowest index, so that runs are
+/// deterministic.
 ///
-/// The deadlines compete in a tournament. So finding the earliest costs nothing, and setting one costs at
-/// most the tournament's height. Most changes end after a match or two, at an entry that stays the same.
+/// This is a tournament tree: reading the earliest deadline is O(1), and setting one is O(log n). Most
+/// updates stop after a level or two, at an entry that does not change.
 #[derive(Clone, Debug)]
 pub struct TimerQueue<D> {
-    /// The deadlines in the second half, and in the first half the winners of the matches: entry `i` is the
-    /// earlier of the entries `2 * i` and `2 * i + 1`. Entry 0 is always [`Deadline::NEVER`].
+    /// The tournament tree. The second half holds the deadlines; in the first half, entry `i` is the earlier
+    /// of entries `2 * i` and `2 * i + 1`. Entry 0 is always [`Deadline::NEVER`].
     entries: Vec<D>,
 }
 
@@ -36,59 +36,58 @@ impl<D: Deadline> Default for TimerQueue<D> {
 }
 
 impl<D: Deadline> TimerQueue<D> {
-    /// No deadlines. Has room for numbers below `count`, and grows for larger ones.
+    /// Creates an empty queue with capacity for indices below `count`. It grows on demand.
     pub fn new(count: usize) -> TimerQueue<D> {
         TimerQueue { entries: vec![D::NEVER; 2 * count.next_power_of_two()] }
     }
 
-    /// The earliest deadline, or [`Deadline::NEVER`].
+    /// Returns the earliest deadline, or [`Deadline::NEVER`].
     pub fn earliest(&self) -> D {
         self.entries[1]
     }
 
-    /// The number of the earliest deadline.
+    /// Returns the index with the earliest deadline, if any is set.
     pub fn first(&self) -> Option<usize> {
         let earliest = self.earliest();
-        let mut place = 1;
-        while place < self.room() {
-            place *= 2;
-            place += usize::from(self.entries[place] != earliest);
+        let mut position = 1;
+        while position < self.capacity() {
+            position *= 2;
+            position += usize::from(self.entries[position] != earliest);
         }
-        (earliest < D::NEVER).then(|| place - self.room())
+        (earliest < D::NEVER).then(|| position - self.capacity())
     }
 
-    /// The number of the earliest deadline, if that is not after `now`.
+    /// Returns the index with the earliest deadline, if that deadline is not after `now`.
     pub fn due(&self, now: D) -> Option<usize> {
         if self.earliest() <= now { self.first() } else { None }
     }
 
-    /// The deadline of `number`, or [`Deadline::NEVER`].
-    pub fn get(&self, number: usize) -> D {
-        self.entries.get(self.room() + number).copied().unwrap_or(D::NEVER)
+    /// Returns the deadline at `index`, or [`Deadline::NEVER`].
+    pub fn get(&self, index: usize) -> D {
+        self.entries.get(self.capacity() + index).copied().unwrap_or(D::NEVER)
     }
 
-    /// Sets the deadline of `number`, or clears it with [`Deadline::NEVER`].
-    pub fn set(&mut self, number: usize, deadline: D) {
-        if number >= self.room() {
-            self.grow(number + 1);
+    /// Sets the deadline at `index`. [`Deadline::NEVER`] clears it.
+    pub fn set(&mut self, index: usize, deadline: D) {
+        if index >= self.capacity() {
+            self.grow(index + 1);
         }
-        let (mut place, mut entry) = (self.room() + number, deadline);
-        while place > 0 && self.entries[place] != entry {
-            self.entries[place] = entry;
-            entry = entry.min(self.entries[place ^ 1]);
-            place /= 2;
+        let (mut position, mut entry) = (self.capacity() + index, deadline);
+        while position > 0 && self.entries[position] != entry {
+            self.entries[position] = entry;
+            entry = entry.min(self.entries[position ^ 1]);
+            position /= 2;
         }
     }
 
-    /// How many deadlines fit.
-    fn room(&self) -> usize {
+    fn capacity(&self) -> usize {
         self.entries.len() / 2
     }
 
     fn grow(&mut self, count: usize) {
         let mut larger = TimerQueue::new(count);
-        for (number, deadline) in self.entries[self.room()..].iter().enumerate() {
-            larger.set(number, *deadline);
+        for (index, deadline) in self.entries[self.capacity()..].iter().enumerate() {
+            larger.set(index, *deadline);
         }
         *self = larger;
     }
@@ -117,14 +116,14 @@ mod tests {
                 deadlines[node] = at.map(Time::from_nanos);
                 timers.set(node, deadlines[node].unwrap_or(Time::NEVER));
                 let expected = deadlines.iter().enumerate().filter_map(|(n, at)| at.map(|at| (at, n))).min();
-                prop_assert_eq!(timers.first().map(|number| (timers.earliest(), number)), expected);
-                if let Some((at, number)) = expected {
-                    prop_assert_eq!(timers.due(at), Some(number));
+                prop_assert_eq!(timers.first().map(|index| (timers.earliest(), index)), expected);
+                if let Some((at, index)) = expected {
+                    prop_assert_eq!(timers.due(at), Some(index));
                     let before = at.as_nanos().checked_sub(1).map(Time::from_nanos);
                     prop_assert_eq!(before.and_then(|before| timers.due(before)), None);
                 }
-                for (number, at) in deadlines.iter().enumerate() {
-                    prop_assert_eq!(timers.get(number), at.unwrap_or(Time::NEVER));
+                for (index, at) in deadlines.iter().enumerate() {
+                    prop_assert_eq!(timers.get(index), at.unwrap_or(Time::NEVER));
                 }
             }
         }

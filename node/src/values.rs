@@ -18,10 +18,10 @@ pub const MAX_VALUE: usize = 512 << 10;
 /// precision: `1`, `1.0` and `1e0` are three values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Value {
-    /// An integer that fits; by far the most common value.
+    /// An integer that fits in an `i64`; by far the most common value.
     Int(i64),
-    /// Any other value, as canonical compact JSON. The process stores each text once, and for good, since a
-    /// node never forgets a value. So values are copied like numbers.
+    /// Any other value, as canonical compact JSON. The text is interned for the life of the process, since a
+    /// node never forgets a value. This makes `Value` `Copy`.
     Other(&'static str),
 }
 
@@ -37,15 +37,15 @@ impl Value {
         serde_json::from_str(text)
     }
 
-    /// The value of a text that is canonical already.
+    /// Creates a value from JSON text that is already canonical.
     pub(crate) fn from_canonical(text: &str) -> Value {
         match text.parse() {
             Ok(int) if text != "-0" => Value::Int(int),
-            _ => Value::Other(stored(text)),
+            _ => Value::Other(intern(text)),
         }
     }
 
-    /// At least as long as the value's JSON text.
+    /// Returns an upper bound on the length of the value's JSON text.
     fn length(&self) -> usize {
         match self {
             // 19 digits and a sign.
@@ -72,7 +72,7 @@ impl<'de> Deserialize<'de> for Value {
         if canonical.len() > MAX_VALUE {
             return Err(D::Error::custom(format_args!("a value is longer than {MAX_VALUE} bytes")));
         }
-        Ok(Value::Other(stored(&canonical)))
+        Ok(Value::Other(intern(&canonical)))
     }
 }
 
@@ -88,7 +88,7 @@ impl Serialize for Value {
     }
 }
 
-fn stored(text: &str) -> &'static str {
+fn intern(text: &str) -> &'static str {
     static ALL: Mutex<FxHashSet<&str>> = Mutex::new(FxHashSet::with_hasher(FxBuildHasher));
     let mut all = ALL.lock().expect("nothing panics while it has the lock");
     all.get(text).copied().unwrap_or_else(|| {
@@ -98,7 +98,7 @@ fn stored(text: &str) -> &'static str {
     })
 }
 
-/// The number of leading `values` whose text, with commas, fits into `bytes`; at least one.
+/// Returns how many leading `values` fit into `bytes` as comma-separated JSON. At least one, unless empty.
 pub(crate) fn fitting(values: &[Value], bytes: usize) -> usize {
     if values.len() <= bytes / (MAX_VALUE + 1) {
         return values.len();
@@ -128,24 +128,24 @@ impl Values {
         (!new.is_empty()).then_some(new.start)
     }
 
-    /// Adds those of `values` that are unknown. Returns their positions in the log.
+    /// Adds the `values` that are not yet known. Returns their indices in the log.
     pub fn insert_all(&mut self, values: &[Value]) -> Range<u32> {
         let before = log_index(self.log.len());
         self.log.extend(values.iter().filter(|value| self.known.insert(**value)));
         before..log_index(self.log.len())
     }
 
-    /// How many values are known.
+    /// Returns the number of values.
     pub fn len(&self) -> usize {
         self.log.len()
     }
 
-    /// Whether no value is known.
+    /// Returns whether there are no values.
     pub fn is_empty(&self) -> bool {
         self.log.is_empty()
     }
 
-    /// Whether `value` is known.
+    /// Returns whether `value` is known.
     pub fn contains(&self, value: &Value) -> bool {
         match *value {
             Value::Int(int @ 0..FLAGS) => self.known.flags.get(int as usize) == Some(&true),
@@ -153,7 +153,7 @@ impl Values {
         }
     }
 
-    /// All values in order of arrival. The log only grows, so a prefix of it never changes.
+    /// Returns all values in order of arrival. The log only grows, so a prefix of it never changes.
     pub fn as_slice(&self) -> &[Value] {
         &self.log
     }
@@ -163,14 +163,14 @@ fn log_index(position: usize) -> u32 {
     u32::try_from(position).expect("memory ends before 2^32 values")
 }
 
-/// Whole numbers below this are known by a flag instead of a hash entry, which costs twenty times as much. So
-/// the flags of a node take at most 1 MiB, whatever numbers its clients choose.
+/// Non-negative integers below this are tracked by a one-byte flag instead of a hash entry, which is twenty
+/// times as large. The bound limits the flags to 1 MiB, whatever numbers clients choose.
 const FLAGS: i64 = 1 << 20;
 
-/// The filter for duplicates.
+/// The set of known values, for filtering duplicates.
 #[derive(Clone, Debug, Default)]
 struct Known {
-    /// Of each whole number from zero up to [`FLAGS`], whether it is known.
+    /// Whether each integer in `0..FLAGS` is known. Grows on demand.
     flags: Vec<bool>,
     others: FxHashSet<Value>,
 }

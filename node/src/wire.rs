@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use crate::message::{Batch, ErrorCode, LinkMessage, PeerId, PeerMessage, Reply, ReplyTo, Request, Transmit};
-use crate::names::{Names, Refusal};
+use crate::names::{Names, RequestError};
 use crate::values::{Value, Values};
 
 /// A parsed line.
@@ -26,7 +26,7 @@ use crate::values::{Value, Values};
 pub enum Incoming {
     /// A client's request.
     Request(ReplyTo, Request),
-    /// A request that cannot be served, and the error to answer.
+    /// An invalid request, and the error reply to send.
     Rejected(ReplyTo, Reply),
     /// Another node's message.
     Peer(PeerId, PeerMessage),
@@ -40,7 +40,7 @@ struct Line<'a> {
     body: &'a RawValue,
 }
 
-/// The fields of a body that tell how to read the others.
+/// The fields that determine how to parse the rest of a body.
 #[derive(Deserialize)]
 struct Head {
     /// A string in every valid message.
@@ -61,7 +61,7 @@ struct TreeBatch {
     messages: Batch,
 }
 
-/// A message as a line.
+/// The envelope of an outgoing message.
 #[derive(Serialize)]
 pub(crate) struct OutgoingLine<'a, B> {
     pub(crate) src: &'a str,
@@ -93,7 +93,7 @@ pub struct Wire {
 }
 
 impl Wire {
-    /// This node's name, once `init` has come.
+    /// Returns this node's name, or `None` before `init`.
     pub fn me(&self) -> Option<&str> {
         self.names.me()
     }
@@ -130,7 +130,7 @@ impl Wire {
         })
     }
 
-    fn parse_request(&mut self, kind: Option<&str>, body: &RawValue) -> Result<Request, Refusal> {
+    fn parse_request(&mut self, kind: Option<&str>, body: &RawValue) -> Result<Request, RequestError> {
         match kind {
             Some("init") => {
                 let me = self.names.init(serde_json::from_str(body.get()))?;
@@ -151,7 +151,8 @@ impl Wire {
         }
     }
 
-    /// Appends `transmit` as a line. `values` is the node's log, of which a `read_ok` names a prefix.
+    /// Appends `transmit` to `out` as a line. `values` is the node's log, from which `read_ok` takes its
+    /// values.
     pub fn encode(&self, transmit: &Transmit, values: &Values, out: &mut Vec<u8>) {
         let src = self.me().unwrap_or_default();
         let written = match transmit {
@@ -167,7 +168,7 @@ impl Wire {
                 serde_json::to_writer(&mut *out, &OutgoingLine { src, dest: &to.client, body })
             }
             Transmit::ToPeer { to, message } => {
-                let dest = self.names.of(*to);
+                let dest = self.names.name(*to);
                 serde_json::to_writer(&mut *out, &OutgoingLine { src, dest, body: message })
             }
         };
@@ -176,7 +177,7 @@ impl Wire {
     }
 }
 
-/// The message, or why its fields are invalid. `None` if nodes do not use this type among themselves.
+/// Parses the body of a message from a peer. Returns `None` if `kind` is not a type that nodes exchange.
 fn parse_peer(kind: Option<&str>, head: &Head, body: &RawValue) -> Option<serde_json::Result<PeerMessage>> {
     Some(match (kind?, head.in_reply_to) {
         ("batch", _) => {
@@ -189,16 +190,16 @@ fn parse_peer(kind: Option<&str>, head: &Head, body: &RawValue) -> Option<serde_
     })
 }
 
-/// The fields of a request that needs some.
-fn fields<'a, T: Deserialize<'a>>(body: &'a RawValue, needs: &str) -> Result<T, Refusal> {
+/// Deserializes a request's fields. On failure, the error text begins with `needs`.
+fn fields<'a, T: Deserialize<'a>>(body: &'a RawValue, needs: &str) -> Result<T, RequestError> {
     serde_json::from_str(body.get()).or_else(|error| malformed(format!("{needs}: {error}")))
 }
 
-fn malformed<T>(text: String) -> Result<T, Refusal> {
+fn malformed<T>(text: String) -> Result<T, RequestError> {
     Err((ErrorCode::MalformedRequest, text))
 }
 
-/// The body of a message between nodes, as it is on the wire.
+/// Returns the JSON body of a message between nodes.
 pub fn peer_body(message: &PeerMessage) -> String {
     serde_json::to_string(message).expect("every message has a JSON form")
 }
@@ -316,7 +317,7 @@ mod tests {
             PeerMessage::Link(Box::new(hub)),
         ] {
             let mut line = Vec::new();
-            // The sender is n1, so that it must be the receiver's peer.
+            // `wire()` is n1, so the encoded message parses back as one from peer 1.
             let transmit = Transmit::ToPeer { to: PeerId(0), message: message.clone() };
             wire().encode(&transmit, &Values::default(), &mut line);
             assert_eq!(wire().parse(&line).unwrap(), Incoming::Peer(PeerId(1), message));

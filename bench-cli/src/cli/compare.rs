@@ -1,4 +1,4 @@
-//! `bench-cli compare`: sweeps side by side.
+//! `bench-cli compare`: tests sweeps for significant differences.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -20,7 +20,7 @@ use clap::{Args, ValueEnum};
 use super::output;
 use super::sweep::read;
 
-/// The exit status of a regression, unlike that of any error.
+/// The exit status for a regression, distinct from those for errors.
 const REGRESSION: u8 = 3;
 
 /// Show significant differences between sweeps
@@ -59,7 +59,7 @@ pub struct CompareArgs {
     pub(super) threshold: Option<f64>,
 }
 
-/// A percentage as a fraction.
+/// Parses a percentage such as `5%` into a fraction.
 fn percent(text: &str) -> Result<f64, String> {
     let number = text.trim().strip_suffix('%').and_then(|number| number.trim().parse().ok());
     let fraction =
@@ -78,10 +78,7 @@ pub(super) enum DifferencesFormat {
     Markdown,
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// If a CSV cannot be read, a sweep shares no point with the first, or the plot cannot be written.
+/// Compares each later sweep with the first one, and prints the differences.
 pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     let csvs: Vec<PathBuf> = args.csvs.iter().map(|path| csv_of(path)).collect();
@@ -106,12 +103,12 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     }
     let failures: Vec<_> = others.iter().map(|other| new_failures(&groups[0], other)).collect();
     let axis = summary::axis_title(&groups[0]);
-    let comparison = |place: usize| Comparison {
+    let comparison = |index: usize| Comparison {
         first: &labels[0],
-        other: &labels[place + 1],
+        other: &labels[index + 1],
         question: &question,
-        differences: &compared[place],
-        failures: &failures[place],
+        differences: &compared[index],
+        failures: &failures[index],
         axis: &axis,
     };
     let comparisons: Vec<Comparison<'_>> = (0..others.len()).map(comparison).collect();
@@ -130,7 +127,7 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
         let drew = format!("drew {}", file.display());
         match args.format {
             DifferencesFormat::Text => outln!("{drew}"),
-            // Stdout holds one document.
+            // Keep stdout a valid JSON or Markdown document.
             DifferencesFormat::Json | DifferencesFormat::Markdown => errln!("{drew}"),
         }
     }
@@ -138,7 +135,7 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     Ok(if failed { ExitCode::from(REGRESSION) } else { ExitCode::SUCCESS })
 }
 
-/// Why two sweeps, each with its name, have nothing in common.
+/// Explains why two labelled sweeps have no configuration in common.
 fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 2]) -> String {
     let mut text = format!(
         "{first} and {other} share no series and timeout with usable runs, so there is nothing to compare"
@@ -154,7 +151,7 @@ fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 
     text
 }
 
-/// Names of sweeps: their folders', or their whole paths if some folders have the same.
+/// Labels each sweep with its folder's name, or with its full path if those names are not unique.
 fn labels(csvs: &[PathBuf]) -> Vec<String> {
     let folder = |path: &PathBuf| Some(path.parent()?.file_name()?.to_string_lossy().into_owned());
     let folders: Option<Vec<String>> = csvs.iter().map(folder).collect();

@@ -1,5 +1,4 @@
-//! `bench-cli confirm`: the configurations that a sweep recommends, run again and compared with the
-//! prediction.
+//! `bench-cli confirm`: reruns the configurations that a sweep recommends, and checks its predictions.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -14,7 +13,7 @@ use bench_test::output::wrap;
 use bench_test::{out, outln};
 use clap::Args;
 
-use super::flags::description::{refuse_another_directory, seed_in};
+use super::flags::description::{ensure_same_working_directory, seed_in};
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::RunArgs;
@@ -22,7 +21,7 @@ use super::output;
 use super::output::artifacts::CONFIRMATION;
 use super::output::{artifacts, invocation};
 use super::signals::INTERRUPTED;
-use super::sweep::derived::{measure_derived, refuse_the_folder_of};
+use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
@@ -60,22 +59,19 @@ pub struct ConfirmArgs {
     limits: LimitArgs,
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// If the CSV cannot be read or recommends nothing, or the runs cannot be made.
+/// Reruns the recommended configurations and writes `confirm.md`. Exits with 1 if a run exceeds a limit.
 pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let recorded = read(&args.csv)?;
     let limits = args.limits.for_series(&Series::group(&recorded.records), recorded.spec.as_ref());
     let recommended = confirm::recommended(&recorded, &limits)?;
     let directory = args.out.clone().unwrap_or_else(|| recorded.csv.with_file_name("confirm"));
     let itself = "the sweep that recommends, which cannot confirm itself";
-    refuse_the_folder_of(&recorded.csv, &directory, itself)?;
+    ensure_separate_folder(&recorded.csv, &directory, itself)?;
     if !args.force && directory.join(CSV_FILE).exists() {
         confirm::ensure_no_older_runs(&recorded, &read(&directory)?)?;
     }
     let mut spec = confirm::sweep_of(&recorded, &recommended)?;
-    refuse_another_directory(&spec, &recorded.csv)?;
+    ensure_same_working_directory(&spec, &recorded.csv)?;
     let on_engine = |engine| Some(SweepSpec { engine, ..spec.clone() });
     (spec.engine, _) = args.engine.choose(Some(spec.engine), on_engine)?;
     spec.grid.repetitions = args.repetitions;
@@ -95,7 +91,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     for warning in &warnings {
         out!("{}", wrap::wrapped(&format!("warning: {warning}"), output::width()));
     }
-    let command = invocation::resume(&invocation::own_words(), &directory);
+    let command = invocation::resume(&invocation::command_line(), &directory);
     artifacts::write(
         &directory,
         [(CONFIRMATION, bench_report::confirm::markdown(&confirmations, &warnings, &command))],

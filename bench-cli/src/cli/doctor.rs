@@ -53,12 +53,9 @@ pub struct DoctorArgs {
     out: PathBuf,
 }
 
-/// Runs the command. The exit status is 1 if there is a fault.
-///
-/// # Errors
-/// If processes cannot be watched, or the flags contradict each other.
+/// Prints the result of each check. Exits with 1 if something must be fixed.
 pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
-    /// As many as a sweep has by default.
+    /// The number of runs in a default sweep, for estimating disk space.
     const RUNS: usize = 18;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let engine = args.engine.engine.flatten();
@@ -80,10 +77,7 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
 }
 
 impl DoctorArgs {
-    /// The first run of a sweep with these flags.
-    ///
-    /// # Errors
-    /// If a placeholder has no value, or the engine cannot run the node.
+    /// Returns the first run that `sweep` would execute with the same flags.
     fn first_run(&self, engine: EngineKind) -> anyhow::Result<RunSpec> {
         let workload = ("workload".to_owned(), ValueList(self.workload.unwrap_or_default().to_string()));
         let file = SpecFile {
@@ -98,7 +92,7 @@ impl DoctorArgs {
 }
 
 async fn check_node(run: RunSpec, workload: Option<WorkloadKind>) -> Vec<Finding> {
-    // The checks start a process, even of the node that the simulated engine has built in.
+    // The checks need a process, even for the bundled node, which the simulated engine runs in-process.
     let run = RunSpec { engine: EngineKind::Embedded, ..run };
     let command = Programs::of_process().context("cannot find the program bench-cli");
     match command.and_then(|programs| programs.unchecked_node_command(&run)) {
@@ -117,7 +111,7 @@ async fn check_node(run: RunSpec, workload: Option<WorkloadKind>) -> Vec<Finding
     }
 }
 
-/// Whether the node can run in simulated time, and whether a seed repeats its runs there.
+/// Checks whether the node can run in simulated time, and whether its runs are reproducible there.
 fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
     let note = |text: String| Finding { severity: Severity::Note, ..Finding::fine("clock", text) };
     let machine = probe::can_simulate().map_err(|reason| format!("it cannot be simulated: {reason}"));
@@ -131,11 +125,11 @@ fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
     }
 }
 
-/// Maelstrom and what it calls. The other engines do without. If no engine was named, what is missing matters
-/// only if Maelstrom is there.
+/// Checks Maelstrom and the tools that it needs, unless another engine is selected. If no engine is selected,
+/// a missing Maelstrom is only a note.
 fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Result<Vec<Finding>> {
     if let Some(EngineKind::Embedded | EngineKind::Simulated) = engine {
-        // It refuses a --maelstrom that has no effect.
+        // Called only to reject a --maelstrom that would have no effect.
         return args.choose(None, |_| None).map(|_| Vec::new());
     }
     let found = Places::of_process(args.maelstrom.clone()).find();

@@ -1,4 +1,4 @@
-//! `bench-cli help`, `completions` and `man`: all made from the flags themselves.
+//! `bench-cli help`, `completions` and `man`, all generated from the clap definitions.
 
 use std::process::ExitCode;
 
@@ -22,25 +22,20 @@ pub struct CompletionsArgs {
     shell: Shell,
 }
 
-/// Prints the completions of a shell.
-///
-/// # Errors
-/// If they cannot be printed.
+/// Prints the completion script for a shell.
 pub fn completions(args: &CompletionsArgs) -> anyhow::Result<ExitCode> {
     let mut text = Vec::new();
     clap_complete::generate(args.shell, &mut program(), PROGRAM, &mut text);
-    // For bash, clap_complete gives a command of a program with a hyphen two names (clap-rs/clap#6421).
+    // clap_complete's bash script names subcommands inconsistently if the program's name has a hyphen
+    // (clap-rs/clap#6421).
     print(&String::from_utf8(text)?.replace("bench__subcmd__cli", "bench__cli"))
 }
 
-/// Prints the manual page of this program, or of its command `name`.
-///
-/// # Errors
-/// If there is no such command or nothing can be printed.
+/// Prints the manual page of this program, or of its subcommand `name`.
 pub fn man(name: Option<&str>) -> anyhow::Result<ExitCode> {
     let mut text = Vec::new();
     clap_mangen::Man::new(described(name)?).render(&mut text).context("cannot write the page")?;
-    // How to print a page works where none is installed, too.
+    // Refer to `bench-cli man NAME` instead of `bench-cli-NAME(1)`, which may not be installed.
     let command = |line: &str| {
         let name = line.strip_prefix("bench\\-cli\\-").and_then(|line| line.strip_suffix("(1)"));
         name.map_or_else(|| line.to_owned(), |name| format!("bench\\-cli man {name}")) + "\n"
@@ -48,15 +43,12 @@ pub fn man(name: Option<&str>) -> anyhow::Result<ExitCode> {
     print(&String::from_utf8(text)?.lines().map(command).collect::<String>())
 }
 
-/// Prints the list of all commands, or all about the command `name`.
-///
-/// # Errors
-/// If there is no such command or nothing can be printed.
+/// Prints the list of all subcommands, or the long help of the subcommand `name`.
 pub fn help(name: Option<&str>) -> anyhow::Result<ExitCode> {
     print(&described(name)?.render_long_help().to_string())
 }
 
-/// This program with all its commands, or the command `name`.
+/// Returns the definition of the subcommand `name`, or of the whole program for `None`.
 fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
     let mut program = program();
     program.build();
@@ -66,18 +58,18 @@ fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
     command.ok_or_else(|| UsageError::new(unknown()).into())
 }
 
-/// The command line with the commands that the overview leaves out, and with the flags of `test` and `node`,
-/// which have parsers of their own.
+/// Returns the full command-line definition. It includes the hidden subcommands, and the flags of `test` and
+/// `node`, which have separate parsers.
 fn program() -> clap::Command {
     let own_parser = |command: &clap::Command| match command.get_name() {
         "test" => Some(test::TestArgs::command().name("test")),
         "node" => Some(node::command::command().name("node")),
         _ => None,
     };
-    Cli::command().after_help("`bench-cli help COMMAND` says all about a command.").mut_subcommands(
+    Cli::command().after_help("`bench-cli help COMMAND` shows the full help of a command.").mut_subcommands(
         |command| {
             let Some(own) = own_parser(&command) else { return command.hide(false) };
-            // Lists have the short description of the command, and its own page the long one.
+            // The list of subcommands shows the short description; the subcommand's own page, the long one.
             let long = own.get_long_about().or(own.get_about()).cloned().unwrap_or_default();
             own.long_about(long)
                 .about(command.get_about().cloned().unwrap_or_default())
@@ -86,7 +78,7 @@ fn program() -> clap::Command {
     )
 }
 
-/// The long flags of a command, without dashes.
+/// Returns the long flags of a subcommand, without the leading dashes.
 pub(super) fn flags(command: &str) -> Vec<String> {
     let program = program();
     let flags = program.find_subcommand(command).into_iter().flat_map(clap::Command::get_arguments);

@@ -50,11 +50,7 @@ pub struct MergeArgs {
     limits: LimitArgs,
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// If the shards are not of one sweep and one build of the user's node, or something cannot be read or
-/// written.
+/// Merges the shards and writes the reports. Exits with 1 if a run is missing or failed.
 pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     let out = &args.out;
     let shards = if args.shards.is_empty() { merge::shards_in(out)? } else { args.shards.clone() };
@@ -75,11 +71,11 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
         );
     }
     let sweep = &merged.sweep;
-    output::conclude(sweep, out, Extent::of(args.verbose), &args.limits, &args.formats)?;
+    output::write_reports(sweep, out, Extent::from_verbose(args.verbose), &args.limits, &args.formats)?;
     let all = count(sweep.planned, "run");
     outln!("merged {}: {} of {all}", count(shards.len(), "shard"), sweep.records.len());
     if merged.doubled > 0 {
-        outln!("left out {} of runs that have another one", count(merged.doubled, "record"));
+        outln!("left out {} of runs that were recorded more than once", count(merged.doubled, "record"));
     }
     for missing in &merged.missing {
         outln!("{}", describe(missing, out));
@@ -91,7 +87,7 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// What is missing, and the command that runs it.
+/// Lists the missing runs, with the command that executes them if they belong to a known shard.
 fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
     let (names, lacking) = (first_names(runs, 5), count(runs.len(), "run"));
     match shard {
@@ -103,7 +99,7 @@ fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
     }
 }
 
-/// The command that resumes a part of the sweep in `out`.
+/// Returns the command that resumes the sweep in `out`. `shard` is empty or ` --shard I/N`.
 fn command(out: &Path, shard: &str) -> String {
     let (spec, out) = (shell::path(&out.join(SPEC_FILE)), shell::path(out));
     format!("{} sweep --spec {spec} --out {out}{shard}", invocation::program())

@@ -1,4 +1,4 @@
-//! `bench-cli parity`: an engine's results compared with those of real Maelstrom or of another engine.
+//! `bench-cli parity`: compares an engine's results with those of real Maelstrom or of another engine.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -20,7 +20,7 @@ use super::output;
 use super::output::artifacts;
 use super::output::artifacts::{PARITY_CSV, PARITY_TEXT};
 use super::signals::INTERRUPTED;
-use super::sweep::derived::{measure_derived, refuse_the_folder_of};
+use super::sweep::derived::{ensure_separate_folder, measure_derived};
 use super::sweep::read;
 use super::usage::one_of;
 
@@ -64,17 +64,17 @@ pub struct ParityArgs {
     /// The folder or CSV of another sweep to compare with, instead of the recorded runs
     #[arg(long, value_name = "SWEEP", conflicts_with = "reference")]
     recorded: Option<PathBuf>,
-    /// Number of runs of each configuration [default: 7; with --recorded as many as there]
+    /// Number of runs of each configuration [default: 7; with --recorded, the same as in that sweep]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     repetitions: Option<u32>,
     #[command(flatten)]
     runs: RunArgs,
-    /// Seed from which those of all runs follow [default: 1; with --recorded that of the
-    /// sweep there, so that both have the same launches and operations]
+    /// Seed from which each run's seed is derived [default: 1; with --recorded, that sweep's seed, so that
+    /// both have the same launches and operations]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
     /// Output folder for parity.txt, parity.csv and the sweep; an earlier sweep there is resumed [default:
-    /// none of them is kept]
+    /// nothing is saved]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Replace an earlier sweep in the same folder instead of resuming it
@@ -86,10 +86,7 @@ pub struct ParityArgs {
 const NODES: [(&str, RecordedNodes); 3] =
     [("article", RecordedNodes::Article), ("tree", RecordedNodes::Tree), ("both", RecordedNodes::Both)];
 
-/// Runs the command.
-///
-/// # Errors
-/// If the sweep cannot be executed or read, nothing can be compared, or the table cannot be written.
+/// Compares a new or stored sweep with the reference. Exits with 1 if a median is out of tolerance.
 pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
     let reference = match &args.recorded {
         Some(path) => Reference::of_sweep(path)?,
@@ -116,7 +113,7 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
 }
 
 impl ParityArgs {
-    /// Sweeps the recorded strategies over the recorded timeouts. `None` if it was interrupted.
+    /// Runs the reference's configurations on the chosen engine. Returns `None` if interrupted.
     fn sweep(&self, reference: &Reference) -> anyhow::Result<Option<Vec<RunRecord>>> {
         let on_engine = |engine| reference.sweep(engine, self.bin.clone()).ok();
         let (engine, _) = self.engine.choose(Some(EngineKind::Embedded), on_engine)?;
@@ -124,7 +121,7 @@ impl ParityArgs {
         spec.grid.repetitions = self.repetitions.unwrap_or(spec.grid.repetitions);
         if let Some((csv, out)) = self.recorded.as_ref().zip(self.out.as_ref()) {
             let itself = "the sweep to compare with, which cannot be compared with itself";
-            refuse_the_folder_of(&csv_of(csv), out, itself)?;
+            ensure_separate_folder(&csv_of(csv), out, itself)?;
         }
         spec.seed = match (self.seed, &self.out) {
             (Some(seed), _) => seed,

@@ -65,7 +65,7 @@ pub struct PlotArgs {
     limits: LimitArgs,
 }
 
-/// The flags of figures for a paper.
+/// The flags for publication figures.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Figures for a paper")]
 struct PaperArgs {
@@ -82,12 +82,12 @@ struct PaperArgs {
 }
 
 impl PaperArgs {
-    /// Whether the plots are for a paper.
+    /// Returns whether publication figures were requested.
     fn given(&self) -> bool {
         self.width.is_some() || self.no_title
     }
 
-    /// The page that the plots are drawn for.
+    /// Returns the page layout: the paper's column with `--width`, and the screen otherwise.
     fn page(&self) -> Result<Page, UsageError> {
         match self.width {
             None => Ok(Page::screen(!self.no_title)),
@@ -96,10 +96,7 @@ impl PaperArgs {
     }
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// If the CSV cannot be read or has nothing to draw, or a plot cannot be written.
+/// Redraws the plots and the report of one sweep, or compares several sweeps.
 pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     let path = match args.csvs.as_slice() {
         [one] => one,
@@ -113,11 +110,11 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     let page = args.paper.page()?;
     let StoredSweep { csv, records, spec, .. } = super::sweep::read(path)?;
     let outputs = Outputs::next_to(&csv);
-    let typed = args.axis.of(records.iter().map(|record| &record.run))?;
+    let typed = args.axis.resolve(records.iter().map(|record| &record.run))?;
     let axis = typed.or_else(|| spec.as_ref()?.axis.clone());
     let limits = args.limits.for_series(&Series::group(&records), spec.as_ref());
     let sweep = Sweep { records: &records, spec: spec.as_ref(), axis: axis.as_ref(), limits: &limits };
-    output::print(sweep, &outputs.folder, Extent::of(args.verbose));
+    output::print(sweep, &outputs.folder, Extent::from_verbose(args.verbose));
     ensure!(
         records.iter().any(RunRecord::is_ok),
         "there is nothing to draw: no run in {} is ok",
@@ -138,7 +135,7 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
 }
 
 impl PlotArgs {
-    /// The plot that the user asked for.
+    /// Draws the plot selected by `--plot`, and returns its SVG.
     fn draw(&self, content: Content<'_>) -> anyhow::Result<String> {
         let wanted = self.plot.as_deref().unwrap_or(LATENCY_FIT);
         let picture = plot::PICTURES.into_iter().find(|(name, ..)| *name == wanted);

@@ -1,6 +1,6 @@
 //! Turns Ctrl-C, SIGTERM and SIGHUP into a request to stop.
 //!
-//! A SIGHUP that this process was started to ignore stays ignored, so that `nohup` protects a sweep.
+//! If SIGHUP was ignored when this process started, it stays ignored, so that `nohup` protects a sweep.
 
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,25 +14,23 @@ use tokio::sync::watch;
 /// The exit status of an interrupted sweep: 128 + SIGINT.
 pub(super) const INTERRUPTED: u8 = 130;
 
-/// What a user reads after the first signal of a command that executes runs.
+/// Printed at the first signal by a command that executes runs.
 pub const STOPPING: &str = "stopping; finished runs are saved (press Ctrl-C again to quit now)";
-/// The same of a command that follows runs elsewhere.
+/// Printed at the first signal by a command that follows jobs on a cluster.
 pub const DETACHING: &str = "detaching; nothing is stopped";
 
 /// Whether every run has ended.
-static NOTHING_RUNS: AtomicBool = AtomicBool::new(false);
+static RUNS_FINISHED: AtomicBool = AtomicBool::new(false);
 
-/// Every run has ended, so from now on the second signal ends this process: plots can be drawn again.
-pub(super) fn nothing_runs() {
-    NOTHING_RUNS.store(true, Ordering::Relaxed);
+/// Records that all runs have ended. A second signal then exits at once, since plots can be redrawn later.
+pub(super) fn mark_runs_finished() {
+    RUNS_FINISHED.store(true, Ordering::Relaxed);
 }
 
-/// From now on the first of these signals prints `notice` and asks runs to stop soon, the second to stop now.
-///
-/// # Errors
-/// If the system refuses to have its signals handled.
+/// Installs the signal handlers. The first signal prints `notice` and requests [`Stop::Soon`]; the second
+/// requests [`Stop::Now`].
 pub fn listen(notice: &'static str) -> std::io::Result<StopSignal> {
-    let stopping = [SIGINT, SIGTERM].into_iter().chain((!ignores_hang_ups()).then_some(SIGHUP));
+    let stopping = [SIGINT, SIGTERM].into_iter().chain((!is_sighup_ignored()).then_some(SIGHUP));
     let mut signals = Signals::new(stopping)?;
     let (sender, receiver) = watch::channel(Stop::No);
     std::thread::spawn(move || {
@@ -44,7 +42,7 @@ pub fn listen(notice: &'static str) -> std::io::Result<StopSignal> {
                     log::info!("asked to stop");
                     sender.send_replace(Stop::Soon);
                 }
-                _ if NOTHING_RUNS.load(Ordering::Relaxed) => std::process::exit(i32::from(INTERRUPTED)),
+                _ if RUNS_FINISHED.load(Ordering::Relaxed) => std::process::exit(i32::from(INTERRUPTED)),
                 Some(stop) => {
                     log::info!("asked to stop at once");
                     sender.send_replace(stop);
@@ -56,9 +54,8 @@ pub fn listen(notice: &'static str) -> std::io::Result<StopSignal> {
     Ok(StopSignal::new(receiver))
 }
 
-/// Whether this process inherited that SIGHUP is ignored. A shell that sends it to itself inherits that, too,
-/// and then survives.
-fn ignores_hang_ups() -> bool {
+/// Returns whether SIGHUP is ignored, by starting a shell that inherits the disposition and signals itself.
+fn is_sighup_ignored() -> bool {
     let shell = Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status();
     shell.is_ok_and(|status| status.success())
 }

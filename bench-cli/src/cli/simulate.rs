@@ -25,7 +25,7 @@ use node::StrategyKind;
 
 use super::output::{artifacts, prose_width};
 
-/// The files of a run.
+/// The names of the files written into `--out`.
 const HISTORY: &str = "history.edn";
 const RESULTS: &str = "results.edn";
 
@@ -70,7 +70,7 @@ pub struct SimulateArgs {
 }
 
 impl SimulateArgs {
-    /// The run that is asked for.
+    /// Builds the simulation that the flags describe.
     fn case(&self) -> anyhow::Result<Case> {
         let config = node::Config { strategy: self.strategy, batch_timeout: self.batch_timeout };
         let storage = if self.no_log { Storage::Memory } else { Storage::Log };
@@ -84,22 +84,18 @@ impl SimulateArgs {
     }
 }
 
-/// Runs the command. The exit status is Maelstrom's: 0 valid, 1 invalid, 2 unknown; 1 also if
-/// `--check` finds a fault.
-///
-/// # Errors
-/// If a node does not start, or the files cannot be written or would replace others.
+/// Simulates one run. Exits as Maelstrom does (0 valid, 1 invalid, 2 unknown), or with 1 if `--check` fails.
 pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     if let Some(out) = args.out.as_ref().filter(|_| !args.force) {
-        refuse_taken(out)?;
+        ensure_no_earlier_run(out)?;
     }
     let case = args.case()?;
-    // Equal seeds give equal runs, so the run whose files are written is the one that is checked.
+    // Runs are deterministic, so `check` and `simulate` see the same run.
     let checked = if args.check { case.check().map(|_| ()) } else { Ok(()) };
     if let Err(failure @ CaseFailure::Panicked(_)) = checked {
         bail!("{failure}");
     }
-    // Without files, nobody sees the messages or the results' text.
+    // Only run.html needs the message journal, so record it only with --out.
     let finished = case.simulate(args.out.is_some())?;
     let results = LazyCell::new(|| {
         results::results(&finished.history, finished.counts, &finished.report, results::Plots::Skipped)
@@ -134,7 +130,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::from(finished.report.validity().exit_status()))
 }
 
-/// The run in a few lines.
+/// Summarizes the run's verdict and metrics in a few lines.
 fn summary(case: &Case, finished: &SimulatedRun) -> String {
     let Case { settings, config, seed, .. } = case;
     let figures = finished.figures();
@@ -176,8 +172,8 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
     lines.join("\n") + "\n" + &missing.unwrap_or_default()
 }
 
-/// Refuses a folder that holds a sweep or an earlier run.
-fn refuse_taken(folder: &Path) -> anyhow::Result<()> {
+/// Fails if `folder` holds a sweep or an earlier run.
+fn ensure_no_earlier_run(folder: &Path) -> anyhow::Result<()> {
     match [HISTORY, RESULTS, CSV_FILE].into_iter().find(|name| folder.join(name).exists()) {
         None => Ok(()),
         Some(name) => bail!(
@@ -208,7 +204,8 @@ mod tests {
             let words = command.split_whitespace().skip(1);
             let args = Probe::try_parse_from(words).unwrap().simulate;
             if case.settings.nemesis.faults.is_empty() {
-                // Nobody asks how often nothing is partitioned.
+                // Without faults, the command omits the other nemesis settings, so they revert to the
+                // defaults.
                 case.settings.nemesis = Nemesis {
                     faults: Faults::NONE,
                     ..args.settings.applied_to(Settings::default()).unwrap().nemesis

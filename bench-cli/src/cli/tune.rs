@@ -1,4 +1,5 @@
-//! `bench-cli tune`: races configurations until the best one for some limits is known, and checks it.
+//! `bench-cli tune`: races configurations to find the best one within limits, and confirms it with fresh
+//! runs.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -28,7 +29,7 @@ use clap::Args;
 use super::flags::description::{DescriptionArgs, strategies_help, timeouts_help};
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
-use super::flags::runs::{PlaceArgs, RunArgs};
+use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::flags::{description, limits};
 use super::output;
 use super::output::invocation::Commands;
@@ -91,7 +92,7 @@ pub struct TuneArgs {
     #[command(flatten)]
     runs: RunArgs,
     #[command(flatten)]
-    place: PlaceArgs,
+    place: OutputDirArgs,
     /// Replace an earlier search in the same folder
     ///
     /// Without it, the search is resumed.
@@ -103,14 +104,14 @@ pub struct TuneArgs {
     settings: SettingsArgs,
 }
 
-/// The challenge whose limits to meet, unless somebody says which.
+/// The challenge whose limits apply by default.
 const DEFAULT_LIMIT: &str = "3e";
 /// The help of `--limit`.
 fn limit_help() -> String {
     format!("{} [default: that of --challenge or --spec, else {DEFAULT_LIMIT}]", limits::challenges())
 }
 
-/// The strategies to choose from, unless somebody says which.
+/// The strategies that are searched by default.
 const STRATEGIES: &str = "hub,direct";
 
 /// The help of `--repetitions`.
@@ -130,10 +131,7 @@ const MINIMIZE: [(&str, Metric); 5] = [
     ("latency", Metric::Max),
 ];
 
-/// Runs the command.
-///
-/// # Errors
-/// If there is more than one limit, or a run cannot be executed.
+/// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
     let spec = args.spec(&directory)?;
@@ -150,7 +148,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    output::conclude(&found.searched, &directory, Extent::Files, &args.limits, &FormatArgs::default())?;
+    output::write_reports(&found.searched, &directory, Extent::Files, &args.limits, &FormatArgs::default())?;
     print_tally(&found);
     Ok(print_answer(&found, &spec, &directory))
 }
@@ -167,16 +165,17 @@ impl TuneArgs {
             )),
         };
         if let Some(engine) = file.engine {
-            // Runs of any other node take processes, whatever their clock.
+            // A user's node needs processes even in simulated time, so it gets the smaller number of check
+            // runs.
             let engine = if file.node.bin.is_some() { EngineKind::Embedded } else { engine };
             file.repetitions.get_or_insert(tune::check_runs(engine));
         }
         if file.sample.take().is_some() {
             bail!(UsageError::new("tune itself chooses which configurations to measure; leave --sample out"));
         }
-        choose_from(&mut file, &limits);
+        add_default_search_space(&mut file, &limits);
         let mut sweep = description::complete(file, directory, !self.force, usage::random_seed)?;
-        self.description.engine.of_node(&mut sweep, choice)?;
+        self.description.engine.probe_node(&mut sweep, choice)?;
         if sweep.grid.repetitions < 2 {
             bail!(UsageError::new("--repetitions 1 is not enough for a check; give at least 2"));
         }
@@ -184,8 +183,8 @@ impl TuneArgs {
     }
 }
 
-/// Adds the default values to choose from: strategies, and batch timeouts of a node that has one.
-fn choose_from(file: &mut SpecFile, limits: &Limits) {
+/// Adds the default search space: the bundled node's strategies, and batch timeouts if the node has one.
+fn add_default_search_space(file: &mut SpecFile, limits: &Limits) {
     let is_bundled = file.node.bin.is_none();
     if file.has_default_timeouts() {
         let timeouts = file.parameters.entry(BATCH_TIMEOUT.to_owned());
@@ -196,8 +195,9 @@ fn choose_from(file: &mut SpecFile, limits: &Limits) {
     }
 }
 
-/// The batch timeouts (ms) that make sense: up to just below the longest that can meet the limits. Another
-/// program may take a timeout of 0 for a busy loop.
+/// Lists batch timeouts in milliseconds, doubling up to just below the longest that can meet the limits.
+///
+/// Only the bundled node gets 0 (`with_zero`), since another program might busy-loop on it.
 fn timeouts_within(limits: &Limits, with_zero: bool) -> String {
     const DOUBLING: [u64; 11] = [25, 50, 100, 200, 400, 800, 1600, 3200, 6400, 12800, 25600];
     let longest = limits.timeout_bound_ms().map_or(1600, |bound| bound - bound.div_ceil(32));
@@ -208,7 +208,7 @@ fn timeouts_within(limits: &Limits, with_zero: bool) -> String {
     all.join(",")
 }
 
-/// Prints the first runs of a search.
+/// Prints the plan of the search, for `--dry-run`.
 fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<ExitCode> {
     let outlook = spec.outlook(options)?;
     outln!(
@@ -231,7 +231,7 @@ fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<ExitCode>
     Ok(ExitCode::SUCCESS)
 }
 
-/// Prints a sentence, in several lines where a terminal is narrow.
+/// Prints a sentence, wrapped to the terminal's width.
 fn print_sentence(sentence: &str) {
     out!("{}", wrap::wrapped(sentence, output::prose_width()));
 }
@@ -275,7 +275,7 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
         std::slice::from_ref(&spec.limits),
         Some(Described { spec: &found.searched.spec, folder: None }),
     ) {
-        outln!("{}", output::on_the_terminal(answer, None));
+        outln!("{}", output::format_advice(answer, None));
     }
     ExitCode::FAILURE
 }
@@ -283,7 +283,7 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
 /// Prints the recommendation, its evidence, and the command that repeats it.
 fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, limits: &Limits) {
     let Recommendation { configuration, sweep } = recommendation;
-    outln!("\nrecommended: {}", in_words(sweep, searched));
+    outln!("\nrecommended: {}", describe_configuration(sweep, searched));
     print_sentence(&format!("  meets {limits} with 95 % confidence for one more run"));
     print_sentence(&format!("  {}: {}", sweep.engine, describe::describe(configuration)));
     outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
@@ -295,8 +295,8 @@ fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, l
     }
 }
 
-/// The one configuration of a sweep, as far as it was searched for.
-fn in_words(sweep: &SweepSpec, searched: &SweepSpec) -> String {
+/// Formats the single configuration of `sweep`, omitting settings that did not vary in `searched`.
+fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
     let is_searched = |(parameter, _): &&(Parameter, Vec<Choice>)| {
         !matches!(parameter, Parameter::Setting(_)) || searched.grid.values(parameter).len() > 1
     };

@@ -2,11 +2,11 @@
 //! the terms of QUIC (RFC 9000, RFC 9002).
 //!
 //! A [`Link`] is one end of the connection between two nodes. It numbers the values that it sends, and counts
-//! those that it receives. Acknowledgements ride on messages that flow the other way anyway. Without such a
-//! message, one that only acknowledges goes out after [`ACK_DELAY`].
+//! those that it receives. Acknowledgements are piggybacked on traffic in the other direction. If there is
+//! none, a bare acknowledgement goes out after [`ACK_DELAY`].
 //!
-//! - **Order.** Messages may overtake each other. The receiver hands values on as they come, and orders only
-//!   their numbers, to know which are missing.
+//! - **Order.** Messages may be reordered. The receiver delivers values as they arrive, and uses their
+//!   sequence numbers only to detect gaps.
 //! - **Gaps.** The receiver reports a gap as soon as it stays open for longer than reordering explains. The
 //!   sender then retransmits the missing values, with one message for gaps that are close together.
 //! - **Silence.** A peer that does not acknowledge in time becomes *suspect*. The sender then sends it a
@@ -14,7 +14,7 @@
 //!   message from the peer ends the suspicion, and everything that it lacks goes out in one message. So a
 //!   partition that heals causes no storm, only a few messages on each link that lost something: up to N²/4
 //!   links.
-//! - **Rest.** When everything is acknowledged, a link has no deadline and stays silent.
+//! - **Idle.** When everything is acknowledged, a link has no deadline and sends nothing.
 //!
 //! # Restarts
 //!
@@ -39,22 +39,22 @@
 //!   and counts its own from zero. It queues what the old life had not acknowledged. The strategy can replace
 //!   that by [everything that the node knows](Link::resync), because the old life may have forgotten what it
 //!   acknowledged. Receivers drop duplicates.
-//! - **A message from an earlier incarnation** may still be on its way. Its values are welcome. Its numbers
-//!   and acknowledgements are ignored.
+//! - **A message from an earlier incarnation** may still be in flight. Its values are accepted, but its
+//!   sequence numbers and acknowledgements are ignored.
 //! - **A message for an earlier incarnation** comes from a peer that has not noticed the restart. Its numbers
 //!   and acknowledgements are ignored too, and it is answered at once, so that the peer notices.
 //!
-//! Nothing of this adds a message as long as no node is restarted.
+//! None of this costs a message unless a node restarts.
 //!
 //! A link knows values only by their index in the node's log (`u32`), and messages only by their [`Header`]s.
 //!
 //! | module | content |
 //! |---|---|
-//! | [`header`] | the link's part of a message |
+//! | [`header`] | the message header |
 //! | [`sender`] | unacknowledged values, retransmission, probes |
-//! | [`receiver`] | acknowledgements, reports of gaps |
-//! | [`received_ranges`] | the numbers that the receiver has seen |
-//! | [`round_trip`] | the round-trip time, and the timeouts that follow from it |
+//! | [`receiver`] | acknowledgements, gap reports |
+//! | [`received_ranges`] | the set of received sequence numbers |
+//! | [`round_trip`] | the round-trip time, and the timeouts derived from it |
 
 mod header;
 mod received_ranges;
@@ -67,7 +67,7 @@ mod tests;
 use std::collections::{VecDeque, vec_deque};
 use std::time::Duration;
 
-pub(crate) use self::header::{AckedPacket, Heard, Packet, is_default};
+pub(crate) use self::header::{AckedPacket, HeaderInfo, Packet, is_default};
 pub use self::header::{Header, Incarnation};
 use self::receiver::Receiver;
 use self::round_trip::RoundTrip;
@@ -75,15 +75,15 @@ use self::sender::{Segment, Sender};
 use crate::rng::Rng;
 use crate::time::Time;
 
-/// How long an acknowledgement waits for a message to ride on.
+/// How long an acknowledgement waits to be piggybacked on another message.
 pub(crate) const ACK_DELAY: Duration = Duration::from_secs(3);
-/// The first wait between probes, and the longest.
+/// The initial and the maximum interval between probes.
 const PROBE_WAIT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_millis(1750));
-/// Added to each wait, uniformly, so that the probes of many nodes spread out.
+/// The maximum random delay added to each probe interval, so that many nodes do not probe at once.
 const PROBE_JITTER: Duration = Duration::from_millis(250);
-/// The most values in a probe.
-const PROBE_VALUES: u64 = 64;
-/// The most ranges in one report of gaps.
+/// The maximum number of values in a probe.
+const MAX_PROBE_VALUES: u64 = 64;
+/// The maximum number of ranges in a gap report.
 const MAX_REPORTED_RANGES: usize = 128;
 
 /// One end of the connection to one peer.
@@ -94,13 +94,13 @@ pub(crate) struct Link {
     rtt: RoundTrip,
     /// This node's incarnation.
     local: Incarnation,
-    /// The peer's, once heard.
+    /// The peer's incarnation, once a message from it has arrived.
     remote: Option<Incarnation>,
 }
 
 impl Link {
-    /// A link to a peer that delays an acknowledgement by at most `max_ack_delay`. `local` is this node's
-    /// incarnation.
+    /// Creates a link to a peer that delays acknowledgements by at most `max_ack_delay`. `local` is this
+    /// node's incarnation.
     pub(crate) fn new(local: Incarnation, max_ack_delay: Duration) -> Link {
         Link {
             sender: Sender::new(max_ack_delay),
@@ -111,25 +111,25 @@ impl Link {
         }
     }
 
-    /// This node has been restarted: probes the peer until it answers, and then sends what is queued.
+    /// Reconnects after this node's restart: probes the peer until it answers, then sends the queued values.
     pub(crate) fn reopen(&mut self, now: Time) {
         self.sender.suspect(now);
     }
 
-    /// Replaces the queue by the first `known` values of the log, because it is no longer known which of them
-    /// the peer has. [`Link::poll`] sends them.
+    /// Replaces the queue with the first `known` values of the log, since after a restart the peer may lack
+    /// any of them. [`Link::poll`] sends them.
     pub(crate) fn resync(&mut self, known: u32) {
         self.sender.restart((0..known).collect());
     }
 
-    /// This node's process did not run for a while. So a peer's silence meant nothing: the waits for its
-    /// acknowledgements begin again. And what is read now measures no round trip, in either direction.
+    /// Handles a pause of this process. Restarts the acknowledgement timeouts, and takes no round-trip
+    /// samples from messages that were queued during the pause.
     pub(crate) fn on_stall(&mut self, now: Time) {
         self.sender.on_stall(now);
         self.receiver.on_stall(now);
     }
 
-    /// Changes by how much the peer may delay an acknowledgement.
+    /// Sets how long the peer may delay an acknowledgement.
     pub(crate) fn set_max_ack_delay(&mut self, max_ack_delay: Duration) {
         self.sender.max_ack_delay = max_ack_delay;
     }
@@ -139,52 +139,52 @@ impl Link {
         self.sender.queue.extend(log_indices);
     }
 
-    /// Whether there are values that were never sent.
+    /// Returns whether any queued value has never been sent.
     pub(crate) fn has_unsent(&self) -> bool {
         self.sender.has_unsent()
     }
 
-    /// Whether values of the peer are not yet acknowledged.
+    /// Returns whether an acknowledgement or a gap report to the peer is pending.
     pub(crate) fn owes_ack(&self) -> bool {
         self.receiver.deadline() < Time::NEVER
     }
 
-    /// Whether the peer has been silent for too long, or has not been heard since this node was restarted.
-    /// [`Link::flush`] then sends nothing. Everything queued goes out as soon as the peer is heard.
+    /// Returns whether the peer has timed out, or has not answered since this node restarted. [`Link::flush`]
+    /// then sends nothing; the whole queue goes out once the peer answers.
     pub(crate) fn is_suspect(&self) -> bool {
         self.sender.is_suspect()
     }
 
-    /// If the peer is suspect: when it counts as unreachable. Until then it may still answer the first probe,
-    /// and so show that it was only slow.
+    /// Returns when a suspect peer starts to count as unreachable. Until then, a merely slow peer can still
+    /// answer the first probe.
     pub(crate) fn unreachable_from(&self) -> Option<Time> {
         self.sender.suspect_since().map(|since| since + self.rtt.timeout.min(PROBE_WAIT.0))
     }
 
-    /// Whether nothing is pending, in either direction.
+    /// Returns whether nothing is pending in either direction.
     pub(crate) fn is_idle(&self) -> bool {
         self.sender.queue.is_empty() && self.deadline() == Time::NEVER
     }
 
-    /// The smoothed round-trip time, once measured.
+    /// Returns the smoothed round-trip time, once measured.
     pub(crate) fn round_trip(&self) -> Option<Duration> {
         self.rtt.smoothed()
     }
 
-    /// Log indices of all unacknowledged values, oldest first.
+    /// Returns the log indices of all unacknowledged values, oldest first.
     pub(crate) fn unacknowledged(&self) -> &VecDeque<u32> {
         &self.sender.queue
     }
 
-    /// Log indices of a packet's values. Valid until the link next changes.
+    /// Returns the log indices of a packet's values. Call this before the link next changes.
     pub(crate) fn log_indices(&self, packet: &Packet) -> vec_deque::Iter<'_, u32> {
         self.sender.log_indices(packet.header.seq, packet.count)
     }
 
-    /// Takes in a message with `count` values. The caller hands the values on, whatever their numbers and
-    /// incarnations are. Afterwards [`Link::poll`] may have something to send.
-    pub(crate) fn on_packet(&mut self, now: Time, header: &Header, count: usize) -> Heard {
-        let mut heard = Heard::default();
+    /// Processes the header of an incoming message with `count` values. The caller delivers the values
+    /// regardless of the header, and then calls [`Link::poll`].
+    pub(crate) fn on_packet(&mut self, now: Time, header: &Header, count: usize) -> HeaderInfo {
+        let mut heard = HeaderInfo::default();
         match self.remote {
             Some(known) if header.from < known => return heard,
             Some(known) if header.from > known => {
@@ -204,8 +204,8 @@ impl Link {
         heard
     }
 
-    /// All values that were never sent, as one message, or an acknowledgement if there are none. `None` if
-    /// the peer is suspect.
+    /// Returns a packet with all unsent values, which is a bare acknowledgement if there are none. Returns
+    /// `None` if the peer is suspect.
     pub(crate) fn flush(&mut self, now: Time) -> Option<Packet> {
         if self.is_suspect() {
             return None;
@@ -214,14 +214,14 @@ impl Link {
         Some(self.packet(now, segment))
     }
 
-    /// A message that only acknowledges.
+    /// Returns a packet with an acknowledgement and no values.
     pub(crate) fn acknowledge(&mut self, now: Time) -> Packet {
         let header = self.receiver.acknowledge(now);
         self.without_values(header)
     }
 
-    /// The next message that is due on its own: an acknowledgement, a probe, a retransmission. Call it until
-    /// it returns `None`, after [`Link::on_packet`] and when [`Link::deadline`] has come.
+    /// Returns the next acknowledgement, probe or retransmission that is due. Call this until it returns
+    /// `None`, after [`Link::on_packet`] and at [`Link::deadline`].
     pub(crate) fn poll(&mut self, now: Time, rng: &mut Rng) -> Option<Packet> {
         if let Some(segment) = self.sender.poll(now, &self.rtt, rng) {
             return Some(self.packet(now, segment));
@@ -233,8 +233,8 @@ impl Link {
         self.receiver.ack_is_due(now).then(|| self.acknowledge(now))
     }
 
-    /// When [`Link::poll`] will next have something to send, or [`Time::NEVER`]. Does not count lost values
-    /// and requested acknowledgements: the poll that follows [`Link::on_packet`] sends them.
+    /// Returns when [`Link::poll`] is next due, or [`Time::NEVER`]. Ignores retransmissions and requested
+    /// acknowledgements, which the poll after [`Link::on_packet`] sends.
     pub(crate) fn deadline(&self) -> Time {
         self.sender.timeout_at(&self.rtt).min(self.receiver.deadline())
     }

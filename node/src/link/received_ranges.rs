@@ -1,17 +1,17 @@
-//! Which of the peer's numbered values arrived.
+//! Tracks which sequence numbers have arrived.
 
 use std::ops::Range;
 
-/// The most ranges beyond a gap that a receiver remembers. It hands on the values beyond them too, but
-/// forgets their numbers, so the peer will send them again.
+/// The maximum number of ranges tracked beyond a gap. Later values are still delivered, but their sequence
+/// numbers are forgotten, so the peer retransmits them.
 const MAX_RANGES: usize = 1024;
 
-/// The numbers that arrived.
+/// The set of received sequence numbers.
 #[derive(Debug, Default)]
 pub(super) struct ReceivedRanges {
-    /// All numbers below this arrived.
+    /// All sequence numbers below this have arrived.
     pub(super) contiguous: u64,
-    /// So did these ranges, in ascending order. They touch neither each other nor `contiguous`.
+    /// Ranges received beyond a gap, in ascending order. They touch neither each other nor `contiguous`.
     pub(super) beyond: Vec<Range<u64>>,
 }
 

@@ -4,29 +4,29 @@ use std::time::Duration;
 
 use super::header::Header;
 use super::received_ranges::ReceivedRanges;
-use super::round_trip::{FIRST_REORDER, RoundTrip};
+use super::round_trip::{INITIAL_REORDER_WINDOW, RoundTrip};
 use super::{ACK_DELAY, MAX_REPORTED_RANGES};
 use crate::time::Time;
 
-/// How long a process that was stopped may take to read all that waited for it.
+/// How long a resumed process may take to read the input that queued up while it was paused.
 const BACKLOG: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub(super) struct Receiver {
     pub(super) ranges: ReceivedRanges,
-    /// The number of the peer's last retransmission that arrived.
+    /// The highest [`Header::retransmission`] received from the peer.
     retransmissions: u64,
-    /// The end of the message with the highest numbers, and when it arrived, if that is known.
+    /// One past the highest sequence number received, and its arrival time if that is reliable.
     largest: (u64, Option<Time>),
-    /// Messages that are read before this may have waited while the process did not run.
+    /// Messages read before this time may have been queued during a pause, so their arrival time is unknown.
     backlog_until: Time,
-    /// The peer requested an acknowledgement, or must hear of this node at once.
+    /// Whether to acknowledge at once: the peer requested it, or has not noticed this node's restart.
     pub(super) ack_requested: bool,
-    /// When values are to be acknowledged at the latest, or [`Time::NEVER`].
+    /// The deadline for a delayed acknowledgement, or [`Time::NEVER`].
     ack_at: Time,
-    /// When a gap is to be reported, or [`Time::NEVER`].
+    /// The deadline for a gap report, or [`Time::NEVER`].
     pub(super) gap_at: Time,
-    /// All gaps before this number were reported.
+    /// All gaps below this sequence number have been reported.
     reported: u64,
 }
 
@@ -46,7 +46,7 @@ impl Default for Receiver {
 }
 
 impl Receiver {
-    /// Takes in a message of the peer with `count` values.
+    /// Records an incoming message with `count` values.
     pub(super) fn on_packet(&mut self, now: Time, header: &Header, count: usize, rtt: &RoundTrip) {
         self.ack_requested |= header.ack_requested;
         self.retransmissions = self.retransmissions.max(header.retransmission);
@@ -65,12 +65,12 @@ impl Receiver {
         if !self.ranges.has_gap() {
             self.gap_at = Time::NEVER;
         } else if self.ranges.contiguous >= self.reported {
-            // The reported gaps are closed. Others need not wait until those would have been reported again.
+            // All reported gaps are closed, so a new gap need not wait for the slower repeat report.
             self.gap_at = self.gap_at.min(now + rtt.reordering());
         }
     }
 
-    /// The process did not run until `now`.
+    /// Records that the process was paused until `now`.
     pub(super) fn on_stall(&mut self, now: Time) {
         self.backlog_until = now + BACKLOG;
     }
@@ -79,12 +79,12 @@ impl Receiver {
         self.ack_requested || self.ack_at <= now
     }
 
-    /// When a gap is to be reported, or values are to be acknowledged at the latest.
+    /// Returns when the next gap report or delayed acknowledgement is due.
     pub(super) fn deadline(&self) -> Time {
         self.gap_at.min(self.ack_at)
     }
 
-    /// The acknowledgement that every message carries, and so settles all that were due.
+    /// Builds the acknowledgement for an outgoing message, and cancels the pending one.
     pub(super) fn acknowledge(&mut self, now: Time) -> Header {
         self.ack_requested = false;
         self.ack_at = Time::NEVER;
@@ -94,12 +94,12 @@ impl Receiver {
         Header { ack, ack_delay, retransmissions_received: self.retransmissions, ..Header::default() }
     }
 
-    /// An acknowledgement that reports the gaps.
+    /// Builds an acknowledgement with a gap report.
     pub(super) fn report_gaps(&mut self, now: Time, rtt: &RoundTrip) -> Header {
         let received: Box<[_]> = self.ranges.beyond.iter().take(MAX_REPORTED_RANGES).cloned().collect();
         self.reported = received.last().map_or(0, |range| range.start);
         // Report again later, in case this report or its answer is lost.
-        self.gap_at = now + rtt.reordering() * 2 + FIRST_REORDER;
+        self.gap_at = now + rtt.reordering() * 2 + INITIAL_REORDER_WINDOW;
         Header { received, ..self.acknowledge(now) }
     }
 }

@@ -5,18 +5,18 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::header::{AckedPacket, Header};
-use super::round_trip::{FIRST_TIMEOUT, RoundTrip};
-use super::{MAX_REPORTED_RANGES, PROBE_JITTER, PROBE_VALUES, PROBE_WAIT};
+use super::round_trip::{INITIAL_TIMEOUT, RoundTrip};
+use super::{MAX_PROBE_VALUES, MAX_REPORTED_RANGES, PROBE_JITTER, PROBE_WAIT};
 use crate::rng::Rng;
 use crate::time::Time;
 
-/// Gaps with at most this many values between them are filled by one message. The receiver drops duplicates,
-/// and a message costs more than its length.
+/// Gaps at most this many values apart are retransmitted in one message. The receiver drops the duplicates,
+/// and an extra message costs more than extra values.
 const MERGE_DISTANCE: u64 = 64;
-/// An empty queue keeps room for this many values. A partition may have filled the queues of many links.
+/// An emptied queue shrinks to this capacity, since a partition may have grown the queues of many links.
 pub(super) const KEPT_CAPACITY: usize = 1024;
 
-/// Values to put into a message, by their numbers.
+/// A range of sequence numbers to send in one message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Segment {
     pub(super) numbers: Range<u64>,
@@ -28,22 +28,23 @@ pub(super) struct Segment {
 /// A message in flight.
 #[derive(Clone, Copy, Debug)]
 struct SentPacket {
-    /// The number after its last value.
+    /// One past the sequence number of its last value.
     end: u64,
     sent_at: Time,
-    /// When the wait for an acknowledgement began: when the message was sent, or when anything before it was
-    /// retransmitted.
+    /// The start of its acknowledgement timeout: when it was sent, or the link's latest retransmission or
+    /// stall.
     waits_from: Time,
-    /// The retransmission count at which any of its values was first sent again, or `u64::MAX`. A peer that
-    /// acknowledges without having received that retransmission answers the original. A later acknowledgement
-    /// does not tell which of the two it answers, and so measures nothing (Karn's algorithm).
+    /// The number of the first retransmission that repeated any of its values, or `u64::MAX`. Once the peer
+    /// has received that retransmission, its acknowledgement is ambiguous and yields no round-trip sample
+    /// (Karn's algorithm).
     retransmitted_at: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Health {
     Live,
-    /// `since` is in the future for a peer that this node, just restarted, has asked for the first time.
+    /// The peer is being probed. After this node's restart, `since` lies in the future, to give the peer time
+    /// to answer.
     Suspect {
         since: Time,
         probe_at: Time,
@@ -55,13 +56,13 @@ enum Health {
 pub(super) struct Sender {
     /// Log indices of all unacknowledged values, oldest first.
     pub(super) queue: VecDeque<u32>,
-    /// The number of the first of them.
+    /// The sequence number of the first value in `queue`.
     base: u64,
-    /// The number after the last value that was ever sent, which the next new value will get.
+    /// The sequence number of the first value that has never been sent.
     pub(super) next: u64,
     in_flight: VecDeque<SentPacket>,
     health: Health,
-    /// Unacknowledged values to send again at once.
+    /// Ranges of sequence numbers that the next poll retransmits.
     to_retransmit: Vec<Range<u64>>,
     /// How many retransmissions were sent.
     retransmissions: u64,
@@ -83,15 +84,15 @@ impl Sender {
         }
     }
 
-    /// Nothing tells whether the peer is there: the next [`Sender::poll`] probes it.
+    /// Marks the peer as suspect, so that the next [`Sender::poll`] probes it.
     pub(super) fn suspect(&mut self, now: Time) {
         self.to_retransmit.clear();
-        // The first wait doubles to that of a first probe.
-        self.health = Health::Suspect { since: now + FIRST_TIMEOUT, probe_at: now, wait: PROBE_WAIT.0 / 2 };
+        // `probe` doubles the wait, so start with half of the initial interval.
+        self.health = Health::Suspect { since: now + INITIAL_TIMEOUT, probe_at: now, wait: PROBE_WAIT.0 / 2 };
     }
 
-    /// The peer has been restarted: numbers the values at these log indices from zero, and sends them at
-    /// once.
+    /// Resets the sequence numbers to zero after a restart, and schedules the values at the log indices in
+    /// `queue` for immediate sending.
     pub(super) fn restart(&mut self, queue: VecDeque<u32>) {
         self.queue = queue;
         self.base = 0;
@@ -104,8 +105,8 @@ impl Sender {
         }
     }
 
-    /// Begins all waits again. Acknowledgements may have waited unread, so they measure nothing: no count of
-    /// retransmissions is below zero.
+    /// Restarts all acknowledgement timeouts after a pause. Acknowledgements may have been waiting unread, so
+    /// `retransmitted_at = 0` excludes their packets from round-trip sampling.
     pub(super) fn on_stall(&mut self, now: Time) {
         for packet in &mut self.in_flight {
             packet.waits_from = now;
@@ -132,14 +133,14 @@ impl Sender {
         }
     }
 
-    /// Log indices of the `count` values from number `seq` on, which must be unacknowledged.
+    /// Returns the log indices of `count` unacknowledged values, starting at sequence number `seq`.
     pub(super) fn log_indices(&self, seq: u64, count: usize) -> vec_deque::Iter<'_, u32> {
         let first = (seq - self.base) as usize;
         self.queue.range(first..first + count)
     }
 
-    /// Takes in what a message acknowledges, and marks for retransmission what it shows to be lost. If it
-    /// times the round trip, `rtt` gets the sample.
+    /// Processes an incoming acknowledgement, and schedules lost values for retransmission. If it yields a
+    /// round-trip sample, updates `rtt` and returns the acknowledged packet.
     pub(super) fn on_header(
         &mut self,
         now: Time,
@@ -189,7 +190,7 @@ impl Sender {
             let to = range.start.min(self.next);
             if from < to {
                 match self.to_retransmit.last_mut() {
-                    // A peer's ranges need not be in order.
+                    // Do not trust the peer's ranges to be sorted.
                     Some(before) if from.saturating_sub(before.end) <= MERGE_DISTANCE => {
                         before.end = before.end.max(to)
                     }
@@ -200,7 +201,7 @@ impl Sender {
         }
     }
 
-    /// All values that were never sent.
+    /// Marks all unsent values as in flight, and returns their segment.
     pub(super) fn flush(&mut self, now: Time) -> Segment {
         let numbers = self.next..self.end();
         if !numbers.is_empty() {
@@ -219,7 +220,7 @@ impl Sender {
         });
     }
 
-    /// What is due without being asked for: lost values, or a probe. Call it until it returns `None`.
+    /// Returns the next retransmission or probe that is due. Call this until it returns `None`.
     pub(super) fn poll(&mut self, now: Time, rtt: &RoundTrip, rng: &mut Rng) -> Option<Segment> {
         while let Some(lost) = self.to_retransmit.pop() {
             let lost = lost.start.max(self.base)..lost.end;
@@ -234,7 +235,7 @@ impl Sender {
         self.retransmissions += 1;
         let mut start = self.base;
         for packet in &mut self.in_flight {
-            // The others only wait for the gap before them to close.
+            // Packets outside the range are not retransmitted, so they still yield round-trip samples.
             if start < numbers.end && numbers.start < packet.end {
                 packet.retransmitted_at = packet.retransmitted_at.min(self.retransmissions);
             }
@@ -253,12 +254,12 @@ impl Sender {
             Health::Suspect { since, wait, .. } => (since, (wait * 2).min(PROBE_WAIT.1)),
         };
         self.health = Health::Suspect { since, probe_at: now + wait + rng.below(PROBE_JITTER), wait };
-        let numbers = self.base..self.next.min(self.base + PROBE_VALUES);
+        let numbers = self.base..self.next.min(self.base + MAX_PROBE_VALUES);
         Segment { ack_requested: true, ..self.retransmit(now, numbers) }
     }
 
-    /// When the peer becomes suspect, or when its next probe is due if it is. [`Time::NEVER`] if
-    /// nothing is in flight.
+    /// Returns when a live peer times out, or when a suspect peer's next probe is due. Returns
+    /// [`Time::NEVER`] if the peer is live and nothing is in flight.
     pub(super) fn timeout_at(&self, rtt: &RoundTrip) -> Time {
         match (self.health, self.in_flight.front()) {
             (Health::Suspect { probe_at, .. }, _) => probe_at,

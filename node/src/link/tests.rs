@@ -128,7 +128,7 @@ fn a_silent_peer_is_probed_and_then_gets_everything_in_one_message() {
     for _ in 0..5 {
         let probe = link.poll(now, &mut rng).unwrap();
         assert!(probe.header.ack_requested);
-        assert_eq!(probe.count as u64, PROBE_VALUES);
+        assert_eq!(probe.count as u64, MAX_PROBE_VALUES);
         assert_eq!(link.poll(now, &mut rng), None);
         let wait = link.deadline().saturating_since(now);
         assert!(wait >= PROBE_WAIT.0 && wait <= MS * 2000, "{wait:?}");
@@ -164,8 +164,8 @@ fn a_message_that_was_not_retransmitted_measures_the_round_trip() {
     assert_eq!(link.round_trip(), Some(MS * 200));
 }
 
-/// A message every 200 ms in each direction; how often the first end suspected the other in the last 10 of
-/// `seconds`.
+/// Exchanges a message every 200 ms in each direction for `seconds`. Returns how often the first end
+/// suspected the other in the last 10 s.
 fn suspicions(ends: &mut [Link; 2], start: Time, latency: Duration, seconds: u32) -> usize {
     let [link, peer] = ends;
     let mut rng = Rng::new(0);
@@ -240,7 +240,7 @@ fn nonsense_from_a_peer_is_harmless() {
         received: received.into(),
         ..Header::default()
     };
-    assert_eq!(link.on_packet(at(1), &header, 2), Heard::default());
+    assert_eq!(link.on_packet(at(1), &header, 2), HeaderInfo::default());
     while link.poll(at(1), &mut Rng::new(0)).is_some() {}
     assert_eq!(link.unacknowledged().len(), 2);
     let mut link = link_with(20);
@@ -253,7 +253,7 @@ fn nonsense_from_a_peer_is_harmless() {
     assert_eq!(link.receiver.ranges.contiguous, 0);
 }
 
-/// A link to a peer that knows this end as `local`, and the packets that it wants to send now.
+/// Returns all packets that the link wants to send at `now`.
 fn polled(link: &mut Link, now: Time) -> Vec<Packet> {
     std::iter::from_fn(|| link.poll(now, &mut Rng::new(0))).collect()
 }
@@ -268,18 +268,18 @@ fn a_restarted_node_introduces_itself_and_both_ends_start_over() {
     peer.on_packet(at(200), &acknowledgement.header, 0);
     peer.push([3]);
     let in_flight = peer.flush(at(300)).unwrap();
-    // The node is killed. Its next life knows two values, and what the peer sent to the first life arrives.
+    // The node restarts with two logged values, and then receives a packet meant for its first incarnation.
     let mut second = Link::new(Incarnation(2), ACK_DELAY);
     second.resync(2);
     second.reopen(at(350));
     assert_eq!(second.flush(at(350)), None, "nobody knows whether the peer is there");
     let hello = polled(&mut second, at(350));
     assert_eq!((hello.len(), hello[0].count, hello[0].header.ack_requested), (1, 0, true));
-    assert_eq!(second.on_packet(at(400), &in_flight.header, in_flight.count), Heard::default());
+    assert_eq!(second.on_packet(at(400), &in_flight.header, in_flight.count), HeaderInfo::default());
     assert!(second.is_suspect(), "that message was not for this life");
     let answer = polled(&mut second, at(400));
     assert_eq!((answer[0].header.from, answer[0].header.ack), (Incarnation(2), 0));
-    // The peer learns of the restart by whatever comes first, once.
+    // The peer reports the restart only once, for the first message that reveals it.
     assert!(peer.on_packet(at(450), &hello[0].header, 0).restarted);
     assert!(!peer.on_packet(at(500), &answer[0].header, 0).restarted);
     peer.resync(4);
@@ -305,7 +305,7 @@ fn acknowledgements_of_an_earlier_life_are_not_believed() {
     assert!(peer.on_packet(at(200), &Header { from: Incarnation(2), ..Header::default() }, 0).restarted);
     polled(&mut peer, at(200));
     assert_eq!(peer.unacknowledged().len(), 4);
-    // From the first life, and from the second to an earlier life of this node.
+    // Two stale acknowledgements: one from an old incarnation, one addressed to another incarnation.
     peer.on_packet(at(300), &of_life(1, 0, 4), 0);
     peer.on_packet(at(300), &of_life(2, 9, 4), 0);
     assert_eq!(peer.unacknowledged().len(), 4);
@@ -336,10 +336,10 @@ fn a_stopped_process_suspects_no_peer_for_its_own_silence() {
     link.on_stall(at(60_000));
     assert!(polled(&mut link, at(60_000)).is_empty());
     assert_eq!(link.deadline(), at(65_000));
-    // The answer waited unread, so it measures nothing.
+    // The acknowledgement was queued during the pause, so it yields no round-trip sample.
     assert_eq!(link.on_packet(at(60_000), &ack(1, Some(MS)), 0).acked, None);
     assert_eq!(link.round_trip(), None);
-    // Nor does this node tell how long it had what it only now read.
+    // A message read just after the pause has no known arrival time, so there is no `ack_delay`.
     link.on_packet(at(60_050), &Header::default(), 1);
     assert_eq!(link.acknowledge(at(60_060)).header.ack_delay, None);
 }

@@ -1,8 +1,8 @@
-//! The order between a node's log and its effects, if it keeps one.
+//! Holds events back until their values are in the write-ahead log, if the node keeps one.
 //!
-//! A node that keeps a log loses nothing that it acknowledged, to a client or to another node, when its
-//! process is killed. The state machine does no I/O. It only keeps an order: a new value has no effect before
-//! it is in the log, and neither has any event after it.
+//! A node with a log loses nothing that it acknowledged, to a client or a peer, when its process is killed.
+//! The state machine does no I/O and only enforces the order: neither an event with a new value nor any later
+//! event takes effect before that value is logged.
 //!
 //! ```text
 //! an event with a new value ──► waits ─► unlogged ─► the driver writes all of them at once
@@ -10,8 +10,8 @@
 //!                                 └─► values, strategy ◄─┘
 //! ```
 //!
-//! If the log cannot be written, the value was never there. Clients get an error. Other nodes get no
-//! acknowledgement, so they send their values again later.
+//! If the write fails, the new values are discarded. Clients get an error. Peers get no acknowledgement, so
+//! they retransmit later.
 
 use std::borrow::Cow;
 
@@ -20,24 +20,24 @@ use crate::message::{ErrorCode, PeerId, PeerMessage, Reply, ReplyTo, Request, Tr
 use crate::time::Time;
 use crate::values::Value;
 
-/// What waits for the log.
+/// Events that are waiting for a write to the log.
 #[derive(Debug, Default)]
 pub(super) struct PendingLog {
-    /// Events without an effect so far, in their order.
+    /// The events not yet applied, in order of arrival.
     events: Vec<LogEvent>,
-    /// Their new values.
+    /// The new values in `events`, which must be logged first.
     values: Vec<Value>,
 }
 
 #[derive(Debug)]
 pub(super) enum LogEvent {
-    /// A request, and to whom the answer goes if anyone still waits for it.
+    /// A client's request, with its reply address unless the client has timed out.
     Request(Option<ReplyTo>, Request),
     Message(PeerId, PeerMessage),
 }
 
 impl LogEvent {
-    /// The values that it brings.
+    /// Returns the values that the event carries.
     fn values(&self) -> &[Value] {
         match self {
             LogEvent::Request(_, Request::Broadcast(value)) => std::slice::from_ref(value),
@@ -49,22 +49,22 @@ impl LogEvent {
 }
 
 impl Node {
-    /// The values that are to be written to the log. If there are any, write them and call
-    /// [`Node::on_logged`] or [`Node::on_log_failed`], before [`Node::on_timeout`] at the latest. A node
-    /// without a log never has any.
+    /// Returns the values that must be written to the log. If there are any, write them and call
+    /// [`Node::on_logged`] or [`Node::on_log_failed`] before the next [`Node::on_timeout`]. Always empty for
+    /// a node without a log.
     pub fn unlogged(&self) -> &[Value] {
         self.log.as_ref().map_or(&[], |log| &log.values)
     }
 
-    /// All of [`Node::unlogged`] is in the log.
+    /// Reports that [`Node::unlogged`] has been written, and applies the waiting events.
     pub fn on_logged(&mut self, now: Time) {
         for event in self.take_waiting() {
             self.apply(now, event);
         }
     }
 
-    /// Nothing of [`Node::unlogged`] is in the log. Of the events that waited, only those without new values
-    /// have their effect. Clients that sent new values get the error `why`.
+    /// Reports that [`Node::unlogged`] could not be written. Applies only the waiting events without new
+    /// values. Clients that sent new values get an error with the reason `why`.
     pub fn on_log_failed(&mut self, now: Time, why: &str) {
         for event in self.take_waiting() {
             match event {

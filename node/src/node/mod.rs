@@ -1,6 +1,6 @@
 //! The state machine: a node's identity, its values, and the strategy that spreads them.
 //!
-//! A node that keeps a log writes values there before others may count on them: [`log`].
+//! See [`log`] for how values are logged before they are acknowledged.
 
 mod log;
 
@@ -20,16 +20,16 @@ use crate::values::{Value, Values};
 /// after the first start of all nodes, and not after a restart.
 const TOPOLOGY_WAIT: Duration = Duration::from_secs(3);
 
-/// A process that did not run for this long, because it was stopped or its machine was, must tell its node
-/// ([`Node::on_stall`]).
+/// The shortest pause of the process, for example by SIGSTOP, that the driver must report with
+/// [`Node::on_stall`].
 pub const STALL: Duration = Duration::from_secs(2);
 
 /// What a node knows at the start of its process.
 #[derive(Clone, Debug)]
 pub struct Recovery {
-    /// Which life of the node this is.
+    /// The incarnation of the new process.
     pub incarnation: Incarnation,
-    /// Whether there was an earlier one.
+    /// Whether the node has run before.
     pub start: Start,
     /// The values in the node's log, in their order. `None` if the node keeps no log.
     pub log: Option<Values>,
@@ -76,18 +76,18 @@ pub struct Node {
     incarnation: Incarnation,
     start: Start,
     values: Values,
-    /// What is to be written, if the node keeps a log.
+    /// Events waiting for a log write. `None` if the node keeps no log.
     log: Option<PendingLog>,
-    /// When the node introduces itself to its peers, in case it was restarted.
+    /// When to assume a restart and contact the peers, unless `topology` arrives first.
     introduce_at: Option<Time>,
     member: Option<Member>,
     out: VecDeque<Transmit>,
-    /// Broadcasts and reads so far.
+    /// The number of broadcasts and reads handled so far.
     operations: u64,
     notices: Vec<String>,
 }
 
-/// The node's place in the cluster, known since `init`.
+/// The state that exists only after `init`.
 #[derive(Debug)]
 struct Member {
     me: PeerId,
@@ -96,8 +96,8 @@ struct Member {
 }
 
 impl Node {
-    /// A node that waits for `init`. `now` is the start of its process, from which free-running tickers
-    /// count. `seed` determines its jitter.
+    /// Creates a node that waits for `init`. `now` is the start of its process, from which free-running
+    /// tickers count. `seed` determines its jitter.
     pub fn new(config: Config, now: Time, seed: u64) -> Node {
         let config = Config { batch_timeout: config.batch_timeout.min(MAX_BATCH_TIMEOUT), ..config };
         let rng = Rng::new(seed);
@@ -126,28 +126,28 @@ impl Node {
         self.values = log.unwrap_or_default();
     }
 
-    /// Takes a client's request. The reply is ready at once, or when the log is written: batching never
+    /// Handles a client's request. The reply is ready at once, or when the log is written: batching never
     /// delays a client.
     pub fn on_request(&mut self, now: Time, from: ReplyTo, request: Request) {
         self.on_event(now, LogEvent::Request(Some(from), request));
     }
 
-    /// Takes a request that waited for so long that its client has given up: a value is accepted, but nothing
-    /// is answered. Maelstrom stops reading from a node that answers a client that has gone.
+    /// Handles a request whose client has already timed out: accepts its value but sends no reply. Maelstrom
+    /// stops reading from a node that replies to such a client.
     pub fn on_late_request(&mut self, now: Time, request: Request) {
         self.on_event(now, LogEvent::Request(None, request));
     }
 
-    /// Takes another node's message. Drops it before `init`, and if the sender is not another node of the
-    /// cluster. A sender repeats what was dropped.
+    /// Handles a message from another node. Drops it before `init`, or if the sender is not a peer; peers
+    /// retransmit what was dropped.
     pub fn on_message(&mut self, now: Time, from: PeerId, message: PeerMessage) {
         if self.member.as_ref().is_some_and(|member| from.0 < member.nodes && from != member.me) {
             self.on_event(now, LogEvent::Message(from, message));
         }
     }
 
-    /// The process did not run for [`STALL`] or longer. Call it before anything else when it runs again, and
-    /// hand over all that waited meanwhile before [`Node::on_timeout`].
+    /// Reports that the process was paused for [`STALL`] or longer. Call this first on resuming, then pass in
+    /// all queued input, and only then call [`Node::on_timeout`].
     pub fn on_stall(&mut self, now: Time) {
         self.with_strategy(now, |strategy, cx| strategy.on_stall(cx.now));
     }
@@ -188,7 +188,7 @@ impl Node {
         }
     }
 
-    /// Call this when [`Node::next_deadline`] has come. At any other time it does nothing.
+    /// Does the work that is due at [`Node::next_deadline`]. Calling it earlier does nothing.
     pub fn on_timeout(&mut self, now: Time) {
         debug_assert!(self.unlogged().is_empty(), "the log comes first");
         if self.introduce_at.take_if(|at| *at <= now).is_some() {
@@ -197,33 +197,34 @@ impl Node {
         self.with_strategy(now, |strategy, cx| strategy.on_timeout(cx));
     }
 
-    /// The next message to send, oldest first.
+    /// Returns the next message to send, oldest first.
     pub fn poll_transmit(&mut self) -> Option<Transmit> {
         self.out.pop_front()
     }
 
-    /// Messages for a person, such as the plan that `auto` chose, oldest first. Print them on stderr.
+    /// Takes the pending diagnostics, such as the plan that `auto` chose, oldest first. Print them on stderr.
     pub fn take_notices(&mut self) -> Vec<String> {
         std::mem::take(&mut self.notices)
     }
 
-    /// When to call [`Node::on_timeout`] next. Changes with every `on_*`. `None` at rest.
+    /// Returns when to call [`Node::on_timeout`] next, or `None` if no timer is set. Any `on_*` call may
+    /// change it.
     pub fn next_deadline(&self) -> Option<Time> {
         Time::earliest([self.member.as_ref()?.strategy.deadline(), self.introduce_at])
     }
 
-    /// All values that the node knows.
+    /// Returns all values that the node knows.
     pub fn values(&self) -> &Values {
         &self.values
     }
 
-    /// Whether nothing is left to send or to be acknowledged. Such a node stays silent until a message
+    /// Returns whether nothing is left to send or acknowledge. An idle node stays silent until a message
     /// arrives.
     pub fn is_idle(&self) -> bool {
         self.out.is_empty() && self.member.as_ref().is_none_or(|member| member.strategy.is_idle())
     }
 
-    /// Answers a second `init` like the first if it is the same. Any other is an error.
+    /// Handles `init`. A repeated `init` succeeds only if it is identical to the first.
     fn init(&mut self, now: Time, me: PeerId, nodes: u32) -> Reply {
         if me.0 >= nodes {
             return error(ErrorCode::MalformedRequest, "node_id is not one of node_ids");

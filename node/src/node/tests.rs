@@ -10,7 +10,7 @@ fn from(msg_id: u64) -> ReplyTo {
     ReplyTo { client: "c1".into(), msg_id }
 }
 
-/// `n1` of 3 nodes, of which `n0` is the hub, with a log that holds these values.
+/// Creates `n1` of 3 nodes, recovered from a log with `values`. The hub is `n0`.
 fn with_log(start: Start, incarnation: u64, values: &[i64]) -> Node {
     let mut log = Values::default();
     for value in values {
@@ -65,7 +65,7 @@ fn values_that_cannot_be_written_have_no_effect() {
     );
     assert_eq!(replies[2], (2, Reply::ReadOk { len: 0 }));
     assert!(node.is_idle(), "the hub's values are not acknowledged either");
-    // There is room again, and the hub repeats its message.
+    // The disk has space again, and the hub retransmits.
     node.on_message(at(3), PeerId(0), message);
     assert_eq!(node.unlogged(), [Value::Int(9)]);
     node.on_logged(at(4));
@@ -73,7 +73,7 @@ fn values_that_cannot_be_written_have_no_effect() {
     assert!(!node.is_idle(), "an acknowledgement is due");
 }
 
-/// A message of the hub with this value.
+/// Returns a message from the hub that carries `value`.
 fn from_hub(value: i64) -> PeerMessage {
     let values = [Value::Int(value)].into();
     PeerMessage::Link(Box::new(crate::LinkMessage { values, ..Default::default() }))

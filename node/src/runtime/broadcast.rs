@@ -1,5 +1,5 @@
-//! Drives this crate's broadcast node. A node that keeps a [log](crate::storage) has all new values written
-//! there, in one write, before a message that others may count on.
+//! Drives this crate's broadcast node. With a [log](crate::storage), all new values of an input burst are
+//! written at once, before any message acknowledges or forwards them.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::io::{self, Read, Write};
@@ -26,7 +26,7 @@ pub fn run(
 ) -> io::Result<()> {
     let clock = Clock::start();
     let mut node = Node::new(config, Time::ZERO, seed());
-    // A node with a log recovers when `init` tells its name.
+    // A node with a log recovers again at `init`, once its name and so its log file are known.
     node.recover(Recovery { incarnation: storage::incarnation_by_clock(), start: Start::Unknown, log: None });
     let server = Server {
         node,
@@ -41,7 +41,8 @@ pub fn run(
     drive(server, clock, input, output)
 }
 
-/// A seed from the system's random numbers, which a simulation repeats. Only jitter depends on it.
+/// Returns a seed from the system's random source, which is reproducible in simulated time. Only jitter
+/// depends on it.
 fn seed() -> u64 {
     RandomState::new().hash_one(())
 }
@@ -50,12 +51,12 @@ struct Server {
     node: Node,
     wire: Wire,
     disk: Option<Disk>,
-    /// Open since `init`, if there is a disk.
+    /// Opened at `init` if `disk` is set.
     log: Option<Log>,
-    /// The last write failed, and the failure was logged.
+    /// Whether the last write failed. Avoids repeating the error on stderr.
     log_failed: bool,
     clock: Clock,
-    /// The process was stopped, and what came meanwhile has not all been read.
+    /// Whether the input that queued up during a pause is still being read.
     stalled: bool,
     output: Vec<u8>,
 }
@@ -66,7 +67,7 @@ impl Machine for Server {
         match self.wire.parse(line)? {
             Incoming::Request(from, request) => self.on_request(now, from, request),
             Incoming::Peer(from, message) => self.node.on_message(now, from, message),
-            Incoming::Rejected(to, reply) => self.refuse(to, reply),
+            Incoming::Rejected(to, reply) => self.send_error(to, reply),
         }
         self.encode();
         Ok(())
@@ -97,7 +98,7 @@ impl Machine for Server {
 }
 
 impl Server {
-    /// Writes the new values to the log, so that they have their effect.
+    /// Writes the new values to the log, and lets the node apply the events that were waiting for them.
     fn write_log(&mut self) {
         let now = self.clock.now();
         if self.node.unlogged().is_empty() {
@@ -119,8 +120,8 @@ impl Server {
         self.encode();
     }
 
-    /// Opens the log of the node that `request` names, if it is the first `init`. The error to answer if that
-    /// fails.
+    /// Opens the log and recovers from it if `request` is the first `init`. On failure, returns the error
+    /// reply.
     fn open_log(&mut self, request: &Request) -> Result<(), Reply> {
         let (Request::Init { .. }, Some(disk), None) = (request, &self.disk, &self.log) else {
             return Ok(());
@@ -140,7 +141,7 @@ impl Server {
 
     fn on_request(&mut self, now: Time, from: ReplyTo, request: Request) {
         if let Err(reply) = self.open_log(&request) {
-            self.refuse(from, reply);
+            self.send_error(from, reply);
         } else if self.stalled && matches!(request, Request::Broadcast(_) | Request::Read) {
             self.node.on_late_request(now, request);
         } else {
@@ -148,7 +149,7 @@ impl Server {
         }
     }
 
-    fn refuse(&mut self, to: ReplyTo, reply: Reply) {
+    fn send_error(&mut self, to: ReplyTo, reply: Reply) {
         self.wire.encode(&Transmit::ToClient { to, reply }, self.node.values(), &mut self.output);
     }
 

@@ -14,8 +14,7 @@ use crate::names::Names;
 use crate::time::Time;
 use crate::wire::OutgoingLine;
 
-/// How long Maelstrom's clients wait for a reply. Then they vanish, and Maelstrom stops reading from a node
-/// that sends to them.
+/// How long Maelstrom's clients wait for a reply. Maelstrom stops reading from a node that replies later.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A node's behaviour. Implement it, and pass it to [`serve`]. The [crate's page](crate) has an example.
@@ -67,18 +66,18 @@ pub fn serve_on(
     drive(server, clock, input, output)
 }
 
-/// Who sent a request, a client or another node. A reply needs it.
+/// The sender of a request, either a client or another node. Pass it to [`Context::reply`] to answer.
 #[derive(Debug)]
 pub struct Caller {
     id: String,
-    /// A message that needs no reply has none.
+    /// `None` if the sender expects no reply.
     msg_id: Option<u64>,
     request: String,
     gives_up_at: Time,
 }
 
 impl Caller {
-    /// The name of the client or node.
+    /// Returns the name of the client or node.
     pub fn id(&self) -> &str {
         &self.id
     }
@@ -88,34 +87,34 @@ impl Caller {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, thiserror::Error)]
 #[error("{text} (error {code})")]
 pub struct Error {
-    /// The number of an [`ErrorCode`], or from 1000 on one of your own.
+    /// The number of an [`ErrorCode`], or a custom code of 1000 or more.
     pub code: u32,
-    /// The cause, for a person.
+    /// A human-readable explanation.
     #[serde(default)]
     pub text: String,
 }
 
 impl Error {
-    /// An error with one of Maelstrom's codes.
+    /// Creates an error with one of Maelstrom's codes.
     pub fn new(code: ErrorCode, text: impl Into<String>) -> Error {
         Error { code: code.number(), text: text.into() }
     }
 
-    /// Whether the error has this code.
+    /// Returns whether the error has this code.
     pub fn is(&self, code: ErrorCode) -> bool {
         self.code == code.number()
     }
 }
 
-/// What a node's callbacks can do.
+/// Lets a [`Handler`] send messages, set timers and look up node names.
 pub struct Context<H> {
     id: &'static str,
     ids: &'static [&'static str],
     names: Names,
     clock: Clock,
-    /// The process was stopped, and what came meanwhile has not all been read.
+    /// Whether the input that queued up during a pause is still being read.
     stalled: bool,
-    /// The last number of a request or timer.
+    /// The last ID given to an RPC or a timer.
     last_id: u64,
     calls: HashMap<u64, OnAnswer<H>>,
     timers: BTreeMap<(Time, u64), OnTimer<H>>,
@@ -126,17 +125,17 @@ type OnAnswer<H> = Box<dyn FnOnce(&mut H, &mut Context<H>, Result<Value, Error>)
 type OnTimer<H> = Box<dyn FnOnce(&mut H, &mut Context<H>)>;
 
 impl<H: Handler> Context<H> {
-    /// This node's name.
+    /// Returns this node's name.
     pub fn id(&self) -> &'static str {
         self.id
     }
 
-    /// The names of all nodes, in the same order on each node.
+    /// Returns the names of all nodes, in the same order on each node.
     pub fn ids(&self) -> &'static [&'static str] {
         self.ids
     }
 
-    /// The names of all other nodes.
+    /// Returns the names of all other nodes.
     pub fn peers(&self) -> impl Iterator<Item = &'static str> + use<H> {
         let me = self.id;
         self.ids.iter().copied().filter(move |id| *id != me)
@@ -148,7 +147,7 @@ impl<H: Handler> Context<H> {
     /// Does nothing if the caller expects no reply, or is a client that has given up.
     ///
     /// # Panics
-    /// If `body` is not a JSON object. This holds for all messages.
+    /// If `body` does not serialize to a JSON object. The same holds for the other methods that send.
     pub fn reply(&mut self, to: Caller, body: impl Serialize) {
         let kind = format!("{}_ok", to.request);
         self.answer(to, &kind, body);
@@ -166,14 +165,15 @@ impl<H: Handler> Context<H> {
         }
     }
 
-    /// Sends a message to another node, which may get lost. `body` needs a field `type`.
+    /// Sends a message to another node without expecting a reply. It may be lost. `body` needs a `type`
+    /// field.
     pub fn send(&mut self, to: &str, body: impl Serialize) {
         self.write(to, Body { kind: None, in_reply_to: None, msg_id: None, fields: body });
     }
 
-    /// Sends a request to another node or to a service of Maelstrom: `seq-kv`, `lin-kv`, `lww-kv` or
-    /// `lin-tso`. `body` needs a field `type`. Calls `then` with the answer's body. After `timeout` it is an
-    /// error instead, and a later answer is ignored.
+    /// Sends a request to another node or to one of Maelstrom's services: `seq-kv`, `lin-kv`, `lww-kv` or
+    /// `lin-tso`. `body` needs a `type` field. Calls `then` with the reply's body, or with an error after
+    /// `timeout`. A later reply is ignored.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -241,8 +241,8 @@ struct Body<'a, B> {
     fields: B,
 }
 
-/// The body is a [`Value`] at first: with this crate's settings of `serde_json`, an enum tagged by `type`
-/// cannot be read from a text with fractions.
+/// An incoming line. The body is parsed as a [`Value`] first, because with this crate's `serde_json` features
+/// an internally tagged enum cannot be deserialized directly from text that contains floats.
 #[derive(Deserialize)]
 struct Message {
     src: String,
@@ -279,7 +279,7 @@ impl<H: Handler> Server<H> {
         if !is_first {
             return self.cx.reply(from, ());
         }
-        // For the rest of the process, so that callbacks need not copy them.
+        // Leak the names, so that callbacks can capture them without cloning.
         let ids: Vec<&str> = self.cx.names.all().iter().map(|id| &*id.clone().leak()).collect();
         self.cx.id = ids[me.index()];
         self.cx.ids = ids.leak();
@@ -298,7 +298,7 @@ impl<H: Handler> Server<H> {
             Err(why) if from.msg_id.is_none() => return Err(format!("message skipped: {why}")),
             Err(why) => {
                 let text = why.to_string();
-                // Serde's words for a type that an enum of requests does not have.
+                // This is how serde reports a `type` that the request enum lacks.
                 let is_unknown = text.starts_with("unknown variant");
                 let code = if is_unknown { ErrorCode::NotSupported } else { ErrorCode::MalformedRequest };
                 self.cx.fail(from, Error::new(code, text));
@@ -362,7 +362,7 @@ mod tests {
 
     use super::*;
 
-    /// Asks another node before it answers.
+    /// A handler that sends an RPC to another node before it replies.
     struct Asking;
 
     impl Handler for Asking {

@@ -9,9 +9,10 @@
 //! stdin and passes whole lines on in chunks. The main thread sleeps until lines or a deadline come, handles
 //! everything that is there, and writes all messages of the node at once.
 //!
-//! **Stalls.** A process that was stopped (SIGSTOP) wakes with its deadlines overdue, messages unread, and
-//! requests whose clients have given up. It notices by the clock, since it never sleeps for more than a
-//! second. It then reads all that waits before it looks at its deadlines, and answers none of these requests.
+//! **Stalls.** A process that was paused (SIGSTOP) wakes up to overdue deadlines, unread messages, and
+//! requests whose clients have timed out. The loop detects this by the clock, since it never sleeps for more
+//! than a second. It then reads all queued input before it handles deadlines, and does not reply to the stale
+//! requests.
 
 mod broadcast;
 mod handler;
@@ -34,39 +35,37 @@ pub const MAX_LINE: usize = 64 << 20;
 const _: () = assert!(MAX_BATCH <= MAX_LINE / 2);
 /// How many bytes to read at once.
 const READ_SIZE: usize = 64 << 10;
-/// How many chunks may wait. Then the reader stops, and so does the writer at the other end of the pipe.
-const CHUNKS: usize = 64;
-/// How many bytes of input to handle, or of output to gather, before the output is written.
+/// The capacity of the channel from the reader thread. When it is full, the pipe exerts backpressure.
+const MAX_CHUNKS: usize = 64;
+/// Output is written after at most about this many bytes of input or output.
 const BURST: usize = 1 << 20;
-/// The longest sleep, so that a longer one shows that the process was stopped.
-const LONGEST_SLEEP: Duration = Duration::from_secs(1);
-/// After a stall, everything has been read when nothing more comes for this long.
+/// The loop never sleeps longer than this, so a longer gap reveals that the process was paused.
+const MAX_SLEEP: Duration = Duration::from_secs(1);
+/// After a stall, the backlog counts as drained once no input arrives for this long.
 const QUIET: Duration = Duration::from_millis(20);
-/// After a stall, everything that had waited has been read by then, even if messages never stop.
-const LONGEST_BACKLOG: Duration = Duration::from_millis(200);
+/// The maximum time spent draining the backlog after a stall, even if input keeps arriving.
+const MAX_DRAIN_TIME: Duration = Duration::from_millis(200);
 
-/// What the loop drives: it takes lines, has a next deadline, and writes lines.
+/// A state machine that the loop drives: it consumes lines, has deadlines, and produces lines.
 trait Machine {
-    /// Takes a line that is not blank.
-    ///
-    /// # Errors
-    /// Why it skips the line, for a person.
+    /// Handles a non-blank input line. Returns a human-readable reason if the line is skipped.
     fn on_line(&mut self, line: &[u8]) -> Result<(), String>;
 
-    /// Does what is due. Called after all lines that were there, at the next deadline and at the end.
+    /// Does the work that is due. Called after each burst of input, at each deadline, and at the end of
+    /// input.
     fn work(&mut self);
 
-    /// When to call `work`, even if no line comes.
+    /// Returns when to call `work` even if no input arrives.
     fn next_deadline(&self) -> Option<Time>;
 
-    /// The process did not run for [`STALL`] or longer. The lines until the next `work` may be that old.
+    /// Reports a pause of [`STALL`] or longer. Lines passed in before the next `work` may be that old.
     fn on_stall(&mut self);
 
-    /// The lines to send. The loop takes them from here.
+    /// Returns the buffer of outgoing lines, which the loop writes and clears.
     fn output(&mut self) -> &mut Vec<u8>;
 }
 
-/// The time since the process started.
+/// Measures the time since the node started.
 #[derive(Clone, Copy, Debug)]
 struct Clock(Instant);
 
@@ -87,7 +86,7 @@ fn drive(
     input: impl Read + Send + 'static,
     output: impl Write,
 ) -> io::Result<()> {
-    let (sender, chunks) = sync_channel(CHUNKS);
+    let (sender, chunks) = sync_channel(MAX_CHUNKS);
     thread::Builder::new().name("stdin".to_owned()).spawn(move || {
         if let Err(error) = read_lines(input, &sender) {
             // This fails only if the main thread has ended, which makes the error irrelevant.
@@ -103,8 +102,8 @@ fn drive(
 /// Whole lines, or the error that ended the input.
 type Chunk = io::Result<Vec<u8>>;
 
-/// Sends all whole lines that are there at a time, until the end of input. A rest without a newline counts as
-/// a line.
+/// Reads `input` to its end, and sends all complete buffered lines as one chunk. A final line needs no
+/// newline.
 fn read_lines(input: impl Read, chunks: &SyncSender<Chunk>) -> io::Result<()> {
     let mut input = BufReader::with_capacity(READ_SIZE, input);
     loop {
@@ -127,7 +126,7 @@ fn read_lines(input: impl Read, chunks: &SyncSender<Chunk>) -> io::Result<()> {
     }
 }
 
-/// Prints a message for a person on stderr. If stderr is closed, the node keeps serving.
+/// Prints a diagnostic on stderr. If stderr is closed, the node keeps serving.
 fn report(what: fmt::Arguments<'_>) {
     let _ = writeln!(io::stderr(), "node: {what}");
 }
@@ -142,27 +141,27 @@ impl<M: Machine, W: Write> Loop<M, W> {
         let mut awake_at = clock.now();
         loop {
             let left = self.machine.next_deadline().map(|deadline| deadline.saturating_since(clock.now()));
-            let first = chunks.recv_timeout(left.unwrap_or(LONGEST_SLEEP).min(LONGEST_SLEEP));
+            let first = chunks.recv_timeout(left.unwrap_or(MAX_SLEEP).min(MAX_SLEEP));
             let now = clock.now();
-            let stalled = now.saturating_since(awake_at) > LONGEST_SLEEP + STALL;
+            let stalled = now.saturating_since(awake_at) > MAX_SLEEP + STALL;
             awake_at = now;
             if stalled {
                 self.machine.on_stall();
             }
             let is_open = !matches!(first, Err(RecvTimeoutError::Disconnected));
-            // A flood must delay neither timers nor replies for long.
+            // Limit the burst, so that a flood of input cannot starve timers and replies.
             for chunk in first.into_iter().chain(chunks.try_iter().take(BURST / READ_SIZE)) {
                 self.take_chunk(&chunk?)?;
             }
             if stalled {
-                let until = Instant::now() + LONGEST_BACKLOG;
+                let until = Instant::now() + MAX_DRAIN_TIME;
                 while Instant::now() < until
                     && let Ok(chunk) = chunks.recv_timeout(QUIET)
                 {
                     self.take_chunk(&chunk?)?;
                 }
             }
-            // Also at the end of input, so that messages that are due still go out.
+            // This also runs at the end of input, so that messages that are due still go out.
             self.machine.work();
             self.write()?;
             if !is_open {

@@ -22,9 +22,9 @@
 //!
 //! A dense stream of broadcasts costs 3.3 % more instructions with a log (callgrind, 50,000 lines). A lone
 //! broadcast costs a `write` of its own, since its client waits for the answer. The nodes of the challenge
-//! (hub, 25 nodes, 100 op/s) take 7.3 % more CPU time: the median of 8 runs of both at the same time on ext4,
-//! from the 4th to the 24th second. If other nodes' values were written with the next message that tells of
-//! them, it would be 1.2 %. But a read could then show a value that the node's own log lacks.
+//! (hub, 25 nodes, 100 op/s) take 7.3 % more CPU time: the median of 8 side-by-side runs on ext4, from the
+//! 4th to the 24th second. Deferring the write of peers' values until the next message that acknowledges or
+//! forwards them would cut that to 1.2 %, but a read could then return a value that the node's own log lacks.
 //!
 //! Appending a line takes 0.7 to 1.6 µs on ext4 if the code is in the processor's caches. Overwriting a part
 //! of a file that was extended before takes 1.2 to 1.3 µs if that part is a hole, and 6 to 9 if it was
@@ -32,16 +32,16 @@
 //!
 //! # The file
 //!
-//! One file per node, `DIR/n3.log`, of lines that a person can read ([`record`]):
+//! Each node has one file, such as `DIR/n3.log`, of human-readable lines ([`record`]):
 //!
 //! ```text
 //! 5a0b9a05 life 1764230000123
 //! 0f7d1c52 values [1000,1001,"any JSON"]
 //! ```
 //!
-//! Each start of the process adds a `life` line with its [incarnation](Incarnation), each write a `values`
-//! line. The checksum before a line covers that line and the checksum before it, and with that everything up
-//! to here.
+//! Each start of the process appends a `life` line with its [incarnation](Incarnation), and each write a
+//! `values` line. A line's checksum covers the line and the previous checksum, and therefore the whole log so
+//! far.
 //!
 //! # After a crash
 //!
@@ -77,7 +77,7 @@ use crate::values::Value;
 pub struct Disk {
     /// The directory. Nodes may share it, since each has a file of its own.
     pub directory: PathBuf,
-    /// Whether each write waits until the disk has it.
+    /// Whether to call `fsync` after each write.
     pub fsync: bool,
 }
 
@@ -96,34 +96,34 @@ pub struct Log {
     path: PathBuf,
     file: File,
     fsync: bool,
-    /// The length of all complete lines, and the checksum of the last.
+    /// The length in bytes of all complete lines.
     length: u64,
     checksum: Checksum,
-    /// A write failed, and a part of it may be behind `length`.
+    /// Whether a failed write may have left a partial line after `length`.
     is_torn: bool,
-    /// An fsync failed.
+    /// Whether an fsync has failed, which makes all later writes fail.
     is_broken: bool,
 }
 
-/// A log that was opened, and what it held.
+/// The result of [`Log::open`].
 #[derive(Debug)]
 pub struct Opened {
-    /// The log, ready for more.
+    /// The log, ready for appending.
     pub log: Log,
-    /// What to begin with.
+    /// The recovered state, to pass to [`Node::recover`](crate::Node::recover).
     pub recovery: Recovery,
-    /// What a person should know, such as that a torn line was cut off.
+    /// A warning for the user, such as that a torn line was truncated.
     pub notice: Option<String>,
 }
 
-/// The incarnation of a process that starts now and kept no log.
+/// Returns the wall-clock time in milliseconds as an incarnation, for a process without a log.
 pub fn incarnation_by_clock() -> Incarnation {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Incarnation(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
 impl Log {
-    /// Opens the log of the node called `id`, cuts off what is torn, and begins a new incarnation in it.
+    /// Opens the log of the node `id`, truncates a torn or corrupt tail, and records a new incarnation.
     ///
     /// # Errors
     /// If the file cannot be read or written, or if another process has locked it.
@@ -136,7 +136,7 @@ impl Log {
         fs::create_dir_all(&disk.directory).map_err(failed("cannot make the directory of"))?;
         let file = OpenOptions::new().read(true).append(true).create(true).open(&path);
         let mut file = file.map_err(failed("cannot open"))?;
-        // Some network file systems have no locks. They only warn of a mistake, so nodes do without.
+        // The lock only guards against misconfiguration, so carry on if the file system has no locks.
         if let Err(TryLockError::WouldBlock) = file.try_lock() {
             let error =
                 io::Error::other("another process has it open; each cluster needs a directory of its own");
@@ -165,7 +165,7 @@ impl Log {
         let incarnation = incarnation_by_clock().max(Incarnation(after_last));
         log.append_line(&record::life(incarnation))?;
         if disk.fsync {
-            // A file is safe only if its directory is.
+            // A new file is durable only once its directory has been synced.
             File::open(&disk.directory)
                 .and_then(|directory| directory.sync_all())
                 .map_err(|error| log.error("cannot sync the directory of", error))?;
@@ -201,7 +201,7 @@ impl Log {
             && let Err(error) = self.file.sync_data()
         {
             self.is_broken = true;
-            // The client is told that the value is not there, so it should not come back after a restart.
+            // The client gets an error, so the value should not reappear after a restart.
             let _ = self.file.set_len(self.length);
             return Err(self.error("cannot sync", error));
         }
@@ -210,7 +210,7 @@ impl Log {
         Ok(())
     }
 
-    /// The path of the log.
+    /// Returns the path of the log file.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -220,7 +220,7 @@ impl Log {
     }
 }
 
-/// The node's file: its id, with unusual characters as `%` and their hexadecimal code.
+/// Returns the log's file name: the percent-encoded node ID and `.log`.
 fn file_name(id: &str) -> String {
     let mut name = String::with_capacity(id.len() + 4);
     for byte in id.bytes() {

@@ -1,4 +1,4 @@
-//! The lines of the log: a checksum, a space, what is recorded.
+//! The log's line format: a checksum, a space, and the record.
 
 use serde_json::value::RawValue;
 
@@ -7,8 +7,8 @@ use crate::values::{Value, Values};
 
 /// The CRC-32 of a line and of the checksum before it; zero at the file's start.
 ///
-/// The chain makes a line valid in one place only, so the rest of an older file is not read as part of this
-/// one.
+/// Chaining makes a line valid at only one position, so leftovers of an older file are not read as part of
+/// this log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Checksum(u32);
 
@@ -22,14 +22,14 @@ impl Checksum {
         Checksum(hasher.finalize())
     }
 
-    /// The next line, with this content. Becomes its checksum.
+    /// Formats `body` as the next line of the log, and advances `self` to that line's checksum.
     pub fn line(&mut self, body: &str) -> String {
         *self = self.then(body.as_bytes());
         format!("{:08x} {body}\n", self.0)
     }
 }
 
-/// What a log holds.
+/// The valid contents of a log.
 #[derive(Clone, Debug, Default)]
 pub struct Held {
     /// The values, each once, in the order in which they were written.
@@ -38,7 +38,7 @@ pub struct Held {
     pub incarnation: Option<Incarnation>,
     /// The length in bytes of all lines up to the first that is torn or corrupt.
     pub length: usize,
-    /// The checksum of the last of these lines.
+    /// The checksum of the last valid line.
     pub checksum: Checksum,
 }
 
@@ -55,7 +55,7 @@ pub fn read(bytes: &[u8]) -> Held {
 }
 
 impl Held {
-    /// Takes in a line without its end; its checksum if it is sound.
+    /// Verifies and applies a line without its newline. Returns its checksum, or `None` if it is corrupt.
     fn take(&mut self, line: &[u8]) -> Option<Checksum> {
         let (digits, body) = line.split_at_checked(Checksum::DIGITS)?;
         let body = body.strip_prefix(b" ")?;
@@ -76,12 +76,12 @@ impl Held {
     }
 }
 
-/// The content of the line that begins an incarnation.
+/// Formats the record that begins an incarnation.
 pub fn life(incarnation: Incarnation) -> String {
     format!("life {}", incarnation.0)
 }
 
-/// The content of a line with values. Their canonical text holds no line end.
+/// Formats a record of values. Canonical JSON has no newlines, so it fits on one line.
 pub fn values(values: &[Value]) -> String {
     "values ".to_owned() + &serde_json::to_string(values).expect("values have a JSON form")
 }
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// A log of these batches, each in a line of its own.
+    /// Encodes a log with one line per batch.
     fn log(batches: &[Vec<Value>]) -> Vec<u8> {
         let mut checksum = Checksum::default();
         let mut log = checksum.line(&life(Incarnation(7)));
@@ -168,7 +168,7 @@ mod tests {
             prop_assert!(held.length <= bytes.len());
         }
 
-        /// Lines that belong elsewhere, as a file system may return them after a crash, are not believed.
+        /// After a crash, a file system may return misplaced lines. They must be rejected.
         #[test]
         fn a_repeated_or_missing_line_ends_the_log(
             batches in batches(),

@@ -67,7 +67,7 @@ impl Strategy for Direct {
     fn on_timeout(&mut self, cx: &mut Context<'_>) {
         if self.flush_at.take_if(|at| *at <= cx.now).is_some() {
             for peer in others(self.me, self.nodes) {
-                // A suspect peer gets what it lacks when it is heard again.
+                // A suspect peer is skipped, and catches up once it answers.
                 if let Some(message) = self.links.flush_unsent(cx.now, peer, cx.values) {
                     cx.send_link(peer, message);
                 }

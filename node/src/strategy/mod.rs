@@ -1,4 +1,4 @@
-//! To whom new values go, and when.
+//! Strategies decide to which peers new values are sent, and when.
 
 pub(crate) mod auto;
 mod direct;
@@ -21,11 +21,11 @@ pub(crate) struct Context<'a> {
     pub(crate) values: &'a mut Values,
     pub(crate) out: &'a mut VecDeque<Transmit>,
     pub(crate) rng: &'a mut Rng,
-    /// Broadcasts and reads of this node's clients so far.
+    /// The number of broadcasts and reads that this node has handled.
     pub(crate) operations: u64,
     /// The plan of an `auto` cluster, which all messages on links carry.
     pub(crate) plan: Option<Plan>,
-    /// Messages for a person, who reads them on the node's stderr.
+    /// Diagnostics to print on the node's stderr.
     pub(crate) notices: &'a mut Vec<String>,
 }
 
@@ -34,8 +34,8 @@ impl Context<'_> {
         self.out.push_back(Transmit::ToPeer { to, message });
     }
 
-    /// Sends a link's message, in parts if it is longer than a receiver reads. Values are numbered, so the
-    /// link treats the parts like the whole.
+    /// Sends a link's message, split if it exceeds [`MAX_BATCH`]. Sequence numbers count values rather than
+    /// messages, so splitting is invisible to the link.
     fn send_link(&mut self, to: PeerId, mut message: Box<LinkMessage>) {
         if self.plan.is_some() {
             message.announcement.get_or_insert_default().plan = self.plan;
@@ -47,7 +47,7 @@ impl Context<'_> {
             }
             let mut part = message.clone();
             part.values = message.values[..fitting].into();
-            // One acknowledgement is enough, of the last part.
+            // Request an acknowledgement only for the last part.
             part.header.ack_requested = false;
             self.send(to, PeerMessage::Link(part));
             message.values = message.values[fitting..].into();
@@ -56,33 +56,34 @@ impl Context<'_> {
     }
 }
 
-/// Spreads values from and to one node. The node itself answers its clients.
+/// Exchanges values between one node and its peers. Client replies are the job of [`Node`](crate::Node).
 pub(crate) trait Strategy: fmt::Debug + Send {
-    /// The topology arrived. Maelstrom sends it to all nodes at about the same time, before clients begin.
+    /// Handles `topology`, which Maelstrom sends to all nodes at about the same time, before clients begin.
     fn on_topology(&mut self, _now: Time) {}
-    /// This node has been restarted. It knows the values that its log held, perhaps none. Its peers may lack
-    /// them, and may have others.
+    /// Resynchronises with the peers after this node's restart. They may lack values recovered from its log,
+    /// and may have values that it lacks.
     fn on_restart(&mut self, cx: &mut Context<'_>);
-    /// This node's process did not run for a while. What it knows about its peers is from before that.
+    /// Handles a pause of this process, during which the peers' silence meant nothing.
     fn on_stall(&mut self, _now: Time) {}
-    /// A client sent a new value, which is at `index` in the log.
+    /// Spreads a client's new value, which is at `index` in the log.
     fn on_value(&mut self, cx: &mut Context<'_>, index: u32);
-    /// A message arrived from another node. Messages of other strategies are ignored.
+    /// Handles a peer's message. Messages of other strategies are ignored.
     fn on_message(&mut self, cx: &mut Context<'_>, from: PeerId, message: PeerMessage);
-    /// The deadline has come.
+    /// Does the work that is due at [`Strategy::deadline`].
     fn on_timeout(&mut self, cx: &mut Context<'_>);
-    /// When to call [`Strategy::on_timeout`] next.
+    /// Returns when to call [`Strategy::on_timeout`] next.
     fn deadline(&self) -> Option<Time>;
-    /// Whether nothing is pending and nothing unacknowledged.
+    /// Returns whether nothing is left to send or acknowledge.
     fn is_idle(&self) -> bool;
 }
 
-/// A strategy over links, which another one can take over.
+/// A strategy built on [`Links`], which `auto` can hand over to another strategy.
 pub(crate) trait Linked: Strategy {
     fn links(&mut self) -> &mut Links;
 }
 
-/// The strategy for node `me` of `nodes`, whose process started at `started` and is its `incarnation`.
+/// Creates the configured strategy for node `me` in a cluster of `nodes`. `started` is the process's start
+/// time.
 pub(crate) fn build(
     config: &Config,
     me: PeerId,
@@ -100,7 +101,7 @@ pub(crate) fn build(
     }
 }
 
-/// All nodes but `me`.
+/// Iterates over all nodes except `me`.
 fn others(me: PeerId, nodes: u32) -> impl Iterator<Item = PeerId> {
     (0..nodes).map(PeerId).filter(move |peer| *peer != me)
 }

@@ -1,5 +1,5 @@
-//! What a run without faults costs, against theory: 25 nodes, 100 operations/s (half of them broadcasts), 100
-//! ms.
+//! Compares fault-free runs with the cost model: 25 nodes, 100 operations/s (half of them broadcasts), 100 ms
+//! latency.
 
 use std::time::Duration;
 
@@ -15,20 +15,20 @@ struct Outcome {
     values: usize,
     /// Messages per operation, as Maelstrom counts.
     per_op: f64,
-    /// Messages that carry values for the first time.
+    /// Messages that carry values.
     data: usize,
-    /// All others.
+    /// Messages without values, such as bare acknowledgements.
     extra: usize,
     median: Duration,
     max: Duration,
 }
 
-/// Who sends when.
+/// How client requests are distributed over time and nodes.
 #[derive(Clone, Copy, PartialEq)]
 enum Load {
     /// As the cost model assumes: independent of each other, at any node.
     Poisson,
-    /// As Maelstrom does: uniform in 0..2/rate after the last, round robin over the nodes.
+    /// As in Maelstrom: gaps uniform in `0..2/rate`, and nodes in round-robin order.
     Maelstrom,
 }
 
@@ -103,13 +103,13 @@ fn arrivals(values: usize) -> Poisson {
     Poisson { nodes: NODES as u32, values_per_second: values as f64 / f64::from(SECONDS) }
 }
 
-/// Messages in a run of `values` that the cost model predicts for a common period.
+/// Predicts the messages in a run with `values` values, if the leaves and the hub share the period `w`.
 fn with_common_period(w: Duration, values: usize) -> f64 {
     // The last values wait for a flush after the end.
     cost_model::two_hops_on_a_period(&arrivals(values), w) * (f64::from(SECONDS) + w.as_secs_f64())
 }
 
-/// The same for leaves that send at once, and windows that the first value opens.
+/// Predicts the messages if leaves send at once, and the first value opens a window `w` at the hub.
 fn with_windows(w: Duration, values: usize) -> f64 {
     cost_model::two_hops_on_first_values(&arrivals(values), Duration::ZERO, w) * f64::from(SECONDS)
 }
@@ -141,8 +141,7 @@ fn the_hub_keeps_to_the_limit_from_the_first_value_on() {
             let total = (o.data + o.extra) as f64;
             println!("  limit {limit:.0}, measured {total} ({:+.1} %)", 100.0 * (total / limit - 1.0));
             assert!(total <= limit * more, "{total} messages, limit {limit:.0}");
-            // The leaves' margin is a part of the period; and a flush waits up to 8 ms if batches seem to be
-            // missing.
+            // Allow some slack, since leaves send a safety margin ahead of the flush.
             assert!(o.max <= MS * (w + 200 + w / 100 + 10), "max {:?}", o.max);
         }
     }
@@ -197,7 +196,7 @@ fn a_standstill_at_the_hubs_flush_does_not_cost_a_period() {
     let network = Network::perfect(Latency::Constant(100));
     let mut sim = Sim::new(config, NODES, network, 1);
     let start = Time::ZERO + MS * 300;
-    // Nothing at the hub itself, so that only the leaves' batches tell it that there is something to flush.
+    // The hub gets no client requests, so only the leaves' batches trigger its flushes.
     for i in 0..400u32 {
         sim.request(
             start + MS * 10 * i,
@@ -216,7 +215,7 @@ fn a_standstill_at_the_hubs_flush_does_not_cost_a_period() {
 
 #[test]
 fn leaves_trust_a_hub_that_is_far_away() {
-    // An answer takes longer than a leaf waits for the first one.
+    // The round trip is longer than a leaf's initial timeout.
     let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 200 };
     let mut sim = Sim::new(config, 9, Network::perfect(Latency::Constant(1500)), 1);
     for i in 0..600u32 {
@@ -248,8 +247,8 @@ fn leaves_trust_a_hub_that_stood_still_for_a_moment() {
     }
 }
 
-/// A run with a target; how many messages an operation costs from the fifth second on, and which plan was
-/// made.
+/// Runs `auto` with a target. Returns the messages per operation after the first 5 s, the plans that were
+/// announced, and the maximum delivery time.
 fn run_auto(target: Target) -> (f64, Vec<Plan>, Duration) {
     let config = Config { strategy: StrategyKind::Auto(target), batch_timeout: MS * 200 };
     let mut sim = Sim::new(config, NODES, Network::perfect(Latency::Constant(100)), 1);

@@ -1,5 +1,5 @@
-//! After any faults of the network that end, every node knows every value and falls silent. A failing case
-//! prints the whole setting with its seed; add it to `settings_that_once_failed` to reproduce it.
+//! Checks that once network faults end, every node learns every value and goes idle. A failing case prints
+//! its whole setting with the seed; add it to `settings_that_once_failed` to reproduce it.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::sim::{Dice, Latency, MS, Network, Partition, Sim};
 use node::{Config, PeerId, Request, StrategyKind, Target, Time, Value};
 use proptest::prelude::*;
 
-/// When the last fault ends.
+/// When the last fault ends, in milliseconds.
 const HEALED: u64 = 20_000;
 
 #[derive(Clone, Debug)]
@@ -94,7 +94,7 @@ fn network(setting: &Setting, dice: &mut Dice) -> Network {
     }
 }
 
-/// A simulation with all its clients' requests, ready to run.
+/// Builds a simulation with all client requests scheduled.
 fn build(setting: &Setting) -> Sim {
     let mut dice = Dice(setting.seed);
     let network = network(setting, &mut dice);
@@ -112,9 +112,9 @@ fn build(setting: &Setting) -> Sim {
 
 fn check(setting: &Setting) -> Result<(), String> {
     let mut sim = build(setting);
-    // Ten seconds after healing Maelstrom reads: everything must be everywhere by then. Its network loses
-    // nothing at random; where up to half of all messages were lost, probes and answers too, the last link to
-    // recover may take longer (5 of 9,000 such settings did).
+    // Maelstrom's final reads come 10 s after healing, so every node must have every value by then. Maelstrom
+    // has no random loss. With up to 50 % loss, probes included, the last link may take longer to recover (5
+    // of 9,000 such settings did).
     let recovery_s = if setting.loss > 0.0 { 20 } else { 10 };
     sim.run(at(HEALED + recovery_s * 1000));
     let known: Vec<_> = sim.nodes.iter().map(|node| node.values().len()).collect();
@@ -194,7 +194,7 @@ fn equal_seeds_give_equal_runs() {
     assert!(trace(11) != trace(12));
 }
 
-/// A network of 9 nodes whose hub is cut off from 2 s to 12 s.
+/// Builds a cluster of 9 nodes whose hub is cut off from 2 s to 12 s.
 fn hub_cut_off() -> Sim {
     let side = (0..9).map(|i| u8::from(i == 0)).collect();
     let partition = Partition { from: at(2000), until: at(12_000), side, one_way: false };
@@ -230,7 +230,7 @@ fn values_spread_while_the_hub_is_unreachable() {
 #[test]
 fn a_lone_value_gets_around_a_silent_hub() {
     let mut sim = hub_cut_off();
-    // The first value makes the leaf's phase and round trip known, the second meets the partition.
+    // The first value teaches the leaf the hub's phase and round-trip time. The second hits the partition.
     sim.request(at(200), 1, Request::Broadcast(1.into()));
     sim.request(at(2500), 1, Request::Broadcast(2.into()));
     sim.run(at(4000));
@@ -240,14 +240,14 @@ fn a_lone_value_gets_around_a_silent_hub() {
 
 #[test]
 fn a_long_period_does_not_make_leaves_wait_longer_for_the_hub() {
-    // Both leaves' batches meet a hub that is gone. It would have acknowledged them after 3 s, long before
-    // its flush.
+    // The leaf's batch goes to an unreachable hub. A live hub would acknowledge it after 3 s, long before its
+    // flush.
     let side = vec![1, 0, 0];
     let partition = Partition { from: at(10_500), until: at(100_000), side, one_way: false };
     let network = Network { partitions: vec![partition], ..Network::perfect(Latency::Constant(50)) };
     let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 10_000 };
     let mut sim = Sim::new(config, 3, network, 3);
-    // The first makes the phase and the round trip known.
+    // The first value teaches the leaf the hub's phase and round-trip time.
     sim.request(at(200), 1, Request::Broadcast(1.into()));
     sim.request(at(12_000), 1, Request::Broadcast(2.into()));
     let sent =
@@ -272,7 +272,7 @@ fn a_healed_partition_is_no_storm() {
     assert!(healing <= during + 9 * 4, "{healing} messages after healing, {during} before");
 }
 
-/// Messages between leaves for each value in the 10 s after a cluster that was in halves for 5 s has healed.
+/// Splits a cluster in half for 5 s. Returns the leaf-to-leaf messages per value in the 10 s after healing.
 fn cost_after_halves(nodes: usize) -> f64 {
     let side = (0..nodes).map(|i| (i * 2 / nodes) as u8).collect();
     let partition = Partition { from: at(5000), until: at(10_000), side, one_way: false };
@@ -291,7 +291,7 @@ fn cost_after_halves(nodes: usize) -> f64 {
 
 #[test]
 fn leaves_soon_send_through_the_hub_again() {
-    // Each leaf has something for each of the other half, and the half without the hub was cut off.
+    // Some leaf-to-leaf traffic is unavoidable: each leaf has values queued for the other half.
     for (nodes, most) in [(10, 0.75), (25, 4.3), (50, 12.2)] {
         let cost = cost_after_halves(nodes);
         println!("{nodes} nodes: {cost:.2} messages between leaves for each value");
@@ -325,8 +325,8 @@ fn one_cut_off_leaf_still_gets_its_values_out_and_others_in() {
     assert_eq!(sim.complaint(), None);
 }
 
-/// A cluster at rest that has 90 values, of which the nodes `restarted` come back with none. One of them then
-/// gets a value from a client. Returns the cluster at rest again.
+/// Spreads 90 values, restarts the nodes in `restarted` without any, and sends a new value to the first of
+/// them. Returns the cluster once it is idle again.
 fn restarted_empty(strategy: StrategyKind, restarted: &[usize]) -> Sim {
     let config = Config { strategy, batch_timeout: MS * 200 };
     let mut sim = Sim::new(config, 9, Network::perfect(Latency::Constant(50)), 6);
@@ -343,7 +343,7 @@ fn restarted_empty(strategy: StrategyKind, restarted: &[usize]) -> Sim {
     sim
 }
 
-/// Each node in turn, among them the hub, all nodes but a leaf, and all nodes but the hub.
+/// Restarts the hub, one leaf, all nodes but one leaf, and all nodes but the hub.
 #[test]
 fn nodes_that_come_back_empty_are_filled_by_their_peers() {
     for strategy in [StrategyKind::Hub, StrategyKind::Direct] {

@@ -1,4 +1,4 @@
-//! Nodes of a user's own, as the runtime drives them.
+//! Tests user-defined handlers through the runtime.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ enum Request {
     Echo {
         echo: Value,
     },
-    /// Asks another node how it is, and answers with what that says.
+    /// Asks another node for its mood, and replies with the result.
     Relay {
         to: String,
         timeout_ms: u64,
@@ -63,7 +63,7 @@ impl Handler for Example {
     }
 }
 
-/// The bodies of all messages that a node sends.
+/// Runs the example node on `input`, and returns the bodies of all messages that it sends.
 fn sent(input: Vec<Vec<u8>>) -> Vec<Value> {
     let mut output = Vec::new();
     serve_on(Example::default(), std::io::Cursor::new(input.concat()), &mut output).unwrap();
@@ -113,7 +113,7 @@ fn answers_errors_and_silence_reach_the_callback() {
     let relay = |id: u64, timeout_ms: u64| {
         line("c1", json!({"type": "relay", "msg_id": id, "to": "n1", "timeout_ms": timeout_ms}))
     };
-    // The node's first request has the number 1, and each timer takes a number too.
+    // RPC IDs start at 1 and go up by 2, since each RPC's timeout takes an ID too.
     let answer = |to: u64, fields: Value| {
         let mut body = fields;
         body["in_reply_to"] = to.into();

@@ -16,7 +16,7 @@ fn ask(node: &mut Node, request: Request) {
     node.on_request(Time::ZERO, ReplyTo { client: "c1".into(), msg_id: 1 }, request);
 }
 
-/// A wire format that knows both nodes, and is n0.
+/// Returns the `Wire` of n0, initialised for both nodes.
 fn wire() -> Wire {
     let mut wire = Wire::default();
     let init = r#"{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0","n1"]}"#;

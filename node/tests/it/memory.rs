@@ -1,14 +1,14 @@
-//! Memory per value as the system sees it: the growth of the process, reads included.
+//! Measures memory per value as the growth of the node's resident set, including buffers for reads.
 
 use std::io::{BufRead, BufReader, BufWriter, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-/// Bytes for each value of up to seven digits: log and duplicate filter 53 to 82, its text 8; and twice that
-/// where tables have just doubled.
-const AT_MOST: u64 = 200;
+/// The budget for a value of up to seven digits: 53 to 82 bytes for the log and the duplicate filter, 8 for
+/// its text, and twice that just after a table has doubled.
+const MAX_BYTES_PER_VALUE: u64 = 200;
 
-/// This many requests and their answers fit into pipes, so that neither side waits for the other to read.
-const AT_ONCE: usize = 500;
+/// This many requests and their replies fit into the pipe buffers, so neither side blocks.
+const PIPELINE_DEPTH: usize = 500;
 
 struct Node {
     child: Child,
@@ -30,7 +30,7 @@ impl Node {
         node
     }
 
-    /// Sends a request and takes its answer. Returns the answer's length.
+    /// Sends a request, and returns the length of its reply.
     fn ask(&mut self, body: &str) -> usize {
         self.send(body);
         self.answer()
@@ -47,18 +47,18 @@ impl Node {
         self.stdout.read_until(b'\n', &mut answer).unwrap()
     }
 
-    /// Adds values; then a read, so that whatever answering needs is there.
+    /// Broadcasts `values`, and then reads once so that the reply buffers are allocated.
     fn learn(&mut self, values: std::ops::Range<u64>) {
-        for start in values.clone().step_by(AT_ONCE) {
-            for value in start..start + AT_ONCE as u64 {
+        for start in values.clone().step_by(PIPELINE_DEPTH) {
+            for value in start..start + PIPELINE_DEPTH as u64 {
                 self.send(&format!(r#"{{"type":"broadcast","message":{value},"msg_id":2}}"#));
             }
-            assert!((0..AT_ONCE).all(|_| self.answer() > 0));
+            assert!((0..PIPELINE_DEPTH).all(|_| self.answer() > 0));
         }
         assert!(self.ask(r#"{"type":"read","msg_id":3}"#) > 100_000);
     }
 
-    /// Resident memory in bytes.
+    /// Returns the resident set size in bytes.
     fn resident(&self) -> u64 {
         let output = Command::new("ps").args(["-o", "rss=", "-p", &self.child.id().to_string()]).output();
         let said = String::from_utf8(output.unwrap().stdout).unwrap();
@@ -69,13 +69,13 @@ impl Node {
 #[test]
 fn memory_for_each_value_is_bounded() {
     let mut node = Node::start();
-    // What is needed once, buffers for instance, is there after the first part.
+    // Warm up, so that one-time allocations are not counted.
     node.learn(1_000_000..1_020_000);
     let before = node.resident();
     node.learn(1_020_000..1_100_000);
     let per_value = node.resident().saturating_sub(before) / 80_000;
     println!("{per_value} bytes for each value");
-    assert!(per_value < AT_MOST, "{per_value} bytes for each value");
+    assert!(per_value < MAX_BYTES_PER_VALUE, "{per_value} bytes for each value");
     drop(node.stdin);
     node.child.wait().unwrap();
 }

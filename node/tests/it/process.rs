@@ -183,7 +183,7 @@ fn flags_and_environment_are_checked() {
     let mut with_env = command(&[]);
     with_env.env("BATCH_TIMEOUT_MS", "200ms");
     assert!(fails(with_env).contains("BATCH_TIMEOUT_MS"));
-    // The flag wins, so a useless variable does not matter then.
+    // The flag takes precedence, so the invalid variable is ignored.
     let mut both = command(&["--batch-timeout", "1.5s"]);
     both.env("BATCH_TIMEOUT_MS", "x");
     assert!(feed(both, Vec::new()).status.success());
@@ -218,7 +218,7 @@ fn a_closed_stdout_ends_the_node_quietly() {
     drop(child.stdout.take());
     let mut stdin = child.stdin.take().unwrap();
     stdin.write_all(&init(&["n0"])).unwrap();
-    // Its stdin stays open: it must end because nobody reads.
+    // Stdin stays open, so only the broken stdout pipe can end the node.
     let output = child.wait_with_output().unwrap();
     assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
     drop(stdin);

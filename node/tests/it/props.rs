@@ -5,10 +5,10 @@ use proptest::test_runner::{Config, RngSeed};
 /// Multiplies the number of cases. `make props` sets it, along with a fresh `PROPTEST_RNG_SEED`.
 const CASES_FACTOR: &str = "PROPS_CASES_FACTOR";
 
-/// `cases` cases from a fixed seed, so that a run in CI fails only because of a change. `PROPTEST_RNG_SEED`
-/// replaces the seed.
+/// Returns a configuration with `cases` cases and a fixed seed, so that CI fails only because of a change.
+/// `PROPTEST_RNG_SEED` overrides the seed.
 ///
-/// A failure repeats by itself from the same seed, so no file has to remember it.
+/// The seed reproduces a failure, so no regression file is written.
 pub fn config(cases: u32) -> Config {
     let from_environment = Config::default();
     let rng_seed = match from_environment.rng_seed {

@@ -16,7 +16,7 @@ pub const MS: Duration = Duration::from_millis(1);
 pub struct Dice(pub u64);
 
 impl Dice {
-    /// Uniform in [0, 1).
+    /// Returns a uniform number in [0, 1).
     pub fn unit(&mut self) -> f64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -38,7 +38,7 @@ pub enum Latency {
 }
 
 impl Latency {
-    /// The means are in ms.
+    /// Draws a latency. Each variant holds its mean in milliseconds.
     fn draw(self, dice: &mut Dice) -> Duration {
         match self {
             Latency::Constant(ms) => MS * ms,
@@ -54,21 +54,21 @@ pub struct Partition {
     pub from: Time,
     pub until: Time,
     pub side: Vec<u8>,
-    /// Only messages from a smaller to a larger side are dropped.
+    /// If set, only messages from a lower-numbered to a higher-numbered side are dropped.
     pub one_way: bool,
 }
 
 #[derive(Clone, Debug)]
 pub struct Network {
     pub latency: Latency,
-    /// Chances for each message, until `faults_until`.
+    /// The probability that a message is lost, until `faults_until`.
     pub loss: f64,
     pub duplication: f64,
     pub faults_until: Time,
     pub partitions: Vec<Partition>,
-    /// Two nodes that cannot reach each other, from when until when.
+    /// Two nodes that cannot reach each other, and the start and end of that fault.
     pub cut: Option<(PeerId, PeerId, Time, Time)>,
-    /// From when until when nothing arrives; then all comes that was due.
+    /// An interval in which nothing is delivered. Delayed messages arrive at its end.
     pub standstill: Option<(Time, Time)>,
 }
 
@@ -102,7 +102,7 @@ enum Event {
     Timer(usize),
 }
 
-/// How far apart the nodes of a loaded machine learned the topology from real Maelstrom.
+/// The skew with which real Maelstrom delivered `topology` to the nodes on a loaded machine.
 const TOPOLOGY_SKEW_MS: f64 = 70.0;
 
 pub struct Sim {
@@ -116,7 +116,7 @@ pub struct Sim {
     timers: Vec<Option<Time>>,
     /// When a client's broadcast was accepted.
     pub accepted: BTreeMap<i64, Time>,
-    /// When each value came to each node.
+    /// For each node, the arrival time of each value in its log.
     pub arrived: Vec<Vec<Time>>,
     /// Messages between nodes, with when they were sent.
     pub sent: Vec<(Time, PeerId, PeerId, PeerMessage)>,
@@ -157,8 +157,8 @@ impl Sim {
         self.push(at, Event::Client(node, request));
     }
 
-    /// Replaces a node by a later life of it that knows nothing. As in Maelstrom, it gets `init` and no
-    /// topology. Call it when no message is on the way.
+    /// Replaces a node with a new incarnation that has no values. As in Maelstrom, it gets `init` but no
+    /// `topology`. Call this only while no message is in flight.
     pub fn restart(&mut self, at: Time, i: usize, config: Config) {
         let nodes = self.nodes.len() as u32;
         let incarnation = Incarnation(at.saturating_since(Time::ZERO).as_millis() as u64);
@@ -175,7 +175,7 @@ impl Sim {
         self.pending.insert(self.last, event);
     }
 
-    /// Runs until nothing happens any more, or until `end`; whether nothing happens any more.
+    /// Runs until no events are left or until `end`. Returns whether no events are left.
     pub fn run(&mut self, end: Time) -> bool {
         while let Some(&Reverse((at, id))) = self.events.peek() {
             if at > end {
@@ -258,7 +258,7 @@ impl Sim {
         self.sent.push((self.now, from, to, message));
     }
 
-    /// From acceptance to arrival on the last node, for each value, sorted.
+    /// Returns each value's time from acceptance until it reached the last node, sorted.
     pub fn delivery_times(&self) -> Vec<Duration> {
         let mut last: BTreeMap<i64, Time> = BTreeMap::new();
         for (node, times) in self.nodes.iter().zip(&self.arrived) {
@@ -274,7 +274,7 @@ impl Sim {
         times
     }
 
-    /// What is wrong at the end, if anything: a value that some node lacks, or a node that is not at rest.
+    /// Describes the first problem with the final state: a node that lacks a value or is not idle.
     pub fn complaint(&mut self) -> Option<String> {
         for (i, node) in self.nodes.iter_mut().enumerate() {
             if node.values().len() != self.accepted.len() {

@@ -24,7 +24,7 @@ impl Running {
         Running { child, stdin, stdout }
     }
 
-    /// A node whose `init` was answered.
+    /// Starts a node that logs to `directory`, and initialises it.
     fn in_directory(directory: &Path, flags: &[&str]) -> Running {
         let mut command = command(flags);
         command.arg("--data-dir").arg(directory);
@@ -33,7 +33,7 @@ impl Running {
         node
     }
 
-    /// The body of the reply.
+    /// Sends a request, and returns the body of the reply.
     fn ask(&mut self, request: Vec<u8>) -> Value {
         self.stdin.write_all(&request).expect("the node reads");
         let mut line = String::new();
@@ -41,7 +41,7 @@ impl Running {
         serde_json::from_str::<Value>(&line).expect("JSON")["body"].clone()
     }
 
-    /// Kills it as `kill -9` does. Returns what it wrote on stderr.
+    /// Kills the node with SIGKILL, and returns its stderr.
     fn kill(mut self) -> String {
         self.child.kill().expect("a running node");
         let output = self.child.wait_with_output().expect("its end");
@@ -86,8 +86,8 @@ fn a_torn_log_is_cut_with_a_message() {
 #[test]
 fn a_full_disk_is_an_error_and_never_a_lie() {
     let folder = tempfile::tempdir().expect("a directory");
-    // The largest file that the process may write, in blocks of 512 or 1024 bytes. The signal is ignored, so
-    // that the write fails as on a full disk.
+    // `ulimit -f 1` limits files to one block of 512 or 1024 bytes. With SIGXFSZ ignored, larger writes fail
+    // as on a full disk.
     let mut command = Command::new("sh");
     command.args(["-c", "trap '' XFSZ; ulimit -f 1; exec \"$0\" --data-dir \"$1\"", NODE]).arg(folder.path());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());

@@ -50,8 +50,8 @@ pub use platform::{Program, check, has_fixed_addresses};
 /// on a variable that only another thread can change.
 pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);
 
-/// Returns how long an executable takes to start. The flag says whether the program has written to its
-/// standard output before.
+/// A function that returns an executable's simulated startup time. Its second argument says whether the
+/// program has already written to its standard output.
 pub type StartupTime = Arc<dyn Fn(&Path, bool) -> Duration + Send + Sync>;
 
 /// How a [`Program`] starts.

@@ -45,7 +45,7 @@ pub(crate) type FileId = (u64, u64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
     Read,
-    /// It writes or locks the file.
+    /// The program writes or locks the file.
     Write,
 }
 
@@ -137,7 +137,7 @@ impl Machine {
         !is_race
     }
 
-    /// Records whether an attempt to lock a file succeeded. Returns whether any ever has on this machine.
+    /// Records an attempt to lock a file. Returns whether the file has ever been locked on this machine.
     pub(crate) fn lock_file(&self, file: FileId, is_locked: bool) -> bool {
         let mut tables = self.tables();
         let state = tables.files.entry(file).or_default();
@@ -161,12 +161,12 @@ impl Machine {
         (state.modified, state.real_timestamp) = (Some(now), None);
     }
 
-    /// Returns whether a real timestamp was made during this simulation.
+    /// Returns whether a real timestamp falls within this simulation.
     pub(crate) fn is_since_boot(&self, real_timestamp: i128, real_time: i128) -> bool {
         self.0.boot_time.get().is_some_and(|boot| (*boot..=real_time).contains(&real_timestamp))
     }
 
-    /// Returns the simulated time of a file's last modification. One that was not traced counts from `now`.
+    /// Returns the simulated time of a file's last modification. An untraced modification is dated `now`.
     pub(crate) fn modification_time(&self, file: FileId, real_timestamp: i128, now: u64) -> u64 {
         let mut tables = self.tables();
         let state = tables.files.entry(file).or_default();

@@ -1,4 +1,4 @@
-//! The flags that describe a sweep, laid over a `sweep.toml` if one is given.
+//! The flags that describe a sweep. They override the `sweep.toml` given with `--spec`.
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
@@ -26,7 +26,7 @@ use super::limits::LimitArgs;
 pub struct DescriptionArgs {
     /// A sweep to repeat: its folder, or its sweep.toml
     ///
-    /// Other flags override what it says.
+    /// Other flags override its settings.
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     spec: Option<PathBuf>,
     /// Settings and limits of a challenge, such as 3e
@@ -54,13 +54,12 @@ pub struct DescriptionArgs {
     node: NodeArgs,
     #[command(flatten)]
     pub(crate) engine: EngineArgs,
-    /// Seed from which those of all runs follow [default: chosen at random; 1 with
-    /// --shard]
+    /// Seed from which each run's seed is derived [default: chosen at random; 1 with --shard]
     #[arg(long, value_name = "N", hide_short_help = true)]
     seed: Option<u64>,
 }
 
-/// The flag of parameters.
+/// The `--param` flag.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ParameterArgs {
     /// Another parameter, such as fanout=1..=5
@@ -70,7 +69,7 @@ pub(crate) struct ParameterArgs {
     pub(crate) parameters: Vec<(String, ValueList)>,
 }
 
-/// The flags of the node.
+/// The flags that select and label the node.
 #[derive(Clone, Debug, Args)]
 pub struct NodeArgs {
     /// Bundled node: hub, direct or the baseline tree
@@ -84,7 +83,7 @@ pub struct NodeArgs {
     label: Option<String>,
 }
 
-/// The flags of the node's program.
+/// The flags that say how to start the user's node.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ProgramArgs {
     /// Your node, a program [default: the bundled node]
@@ -104,9 +103,9 @@ pub(crate) struct ProgramArgs {
 }
 
 /// The help of `--seed` for a command without `--shard`.
-pub(crate) const SEED_HELP: &str = "Seed from which those of all runs follow [default: chosen at random]";
+pub(crate) const SEED_HELP: &str = "Seed from which each run's seed is derived [default: chosen at random]";
 
-/// All about `--batch-timeout`, for a command with this default.
+/// Returns the long help of `--batch-timeout`, with the given default.
 pub(crate) fn timeouts_help(default: &str) -> String {
     format!(
         "Batch timeouts: how long a node collects values before it forwards them. A list of durations and ranges, such as \
@@ -115,7 +114,7 @@ pub(crate) fn timeouts_help(default: &str) -> String {
     )
 }
 
-/// All about `--strategy`, for a command with this default.
+/// Returns the long help of `--strategy`, with the given default.
 pub(crate) fn strategies_help(default: &str) -> String {
     format!(
         "Strategies of the bundled node: a list of hub, direct and the baseline tree [default: {default}]"
@@ -123,7 +122,7 @@ pub(crate) fn strategies_help(default: &str) -> String {
 }
 
 impl ProgramArgs {
-    /// The node with this label.
+    /// Converts these flags into the node table of a `sweep.toml`.
     pub(crate) fn node(&self, label: Option<String>) -> NodeTable {
         let ProgramArgs { bin, node_args, node_env } = self.clone();
         NodeTable { bin, label, args: node_args, env: node_env }
@@ -148,11 +147,10 @@ fn parameter(text: &str) -> Result<(String, ValueList), String> {
 }
 
 impl DescriptionArgs {
-    /// The sweep, and why it has its engine. A resumed sweep in `directory` keeps its seed; any other has
-    /// `default_seed`.
+    /// Builds the sweep's spec, and returns it with the reason for the choice of engine.
     ///
-    /// # Errors
-    /// If the file cannot be read, or what it and the flags say is not a sweep.
+    /// Without an explicit seed, a sweep that resumes in `directory` keeps its seed, and a new one gets
+    /// `default_seed`.
     pub(crate) fn resolve(
         &self,
         settings: &SettingsArgs,
@@ -164,17 +162,15 @@ impl DescriptionArgs {
         let (file, choice) = self.file(settings, limits, resumes.then_some(directory))?;
         let mut spec = complete(file, directory, resumes, default_seed)?;
         if let Some(described) = self.spec.as_ref().filter(|_| self.node.program.bin.is_none()) {
-            refuse_another_directory(&spec, described)?;
+            ensure_same_working_directory(&spec, described)?;
         }
-        let why = self.engine.of_node(&mut spec, choice)?;
+        let why = self.engine.probe_node(&mut spec, choice)?;
         Ok((spec, why))
     }
 
-    /// What a file and the flags over it say, with the engine, and why that is the one that it is. If neither
-    /// names one, a sweep keeps that of the runs in its folder.
+    /// Merges `--spec`, `--challenge` and the other flags, in increasing priority, and chooses the engine.
     ///
-    /// # Errors
-    /// If the file cannot be read, or the engine is not there.
+    /// If none of them names an engine, the sweep keeps the engine of the runs in the folder `resumed`.
     pub(crate) fn file(
         &self,
         settings: &SettingsArgs,
@@ -195,7 +191,7 @@ impl DescriptionArgs {
         Ok((file, reason))
     }
 
-    /// What the flags say.
+    /// Converts the flags alone into a partial spec.
     fn flags(&self, settings: &SettingsArgs, limits: &LimitArgs) -> SpecFile {
         let NodeArgs { strategy, program, label } = &self.node;
         let mut parameters = settings.given.clone();
@@ -221,10 +217,7 @@ impl DescriptionArgs {
     }
 }
 
-/// The complete description. A sweep in `directory` that is to be resumed says which seed it began with.
-///
-/// # Errors
-/// If what the file says is not a sweep.
+/// Fills in the defaults of `file` and validates it. A sweep that resumes in `directory` keeps its seed.
 pub(crate) fn complete(
     file: SpecFile,
     directory: &Path,
@@ -232,25 +225,21 @@ pub(crate) fn complete(
     default_seed: impl FnOnce() -> u64,
 ) -> anyhow::Result<SweepSpec> {
     let seed = seed_in(directory, resumes, default_seed)?;
-    // The engine that is taken where the file names none.
+    // `Embedded` applies only if the file names no engine.
     file.resolve(EngineKind::Embedded, seed).map_err(|error| UsageError::caused_by(&error).into())
 }
 
-/// Refuses to run the sweep that is described `there` if the relative path of its node begins elsewhere.
-///
-/// # Errors
-/// If it does; the message names that directory.
-pub(crate) fn refuse_another_directory(spec: &SweepSpec, there: &Path) -> anyhow::Result<()> {
+/// Fails if the sweep stored at `stored_at` names its node by a path relative to another working directory.
+pub(crate) fn ensure_same_working_directory(spec: &SweepSpec, stored_at: &Path) -> anyhow::Result<()> {
     let here = std::env::current_dir().ok();
-    let Some(start) = spec.start(there).filter(|start| Some(start) != here.as_ref()) else { return Ok(()) };
+    let Some(start) = spec.start(stored_at).filter(|start| Some(start) != here.as_ref()) else {
+        return Ok(());
+    };
     let (node, start) = (spec.node.shown(), start.display());
     anyhow::bail!("the sweep's node {node} is in {start}; run this command there")
 }
 
-/// The seed with which the sweep in `directory` began, if that is to be resumed, else the default.
-///
-/// # Errors
-/// If the description there cannot be read.
+/// Returns the seed of the sweep in `directory` if one is being resumed, and `default()` otherwise.
 pub(crate) fn seed_in(directory: &Path, resumes: bool, default: impl FnOnce() -> u64) -> anyhow::Result<u64> {
     let there = if resumes { folder::spec_in(directory)? } else { None };
     Ok(there.map_or_else(default, |spec| spec.seed))

@@ -1,4 +1,4 @@
-//! The flags that say what is shown and written: formats, the axis, and how much is printed.
+//! The flags that control output: file formats, the horizontal axis, and verbosity.
 
 use bench_sweep::spec::{Parameter, RunSpec};
 use bench_test::options::usage::UsageError;
@@ -16,19 +16,18 @@ pub struct FormatArgs {
 }
 
 impl FormatArgs {
-    /// Whether the user typed any.
+    /// Returns whether `--format` was given.
     pub(crate) fn given(&self) -> bool {
         !self.format.is_empty()
     }
 
-    /// Whether `sweep.json` is asked for.
     pub(crate) fn has_json(&self) -> bool {
         self.format.contains(&ResultFormat::Json)
     }
 
-    /// The flags for another process.
+    /// Returns the arguments that pass these formats on to another `bench-cli` process.
     pub(crate) fn words(&self) -> Vec<String> {
-        // The others are written anyway.
+        // CSV and Markdown are always written.
         let json = self.has_json().then_some(["--format", "json"]);
         json.into_iter().flatten().map(str::to_owned).collect()
     }
@@ -42,23 +41,20 @@ enum ResultFormat {
     Markdown,
 }
 
-/// The flag of the horizontal axis.
+/// The `--x` flag.
 #[derive(Clone, Debug, Args)]
 pub struct AxisArgs {
     /// Parameter on the horizontal axis of plots and fits
     ///
-    /// It has numbers or durations. The other parameters make series. [default: that of sweep.toml, else the
-    /// batch timeout, else the first numeric parameter that varies]
+    /// Its values must be numbers or durations. The other parameters define the series. [default: that of
+    /// sweep.toml, else the batch timeout, else the first numeric parameter that varies]
     #[arg(long, value_name = "NAME", hide_short_help = true)]
     pub(crate) x: Option<String>,
 }
 
 impl AxisArgs {
-    /// The parameter of these runs that the user asked for.
-    ///
-    /// # Errors
-    /// If they have no such numeric parameter.
-    pub(crate) fn of<'a>(
+    /// Returns the parameter that `--x` names, if any. Fails unless it is a numeric parameter of `runs`.
+    pub(crate) fn resolve<'a>(
         &self,
         runs: impl IntoIterator<Item = &'a RunSpec>,
     ) -> anyhow::Result<Option<Parameter>> {
@@ -70,17 +66,16 @@ impl AxisArgs {
 /// How much of the results is printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Extent {
-    /// Nothing but the names of the files.
+    /// Only the names of the written files.
     Files,
-    /// As much as fits a screen.
+    /// A summary that fits on one screen.
     Brief,
     /// All tables, warnings and recommendations.
     Full,
 }
 
 impl Extent {
-    /// The value of `--verbose`.
-    pub(crate) const fn of(verbose: bool) -> Extent {
+    pub(crate) const fn from_verbose(verbose: bool) -> Extent {
         if verbose { Extent::Full } else { Extent::Brief }
     }
 }
@@ -90,9 +85,9 @@ impl Extent {
 pub enum Detail {
     /// No progress.
     Quiet,
-    /// Each run's end.
+    /// A line for each finished run.
     #[default]
     Runs,
-    /// Also each run's phases, unless bars show them.
+    /// Also a line for each phase of a run, unless progress bars show the phases.
     Phases,
 }

@@ -29,7 +29,7 @@ pub struct EngineArgs {
     pub(crate) maelstrom: Option<PathBuf>,
 }
 
-/// All about `--engine`, for a command with this default.
+/// Returns the long help of `--engine`, with the given default.
 pub(crate) fn engine_help(default: &str) -> String {
     format!(
         "What executes the runs: `maelstrom`; bench-cli in simulated time (`simulated`) or in real time (`embedded`); or \
@@ -39,7 +39,7 @@ pub(crate) fn engine_help(default: &str) -> String {
     )
 }
 
-/// A value of `--engine`: an engine, or none if it is to be looked for.
+/// A value of `--engine`. `None` means `auto`.
 type EngineChoice = Option<EngineKind>;
 
 const ENGINES: [(&str, EngineChoice); 4] = [
@@ -49,7 +49,7 @@ const ENGINES: [(&str, EngineChoice); 4] = [
     ("simulated", Some(EngineKind::Simulated)),
 ];
 
-/// Why a sweep has its engine.
+/// Why an engine was chosen.
 #[derive(Debug)]
 pub(crate) struct EngineReason {
     text: String,
@@ -60,17 +60,16 @@ pub(crate) struct EngineReason {
 enum EngineSource {
     Flag,
     Description,
-    /// The runs that the sweep's folder has already.
+    /// The engine of the runs that are already in the sweep's folder.
     EarlierRuns,
     Auto,
 }
 
 impl EngineArgs {
-    /// The engine, and why it is this one. `described` is what a description says where no flag says
-    /// otherwise. `on_engine` returns the sweep for an engine, or `None` if there is no such sweep.
+    /// Chooses the engine: from `--engine`, else `described` (from the spec), else automatically.
     ///
-    /// # Errors
-    /// If it is Maelstrom, and that is not found, or `--maelstrom` names what the engine does not use.
+    /// `on_engine` builds the sweep for a candidate engine, or returns `None` if that is impossible. Fails if
+    /// Maelstrom is chosen but not found, or if `--maelstrom` is given for another engine.
     pub(crate) fn choose(
         &self,
         described: Option<EngineKind>,
@@ -79,10 +78,7 @@ impl EngineArgs {
         self.choose_for_folder(described, None, on_engine)
     }
 
-    /// The same for a folder with runs of the engine `earlier`, which `auto` keeps.
-    ///
-    /// # Errors
-    /// As for [`EngineArgs::choose`].
+    /// Like [`EngineArgs::choose`], but `auto` keeps `earlier`, the engine of the runs being resumed.
     pub(crate) fn choose_for_folder(
         &self,
         described: Option<EngineKind>,
@@ -109,19 +105,18 @@ impl EngineArgs {
         Ok((kind, EngineReason { text, source }))
     }
 
-    /// Checks that a sweep's own node can run in simulated time. If nobody asked for that, it runs in real
-    /// time otherwise. Returns why the engine is this one.
+    /// Probes whether the user's node can run in simulated time, and switches `spec` to real time if it
+    /// cannot. Returns the reason for the final choice of engine.
     ///
-    /// # Errors
-    /// If the node cannot run on the engine that was asked for, or that its settings need.
-    pub(crate) fn of_node(&self, spec: &mut SweepSpec, chosen: EngineReason) -> anyhow::Result<String> {
+    /// Fails instead of switching if `--engine simulated` was given, or a setting needs simulated time.
+    pub(crate) fn probe_node(&self, spec: &mut SweepSpec, chosen: EngineReason) -> anyhow::Result<String> {
         if spec.engine != EngineKind::Simulated || spec.node == Node::Bundled {
             return Ok(chosen.text);
         }
         let run = spec.first_run()?;
         let node = self.programs()?.unchecked_node_command(&run)?;
         let probed = match chosen.source {
-            // Another engine could not resume the sweep. Its runs fall back one by one.
+            // Another engine could not resume this sweep. Each run falls back to real time individually.
             EngineSource::EarlierRuns => Ok(()),
             EngineSource::Flag | EngineSource::Description => probe::simulates(&node),
             EngineSource::Auto => probe::simulates_workload(&node, &run.settings),
@@ -138,23 +133,21 @@ impl EngineArgs {
         Ok(reason)
     }
 
-    /// The flag that says where Maelstrom is, as a process in another directory takes it.
-    pub(crate) fn place_of_maelstrom(&self) -> io::Result<Vec<String>> {
+    /// Returns `--maelstrom` with an absolute path, for a process with another working directory.
+    pub(crate) fn maelstrom_args(&self) -> io::Result<Vec<String>> {
         let absolute = self.maelstrom.as_ref().map(std::path::absolute).transpose()?;
         let words = |path: PathBuf| vec!["--maelstrom".to_owned(), path.display().to_string()];
         Ok(absolute.map(words).unwrap_or_default())
     }
 
-    /// The programs that runs start.
-    ///
-    /// # Errors
-    /// If the path of this program is not known.
+    /// Returns the locations of the executables that runs start: `bench-cli` itself and Maelstrom.
     pub(crate) fn programs(&self) -> anyhow::Result<Programs> {
         Ok(Programs::of_process()?.with_maelstrom(self.maelstrom.clone()))
     }
 }
 
-/// The first of Maelstrom, simulated time and real time that exists here and accepts the sweep.
+/// Picks the first engine that is available and supports the sweep, in the order Maelstrom, simulated,
+/// embedded. Also returns the reason.
 fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(EngineKind, String)> {
     let accepted = |engine| {
         on_engine(engine).filter(|spec| spec.ensure_settings_exist().is_ok() && ensure_runnable(spec).is_ok())
@@ -162,7 +155,7 @@ fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(
     let [simulated, embedded] = [EngineKind::Simulated, EngineKind::Embedded].map(&accepted);
     let why = match Places::of_process(None).find()? {
         None => "there is no Maelstrom in MAELSTROM, on PATH or in ./maelstrom".to_owned(),
-        // No engine accepts the sweep, and the error will say why.
+        // No engine supports the sweep. Validation reports why later.
         Some(launcher) if simulated.is_none() && embedded.is_none() => {
             return Ok((EngineKind::Maelstrom, launcher.shown));
         }

@@ -1,4 +1,4 @@
-//! The flags of limits: what runs should stay below.
+//! The flags that set limits on messages and latency.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use bench_test::options::settings_args::positive;
 use bench_test::options::usage::setting_flags;
 use clap::{ArgAction, Args};
 
-/// Limits. Without any, the challenges 3d and 3e are the limits of their own cluster.
+/// The limit flags. By default, sweeps with the settings of challenges 3d and 3e are held to their limits.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Limits")]
 pub struct LimitArgs {
@@ -32,14 +32,14 @@ pub struct LimitArgs {
     max_latency: Option<Duration>,
 }
 
-/// The challenges and their limits, for the help of `--limit`.
+/// Lists the challenges and their limits, for the help of `--limit`.
 pub(crate) fn challenges() -> String {
     let challenges = Limits::CHALLENGES.map(|limits| limits.to_string());
     format!("Limits of a challenge: {}", challenges.join(" or "))
 }
 
 impl LimitArgs {
-    /// The limits that were asked for.
+    /// Returns the limits given on the command line.
     pub fn given(&self) -> Vec<Limits> {
         let own = Limits {
             name: "",
@@ -51,8 +51,8 @@ impl LimitArgs {
         self.limit.iter().copied().chain(own).collect()
     }
 
-    /// The limits to check these series against: those that were typed, else those of the sweep's
-    /// description, else the challenges' where these are their settings.
+    /// Returns the limits to check `series` against: from the flags, else from `spec`, else those of the
+    /// challenges if the runs have the challenges' settings.
     pub fn for_series(&self, series: &[Series<'_>], spec: Option<&SweepSpec>) -> Vec<Limits> {
         let given = self.given();
         if !given.is_empty() {
@@ -65,8 +65,8 @@ impl LimitArgs {
     }
 }
 
-/// Says why the limits of challenges were not checked: in which settings the runs differ. `None` if they do
-/// not.
+/// Explains that the challenges' limits were not checked because the runs have other settings. Returns `None`
+/// if the settings match, or the workload has no stable latencies.
 pub(crate) fn why_no_verdict(series: &[Series<'_>]) -> Option<String> {
     let mut records = series.iter().flat_map(|series| &series.records);
     let other = records.find(|record| Conditions::of(record.settings()) != Conditions::Challenge)?;
@@ -129,7 +129,7 @@ mod tests {
         let shown: Vec<String> = given.iter().map(Limits::to_string).collect();
         assert_eq!(shown[2], "msgs/op < 2.00, max < 1500 ms");
         assert_eq!(given.len(), 3);
-        // A suggested command has them, too.
+        // The flags in a suggested command parse back to the same limits.
         let flags = Limits::flags(&given).into_iter().map(|(name, value)| format!("--{name} {value}"));
         assert_eq!(parse(&flags.collect::<Vec<_>>().join(" ")).given(), given);
     }

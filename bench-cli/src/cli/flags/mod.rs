@@ -1,4 +1,4 @@
-//! The flags that several commands share, and the specs and options that they make.
+//! Flags that several commands share, and their conversion into specs and options.
 
 pub mod challenges;
 pub mod description;

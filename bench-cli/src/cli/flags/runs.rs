@@ -1,4 +1,4 @@
-//! The flags of every command that executes runs: how, and what to show and keep.
+//! The flags shared by all commands that execute runs: parallelism, verbosity and the output folder.
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ pub struct RunArgs {
     /// The runs whose files to keep; a run of Maelstrom takes about 15 MB
     #[arg(long, value_parser = one_of(&KEEP), default_value = "all", hide_short_help = true)]
     keep: Keep,
-    /// Skip the checks before the first run: does the node answer, is everything that Maelstrom needs there?
+    /// Skip the checks before the first run: that the node answers, and that Maelstrom has what it needs
     #[arg(long, hide_short_help = true)]
     skip_preflight: bool,
     /// Print only warnings, errors and the summary
@@ -47,7 +47,7 @@ pub struct RunArgs {
 
 /// The flags that say where results go.
 #[derive(Clone, Debug, Args)]
-pub struct PlaceArgs {
+pub struct OutputDirArgs {
     /// Save the results in results/NAME
     ///
     /// The same command resumes there. [default: the command and the time (UTC)]
@@ -58,16 +58,13 @@ pub struct PlaceArgs {
     out: Option<PathBuf>,
 }
 
-impl PlaceArgs {
-    /// Whether the user gave a place.
+impl OutputDirArgs {
+    /// Returns whether `--name` or `--out` was given.
     pub(crate) fn given(&self) -> bool {
         self.name.is_some() || self.out.is_some()
     }
 
-    /// The output folder of the command `command`.
-    ///
-    /// # Errors
-    /// If the name is not a plain folder name.
+    /// Returns the output folder: `--out`, else `results/NAME`, else `results/COMMAND-TIMESTAMP`.
     pub(crate) fn directory(&self, command: &str) -> anyhow::Result<PathBuf> {
         if let Some(out) = &self.out {
             return Ok(out.clone());
@@ -85,8 +82,8 @@ impl PlaceArgs {
 const KEEP: [(&str, Keep); 3] = [("all", Keep::All), ("failed", Keep::Failed), ("none", Keep::None)];
 
 impl RunArgs {
-    /// How the runs of a sweep into `directory` are executed. From now on signals stop it, and the first one
-    /// prints `notice`.
+    /// Builds the options for a sweep into `directory`, and installs the signal handlers that stop it. The
+    /// first signal prints `notice`.
     pub(crate) fn options(
         &self,
         directory: &Path,
@@ -106,7 +103,7 @@ impl RunArgs {
         })
     }
 
-    /// The flags as another process takes them, less those about what is printed.
+    /// Returns the arguments that pass these flags on to another process, except `--quiet` and `--verbose`.
     pub(crate) fn words(&self) -> Vec<String> {
         let mut words = Vec::new();
         let mut flag = |name: &str, value: String| words.extend([format!("--{name}"), value]);
@@ -125,9 +122,8 @@ impl RunArgs {
         words
     }
 
-    /// How much of the results is printed.
     pub(crate) fn extent(&self) -> Extent {
-        Extent::of(self.verbose)
+        Extent::from_verbose(self.verbose)
     }
 
     pub(crate) fn detail(&self) -> Detail {

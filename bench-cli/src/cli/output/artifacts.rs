@@ -1,4 +1,4 @@
-//! The names of the files that are made from a sweep's records, and written next to them.
+//! Artifacts: the reports and plots that are derived from a sweep's records and stored next to them.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -8,28 +8,28 @@ use bench_report::plot;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
 
-/// The page with everything.
+/// The HTML report, with all tables and plots.
 pub(crate) const REPORT: &str = "report.html";
-/// The rows as JSON.
+/// The sweep's records as JSON.
 pub(crate) const JSON: &str = "sweep.json";
-/// The tables for a README.
+/// The summary tables in Markdown.
 pub(crate) const SUMMARY: &str = "summary.md";
 /// The medians of each configuration.
 pub(crate) const SUMMARY_CSV: &str = "summary.csv";
 /// The results of `bench-cli confirm`.
 pub(crate) const CONFIRMATION: &str = "confirm.md";
-/// The comparison with another engine, for people.
+/// The results of `bench-cli parity`, as text.
 pub(crate) const PARITY_TEXT: &str = "parity.txt";
-/// The same for programs.
+/// The results of `bench-cli parity`, as CSV.
 pub(crate) const PARITY_CSV: &str = "parity.csv";
-/// The plot of several sweeps, next to the last of them.
+/// The plot that overlays several sweeps. It is written into the last sweep's folder.
 pub(crate) const COMPARISON: &str = "comparison.svg";
-/// The plot of the fits; each series also has one of its own.
+/// The file stem of the latency plot. Plots of a single series append `-SERIES`.
 pub(crate) const LATENCY_FIT: &str = "latency-fit";
 /// The formats of every plot.
 pub(crate) const PICTURE_FORMATS: [&str; 2] = ["svg", "png"];
 
-/// The folder of figures for a paper, and their formats.
+/// The subfolder for publication figures.
 pub(crate) const FIGURES: &str = "figures";
 pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 
@@ -37,7 +37,7 @@ pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 const OTHERS: [&str; 8] =
     [REPORT, JSON, SUMMARY, SUMMARY_CSV, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
 
-/// Whether a file of this name is made from the `sweep.csv` next to it.
+/// Returns whether `name` is the file name of an artifact.
 fn is_artifact(name: &str) -> bool {
     let is_picture = |stem: &str| {
         let of_series = stem.strip_prefix(LATENCY_FIT).is_some_and(|rest| rest.starts_with('-'));
@@ -48,7 +48,7 @@ fn is_artifact(name: &str) -> bool {
     is_plot || OTHERS.contains(&name)
 }
 
-/// The artifacts in a folder, by name; none if it does not exist.
+/// Lists the artifacts in `folder`, sorted by name. A missing folder has none.
 fn found(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     if !folder.is_dir() {
@@ -64,10 +64,7 @@ fn found(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// Refuses a folder that has files with the names of artifacts, but no sweep from which they could be made.
-///
-/// # Errors
-/// If it is such a folder, or cannot be read.
+/// Fails if `folder` holds no sweep but has files named like artifacts, which a sweep would overwrite.
 pub(crate) fn ensure_no_foreign_files(folder: &Path) -> anyhow::Result<()> {
     if [CSV_FILE, SPEC_FILE].iter().any(|name| folder.join(name).exists()) {
         return Ok(());
@@ -81,10 +78,7 @@ pub(crate) fn ensure_no_foreign_files(folder: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Writes files into a folder, which need not exist.
-///
-/// # Errors
-/// If one cannot be written.
+/// Writes `(name, content)` pairs into `folder`, creating it if necessary.
 pub(crate) fn write<'a>(
     folder: &Path,
     files: impl IntoIterator<Item = (&'a str, impl AsRef<[u8]>)>,
@@ -96,10 +90,7 @@ pub(crate) fn write<'a>(
     })
 }
 
-/// Removes the artifacts of rows that have been replaced.
-///
-/// # Errors
-/// If something cannot be removed.
+/// Removes all artifacts from `folder`, for when its records are replaced.
 pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     for file in found(folder).with_context(|| format!("cannot read {}", folder.display()))? {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;

@@ -22,22 +22,23 @@ use super::artifacts::{
 use super::{absolute, width};
 use crate::cli::flags::display::FormatArgs;
 
-/// Where the files made from a CSV are written: next to it. A folder has one `sweep.csv`, but may hold other
-/// CSVs. The names of their files begin with the name of the CSV, so that no file replaces another's.
+/// The location of the files derived from a CSV.
+///
+/// They are written next to the CSV. Unless it is called `sweep.csv`, their names are prefixed with its stem,
+/// so that several CSVs can share a folder.
 #[derive(Clone, Debug)]
 pub struct Outputs {
     /// The folder that holds the CSV.
     pub folder: PathBuf,
-    /// The name of the CSV.
+    /// The CSV's file name.
     csv: String,
-    /// The name of the sweep, for a reader.
+    /// The sweep's name in reports.
     pub title: String,
-    /// The prefix of the name of each file.
+    /// Prepended to each output file's name. Empty for `sweep.csv`.
     prefix: String,
 }
 
 impl Outputs {
-    /// The place next to `csv`.
     pub fn next_to(csv: &Path) -> Outputs {
         let folder = csv.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
         let (title, prefix) = match csv.file_stem() {
@@ -51,8 +52,7 @@ impl Outputs {
         Outputs { folder: folder.to_owned(), csv, title, prefix }
     }
 
-    /// The whole path of the folder.
-    pub(crate) fn whole_folder(&self) -> String {
+    pub(crate) fn absolute_folder(&self) -> String {
         absolute(&self.folder)
     }
 
@@ -65,17 +65,14 @@ impl Outputs {
     }
 }
 
-/// The name of a sweep is that of its folder.
+/// Returns the folder's name, which serves as the sweep's title.
 fn folder_name(folder: &Path) -> String {
     let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
     folder.file_name().map_or_else(|| "Sweep".to_owned(), |name| name.to_string_lossy().into_owned())
 }
 
-/// Writes the plots, the report and the other `formats` of a sweep. Formats that an earlier call wrote are
-/// written again, since they show the rows of that time.
-///
-/// # Errors
-/// If a file cannot be written.
+/// Writes the plots, the report and the requested `formats`, and prints the file names. An existing
+/// `sweep.json` is rewritten even if it was not requested, so that it does not go stale.
 pub fn write_all(sweep: Sweep<'_>, outputs: &Outputs, formats: &FormatArgs) -> anyhow::Result<()> {
     let records = sweep.records;
     let pictures = if records.iter().any(RunRecord::is_ok) {
@@ -84,7 +81,7 @@ pub fn write_all(sweep: Sweep<'_>, outputs: &Outputs, formats: &FormatArgs) -> a
         Vec::new()
     };
     let Outputs { title, csv, .. } = outputs;
-    let folder = outputs.whole_folder();
+    let folder = outputs.absolute_folder();
     let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
     write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
     let written = write_texts(&report, outputs, formats)?;
@@ -99,7 +96,7 @@ pub fn write_all(sweep: Sweep<'_>, outputs: &Outputs, formats: &FormatArgs) -> a
     Ok(())
 }
 
-/// Writes the report and the other `formats`. Returns the names of the files.
+/// Writes the report, the summaries and, if needed, `sweep.json`. Returns the file names.
 fn write_texts(
     report: &SweepReport<'_>,
     outputs: &Outputs,
@@ -118,10 +115,7 @@ fn write_texts(
     Ok(files.iter().map(|(name, _)| format!("{}{name}", outputs.prefix)).collect())
 }
 
-/// Draws every plot of a sweep for a paper, in a folder of their own: the report has its own plots.
-///
-/// # Errors
-/// If a file cannot be written.
+/// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched.
 pub(crate) fn draw_figures(content: Content<'_>, outputs: &Outputs) -> anyhow::Result<()> {
     let folder = outputs.folder.join(FIGURES);
     std::fs::create_dir_all(&folder)
@@ -132,7 +126,7 @@ pub(crate) fn draw_figures(content: Content<'_>, outputs: &Outputs) -> anyhow::R
     Ok(())
 }
 
-/// The plots' names and formats.
+/// Formats the plots' names and extensions as `a, b (.svg, .png)`.
 fn listed(pictures: &[Picture], formats: &[&str]) -> String {
     let names: Vec<&str> = pictures.iter().map(|picture| picture.name.as_str()).collect();
     format!("{} (.{})", names.join(", "), formats.join(", ."))
@@ -150,26 +144,26 @@ fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
         }
         match draw(content) {
             Ok(svg) => pictures.push(outputs.picture(name, caption, svg)),
-            // The other files are useful without it.
+            // One failed plot should not prevent the other files.
             Err(reason) => outln!("left out {name}: {reason}"),
         }
     }
     pictures
 }
 
-/// The most series that each have a plot of their own.
-const MOST_SERIES: usize = 24;
+/// With more series than this, none gets a separate plot.
+const MAX_SEPARATE_PLOTS: usize = 24;
 
-/// Draws every plot of a sweep. Of several series, each one with a line also has a plot by itself: a slow one
-/// leaves the others little of the common axis. Nobody looks at the plots of hundreds of series.
+/// Draws every plot of a sweep. If there are several series, each one with at least two points also gets a
+/// separate latency plot, because a slow series squashes the others on a shared axis.
 fn draw_all(series: &[Series<'_>], limits: &[Limits], outputs: &Outputs) -> anyhow::Result<Vec<Picture>> {
     let recommended = Recommended::all(series, limits);
     let content = Content { limits, recommended: &recommended, ..Content::of(series) };
     let mut pictures = draw_each(content, outputs);
     let points = |one: &Series<'_>| one.by_x().iter().filter(|point| point.ok > 0).count();
-    let has_own = (2..=MOST_SERIES).contains(&series.len());
+    let has_own = (2..=MAX_SEPARATE_PLOTS).contains(&series.len());
     for one in series.iter().filter(|one| has_own && points(one) > 1) {
-        // Each piece is shortened by itself: long names, cut as a whole, could be equal.
+        // Shorten each part separately: truncating the whole name could make two names equal.
         let pieces: Vec<String> =
             one.name.split(", ").map(|piece| plain_name(&piece.replace(' ', ""))).collect();
         let caption = format!("Latency against {}: {} alone", one.axis.words(), one.name);
@@ -183,7 +177,7 @@ fn draw_all(series: &[Series<'_>], limits: &[Limits], outputs: &Outputs) -> anyh
     Ok(pictures)
 }
 
-/// Writes plots in several formats, each in a thread of its own: to render one takes 0.1 s.
+/// Writes each plot in all `formats`. Uses one thread per plot, since rendering takes about 0.1 s.
 fn write_pictures(pictures: &[Picture], folder: &Path, formats: &[&str]) -> anyhow::Result<()> {
     let write = |picture: &Picture| {
         let file = |format| folder.join(format!("{}.{format}", picture.name));

@@ -1,4 +1,4 @@
-//! Commands that a user can paste into the terminal: the program as it was typed, and how to resume.
+//! Builds commands that the user can paste into a shell, for example to resume a sweep.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -7,26 +7,27 @@ use bench_sweep::spec::command;
 use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 
-/// The program as the user typed it, quoted for a shell, since it need not be on `PATH`. Files have its bare
-/// name, since their readers have it elsewhere.
+/// Returns the shell-quoted path by which the user started this program, which need not be on `PATH`.
+///
+/// This is for terminal output only. Stored files say `bench-cli`, since they may be read on other machines.
 pub(crate) fn program() -> String {
     let first = std::env::args_os().next();
     let given = first.map_or_else(|| PROGRAM.to_owned(), |program| program.to_string_lossy().into_owned());
     shell::quote(&given).into_owned()
 }
 
-/// A command that begins with the bare name, with the program as it is typed here. If the command only works
-/// in the directory `start`, it changes to that first.
+/// Replaces the leading `bench-cli` of a command with the path by which the user started the program. If
+/// `start` is given, the returned command first changes to that directory.
 pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
     let Some(start) = start else { return with_program(text, &program()) };
-    // A relative path would begin there, too; a bare name is found on `PATH`.
+    // A relative path would break after the `cd`. A bare name is still found on `PATH`.
     let program = std::env::args_os().next().map_or_else(|| PROGRAM.into(), PathBuf::from);
     let is_path = program.components().count() > 1;
     let whole = std::path::absolute(&program).ok().filter(|_| is_path).unwrap_or(program);
     command::from(start, &with_program(text, &shell::path(&whole)))
 }
 
-/// A sentence in which commands may be named, with the program as it is typed here.
+/// Replaces `bench-cli` in a message with the path by which the user started the program.
 pub(crate) fn within(text: &str) -> String {
     ["", "("].iter().fold(text.to_owned(), |text, before| {
         text.replace(&format!(" {before}{PROGRAM} "), &format!(" {before}{} ", program()))
@@ -40,19 +41,19 @@ fn with_program(text: &str, program: &str) -> String {
     }
 }
 
-/// The commands to type after this process has ended early.
+/// The commands to suggest when a sweep ends early.
 pub(crate) struct Commands {
-    /// The command that resumes.
+    /// Resumes the sweep.
     pub resume: String,
-    /// The command that starts over and replaces the earlier results.
+    /// Starts over and replaces the earlier results.
     pub restart: String,
 }
 
 impl Commands {
-    /// For a command that was typed as these words and works in `directory`.
+    /// Derives both commands from the command line `words`, whose output folder is `directory`.
     pub fn new(words: impl IntoIterator<Item = OsString>, directory: &Path) -> Commands {
         let words = words.into_iter().map(|word| word.to_string_lossy().into_owned()).collect::<Vec<_>>();
-        let restart = with_place(less(&words, &["--force", "--retry-failed"]), directory);
+        let restart = with_output_dir(without_flags(&words, &["--force", "--retry-failed"]), directory);
         Commands {
             resume: resume(&words, directory),
             restart: shell::join(&[restart, vec!["--force".to_owned()]].concat()),
@@ -60,31 +61,32 @@ impl Commands {
     }
 }
 
-/// The command that resumes these words' work in `directory`: the same words without `--force`, with --out if
-/// they name no folder.
+/// Returns the command that resumes `words`: drops `--force`, and adds `--out DIRECTORY` unless the command
+/// already names an output folder.
 pub(crate) fn resume(words: &[String], directory: &Path) -> String {
-    shell::join(&with_place(less(words, &["--force"]), directory))
+    shell::join(&with_output_dir(without_flags(words, &["--force"]), directory))
 }
 
-/// The words of this process's command with the program's bare name.
-pub(crate) fn own_words() -> Vec<String> {
+/// Returns this process's command line, with `bench-cli` in place of the program's path.
+pub(crate) fn command_line() -> Vec<String> {
     let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
     std::iter::once(PROGRAM.to_owned()).chain(words).collect()
 }
 
-/// The words without some flags.
-fn less(words: &[String], flags: &[&str]) -> Vec<String> {
-    // The arguments of a node may look like any flag.
-    let is_value = |place: usize| place > 0 && words[place - 1] == "--node-args";
-    let places = (0..words.len()).filter(|&place| is_value(place) || !flags.contains(&words[place].as_str()));
-    places.map(|place| words[place].clone()).collect()
+/// Removes `flags` from a command line.
+fn without_flags(words: &[String], flags: &[&str]) -> Vec<String> {
+    // The value of --node-args may look like one of the flags.
+    let is_value = |index: usize| index > 0 && words[index - 1] == "--node-args";
+    let indices =
+        (0..words.len()).filter(|&index| is_value(index) || !flags.contains(&words[index].as_str()));
+    indices.map(|index| words[index].clone()).collect()
 }
 
-fn with_place(mut words: Vec<String>, directory: &Path) -> Vec<String> {
-    let names_place = |word: &String| {
+fn with_output_dir(mut words: Vec<String>, directory: &Path) -> Vec<String> {
+    let names_output_dir = |word: &String| {
         ["--out", "--name"].iter().any(|flag| word == flag || word.starts_with(&format!("{flag}=")))
     };
-    if !words.iter().any(names_place) {
+    if !words.iter().any(names_output_dir) {
         words.extend(["--out".to_owned(), directory.display().to_string()]);
     }
     words

@@ -1,4 +1,4 @@
-//! What commands print and write. This file prints the tables and recommendations of a sweep.
+//! Terminal output and report files. This module prints a sweep's tables and recommendations.
 
 pub mod artifacts;
 pub mod files;
@@ -21,23 +21,20 @@ use super::flags::limits;
 use super::flags::limits::LimitArgs;
 use super::signals;
 
-/// The whole path of a folder.
+/// Formats `folder` as an absolute path.
 fn absolute(folder: &Path) -> String {
     std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned()).display().to_string()
 }
 
-/// Prints the tables of a sweep, draws its plots and writes its report.
-///
-/// # Errors
-/// If a file cannot be written.
-pub fn conclude(
+/// Prints the tables of a finished sweep, draws its plots and writes its report.
+pub fn write_reports(
     ended: &SweepResult,
     directory: &Path,
     extent: Extent,
     limits: &LimitArgs,
     formats: &FormatArgs,
 ) -> anyhow::Result<()> {
-    signals::nothing_runs();
+    signals::mark_runs_finished();
     let SweepResult { records, spec, .. } = ended;
     if records.is_empty() {
         return Ok(());
@@ -60,13 +57,13 @@ pub fn print(sweep: Sweep<'_>, folder: &Path, extent: Extent) {
     }
     let here = std::env::current_dir().ok();
     let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
-    // `.` is another folder where the command is pasted later.
+    // `.` would mean another folder if the command is pasted elsewhere.
     let is_named = folder.components().any(|part| matches!(part, Component::Normal(_)));
     let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
     let mut answers = advice::answers(&series, limits, described);
     if extent == Extent::Brief {
-        // Who has no good configuration yet needs the next step most.
+        // The brief summary suggests a next step only for limits that no configuration meets yet.
         let unmet = answers.iter_mut().find(|answer| !answer.is_met && !answer.next.is_empty());
         if let Some((_, command)) = unmet.map(|answer| answer.next.remove(0)) {
             outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
@@ -74,25 +71,25 @@ pub fn print(sweep: Sweep<'_>, folder: &Path, extent: Extent) {
         return why_no_verdict.iter().for_each(|why| out!("{}", wrap::wrapped(why, width())));
     }
     for answer in answers {
-        outln!("\n{}", on_the_terminal(answer, start.as_deref()));
+        outln!("\n{}", format_advice(answer, start.as_deref()));
     }
     why_no_verdict.iter().for_each(|why| outln!("\n{why}"));
     outln!();
 }
 
-/// The columns of a line of text.
+/// Returns the line width for tables and summaries: the terminal's, capped at [`brief::WIDEST`].
 pub(super) fn width() -> usize {
     terminal::columns().map_or(brief::WIDEST, |columns| columns.min(brief::WIDEST))
 }
 
-/// The columns of a line of prose. Unlimited in a pipe, where scripts expect one line for each sentence.
+/// Returns the line width for prose. It is unlimited in a pipe, where scripts expect one sentence per line.
 pub(super) fn prose_width() -> usize {
     terminal::columns().map_or(usize::MAX, |columns| columns.min(brief::WIDEST))
 }
 
-/// An answer as text, with commands that can be pasted, which no line break divides. They work in the
-/// directory `start`, if not here.
-pub(super) fn on_the_terminal(mut answer: Answer, start: Option<&Path>) -> String {
+/// Formats advice for the terminal. Wraps the prose but not the suggested commands, which first change to the
+/// directory `start` if it is given.
+pub(super) fn format_advice(mut answer: Answer, start: Option<&Path>) -> String {
     for (_, command) in &mut answer.next {
         *command = invocation::as_typed(command, start);
     }

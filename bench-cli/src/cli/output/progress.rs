@@ -16,39 +16,38 @@ use super::artifacts;
 use super::live::LiveReport;
 use crate::cli::flags::display::Detail;
 
-/// The terminal as a sweep's observer.
+/// Shows a sweep's progress on the terminal.
 pub struct Screen {
     detail: Detail,
     live: Option<LiveReport>,
     begun: bool,
-    /// How many runs have ended, and since when they run.
+    /// The overall bar, which counts finished runs.
     sweep: ProgressBar,
-    /// The runs that are going. Without a terminal a bar only keeps the name.
+    /// A bar for each active run, by index. Without a terminal, the bars are hidden and only store names.
     runs: BTreeMap<usize, ProgressBar>,
     /// How many runs execute in parallel.
     jobs: usize,
-    /// How long the runs took that have ended.
+    /// The total duration of the finished runs.
     spent: Duration,
 }
 
 impl Screen {
-    /// A screen that shows this much.
     pub fn new(detail: Detail) -> Screen {
         let (sweep, runs) = (ProgressBar::hidden(), BTreeMap::new());
         Screen { detail, live: None, begun: false, sweep, runs, jobs: 1, spent: Duration::ZERO }
     }
 
-    /// The same, with a report that is kept up to date.
+    /// Also keeps `report.html` up to date as runs finish.
     pub(crate) fn with_report(self, live: LiveReport) -> Screen {
         Screen { live: Some(live), ..self }
     }
 
-    /// Whether a sweep has started, so that its folder may have files.
+    /// Returns whether a sweep has started, and so may have written files.
     pub fn has_begun(&self) -> bool {
         self.begun
     }
 
-    /// Prints a line, unless the user wants no progress.
+    /// Prints a line on stderr, unless `--quiet` was given.
     pub fn note(&self, text: &str) {
         if self.detail != Detail::Quiet {
             errln!("{text}");
@@ -79,7 +78,7 @@ impl Screen {
         Ok(())
     }
 
-    /// Prints how many runs are about to start, and how long they take.
+    /// Prints how many runs are about to start, and their estimated duration.
     fn announce(&self, plan: &Plan<'_>) {
         let Plan { runs, done, jobs, .. } = *plan;
         let directory = plan.directory.display();
@@ -93,10 +92,14 @@ impl Screen {
         }
         let all = rounded(plan.duration());
         let about = if jobs.now.is_none() && runs > 1 { String::new() } else { format!(", about {all}") };
-        self.note(&format!("{}, {}{about}; into {directory}", count(runs, "run"), at_once(jobs, runs)));
+        self.note(&format!(
+            "{}, {}{about}; into {directory}",
+            count(runs, "run"),
+            describe_parallelism(jobs, runs)
+        ));
     }
 
-    /// A run begins.
+    /// Adds a progress bar for a run.
     pub(crate) fn started(&mut self, index: usize, name: &str) {
         let mut bar = ProgressBar::hidden().with_style(run_style()).with_prefix(name.to_owned());
         if self.has_bars() {
@@ -107,7 +110,7 @@ impl Screen {
         self.runs.insert(index, bar);
     }
 
-    /// A run is no longer going.
+    /// Removes and returns a run's progress bar.
     fn remove(&mut self, index: usize) -> Option<ProgressBar> {
         let bar = self.runs.remove(&index)?;
         bar.finish_and_clear();
@@ -115,7 +118,7 @@ impl Screen {
         Some(bar)
     }
 
-    /// A run has ended.
+    /// Prints a finished run's result, and updates the time estimate and the live report.
     pub(crate) fn completed(&mut self, index: usize, record: &RunRecord) {
         let name = self.remove(index).map(|bar| bar.prefix()).unwrap_or_default();
         self.sweep.inc(1);
@@ -124,14 +127,13 @@ impl Screen {
         self.spent += record.measured.duration;
         let running: Vec<Duration> = self.runs.values().map(ProgressBar::elapsed).collect();
         let each = self.spent.div_f64(done.max(1) as f64);
-        let left = left(each, &running, all.saturating_sub(done) as usize, self.jobs);
+        let left = time_left(each, &running, all.saturating_sub(done) as usize, self.jobs);
         self.sweep.set_message(rounded(left));
-        // Less than a second may be left of several runs in flight, which is not worth showing. A bar
-        // shows more.
+        // Omit the estimate if it is under a second, or if the bar already shows it.
         let left = Some(left).filter(|left| *left >= Duration::from_secs(1) && !self.has_bars());
         let left = left.map(|left| format!("; about {} left", rounded(left))).unwrap_or_default();
         self.note(&format!("[{done}/{all}] {name}: {} ({seconds:.0} s{left})", describe(record)));
-        // If that fails the sweep continues, and writes a report at its end.
+        // A failed update is not fatal: the final report is written when the sweep ends.
         if let Some(Err(error)) = self.live.as_mut().map(LiveReport::update) {
             log::warn!("the report is not up to date: {error:#}");
         }
@@ -177,10 +179,12 @@ impl Observer for Screen {
     }
 }
 
-/// How long `rest` runs still take, of which some have been `running` for so long, if `each` takes that long
-/// and `jobs` execute in parallel. The last ones take as long as all others, however few they are.
-fn left(each: Duration, running: &[Duration], rest: usize, jobs: usize) -> Duration {
-    let waves = rest.saturating_sub(running.len()).div_ceil(jobs.max(1));
+/// Estimates the time until `unfinished` runs are done, if each takes `each` and `jobs` run in parallel.
+///
+/// `running` holds the elapsed times of those already started. A partial last wave takes as long as a full
+/// one.
+fn time_left(each: Duration, running: &[Duration], unfinished: usize, jobs: usize) -> Duration {
+    let waves = unfinished.saturating_sub(running.len()).div_ceil(jobs.max(1));
     let of_running: Duration = running.iter().map(|elapsed| each.saturating_sub(*elapsed)).sum();
     each.mul_f64(waves as f64) + of_running.div_f64(running.len().max(1) as f64)
 }
@@ -196,7 +200,7 @@ fn run_style() -> ProgressStyle {
         .expect("the template is well-formed")
 }
 
-/// One line on how a run ended.
+/// Summarizes a run's result in one line.
 fn describe(record: &RunRecord) -> String {
     if !record.is_ok() {
         return format!("{}: {}", record.measured.status, record.measured.reason);
@@ -208,15 +212,15 @@ fn describe(record: &RunRecord) -> String {
     format!("ok{}", figures.collect::<String>())
 }
 
-/// How many of these runs execute in parallel.
-pub(crate) fn at_once(jobs: Jobs, runs: usize) -> String {
+/// Describes the parallelism of a sweep with `runs` runs, as in "4 at a time".
+pub(crate) fn describe_parallelism(jobs: Jobs, runs: usize) -> String {
     match jobs.now {
         None if runs > 1 => "the first one alone, to see how many can run in parallel".to_owned(),
         now => format!("{} at a time", now.unwrap_or(jobs.most).get().min(runs)),
     }
 }
 
-/// A duration for people: to the second, or above two minutes to the half minute.
+/// Formats a duration, rounded to seconds, or rounded up to half minutes above two minutes.
 pub fn rounded(duration: Duration) -> String {
     let seconds = duration.as_secs_f64().round() as u64;
     let seconds = if seconds > 120 { seconds.next_multiple_of(30) } else { seconds };
@@ -230,9 +234,9 @@ mod tests {
     #[test]
     fn the_last_wave_takes_as_long_as_a_full_one() {
         let seconds = Duration::from_secs;
-        let left = |running: &[u64], rest, jobs| {
+        let left = |running: &[u64], unfinished, jobs| {
             let running: Vec<Duration> = running.iter().copied().map(seconds).collect();
-            left(seconds(30), &running, rest, jobs).as_secs()
+            time_left(seconds(30), &running, unfinished, jobs).as_secs()
         };
         assert_eq!([left(&[], 1, 8), left(&[], 9, 8), left(&[], 3, 1)], [30, 60, 90]);
         assert_eq!([left(&[10, 20], 2, 8), left(&[40], 1, 8), left(&[], 0, 8)], [15, 0, 0]);

@@ -1,4 +1,4 @@
-//! Which file or folder a URL reaches: only those below the served folder.
+//! Maps URLs to files and folders, without ever leaving the served folder.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -6,13 +6,13 @@ use std::{fs, io};
 use bench_report::index;
 use bench_test::page::FILE;
 
-/// The types of pages and of anything that can be read as text.
+/// The content type of HTML pages.
 pub(super) const PAGE: &str = "text/html; charset=utf-8";
 pub(super) const TEXT: &str = "text/plain; charset=utf-8";
 
-/// The type of a file for the browser, and whether parts of it may come from a node. A page of bench-cli has
-/// its own content security policy.
-pub(super) fn kind(path: &Path) -> (&'static str, bool) {
+/// Returns a file's content type, and whether the file must be sandboxed because a node may have put scripts
+/// into it. bench-cli's own pages carry their own content security policy.
+pub(super) fn content_type(path: &Path) -> (&'static str, bool) {
     let extension = path.extension().and_then(|extension| extension.to_str()).unwrap_or_default();
     match extension.to_ascii_lowercase().as_str() {
         "html" => (PAGE, !path.ends_with("report.html") && !path.ends_with(FILE)),
@@ -24,25 +24,26 @@ pub(super) fn kind(path: &Path) -> (&'static str, bool) {
     }
 }
 
-/// The file or folder that the path of a URL leads to below `root`, which has no links in its path, and
-/// neither has the answer. Links are followed as long as they stay below it: a run's `store/latest` is one.
-/// `None` if there is nothing that may be shown.
+/// Resolves a URL path to a canonical path below `root`, which must itself be canonical.
+///
+/// Follows symlinks that stay below `root`, such as a run's `store/latest`. Returns `None` if the target is
+/// missing or must not be served.
 pub(super) fn find(root: &Path, url_path: &str) -> Option<PathBuf> {
     let mut path = root.to_owned();
-    for part in decoded(url_path)?.split('/').filter(|part| !part.is_empty() && *part != ".") {
+    for part in percent_decode(url_path)?.split('/').filter(|part| !part.is_empty() && *part != ".") {
         // Hidden files are private, and `..` would leave the folder.
         if part.starts_with('.') || part.contains(['\0', '\\']) {
             return None;
         }
         path.push(part);
     }
-    // Reading a pipe or a device would never end.
+    // Reading a FIFO or a device could block forever.
     let may_be_shown = |path: &PathBuf| path.starts_with(root) && (path.is_dir() || path.is_file());
     path.canonicalize().ok().filter(may_be_shown)
 }
 
-/// A path with its `%20`s as characters. `None` if that is not text.
-fn decoded(path: &str) -> Option<String> {
+/// Percent-decodes a URL path. Returns `None` for a malformed escape or invalid UTF-8.
+fn percent_decode(path: &str) -> Option<String> {
     let mut bytes = Vec::with_capacity(path.len());
     let mut rest = path.as_bytes();
     while let Some((&first, others)) = rest.split_first() {
@@ -58,7 +59,7 @@ fn decoded(path: &str) -> Option<String> {
     String::from_utf8(bytes).ok()
 }
 
-/// The page of a folder that is not a sweep's list: what is in it.
+/// Renders a directory listing, without hidden files.
 pub(super) fn listing(root: &Path, folder: &Path, url_path: &str) -> io::Result<String> {
     let mut names: Vec<String> = Vec::new();
     for entry in fs::read_dir(folder)? {
@@ -118,7 +119,7 @@ mod tests {
 
     #[test]
     fn files_that_a_node_may_have_written_cannot_run_scripts() {
-        let of = |name: &str| kind(Path::new(name));
+        let of = |name: &str| content_type(Path::new(name));
         assert_eq!((of("report.html"), of("timeline.html")), ((PAGE, false), (PAGE, true)));
         assert_eq!(of("run.html"), (PAGE, false));
         assert_eq!(

@@ -1,6 +1,6 @@
-//! `bench-cli serve`: all sweeps of a folder in a browser, with the progress of running ones.
+//! `bench-cli serve`: shows all sweeps below a folder in a browser, including the progress of running ones.
 //!
-//! The server only reads, and by default answers only this machine. [`files`] decides which files a URL may
+//! The server is read-only, and listens on localhost by default. [`files`] decides which files a URL may
 //! reach, and [`sweeps`] finds the sweeps.
 
 mod files;
@@ -30,10 +30,10 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::files::{PAGE, TEXT};
 
-/// How long the server waits for the rest of a request.
+/// How long the server waits for a request's headers.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
-/// A pause after a connection failed, so that others can end.
-const AFTER_ERROR: Duration = Duration::from_millis(100);
+/// The pause after a failed `accept`, so that other connections can close and free file descriptors.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Show all sweeps of a folder in a browser, also while they run
 #[derive(Args, Clone, Debug)]
@@ -56,7 +56,7 @@ pub struct ServeArgs {
     bind: SocketAddr,
 }
 
-/// The value of `--bind`.
+/// Parses `--bind`: a socket address, or a port on localhost.
 fn address(text: &str) -> Result<SocketAddr, String> {
     let port = text.strip_prefix("localhost:").unwrap_or(text);
     match port.parse() {
@@ -67,10 +67,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
     }
 }
 
-/// Runs the command until it is interrupted.
-///
-/// # Errors
-/// If the folder does not exist, or the address is taken.
+/// Serves the folder until SIGINT or SIGTERM.
 pub fn run(args: &ServeArgs) -> anyhow::Result<ExitCode> {
     let folder = args.folder.clone().unwrap_or_else(|| {
         let results = PathBuf::from("results");
@@ -89,9 +86,9 @@ pub fn run(args: &ServeArgs) -> anyhow::Result<ExitCode> {
 /// The folder that is served.
 #[derive(Debug)]
 struct Site {
-    /// The folder, as it was typed.
+    /// The path as the user gave it.
     shown: String,
-    /// The folder without links.
+    /// The canonical path.
     root: PathBuf,
 }
 
@@ -110,10 +107,10 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
             _ = terminate.recv() => return Ok(()),
             accepted = listener.accept() => match accepted {
                 Ok((stream, _)) => stream,
-                // The client has gone, or there are too many open files; others are served.
+                // The client disconnected, or file descriptors ran out. Keep serving.
                 Err(error) => {
                     log::warn!("a connection failed: {error}");
-                    tokio::time::sleep(AFTER_ERROR).await;
+                    tokio::time::sleep(ACCEPT_BACKOFF).await;
                     continue;
                 }
             },
@@ -133,27 +130,27 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
     }
 }
 
-type HttpAnswer = Response<Full<Bytes>>;
+type HttpResponse = Response<Full<Bytes>>;
 
 impl Site {
-    async fn answer(self: Arc<Self>, request: &Request<Incoming>, address: SocketAddr) -> HttpAnswer {
+    async fn answer(self: Arc<Self>, request: &Request<Incoming>, address: SocketAddr) -> HttpResponse {
         if ![Method::GET, Method::HEAD].contains(request.method()) {
             let mut answer = text(StatusCode::METHOD_NOT_ALLOWED, "this server only reads");
             answer.headers_mut().insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
             return answer;
         }
-        // DNS rebinding: a foreign page could reach this machine under its own host name.
+        // Prevent DNS rebinding, by which another site could reach this server under its own host name.
         let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
         if address.ip().is_loopback() && !host.is_some_and(is_local) {
             return text(StatusCode::FORBIDDEN, "this server answers to localhost only");
         }
         let path = request.uri().path().to_owned();
-        // Files are read by a thread that may wait for the disk.
+        // File I/O blocks, so keep it off the async runtime's thread.
         let read = tokio::task::spawn_blocking(move || self.read(&path)).await;
         read.unwrap_or_else(|_| text(StatusCode::INTERNAL_SERVER_ERROR, "this page could not be created"))
     }
 
-    fn read(&self, path: &str) -> HttpAnswer {
+    fn read(&self, path: &str) -> HttpResponse {
         if path == "/" {
             return respond(
                 StatusCode::OK,
@@ -167,7 +164,7 @@ impl Site {
                 Err(_) => text(StatusCode::NOT_FOUND, "this folder cannot be read"),
             },
             Some(file) => match std::fs::read(&file) {
-                Ok(bytes) => respond(StatusCode::OK, files::kind(&file), bytes),
+                Ok(bytes) => respond(StatusCode::OK, files::content_type(&file), bytes),
                 Err(_) => text(StatusCode::NOT_FOUND, "this file cannot be read"),
             },
             None => text(StatusCode::NOT_FOUND, "there is nothing here"),
@@ -175,7 +172,7 @@ impl Site {
     }
 }
 
-/// Whether a host's name is this machine's own.
+/// Returns whether a `Host` header names localhost or a loopback address.
 fn is_local(host: &str) -> bool {
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
@@ -185,12 +182,12 @@ fn is_local(host: &str) -> bool {
         || name.trim_matches(['[', ']']).parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
-fn text(status: StatusCode, text: &str) -> HttpAnswer {
+fn text(status: StatusCode, text: &str) -> HttpResponse {
     respond(status, (TEXT, false), format!("{text}\n").into_bytes())
 }
 
-/// An answer with this content type, and whether it may be foreign, that is, hold scripts of a node.
-fn respond(status: StatusCode, (kind, is_foreign): (&'static str, bool), bytes: Vec<u8>) -> HttpAnswer {
+/// Builds a response. Untrusted content, which may contain a node's scripts, gets a sandboxing policy.
+fn respond(status: StatusCode, (kind, is_untrusted): (&'static str, bool), bytes: Vec<u8>) -> HttpResponse {
     let mut answer = Response::new(Full::new(Bytes::from(bytes)));
     *answer.status_mut() = status;
     let headers = answer.headers_mut();
@@ -198,9 +195,9 @@ fn respond(status: StatusCode, (kind, is_foreign): (&'static str, bool), bytes: 
     set(header::CONTENT_TYPE, kind);
     set(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     set(header::REFERRER_POLICY, "no-referrer");
-    // A sweep that is running writes its files again.
+    // A running sweep rewrites its files.
     set(header::CACHE_CONTROL, "no-cache");
-    if is_foreign {
+    if is_untrusted {
         let policy = "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; sandbox";
         set(header::CONTENT_SECURITY_POLICY, policy);
     }

@@ -1,4 +1,4 @@
-//! All sweeps below a folder, with how far each has come.
+//! Finds the sweeps below a folder, and reads their progress.
 
 use std::fs;
 use std::path::Path;
@@ -12,14 +12,13 @@ use bench_sweep::spec::file::SPEC_FILE;
 
 use crate::cli::output::artifacts::{REPORT, SUMMARY};
 
-/// How deep sweeps may be below the folder: `results/cluster/tune-1/search` is.
-const DEPTH: usize = 5;
+/// How many directory levels are searched. Sweeps may be nested, as in `results/cluster/tune-1/search`.
+const MAX_DEPTH: usize = 5;
 
-/// The sweeps below `root`, by folder and without links to files. Links are not followed, and what cannot be
-/// read is left out.
+/// Lists the sweeps below `root`, sorted by path. Skips symlinks and unreadable folders.
 pub(super) fn below(root: &Path) -> Vec<Listed> {
     let mut entries = Vec::new();
-    search(root, Path::new(""), DEPTH, &mut entries);
+    search(root, Path::new(""), MAX_DEPTH, &mut entries);
     entries
 }
 
@@ -28,11 +27,11 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
     let csv = folder.join(CSV_FILE);
     if csv.is_file() {
         let is_running = csv_file::is_being_written(&csv);
-        // A sweep writes its first line when its first run has ended.
+        // The CSV stays empty until the first run has finished.
         let has_none = is_running && fs::metadata(&csv).is_ok_and(|file| file.len() == 0);
         let records =
             if has_none { Ok(Vec::new()) } else { StoredSweep::rows(&csv).map(|sweep| sweep.records) };
-        // Those that are worth a link.
+        // The files that the index page links to.
         let files = [REPORT, SUMMARY, CSV_FILE, LATENCIES_FILE, SPEC_FILE];
         entries.push(Listed {
             folder: relative.display().to_string(),

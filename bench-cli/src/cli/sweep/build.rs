@@ -1,4 +1,4 @@
-//! `--build`: what makes the node, before it is measured.
+//! `--build`: builds the node before the sweep.
 
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -7,14 +7,11 @@ use anyhow::{Context as _, bail};
 
 use crate::cli::output::progress::Screen;
 
-/// Runs a command line in a shell, as it would run if it were typed before the sweep.
-///
-/// # Errors
-/// If there is no shell, or the command fails; then with its output.
+/// Runs `command` with `sh`. If it fails, the error includes its output.
 pub(super) fn run(command: &str, screen: &Screen) -> anyhow::Result<()> {
     screen.note(&format!("building: {command}"));
     let started = Instant::now();
-    // Both pipes are one, so that the lines are in the order in which they were written.
+    // Redirect stderr to stdout to preserve the order of the lines.
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("{{ {command}\n}} 2>&1")]).stdin(Stdio::null());
     let output = shell.output().context("--build: cannot start sh")?;

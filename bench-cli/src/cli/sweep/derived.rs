@@ -16,11 +16,9 @@ use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
 use crate::cli::signals;
 
-/// Executes a sweep that a command derived from another one, for its records. `None` if it was interrupted;
-/// then the user knows how to resume it. Without an output folder, nothing is kept.
+/// Executes a derived sweep and returns its records. Without `out`, it uses a temporary folder.
 ///
-/// # Errors
-/// As [`measure`].
+/// If interrupted, prints how to resume and returns `None`.
 pub(crate) fn measure_derived(
     spec: &SweepSpec,
     out: Option<&Path>,
@@ -28,8 +26,8 @@ pub(crate) fn measure_derived(
     runs: &RunArgs,
     engine: &EngineArgs,
 ) -> anyhow::Result<Option<Vec<RunRecord>>> {
-    let passing = tempfile::tempdir().context("cannot make a temporary folder")?;
-    let directory = out.unwrap_or(passing.path());
+    let temporary = tempfile::tempdir().context("cannot make a temporary folder")?;
+    let directory = out.unwrap_or(temporary.path());
     let existing = if force { Existing::Replace } else { Existing::Resume };
     let options = runs.options(directory, existing, engine, signals::STOPPING)?;
     let commands = Commands::new(std::env::args_os(), directory);
@@ -44,12 +42,9 @@ pub(crate) fn measure_derived(
     Ok(Some(ended.records))
 }
 
-/// Refuses to write into the folder of the sweep with which the new runs are compared. `sweep` describes that
-/// sweep for the error.
-///
-/// # Errors
-/// If it is that folder.
-pub(crate) fn refuse_the_folder_of(csv: &Path, directory: &Path, sweep: &str) -> anyhow::Result<()> {
+/// Fails if `directory` is the folder of `csv`, the sweep that the new runs are compared with. `sweep`
+/// describes that sweep in the error message.
+pub(crate) fn ensure_separate_folder(csv: &Path, directory: &Path, sweep: &str) -> anyhow::Result<()> {
     let same = directory.join(CSV_FILE).canonicalize().ok() == csv.canonicalize().ok();
     let out = directory.display();
     ensure!(!same, UsageError::new(format!("--out {out} is the folder of {sweep}; give another folder")));

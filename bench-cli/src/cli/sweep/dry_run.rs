@@ -1,4 +1,4 @@
-//! `--dry-run`: the commands of a sweep, and how long it would take.
+//! `--dry-run`: prints the commands of a sweep, and how long it would take.
 
 use std::process::ExitCode;
 
@@ -9,23 +9,23 @@ use bench_sweep::engine::Engine;
 use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_test::{errln, outln};
 
-use crate::cli::output::progress::{at_once, rounded};
+use crate::cli::output::progress::{describe_parallelism, rounded};
 
-/// Prints the commands of a sweep: of the runs that are `left`, or of all.
+/// Prints the commands of the runs that are `left`, or of all runs if that is `None`.
 pub(super) fn print_plan(
     spec: &SweepSpec,
     left: Option<Vec<RunSpec>>,
     options: &Options,
 ) -> anyhow::Result<ExitCode> {
-    /// Nobody reads the commands of more runs.
-    const MOST: usize = 1000;
+    /// Keeps the output of a huge sweep readable.
+    const MAX_LISTED_RUNS: usize = 1000;
     if left.as_ref().is_some_and(Vec::is_empty) {
         errln!("all runs are done already; nothing was done");
         return Ok(ExitCode::SUCCESS);
     }
     let (runs, all) = match (left, options.shard) {
-        (Some(left), _) => (left.iter().take(MOST).cloned().collect(), left.len()),
-        (None, None) => (spec.first_runs(MOST)?, spec.run_count()),
+        (Some(left), _) => (left.iter().take(MAX_LISTED_RUNS).cloned().collect(), left.len()),
+        (None, None) => (spec.first_runs(MAX_LISTED_RUNS)?, spec.run_count()),
         (None, shard) => spec.runs_of(shard).map(|runs| (runs.clone(), runs.len()))?,
     };
     runs.iter().try_for_each(|run| run.settings.workload.validate(&run.settings))?;
@@ -39,10 +39,10 @@ pub(super) fn print_plan(
     let engine = Engine::new(spec.engine, &options.programs)?;
     let jobs = options.jobs_of(&engine, &spec.node);
     let each = if runs.len() < all {
-        // The first runs have the first values only.
+        // The first runs cover only the first parameter values, so estimate from an even sample instead.
         let mut some = spec.clone();
-        some.grid.sample = Some(MOST as u32);
-        sweep::expected_duration(&engine, &some.first_runs(MOST)?)
+        some.grid.sample = Some(MAX_LISTED_RUNS as u32);
+        sweep::expected_duration(&engine, &some.first_runs(MAX_LISTED_RUNS)?)
     } else {
         sweep::expected_duration(&engine, &runs)
     };
@@ -56,7 +56,7 @@ pub(super) fn print_plan(
     errln!(
         "{}, {}, would take about {}; nothing was done",
         count(all, "run"),
-        at_once(jobs, all),
+        describe_parallelism(jobs, all),
         rounded(duration)
     );
     Ok(ExitCode::SUCCESS)

@@ -1,4 +1,4 @@
-//! `bench-cli sweep`: flags to a description, the sweep, its tables and plots.
+//! `bench-cli sweep`: builds a spec from the flags, executes it, and writes the tables and plots.
 
 mod build;
 pub(super) mod derived;
@@ -31,7 +31,7 @@ use super::flags::description;
 use super::flags::description::DescriptionArgs;
 use super::flags::display::FormatArgs;
 use super::flags::limits::LimitArgs;
-use super::flags::runs::{PlaceArgs, RunArgs};
+use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::output::artifacts;
 use super::output::invocation::Commands;
 use super::output::live::LiveReport;
@@ -41,8 +41,8 @@ use super::{output, signals};
 
 /// The exit status of a sweep whose runs are all ok, but which crosses a threshold of `--fail-if`.
 const THRESHOLD_CROSSED: u8 = 3;
-/// The default seed of a sweep in shards.
-const SEED_OF_SHARDS: u64 = 1;
+/// The default seed of a sharded sweep.
+const SHARD_SEED: u64 = 1;
 
 /// Run a node with many parameter values, and compare the results
 #[derive(Clone, Debug, Args)]
@@ -89,7 +89,7 @@ pub struct SweepArgs {
     #[arg(long, value_name = "COMMAND", hide_short_help = true)]
     pub(super) build: Option<String>,
     #[command(flatten)]
-    place: PlaceArgs,
+    place: OutputDirArgs,
     /// Execute only part I of N, for sweeps on several machines
     ///
     /// `bench-cli merge` joins the parts. `auto` takes I and N from a Slurm job array. `auto/N` takes I from
@@ -117,7 +117,7 @@ pub struct SweepArgs {
     fail_if: Vec<Threshold>,
     #[command(flatten)]
     pub(super) formats: FormatArgs,
-    // Groups with a heading come last: the heading also covers what follows them.
+    // Groups with a help heading come last, because a heading also applies to the flags after it.
     #[command(flatten)]
     pub(super) cluster: ClusterArgs,
     #[command(flatten)]
@@ -126,10 +126,7 @@ pub struct SweepArgs {
     pub(super) limits: LimitArgs,
 }
 
-/// Runs the command. The exit status is 1 if a run is not ok, so that scripts notice missing results.
-///
-/// # Errors
-/// If something that it needs does not exist, or results cannot be written.
+/// Executes the sweep. Exits with 1 if any run is not ok, so that scripts notice missing results.
 pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if let Some(shards) = args.cluster.shards {
         return slurm::run(args, shards);
@@ -140,7 +137,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     let commands = Commands::new(std::env::args_os(), &whole);
     let mut screen = Screen::new(args.runs.detail());
     if shard.is_none() {
-        // A shard has no page of its own: writing it after each run would load a shared file system.
+        // Shards get no live report: rewriting it after each run would load a shared file system.
         screen = screen.with_report(LiveReport::new(&directory, &args.limits));
     }
     if let Some(command) = args.build.as_ref().filter(|_| !args.dry_run) {
@@ -148,8 +145,8 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let existing = args.existing();
     let resumes = existing != Existing::Replace;
-    // All shards of a sweep need the same seed, but do not know each other.
-    let seed_of_whole = description::seed_in(&whole, resumes, || SEED_OF_SHARDS)?;
+    // Shards do not communicate, but all need the same seed.
+    let seed_of_whole = description::seed_in(&whole, resumes, || SHARD_SEED)?;
     let default_seed = || if shard.is_some() { seed_of_whole } else { random_seed() };
     let (spec, why) =
         args.description.resolve(&args.settings, &args.limits, &directory, resumes, default_seed)?;
@@ -180,10 +177,10 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             directory.display(),
             shell::path(&whole)
         )),
-        // A user who asks twice to stop does not wait for plots.
+        // After a second Ctrl-C, skip the plots.
         None if options.stop.current() == Stop::Now => {}
         None => {
-            output::conclude(&ended, &directory, args.runs.extent(), &args.limits, &args.formats)?;
+            output::write_reports(&ended, &directory, args.runs.extent(), &args.limits, &args.formats)?;
         }
     }
     if ended.stopped {
@@ -198,12 +195,12 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     Ok(exit_status(args, &ended))
 }
 
-/// `1 of 3 runs is`, as the start of a sentence.
+/// Formats progress as the start of a sentence: `1 of 3 runs is`.
 fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
     format!("{} of {} {}", records.len(), count(*planned, "run"), are(records.len()))
 }
 
-/// The exit status of a sweep that was not interrupted.
+/// Reports the `--fail-if` conditions, and returns the exit status of a sweep that was not interrupted.
 pub(super) fn exit_status(args: &SweepArgs, ended: &SweepResult) -> ExitCode {
     let crossed = report_crossings(&args.fail_if, &ended.records);
     match (!ended.stopped && ended.records.iter().all(RunRecord::is_ok), crossed) {
@@ -231,10 +228,7 @@ fn report_crossings(thresholds: &[Threshold], records: &[RunRecord]) -> bool {
     crossed
 }
 
-/// Executes a sweep into its folder, which must have no artifacts of an earlier sweep.
-///
-/// # Errors
-/// If something that it needs does not exist, the folder has another sweep, or results cannot be written.
+/// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.
 pub(super) fn measure(
     spec: &SweepSpec,
     options: &Options,
@@ -251,16 +245,13 @@ pub(super) fn measure(
     })
 }
 
-/// The error with the command that replaces the sweep in the way, if that helps. The library's errors name
-/// the flag, not the whole command, which `make` hides.
+/// Appends the restart command to a [`CannotResume`] error. The library's message only names `--force`, which
+/// does not help if `make` hides the command line.
 fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
     if error.is::<CannotResume>() { anyhow!("{error:#}:\n  {}", commands.restart) } else { error }
 }
 
-/// Reads a sweep, given by its folder or its CSV, and warns of what is odd about it.
-///
-/// # Errors
-/// If it cannot be read.
+/// Reads a sweep from its folder or CSV, and prints its warnings.
 pub(super) fn read(path: &Path) -> anyhow::Result<StoredSweep> {
     let sweep = StoredSweep::read(path)?;
     for warning in sweep.warnings() {
@@ -278,10 +269,7 @@ impl SweepArgs {
         }
     }
 
-    /// The output folder.
-    ///
-    /// # Errors
-    /// If the name is not a plain folder name, or a shard has no place.
+    /// Returns the output folder of the whole sweep. `--shard` requires `--out` or `--name`.
     pub(super) fn directory(&self) -> anyhow::Result<PathBuf> {
         if self.shard.is_some() && !self.place.given() {
             bail!("--shard needs --out or --name: all shards of a sweep go into the same folder");

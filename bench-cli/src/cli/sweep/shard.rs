@@ -17,9 +17,9 @@ use crate::cli::output::progress::Screen;
 pub(super) enum ShardChoice {
     /// A shard that the user named.
     Given(Shard),
-    /// The scheduler that started this process says which.
+    /// Taken from the environment variables of Slurm or Kubernetes.
     Auto {
-        /// How many there are; without it, the scheduler says that, too.
+        /// The number of shards. If `None`, it comes from the environment too.
         count: Option<u32>,
     },
 }
@@ -32,7 +32,7 @@ impl FromStr for ShardChoice {
         match text.split_once('/') {
             None if text == AUTO => Ok(ShardChoice::Auto { count: None }),
             Some((index, count)) if index == AUTO => {
-                // The last shard of so many is valid if there can be so many.
+                // Validate the count by parsing `N/N`.
                 let last: Shard = format!("{count}/{count}").parse()?;
                 Ok(ShardChoice::Auto { count: Some(last.count()) })
             }
@@ -42,10 +42,7 @@ impl FromStr for ShardChoice {
 }
 
 impl ShardChoice {
-    /// The shard.
-    ///
-    /// # Errors
-    /// If it is to be taken from the environment, which does not say it or contradicts itself.
+    /// Returns the shard. For `auto`, fails if the scheduler's variables are missing or inconsistent.
     pub(super) fn resolve(self) -> anyhow::Result<Shard> {
         self.resolve_in(|name| std::env::var(name).ok())
     }
@@ -64,7 +61,8 @@ impl ShardChoice {
             let last = number("SLURM_ARRAY_TASK_MAX")?.unwrap_or(task);
             let tasks = number("SLURM_ARRAY_TASK_COUNT")?;
             let shards = count.or(tasks).context("SLURM_ARRAY_TASK_COUNT is not set")?;
-            // A part of an array, such as --array=3,7 or a single task, would count itself as all of it.
+            // A partial array, such as --array=3,7 or a single task, must not be mistaken for the whole
+            // sweep.
             let is_whole = first <= 1 && last.checked_sub(first) == shards.checked_sub(1);
             ensure!(
                 is_whole && (count.is_some() || shards > 1),
@@ -91,10 +89,11 @@ impl ShardChoice {
     }
 }
 
-/// Waits while another process writes the rows of this task's shard, if a Slurm job executes it. Slurm starts
-/// a task again when it no longer hears of the first node, on which runs may still be executed. There is
-/// nothing to do until those have ended, and an error would not start the task again. Returns whether the
-/// other process has ended, and not this wait because of `stop`.
+/// In a Slurm job, waits while another process is writing this shard's CSV. Returns false if `stop` ended the
+/// wait.
+///
+/// Slurm requeues a task when it loses contact with its machine, where the old task may still be running.
+/// Failing here would not requeue the task again.
 pub(super) fn wait_for_predecessor(csv: &Path, stop: &StopSignal, screen: &Screen) -> bool {
     const PAUSE: Duration = Duration::from_secs(1);
     if std::env::var_os("SLURM_JOB_ID").is_none() || !csv_file::is_being_written(csv) {
@@ -110,7 +109,7 @@ pub(super) fn wait_for_predecessor(csv: &Path, stop: &StopSignal, screen: &Scree
     true
 }
 
-/// The shard of a task whose number is in this variable; the first task has the number `first`.
+/// Converts a scheduler's task number, counted from `first`, into a shard. Errors name `variable`.
 fn shard(variable: &str, task: u32, first: u32, count: u32) -> anyhow::Result<Shard> {
     let index = task.checked_sub(first).and_then(|index| index.checked_add(1));
     index.and_then(|index| Shard::new(index, count)).with_context(|| {

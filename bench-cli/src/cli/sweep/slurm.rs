@@ -1,4 +1,4 @@
-//! `--on slurm`: executes a sweep on a cluster, and follows it.
+//! `--on slurm`: submits a sweep to a cluster, and follows its jobs.
 
 use std::fs;
 use std::num::NonZeroU32;
@@ -25,7 +25,7 @@ use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
 use crate::cli::signals::{DETACHING, INTERRUPTED};
 
-/// The flags of clusters.
+/// The flags for running on a cluster.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Clusters")]
 pub struct ClusterArgs {
@@ -44,15 +44,12 @@ pub struct ClusterArgs {
     pub(super) sbatch: Option<SbatchOptions>,
 }
 
-/// The value of `--sbatch`: options, each with its value.
+/// The parsed `--sbatch`: one list of words for each option and its value.
 type SbatchOptions = Vec<Vec<String>>;
 
 /// Executes a sweep on a cluster in `shards` parts, follows the jobs, and prints the results.
-///
-/// # Errors
-/// If the sweep is not possible, another one is there, or Slurm refuses it.
 pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCode> {
-    // Jobs start in other directories.
+    // Jobs may start in another working directory.
     let directory = std::path::absolute(args.directory()?).context("--out")?;
     let (commands, existing) = (Commands::new(std::env::args_os(), &directory), args.existing());
     let replaces = existing == Existing::Replace;
@@ -86,7 +83,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         }
         None if sweep.remaining.is_empty() => None,
         None => {
-            // What can fail comes before anything is removed.
+            // Do everything that can fail before removing the old results.
             client::find_sbatch()?;
             let scripts = scripts(args, &options, sweep.shards)?;
             args.build.as_ref().map_or(Ok(()), |command| build::run(command, &screen))?;
@@ -117,10 +114,10 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     let ended = if sweep.known == 0 {
         SweepResult { planned: spec.run_count(), spec: spec.clone(), records: Vec::new(), stopped: true }
     } else {
-        // The job that merges may have failed.
+        // Merge here too, in case the merge job failed.
         merge::merge(&directory, &merge::shards_in(&directory)?, false)?.sweep
     };
-    output::conclude(&ended, &directory, args.runs.extent(), &args.limits, &args.formats)?;
+    output::write_reports(&ended, &directory, args.runs.extent(), &args.limits, &args.formats)?;
     if ended.stopped {
         errln!(
             "missing: {} of {}; to submit again:\n  {}",
@@ -134,7 +131,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
 
 /// Prints the scripts that would be submitted.
 fn print_scripts(args: &SweepArgs, options: &Options, sweep: &ClusterSweep<'_>) -> anyhow::Result<()> {
-    // Without Slurm here, no job is known.
+    // If Slurm is not installed here, assume that no jobs are active.
     if let Some(jobs) = active_jobs(&options.directory).ok().flatten() {
         let shown = jobs.shown();
         errln!("jobs {shown} execute the sweep now; without --dry-run, bench-cli attaches to them");
@@ -158,13 +155,13 @@ fn print_scripts(args: &SweepArgs, options: &Options, sweep: &ClusterSweep<'_>) 
     Ok(())
 }
 
-/// The scripts of the jobs.
+/// Builds the batch scripts of the array job and the merge job.
 fn scripts(args: &SweepArgs, options: &Options, shards: u32) -> anyhow::Result<Scripts> {
     let mut sbatch = script::defaults(|name| std::env::var(name).ok());
-    // The last of two equal options counts.
+    // If an option is repeated, sbatch uses the last one, so the user's options override the defaults.
     sbatch.extend(args.cluster.sbatch.iter().flatten().cloned());
     let mut sweep_flags = args.runs.words();
-    sweep_flags.extend(args.description.engine.place_of_maelstrom()?);
+    sweep_flags.extend(args.description.engine.maelstrom_args()?);
     if options.existing == Existing::RetryFailed {
         sweep_flags.push("--retry-failed".to_owned());
     }

@@ -171,7 +171,7 @@ fn a_duplicate_shard_counts_once() {
     done(folder, &format!("{SWEEP} --seed 7 --out out --shard 2/3"));
     let said = stdout(&done(folder, "merge out"));
     assert!(said.contains("merged 4 shards: 6 of 6 runs"), "{said}");
-    assert!(said.contains("left out 2 records of runs that have another one"), "{said}");
+    assert!(said.contains("left out 2 records of runs that were recorded more than once"), "{said}");
     assert_eq!(timeless(&folder.join("out")).len(), 6);
     // Merging again changes nothing.
     let before = fs::read(folder.join("out/sweep.csv")).unwrap();

@@ -1,5 +1,5 @@
-//! How many messages a protocol costs. One set of formulas for the node, which decides with them, and for
-//! tools that predict what a node will cost.
+//! Predicts how many messages each protocol sends. The `auto` strategy and the analysis tools share these
+//! formulas.
 //!
 //! `n` nodes accept `b` values per second in the whole cluster. `W` is the time for which values are
 //! collected, called a *window* if the first pending value opens it, and a *period* if it repeats. All
@@ -25,28 +25,28 @@
 
 use std::time::Duration;
 
-/// How often values come to the nodes of a cluster.
+/// A model of how clients' values arrive at the nodes of a cluster.
 pub trait Arrivals {
-    /// The number of nodes.
+    /// Returns the number of nodes.
     fn nodes(&self) -> u32;
 
-    /// New values per second in the whole cluster.
+    /// Returns the rate of new values in the whole cluster.
     fn values_per_second(&self) -> f64;
 
-    /// The probability that a leaf accepts at least one value in a period.
+    /// Returns the probability that a leaf accepts at least one value in a period.
     fn leaf_accepts_in(&self, period: Duration) -> f64;
 
-    /// Messages per second that a leaf sends to one peer, at the ends of windows that first pending values
-    /// open.
+    /// Returns the messages per second from a leaf to one peer, if the first pending value opens a `window`
+    /// and the leaf sends at its end.
     fn leaf_sends(&self, window: Duration) -> f64;
 
-    /// The sum of the same over all nodes, for a cluster in which every node sends like that.
+    /// Returns the sum of [`Arrivals::leaf_sends`] over all nodes.
     fn all_nodes_send(&self, window: Duration) -> f64 {
         f64::from(self.nodes()) * self.leaf_sends(window)
     }
 }
 
-/// Values that come independently of each other, to all nodes at the same rate.
+/// Independent arrivals, at the same rate on every node.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Poisson {
     /// The number of nodes.
@@ -73,14 +73,14 @@ impl Arrivals for Poisson {
     }
 }
 
-/// Messages per second if every origin sends to all others, at the end of a window. A window of zero sends
-/// each value by itself.
+/// Returns the messages per second if every origin sends to all other nodes at the end of a window. A window
+/// of zero sends each value separately.
 pub fn one_hop(arrivals: &impl Arrivals, window: Duration) -> f64 {
     others(arrivals) * arrivals.all_nodes_send(window)
 }
 
-/// Messages per second through a hub, if leaves and hub share one period. A period of zero sends each value
-/// by itself.
+/// Returns the messages per second through a hub, if the leaves and the hub share one period. A period of
+/// zero sends each value separately.
 pub fn two_hops_on_a_period(arrivals: &impl Arrivals, period: Duration) -> f64 {
     if period.is_zero() {
         return two_hops_on_first_values(arrivals, Duration::ZERO, Duration::ZERO);
@@ -91,15 +91,15 @@ pub fn two_hops_on_a_period(arrivals: &impl Arrivals, period: Duration) -> f64 {
     others(arrivals) * ((up + down) / seconds)
 }
 
-/// Messages per second through a hub, if first pending values open a window at the leaf and one at the hub. A
-/// leaf that sends at once has a window of zero.
+/// Returns the messages per second through a hub, if the first pending value opens a window at the leaf and
+/// another at the hub. A leaf that sends at once has a window of zero.
 pub fn two_hops_on_first_values(arrivals: &impl Arrivals, at_leaf: Duration, at_hub: Duration) -> f64 {
     let up = arrivals.leaf_sends(at_leaf);
     let down = 1.0 / (at_hub.as_secs_f64() + 1.0 / arrivals.values_per_second());
     others(arrivals) * (up + down)
 }
 
-/// The nodes that one node sends to: the peers of an origin, the leaves of the hub.
+/// Returns the fan-out, n − 1: the number of an origin's peers, or of the hub's leaves.
 fn others(arrivals: &impl Arrivals) -> f64 {
     f64::from(arrivals.nodes().saturating_sub(1))
 }

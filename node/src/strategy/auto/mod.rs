@@ -21,9 +21,9 @@ use crate::message::{PeerId, PeerMessage, Plan};
 use crate::time::Time;
 
 /// For how many seconds the first node measures the load.
-const MEASUREMENT: f64 = 3.0;
-/// The longest batch timeout of a plan, in ms. To people a longer delay looks like a failure.
-const LONGEST_MS: u64 = 3000;
+const MEASUREMENT_SECS: f64 = 3.0;
+/// The longest batch timeout that a plan may choose. A longer delay would look like a failure to users.
+const MAX_TIMEOUT_MS: u64 = 3000;
 
 #[derive(Debug)]
 pub(super) struct Auto {
@@ -42,15 +42,15 @@ impl Auto {
         Auto { me, nodes, target, strategy, plan: None, began: None }
     }
 
-    /// Makes the plan if the measurement is complete.
+    /// Chooses and adopts a plan once the load has been measured.
     fn choose(&mut self, cx: &mut Context<'_>) {
         let counts = (cx.values.len(), cx.operations);
         let (began, (values, operations)) = *self.began.get_or_insert((cx.now, counts));
         let seconds = cx.now.saturating_since(began).as_secs_f64();
         let round_trips = self.strategy.links().peers().filter_map(|(_, link)| Link::round_trip(link));
-        let Some(slowest) = round_trips.max().filter(|_| seconds >= MEASUREMENT) else { return };
-        // If nothing happened for a while, the averages say little about the load.
-        if counts.0 == values || seconds > 2.0 * MEASUREMENT {
+        let Some(slowest) = round_trips.max().filter(|_| seconds >= MEASUREMENT_SECS) else { return };
+        // If the cluster was idle, the averages say little about the load, so measure again.
+        if counts.0 == values || seconds > 2.0 * MEASUREMENT_SECS {
             self.began = None;
             return;
         }
@@ -71,11 +71,11 @@ impl Auto {
         (self.plan, cx.plan) = (Some(plan), Some(plan));
         let mut links = std::mem::take(self.strategy.links());
         for peer in others(self.me, self.nodes) {
-            // What the old strategy had queued would wait for its timers.
+            // Flush the old strategy's queue, since its timers are about to be dropped.
             if let Some(message) = links.flush_unsent(cx.now, peer, cx.values) {
                 cx.send_link(peer, message);
             }
-            // The new one sets it where a peer answers sooner.
+            // Reset to the default. The new strategy lowers it for peers that acknowledge sooner.
             links.set_max_ack_delay(peer, ACK_DELAY);
         }
         self.strategy = match plan {
@@ -91,26 +91,26 @@ impl Auto {
 struct Load {
     arrivals: Poisson,
     operations_per_second: f64,
-    /// From node to node.
+    /// The one-way latency between nodes.
     latency: Duration,
 }
 
 impl Load {
-    /// The plan that meets `target` and minimises the other quantity, or comes closest to it. Also returns an
-    /// explanation for people.
+    /// Returns the plan that meets `target` and minimises the other quantity, or else comes closest to it,
+    /// with a human-readable explanation.
     fn best_plan(&self, target: Target) -> (Plan, String) {
         let &Load { arrivals, operations_per_second, latency } = self;
         let two_hops = |timeout| {
             let on_first_values = cost_model::two_hops_on_first_values(&arrivals, Duration::ZERO, timeout);
             cost_model::two_hops_on_a_period(&arrivals, timeout).min(on_first_values)
         };
-        let plans = (0..=LONGEST_MS).map(Duration::from_millis).flat_map(|timeout| {
+        let plans = (0..=MAX_TIMEOUT_MS).map(Duration::from_millis).flat_map(|timeout| {
             [
                 (Plan::Direct(timeout), cost_model::one_hop(&arrivals, timeout), timeout + latency),
                 (Plan::Hub(timeout), two_hops(timeout), timeout + latency * 2),
             ]
         });
-        // How far the plan misses the target, and the other quantity.
+        // Rank plans by how far they miss the target, then by the other quantity.
         let rank = |&(_, cost, longest): &(Plan, f64, Duration)| match target {
             Target::Latency(most) => (longest.saturating_sub(most).as_secs_f64(), cost),
             Target::MsgsPerOp { thousandths } => {
@@ -136,7 +136,8 @@ impl Strategy for Auto {
         self.strategy.on_topology(now);
     }
 
-    /// An earlier life may have owed values to any node, and each may know the plan.
+    /// Reopens every link: the previous incarnation may have owed values to any peer, and any peer may know
+    /// the plan.
     fn on_restart(&mut self, cx: &mut Context<'_>) {
         for peer in others(self.me, self.nodes) {
             self.strategy.links().reopen(cx.now, peer, cx.values.len());
@@ -154,7 +155,7 @@ impl Strategy for Auto {
 
     fn on_message(&mut self, cx: &mut Context<'_>, from: PeerId, message: PeerMessage) {
         let PeerMessage::Link(link) = &message else { return };
-        // The first node's plan counts. If it was restarted, it takes over that of the others.
+        // The first node's plan wins. A node without a plan, even a restarted first node, adopts any peer's.
         let plan = link.announcement().plan.filter(|_| from == hub::HUB || self.plan.is_none());
         cx.plan = self.plan;
         self.strategy.on_message(cx, from, message);

@@ -9,8 +9,8 @@ use crate::message::PeerId;
 use crate::strategy::others;
 use crate::time::Time;
 
-/// How long a leaf counts as cut off from the hub after it last reported that. It reports it with every
-/// batch.
+/// How long a leaf counts as cut off from the hub after its last report. Each of its batches renews the
+/// report.
 const CUT_OFF_FOR: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -18,11 +18,12 @@ pub(super) struct Detour {
     me: PeerId,
     nodes: u32,
     period: Duration,
-    /// The hub is unreachable, and the other leaves get all values that it has not acknowledged.
+    /// Whether the hub is unreachable, so that values it has not acknowledged go directly to the other
+    /// leaves.
     is_open: bool,
-    /// Leaves that cannot reach the hub, and until when that counts.
+    /// Leaves that reported that they cannot reach the hub, and when each report expires.
     cut_off: Vec<(PeerId, Time)>,
-    /// When the values that are queued for other leaves go to them.
+    /// When to send the values queued for other leaves.
     flush_at: Option<Time>,
 }
 
@@ -39,7 +40,7 @@ impl Detour {
         others(self.me, self.nodes).filter(|peer| *peer != HUB)
     }
 
-    /// A client sent a new value. Leaves that the hub would not reach get it directly.
+    /// Queues a client's new value directly for each leaf that it cannot reach through the hub.
     pub(super) fn on_value(&mut self, now: Time, index: u32, links: &mut Links) {
         self.cut_off.retain(|(_, until)| *until > now);
         let cut_off = |leaf: &PeerId| self.cut_off.iter().any(|(peer, _)| peer == leaf);
@@ -49,7 +50,7 @@ impl Detour {
         }
     }
 
-    /// Another leaf told whether it can reach the hub.
+    /// Records whether the leaf `from` can reach the hub.
     pub(super) fn on_leaf_message(&mut self, now: Time, from: PeerId, hub_unreachable: bool) {
         self.cut_off.retain(|(peer, _)| *peer != from);
         if hub_unreachable {
@@ -65,8 +66,8 @@ impl Detour {
             return;
         }
         if !is_unreachable {
-            // The network most likely healed for the others, too. Those that are still cut off will report
-            // it.
+            // The network has probably healed for the other leaves too. Any that are still cut off will say
+            // so again.
             return self.cut_off.clear();
         }
         let values: Vec<u32> =
@@ -77,13 +78,13 @@ impl Detour {
         }
     }
 
-    /// The leaves that get what is queued for them, if it is time.
+    /// Returns the leaves to flush now: all of them if the flush is due, and none otherwise.
     pub(super) fn due(&mut self, now: Time) -> impl Iterator<Item = PeerId> + use<> {
         let is_due = self.flush_at.take_if(|at| *at <= now).is_some();
         self.other_leaves().filter(move |_| is_due)
     }
 
-    /// When the detour opens or is used next.
+    /// Returns when the detour next opens or flushes.
     pub(super) fn deadline(&self, links: &Links) -> Option<Time> {
         let opens_at = links.get(HUB).and_then(Link::unreachable_from).filter(|_| !self.is_open);
         Time::earliest([opens_at, self.flush_at])

@@ -9,13 +9,13 @@ use crate::message::{Announcement, LinkMessage, PeerId, PeerMessage};
 use crate::strategy::{Context, Linked, Strategy, others};
 use crate::time::{Time, next_point};
 
-/// With a shorter period it costs less if leaves send at once, and the first value that arrives opens a
-/// window.
-const SHORTEST_PERIOD: Duration = Duration::from_millis(250);
-/// A batch that arrives in the first of this many parts of a period missed the flush before it.
+/// Below this period, leaves send at once and the first value to arrive opens a window, which is cheaper than
+/// periodic flushes.
+const MIN_PERIOD: Duration = Duration::from_millis(250);
+/// A timed batch that arrives in the first 1/`LATE_PART` of a period counts as having missed the last flush.
 const LATE_PART: u32 = 4;
 /// How long an extra flush waits for other late batches.
-const PAUSE: Duration = Duration::from_millis(2);
+const EXTRA_FLUSH_DELAY: Duration = Duration::from_millis(2);
 /// There is at most one extra flush in this many periods.
 const PERIODS_PER_EXTRA: u32 = 8;
 
@@ -24,9 +24,9 @@ pub(super) struct Hub {
     nodes: u32,
     period: Duration,
     links: Links,
-    /// The hub flushes at this time and whole periods later. The first value sets it.
+    /// The phase of the flushes: they happen at this time plus whole periods. Set by the first value.
     grid: Option<Time>,
-    /// When the pending values leave.
+    /// When the pending values are flushed.
     flush_at: Option<Time>,
     /// When the next extra flush is allowed.
     extra_from: Time,
@@ -37,10 +37,11 @@ impl Hub {
         Hub { nodes, period, links, grid: None, flush_at: None, extra_from: Time::ZERO }
     }
 
-    /// When values that arrive now leave. A leaf's batch may be `aimed` at a flush.
+    /// Schedules the flush for values that arrive at `now`. A batch that was `aimed` at the previous flush
+    /// but just missed it may get an extra flush.
     fn next_flush(&mut self, now: Time, from: PeerId, aimed: bool) -> Time {
         let in_a_period = now + self.period;
-        if self.period < SHORTEST_PERIOD {
+        if self.period < MIN_PERIOD {
             return in_a_period;
         }
         let Some(grid) = self.grid else {
@@ -58,7 +59,7 @@ impl Hub {
         let is_late = aimed && now >= grid && next > now + (self.period - self.period / LATE_PART);
         if is_late && now >= self.extra_from {
             self.extra_from = now + self.period * PERIODS_PER_EXTRA;
-            return now + PAUSE;
+            return now + EXTRA_FLUSH_DELAY;
         }
         next
     }
@@ -68,7 +69,7 @@ impl Hub {
         for leaf in others(HUB, self.nodes).filter(|leaf| *leaf != from) {
             self.links.push(leaf, new.clone());
         }
-        // If a flush is due, but the process was busy, it takes these values along.
+        // An overdue flush, delayed by a busy process, will include these values.
         if self.flush_at.is_none_or(|at| at > now) {
             let at = self.next_flush(now, from, aimed);
             self.flush_at = Some(self.flush_at.map_or(at, |earlier| earlier.min(at)));
@@ -125,7 +126,7 @@ impl Strategy for Hub {
     fn on_timeout(&mut self, cx: &mut Context<'_>) {
         if self.flush_at.take_if(|at| *at <= cx.now).is_some() {
             for leaf in others(HUB, self.nodes) {
-                // A suspect leaf gets what it lacks when it is heard again.
+                // A suspect leaf is skipped, and catches up once it answers.
                 if let Some(message) = self.links.flush_owed(cx.now, leaf, cx.values) {
                     self.send(cx, leaf, message);
                 }
@@ -180,9 +181,9 @@ mod tests {
         assert_eq!(hub.next_flush(at(0), HUB, false), at(400));
         assert_eq!(hub.next_flush(at(1), PeerId(1), true), at(400), "there was no flush before");
         assert_eq!(hub.next_flush(at(430), PeerId(1), false), at(800), "not aimed");
-        assert_eq!(hub.next_flush(at(430), PeerId(1), true), at(430) + PAUSE);
+        assert_eq!(hub.next_flush(at(430), PeerId(1), true), at(430) + EXTRA_FLUSH_DELAY);
         assert_eq!(hub.next_flush(at(810), PeerId(1), true), at(1200));
-        assert_eq!(hub.next_flush(at(4020), PeerId(1), true), at(4020) + PAUSE);
+        assert_eq!(hub.next_flush(at(4020), PeerId(1), true), at(4020) + EXTRA_FLUSH_DELAY);
         assert_eq!(hub.next_flush(at(8110), PeerId(1), true), at(8400), "early for the next flush, not late");
     }
 

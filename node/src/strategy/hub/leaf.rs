@@ -12,8 +12,8 @@ use crate::time::{Time, next_point};
 
 /// How long before the flush a batch should arrive.
 ///
-/// Real Maelstrom's thread oversleeps by up to 10 ms once in ten thousand messages, and all that waits behind
-/// it for the hub is late. But each millisecond is one of every maximum.
+/// Real Maelstrom's delivery thread oversleeps by up to 10 ms once in ten thousand messages, which delays
+/// everything queued for the hub. A larger margin would add directly to the maximum latency.
 const MARGIN: Duration = Duration::from_micros(10_500);
 
 #[derive(Debug)]
@@ -22,7 +22,7 @@ pub(super) struct Leaf {
     links: Links,
     /// A batch that leaves at this time, or whole periods later, reaches the hub at the moment of a flush.
     target: Option<Time>,
-    /// Until the hub was heard: when the first batch leaves, or whole periods later.
+    /// When to send the first batch (plus whole periods), until the hub has answered.
     first: Option<Time>,
     /// When the pending values go to the hub.
     flush_at: Option<Time>,
@@ -31,7 +31,7 @@ pub(super) struct Leaf {
 
 impl Leaf {
     pub(super) fn new(me: PeerId, nodes: u32, period: Duration, mut links: Links) -> Leaf {
-        // The hub's next flush acknowledges, or its link if that is too far away.
+        // The hub acknowledges with its next flush, or after `ACK_DELAY` if the period is longer.
         links.set_max_ack_delay(HUB, period.min(ACK_DELAY));
         Leaf {
             period,
@@ -43,25 +43,28 @@ impl Leaf {
         }
     }
 
-    /// When a new value leaves: at once, unless the leaf can aim.
+    /// Returns when to send a new value: in time for the hub's next flush if that is known, and otherwise
+    /// now.
     fn next_flush(&self, now: Time) -> Time {
         let aim = self.target.map(|target| target - MARGIN).or(self.first);
         aim.map_or(now, |aim| next_point(aim, self.period, now))
     }
 
-    /// The hub answered a batch, and flushes again in `next_flush`. This is exact for the latency of that
-    /// batch. It compares no clocks, and assumes no symmetry of latencies.
+    /// Refines `target` from an acknowledgement that the hub sent `next_flush` before its next flush.
+    ///
+    /// The sample is exact for the latency of the acknowledged batch. It needs neither synchronised clocks
+    /// nor symmetric latencies.
     fn aim(&mut self, answered: AckedPacket, next_flush: Duration) {
         let sample = answered.sent_at + answered.ack_delay + next_flush;
         self.target = Some(self.target.map_or(sample, |target| {
             let nearest = next_point(target, self.period, sample - self.period / 2);
             let (late, early) = (sample.saturating_since(nearest), nearest.saturating_since(sample));
-            // That batch may have been delayed.
+            // Correct only a quarter of the error, since this batch may have been delayed.
             nearest + late / 4 - early / 4
         }));
     }
 
-    /// Sends a link's message, with what this leaf tells the hub or another leaf.
+    /// Sets the `aimed` and `hub_unreachable` flags of a message, and sends it.
     fn send(&self, cx: &mut Context<'_>, to: PeerId, mut message: Box<LinkMessage>) {
         message.aimed = to == HUB && self.target.is_some();
         message.hub_unreachable = to != HUB && self.detour.is_open();
@@ -76,7 +79,7 @@ impl Linked for Leaf {
 }
 
 impl Strategy for Leaf {
-    /// In a long period the first batches of all leaves go out together.
+    /// With a long period, schedules the first batch so that all leaves send theirs together.
     fn on_topology(&mut self, now: Time) {
         if self.period >= LONG_PERIOD && self.target.is_none() {
             self.first = Some(now + (self.period - SPREAD));
@@ -165,8 +168,8 @@ mod tests {
     fn one_answer_tells_when_to_send() {
         let mut leaf = leaf(400);
         assert_eq!(leaf.next_flush(at(5)), at(5));
-        // Sent at 5, there 100 later, answered at once, 250 before the hub's flush: what is sent at 255 meets
-        // it.
+        // Sent at 5 ms and acknowledged on arrival, 250 ms before the flush: a batch sent at 255 ms would
+        // arrive exactly at the flush.
         leaf.aim(AckedPacket { sent_at: at(5), ack_delay: Duration::ZERO }, MS * 250);
         assert_eq!(leaf.next_flush(at(205)), at(255) - MARGIN);
         assert_eq!(leaf.next_flush(at(253)), at(655) - MARGIN);

@@ -27,8 +27,8 @@
 //!   once. In a long one that would cost 7 % more messages in a run of 20 s. But all nodes learn the topology
 //!   at about the same time. So leaves hold their first batches until nearly a period after that, and the hub
 //!   flushes when they have arrived.
-//! - **End.** Only a later message of each leaf tells the hub that the last flush arrived. A leaf that has
-//!   nothing else to send must send one for this alone.
+//! - **End.** The hub learns that its last flush arrived only from each leaf's next message. A leaf with
+//!   nothing else to send must send a bare acknowledgement.
 //! - **Restarts.** A restarted node and its peer on each link send each other everything that they know. The
 //!   hub delivers what it did not know to all others. So all that is in any node's log spreads again, even if
 //!   all nodes were killed at once.
@@ -48,12 +48,12 @@ use crate::message::PeerId;
 /// The hub is the first node.
 pub(super) const HUB: PeerId = PeerId(0);
 
-/// In a period of this length or more, the first batches of all leaves reach the hub together.
+/// With at least this period, leaves hold back their first batches so that they reach the hub together.
 const LONG_PERIOD: Duration = Duration::from_millis(900);
-/// The most time between the starts of two nodes. Under Maelstrom it was 40 to 70 ms on a busy machine.
+/// The assumed maximum skew between the nodes' starts. Under Maelstrom it was 40 to 70 ms on a busy machine.
 const SPREAD: Duration = Duration::from_millis(100);
 
-/// The hub, or a leaf.
+/// Creates the hub if `me` is the first node, and a leaf otherwise.
 pub(super) fn build(me: PeerId, nodes: u32, period: Duration, links: Links) -> Box<dyn Linked> {
     if me == HUB {
         Box::new(Hub::new(nodes, period, links))

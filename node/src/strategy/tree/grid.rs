@@ -2,7 +2,7 @@
 
 use crate::message::PeerId;
 
-/// Who passes values on to whom in the `tree` strategy.
+/// The spanning tree along which the `tree` strategy forwards values.
 ///
 /// The nodes fill a grid of side ⌈√N⌉ row by row. The leader is the middle cell of the middle row, and its
 /// column is the spine. Values run up and down the spine, and from each of its cells outwards along the row.
@@ -14,7 +14,7 @@ pub struct TreeGrid {
 }
 
 impl TreeGrid {
-    /// The grid of a cluster with `nodes` nodes.
+    /// Lays out a cluster of `nodes` nodes.
     pub fn new(nodes: u32) -> TreeGrid {
         let mut side = 1;
         while side * side < nodes {
@@ -29,12 +29,12 @@ impl TreeGrid {
         TreeGrid { nodes, side, leader: PeerId(row * side + column) }
     }
 
-    /// The root of the tree.
+    /// Returns the root of the tree.
     pub fn leader(&self) -> PeerId {
         self.leader
     }
 
-    /// The nodes that `node` passes values on to.
+    /// Returns the nodes to which `node` forwards values.
     pub fn children(&self, node: PeerId) -> Vec<PeerId> {
         let (row, column) = self.cell(node);
         let (middle_row, spine) = self.cell(self.leader);
@@ -47,7 +47,7 @@ impl TreeGrid {
         children.filter(|child| *child < self.nodes).map(PeerId).collect()
     }
 
-    /// The most hops from the leader to any node: along the spine to the node's row, and along the row.
+    /// Returns the maximum number of hops from the leader to any node.
     pub fn depth(&self) -> u32 {
         let (middle_row, spine) = self.cell(self.leader);
         let distance = |node| {

@@ -23,10 +23,10 @@ use crate::values::fitting;
 const ACK_TIMEOUT: Duration = Duration::from_secs(1);
 /// Backoff doubles while it is below this.
 const BACKOFF_CEILING: Duration = Duration::from_millis(500);
-/// Added to each backoff, uniformly.
+/// The maximum random delay added to each backoff.
 const JITTER: Duration = Duration::from_millis(50);
-/// Each incarnation has this many bits' worth of message ids for itself. Incarnations are milliseconds, and
-/// no node sends more batches than this in one.
+/// Message IDs start at the incarnation shifted left by this many bits. Incarnations are timestamps in
+/// milliseconds, and no node sends 2^10 batches per millisecond, so IDs are never reused.
 const MSG_ID_BITS: u32 = 10;
 
 #[derive(Debug)]
@@ -39,21 +39,19 @@ struct Unacknowledged {
 #[derive(Debug)]
 pub(super) struct Tree {
     children: Vec<PeerId>,
-    /// `None` if this is it.
+    /// `None` if this node is the leader.
     leader: Option<PeerId>,
-    /// The part of the log that waits for the next tick. Children get all values.
+    /// The log indices to send to the children at the next tick. Children get all values.
     for_children: Range<u32>,
-    /// The log indices that wait for it. The leader gets those of clients.
+    /// The log indices to send to the leader at the next tick. The leader gets only values from clients.
     for_leader: Vec<u32>,
     started: Time,
     period: Duration,
     tick_at: Option<Time>,
     last_msg_id: u64,
-    /// The batches whose acknowledgement may still come, by their ids, and when they expire. The oldest
-    /// expires first.
+    /// Batches awaiting acknowledgement, by message ID, with their deadlines. The lowest ID expires first.
     in_flight: BTreeMap<u64, (Time, Unacknowledged)>,
-    /// The batches that expired, by when each is sent again, and by their ids. An acknowledgement no longer
-    /// counts.
+    /// Timed-out batches, by retransmission time and message ID. Late acknowledgements of them are ignored.
     backing_off: BTreeMap<(Time, u64), Unacknowledged>,
 }
 
@@ -74,7 +72,7 @@ impl Tree {
             started,
             period,
             tick_at: None,
-            // An acknowledgement of an earlier life's batch must not be taken for one of this life's.
+            // A late acknowledgement for an earlier incarnation must not match a new batch.
             last_msg_id: incarnation.0 << MSG_ID_BITS,
             in_flight: BTreeMap::new(),
             backing_off: BTreeMap::new(),
@@ -90,7 +88,7 @@ impl Tree {
         self.start_ticker(now);
     }
 
-    /// Queues values that the leader may lack for it and the children.
+    /// Queues values for both the leader and the children.
     fn add_for_all(&mut self, now: Time, new: Range<u32>) {
         if self.leader.is_some() {
             self.for_leader.extend(new.clone());
@@ -104,7 +102,7 @@ impl Tree {
         }
     }
 
-    /// The ticker's first tick after `now`.
+    /// Returns the time of the first tick after `now`.
     fn next_tick(&self, now: Time) -> Time {
         let period = nanos(self.period);
         let Some(ticks) = nanos(now.saturating_since(self.started)).checked_div(period) else { return now };
@@ -127,7 +125,7 @@ impl Tree {
         }
     }
 
-    /// Sends values for the first time, in parts if they are longer than a receiver reads.
+    /// Sends values for the first time, split into several batches if they exceed [`MAX_BATCH`].
     fn post_in_parts(&mut self, cx: &mut Context<'_>, to: PeerId, mut values: Batch) {
         let backoff = Duration::from_millis(1);
         loop {
@@ -149,7 +147,7 @@ impl Tree {
 }
 
 impl Strategy for Tree {
-    /// The original forgets everything when it is killed. With a log, a node passes on all that the log held.
+    /// Forwards all values recovered from the log. The tutorial's node has no log, and forgets everything.
     fn on_restart(&mut self, cx: &mut Context<'_>) {
         self.add_for_all(cx.now, 0..cx.values.len() as u32);
     }

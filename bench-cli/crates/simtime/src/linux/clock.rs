@@ -18,7 +18,7 @@ pub const REALTIME_OFFSET: u64 = 1_767_225_600 * SECOND;
 /// `CLOCK_MONOTONIC` at simulated time 0, as on a machine that was booted earlier.
 pub const MONOTONIC_OFFSET: u64 = 1_000 * SECOND;
 
-/// The size of the shared memory. What the clock leaves is for the arguments of injected system calls.
+/// The size of the shared memory. The space after the clock holds arguments of injected system calls.
 pub const SHARED_SIZE: u64 = 64 << 10;
 
 /// The indices of the shared words, as the code in `arch` uses them.
@@ -75,7 +75,8 @@ impl Clock {
         self.now()
     }
 
-    /// Prepares the shared memory for the thread that runs next. `cpu_times` are those of its process and its own.
+    /// Prepares the shared memory for the next thread. `cpu_times` holds the process's and the thread's CPU
+    /// time.
     pub fn switch_to(&self, cpu: u32, cpu_times: [u64; 2]) {
         for (index, time) in (CPU_TIME_OFFSETS..).zip(cpu_times) {
             self.word(index).store(time.wrapping_sub(self.word(MONOTONIC).load(Relaxed)), Relaxed);

@@ -115,7 +115,7 @@ pub fn descriptors(tid: Pid) -> impl Iterator<Item = i32> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
-/// Returns the value of an entry of the auxiliary vector.
+/// Reads the auxiliary vector, and returns a function that looks up its entries.
 pub fn auxiliary_vector(pid: Pid) -> impl Fn(u64) -> Option<u64> {
     let bytes = fs::read(format!("/proc/{pid}/auxv")).unwrap_or_default();
     move |key| {

@@ -191,7 +191,7 @@ impl Tracee {
                 sys::resume(self.tid, 0)?;
                 match expect_stop(self.tid)? {
                     Stop::Seccomp => break,
-                    // It cannot be blocked, so it is discarded here and sent again.
+                    // SIGSTOP cannot be blocked, so it is discarded here and sent again later.
                     Stop::Signal(libc::SIGSTOP) => has_stop_signal = true,
                     stop => return Err(unexpected(stop)),
                 }

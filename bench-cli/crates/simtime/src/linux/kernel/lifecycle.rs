@@ -202,8 +202,8 @@ impl Kernel {
         }
     }
 
-    /// Does the wake-ups of an exit: the kernel clears the word of `set_tid_address`, and marks robust futexes.
-    /// Its own wake-ups miss threads that the tracer holds.
+    /// Wakes futex waiters after an exit, at which the kernel clears the `set_tid_address` word and marks
+    /// robust futexes. The kernel's own wake-ups miss threads that the tracer holds.
     fn wake_changed_futexes(&mut self) {
         let has_changed = |thread: &&Thread| {
             thread.futex().is_some_and(|futex| {
@@ -251,8 +251,8 @@ impl Kernel {
         self.on_child_change(process.parent, pid);
     }
 
-    /// Tells its relatives that a process has exited, stopped or continued. That may have raised SIGCHLD, or the
-    /// signal of `PR_SET_PDEATHSIG`. An orphan may have been adopted by any process.
+    /// Notifies related processes that `pid` has exited, stopped or continued. That may have raised SIGCHLD
+    /// or the signal of `PR_SET_PDEATHSIG`. An orphan may have been adopted by any process.
     pub fn on_child_change(&mut self, parent: Option<Pid>, pid: Pid) {
         self.epoch += 1;
         let is_orphan = parent.and_then(|parent| self.find_process(parent)).is_none();

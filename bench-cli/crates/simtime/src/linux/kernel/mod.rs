@@ -77,12 +77,13 @@ pub struct Kernel {
     _watchdog: Rc<Watchdog>,
 }
 
-/// A call that failed with `ENOSYS` although the real kernel has it. Most programs have another way.
+/// A call that the tracer failed with `ENOSYS` although the real kernel has it. Most programs have a
+/// fallback.
 #[derive(Clone, Copy, Debug)]
 pub struct Refusal {
     pub call: Sysno,
     pub tid: Pid,
-    /// Whether the program has written to stdout since.
+    /// Whether the program has written to stdout since the call failed.
     pub is_answering: bool,
 }
 
@@ -194,7 +195,7 @@ impl Kernel {
         self.add_cpu_time(tid, spent);
     }
 
-    /// Shows the vDSO the CPU and the CPU-time clocks of the running thread.
+    /// Publishes the running thread's CPU number and CPU-time clocks to the patched vDSO.
     pub fn switch_to(&mut self, tid: Pid) {
         self.charge(tid);
         let Thread { pid, affinity, cpu_time, .. } = *self.thread(tid);

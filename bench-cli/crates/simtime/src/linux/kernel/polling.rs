@@ -10,14 +10,14 @@ use nix::unistd::Pid;
 use super::Kernel;
 use super::thread::{Resume, State};
 
-/// So many polls in a row take no time.
+/// This many consecutive polls take no simulated time.
 const FREE_POLLS: u64 = 8;
 /// The first small step, and its growth with each poll, in nanoseconds.
 const SMALL_STEP: u64 = 1_000;
 const SMALL_GROWTH: u64 = 16;
-/// After so many small steps, a thread gets large ones.
+/// After this many small steps, a thread gets large ones.
 const MAX_SMALL_STEPS: u64 = 4_096;
-/// Large steps double from the first to the second value. They delay a poller's timers, but not its input.
+/// Large steps start at this many nanoseconds and double. They delay a poller's timers, but not its input.
 const MIN_LARGE_STEP: u64 = 125_000;
 const MAX_LARGE_STEP: u64 = 1_000_000;
 /// How far steps may move the clock ahead of the caller's time.
@@ -57,7 +57,7 @@ impl PollCount {
 }
 
 impl Kernel {
-    /// Counts a poll of a thread, which continues after the others and after its time step.
+    /// Counts a poll, and requeues the thread to continue after the other threads and after its time step.
     pub fn yield_thread(&mut self, tid: Pid, resume: Resume) {
         let polls = &mut self.thread(tid).polls;
         let step = polls.step();
@@ -75,7 +75,7 @@ impl Kernel {
         }
     }
 
-    /// Restarts the growth of steps: the program has something to do.
+    /// Resets the step size, because the program has done useful work.
     pub(super) fn on_progress(&mut self) {
         self.threads.iter_mut().for_each(|thread| thread.polls.on_progress());
     }

@@ -1,4 +1,4 @@
-//! Programs that never become idle: time passes for them, and a limit ends their simulation.
+//! Handles programs that never become idle: advances their clock, and eventually ends their simulation.
 
 use std::time::Duration;
 
@@ -12,14 +12,14 @@ use crate::LONGEST_COMPUTATION;
 /// The most processor time that a program may use without becoming idle. It is the time that Maelstrom gives a
 /// node to start, so it allows for compilers and virtual machines.
 const MAX_BUSY_TIME: Duration = Duration::from_secs(10);
-/// After so many stops without becoming idle, each further one takes `STOP_TIME`. Threads that hand work back
-/// and forth until a deadline would never reach it otherwise.
+/// After this many ptrace-stops without becoming idle, each further stop takes `STOP_TIME`. Otherwise,
+/// threads that hand work back and forth until a deadline would never reach it.
 const FREE_STOPS: u32 = 20_000;
 /// About the real cost of a system call with a context switch, in nanoseconds.
 const STOP_TIME: u64 = 5_000;
 /// How far a busy program may run ahead of the caller's time, in nanoseconds.
 const TIME_SLICE: u64 = 1_000_000;
-/// Processor time is measured after so many stops. A tick of the watchdog counts as a quarter of them.
+/// The number of stops between measurements of processor time. A watchdog tick counts as a quarter of this.
 const CHECK_INTERVAL: u32 = 256;
 
 /// The time since all threads of a program were last blocked.

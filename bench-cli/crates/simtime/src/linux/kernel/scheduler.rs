@@ -12,7 +12,8 @@ use crate::platform::runtimes;
 use crate::platform::stdio::PIPE_CAPACITY;
 use crate::platform::tracee::TraceError;
 
-/// One decision in so many picks any runnable thread instead of the first, as a machine with many cores might.
+/// One in this many decisions picks a random runnable thread instead of the first, as a multicore machine
+/// might.
 const OUT_OF_TURN: u64 = 16;
 /// A deadline more than a century ahead counts as none.
 const MAX_DEADLINE: u64 = 1 << 62;

@@ -71,7 +71,7 @@ impl Kernel {
         }
     }
 
-    /// Returns false if the process was killed.
+    /// Chooses the thread that takes a process's pending signals. Returns false if the process was killed.
     fn dispatch_to(&mut self, pid: Pid) -> bool {
         let leader = procfs::signals(pid);
         let pending = leader.process_pending;

@@ -32,7 +32,7 @@ pub struct Thread {
     pub is_signalled: bool,
     /// Whether the tracer has sent SIGSTOP to interrupt a sleep in the real kernel.
     pub is_interrupted_by_tracer: bool,
-    /// A call that was interrupted without a handler, and the deadline that it keeps when it is restarted.
+    /// The registers and deadline of a call that was interrupted without a handler and will be restarted.
     pub restart: Option<(Registers, u64)>,
     pub cpu_time: u64,
     pub affinity: u64,
@@ -61,13 +61,13 @@ pub enum State {
 /// How a runnable thread continues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Resume {
-    /// From its ptrace-stop. The kernel executes a pending system call.
+    /// Resumes from its ptrace-stop. The kernel executes any pending system call.
     Continue,
     /// The pending system call is skipped, and returns this value.
     Return(i64),
     /// The handler of the pending system call runs again.
     Retry,
-    /// From the middle of `clone`, which returns this virtual process ID.
+    /// Resumes in the middle of `clone`, which returns this virtual process ID.
     FinishClone(i32),
 }
 
@@ -89,7 +89,7 @@ pub enum Wait {
 pub struct FutexWait {
     pub key: FutexKey,
     pub bitset: u32,
-    /// The futex word, and the value that it had.
+    /// The address of the futex word.
     pub address: u64,
     pub value: u32,
 }

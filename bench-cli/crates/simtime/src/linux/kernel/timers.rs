@@ -13,7 +13,8 @@ use crate::platform::clock::NEVER;
 use crate::platform::syscall::types::{Clock, Siginfo};
 use crate::platform::{descriptor, procfs, sys};
 
-/// A pending signal can be discarded without being delivered, so its timer is looked at after this time anyway.
+/// How long a timer with a pending signal may be deferred, in nanoseconds. The limit is needed because the
+/// signal can be discarded without being delivered.
 const MAX_DEFERRAL: u64 = 10_000_000;
 
 #[derive(Debug)]

@@ -81,7 +81,7 @@ enum Stdin {
     Untouched,
     /// The package `os` was told that the descriptor is non-blocking, and has added it to the poller.
     Registered,
-    /// The first read has shown who reads.
+    /// The first read has shown whether the program reads through `os.Stdin`.
     Decided,
 }
 
@@ -161,7 +161,8 @@ pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
     Ok(false)
 }
 
-/// Adds the filter of other programs, so that further reads do not have to wait for the watchdog.
+/// Installs the filter for non-Go programs, which traces reads of stdin, so that they need not wait for the
+/// watchdog.
 fn trace_stdin_reads(call: &mut Call) -> Result<(), SyscallError> {
     let address = call.tracee.scratch::<u8>(&[])?.0;
     let arguments = filter::write(Profile { is_go: false, counts_outputs: false }, call.memory(), address)?;

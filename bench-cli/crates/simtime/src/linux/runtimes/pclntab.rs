@@ -27,7 +27,7 @@ impl Ranges {
 pub struct Functions {
     /// The entry point of the executable.
     pub entry: u64,
-    /// Where the scheduler's threads sleep.
+    /// The functions in which the Go scheduler's threads sleep.
     pub parks: Ranges,
     pub netpoll: Ranges,
     /// The read of an `os.File`, which waits in the poller after `EAGAIN`.

@@ -17,10 +17,10 @@ use crate::platform::kernel::{Kernel, Process};
 use crate::platform::memory::{Memory, Ptr};
 use crate::platform::tracee::{Tracee, call_name};
 
-/// The highest error number that a call can return.
+/// The highest errno that a system call can return.
 const MAX_ERRNO: i64 = 4095;
 
-/// A system call of the running thread.
+/// The system call that the running thread is making.
 pub struct Call<'a> {
     pub kernel: &'a mut Kernel,
     pub tid: Pid,
@@ -31,7 +31,7 @@ pub struct Call<'a> {
     pub is_poll: bool,
 }
 
-/// Why a call does not wait any longer for its condition.
+/// Why a wait ended before its condition was met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wakeup {
     TimedOut,
@@ -107,7 +107,7 @@ impl<'a> Call<'a> {
         self.execute_with(&[])
     }
 
-    /// Completes the call in the kernel, as a poll.
+    /// Lets the real kernel execute the call, and counts it as a poll.
     pub fn poll_natively(&mut self) -> SyscallResult {
         self.is_poll = true;
         Ok(Action::Native)
@@ -203,7 +203,7 @@ impl<'a> Call<'a> {
         Err(SyscallError::Blocked)
     }
 
-    /// Returns the condition that one of the descriptors is ready.
+    /// Builds a wait condition that holds once any of the descriptors is ready.
     pub fn watch(&mut self, interests: &[Interest]) -> Result<Wait, SyscallError> {
         if self.kernel.has_signalfd {
             return Ok(Wait::Activity);

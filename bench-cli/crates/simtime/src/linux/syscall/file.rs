@@ -18,7 +18,7 @@ use crate::platform::kernel::thread::Wait;
 use crate::platform::memory::Ptr;
 use crate::platform::{procfs, runtimes};
 
-/// How often a thread tries for a lock that another program may hold, in nanoseconds.
+/// The interval between attempts to take a lock that another program may hold, in nanoseconds.
 const LOCK_RETRY: u64 = 200_000;
 /// Files that show the real clock.
 const CLOCK_FILES: [&[u8]; 2] = [b"/proc/uptime", b"/dev/rtc"];
@@ -53,7 +53,7 @@ fn ensure_exclusive(call: &Call, file: FileId, access: Access) -> Result<(), Sys
     Err(unsupported("shares a file with a program that runs in parallel"))
 }
 
-/// Returns a path below `/proc` with real IDs, or `None` if it has no virtual ones.
+/// Translates the virtual process IDs in a path below `/proc`. Returns `None` if it has none.
 fn real_path(call: &Call, path: &[u8]) -> Result<Option<Vec<u8>>, SyscallError> {
     if !path.starts_with(b"/proc/") {
         return Ok(None);
@@ -78,7 +78,7 @@ fn execute_with_path(call: &mut Call, index: usize) -> Result<i64, SyscallError>
     call.execute_with(&[(index, call.tracee.scratch(&path)?.0)])
 }
 
-/// Handles a call that needs nothing but real IDs in the path in its argument `INDEX`.
+/// Handles a call that only needs the process IDs in its path, argument `INDEX`, translated.
 pub fn with_path<const INDEX: usize>(call: &mut Call) -> SyscallResult {
     let path = call.memory().read_path(Ptr::new(call.registers.arguments()[INDEX])).unwrap_or_default();
     match real_path(call, &path)? {
@@ -207,7 +207,7 @@ fn correct_stat(call: &mut Call, statbuf: Ptr<Stat>) -> SyscallResult {
 }
 
 /// Returns whether a file is missing or older than the simulation, so that `stat` needs no correction.
-/// Interpreters ask for hundreds of such files as they start.
+/// Interpreters call `stat` on hundreds of such files as they start.
 fn is_unchanged(call: &Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
     let path = call.memory().read_path(pathname).unwrap_or_default();
     let is_new = |file: std::fs::Metadata| {
@@ -262,7 +262,7 @@ pub fn statx(
     Ok(Action::Return(0))
 }
 
-/// Takes a lock by its non-blocking form, in which argument 1 is `attempt`.
+/// Takes a file lock by repeating the call in its non-blocking form, with `attempt` as argument 1.
 fn lock(call: &mut Call, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
     let Ok(metadata) = std::fs::metadata(procfs::descriptor_path(call.tid, fd)) else {
         return Ok(Action::Native);

@@ -134,7 +134,7 @@ fn read_at(call: &mut Call, fd: i32, buffers: Buffers, offset: i64) -> SyscallRe
     Ok(Action::Native)
 }
 
-/// Handles any call that takes something from a descriptor. `msg_flags` are those of `recv`.
+/// Handles any call that reads or accepts from a descriptor. `msg_flags` are those of `recv`.
 pub fn receive(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> SyscallResult {
     let interest = [(fd, READABLE)];
     if call.pending().is_reading_pipe && call.is_ready(&interest)? {
@@ -195,11 +195,11 @@ pub fn pwritev2(
     }
 }
 
-/// Handles any call that gives something to a descriptor. `msg_flags` are those of `send`.
+/// Handles any call that writes to a descriptor. `msg_flags` are those of `send`.
 pub fn send(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> SyscallResult {
     let is_new = call.is_first_attempt() && !call.pending().has_slept;
     if is_new && (0..=2).contains(&fd) {
-        // As if the filter had passed it. The watchdog brings it back if it blocks.
+        // Run the call natively, as if the filter had passed it. If it blocks, the watchdog interrupts it.
         return if fd == 1 { file::count_output(call) } else { Ok(Action::Native) };
     }
     let file = OpenFile::new(call, fd)?;

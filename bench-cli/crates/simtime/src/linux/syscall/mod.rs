@@ -51,10 +51,10 @@ pub enum Action {
 #[derive(Clone, Copy)]
 pub enum Restart {
     Never = 4,
-    /// Unless a handler without `SA_RESTART` runs.
+    /// Restarted unless a signal handler without `SA_RESTART` runs.
     IfRequested = 512,
     Always = 513,
-    /// Unless any handler runs.
+    /// Restarted unless any signal handler runs.
     WithoutHandler = 514,
 }
 
@@ -110,7 +110,7 @@ pub fn handle(kernel: &mut Kernel, tid: Pid) -> Result<Next, TraceError> {
     if is_poll {
         kernel.yield_thread(tid, resume);
     } else if kernel.has_new_signals() {
-        // The scheduler chooses their receivers before this thread can take them.
+        // Return to the scheduler, which assigns the new signals to threads before this one can take them.
         kernel.wake(tid, resume);
         kernel.thread(tid).sequence = 0;
     } else {

@@ -59,8 +59,8 @@ impl<const UNIT: u64> Timeout<UNIT> {
     }
 }
 
-/// Waits, then lets the kernel write the results: `immediate` replaces the arguments for a call that returns at
-/// once, without a signal mask.
+/// Waits for readiness, then lets the kernel write the results. `immediate` holds the replacement arguments
+/// that make the call return at once, without a signal mask.
 fn complete<const UNIT: u64>(
     call: &mut Call,
     interests: &[Interest],
@@ -241,7 +241,7 @@ fn wait_for_epoll(
     })
 }
 
-/// Returns whether a descriptor is an epoll instance. An event loop asks for the same one every time.
+/// Returns whether a descriptor is an epoll instance. Cached, since an event loop always passes the same one.
 fn is_epoll(call: &mut Call, epfd: i32) -> bool {
     let is_epoll =
         call.thread().last_epoll_fd == Some(epfd) || procfs::is_anonymous(call.tid, epfd, "[eventpoll]");

@@ -37,7 +37,7 @@ pub fn setpgid(call: &mut Call, pid: i32, pgid: i32) -> SyscallResult {
     call.execute_with(&[(0, call.real_id(pid)? as u64), (1, call.real_id(pgid)? as u64)]).map(Action::Return)
 }
 
-/// Handles a call that needs nothing but the real ID in its first argument.
+/// Handles a call that only needs the process ID in its first argument translated.
 pub fn with_pid(call: &mut Call, pid: i32) -> SyscallResult {
     call.execute_with(&[(0, call.real_id(pid)? as u64)]).map(Action::Return)
 }
@@ -138,7 +138,7 @@ pub fn sched_yield(call: &mut Call) -> SyscallResult {
     Ok(Action::Return(0))
 }
 
-/// Returns the thread that a call for affinities names. Those outside the program have the caller's mask.
+/// Returns the thread whose CPU affinity `pid` refers to. IDs outside the program stand for the caller.
 fn affinity_owner<'a>(call: &'a mut Call, pid: i32) -> Result<&'a mut Thread, SyscallError> {
     let tid = Pid::from_raw(call.real_id(pid)?);
     if call.kernel.find_thread(tid).is_some() {

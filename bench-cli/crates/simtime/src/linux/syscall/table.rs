@@ -10,7 +10,7 @@ use super::{
 };
 use crate::platform::memory::Ptr;
 
-/// What decides the filter of a program.
+/// The properties of a program that select its seccomp filter.
 #[derive(Clone, Copy, Debug)]
 pub struct Profile {
     pub is_go: bool,
@@ -32,7 +32,7 @@ type Handler = Box<dyn Fn(&mut Call) -> SyscallResult + Send + Sync>;
 enum Entry {
     /// The call involves neither time, waiting, randomness nor process IDs.
     Passed,
-    /// The rule names the cases in which the handler would only pass the call through.
+    /// The call has a handler. The rule lists the cases that the filter may pass through untraced.
     Emulated(Handler, fn(Profile) -> Pass),
     Unsupported,
 }

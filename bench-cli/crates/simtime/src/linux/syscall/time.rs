@@ -14,7 +14,7 @@ use crate::platform::memory::Ptr;
 /// `USER_HZ` is 100.
 const CLOCK_TICK: u64 = SECOND / 100;
 
-/// A negative clock ID has the complement of a process or thread ID above these bits.
+/// A negative clock ID encodes the complement of a process or thread ID above this many low bits.
 const CPUCLOCK_BITS: u32 = 3;
 const CPUCLOCK_PERTHREAD: i32 = 4;
 /// With these low bits, a negative clock ID names a device.
@@ -31,7 +31,7 @@ pub fn clock(call: &mut Call, clockid: i32) -> Result<Clock, SyscallError> {
         libc::CLOCK_PROCESS_CPUTIME_ID => Clock::ProcessCpu(call.pid),
         libc::CLOCK_THREAD_CPUTIME_ID => Clock::ThreadCpu(call.tid),
         libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
-            // They exist only on machines with a real-time clock.
+            // These clocks exist only on machines with a real-time clock, so ask the real kernel.
             nix::time::clock_getres(nix::time::ClockId::from_raw(clockid))?;
             if clockid == libc::CLOCK_REALTIME_ALARM { Clock::Realtime } else { Clock::Monotonic }
         }

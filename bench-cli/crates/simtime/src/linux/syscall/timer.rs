@@ -47,7 +47,7 @@ fn read_itimerspec(call: &Call, value: Ptr<Itimerspec>) -> nix::Result<[u64; 2]>
     Ok([interval.to_nanos()?, value.to_nanos()?])
 }
 
-/// Only a timerfd keeps its interval when it is disarmed.
+/// Zeroes the interval of a disarmed timer, as Linux does for all timers except timerfds.
 fn without_idle_interval([interval, value]: [u64; 2]) -> [u64; 2] {
     [if value == 0 { 0 } else { interval }, value]
 }

@@ -9,7 +9,7 @@ use nix::unistd::Pid;
 
 use crate::platform::clock::{MONOTONIC_OFFSET, REALTIME_OFFSET, SECOND};
 
-/// The results by which a call asks the kernel to restart it. Programs never see them.
+/// The kernel-internal error numbers that request a restart of the call. Programs never see them.
 pub const RESTART_CODES: RangeInclusive<i64> = 512..=516;
 
 /// A time in seconds and in fractions of `UNIT` nanoseconds.
