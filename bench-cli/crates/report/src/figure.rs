@@ -1,7 +1,7 @@
 //! Plots as HTML figures.
 
 use bench_test::output::html::file_link;
-use bench_test::output::markup::escape;
+use maud::{Markup, PreEscaped, html};
 
 use crate::Picture;
 
@@ -10,19 +10,17 @@ const WIDE: u32 = 1000;
 
 /// A plot with a description for those who cannot see it, and links to its files; the links alone if it is
 /// not `embedded`.
-pub fn picture(picture: &Picture, embedded: bool) -> String {
+pub fn picture(picture: &Picture, embedded: bool) -> Markup {
     let Picture { name, caption, svg } = picture;
-    let label = format!("<svg role=\"img\" aria-label=\"{}\" ", escape(caption));
-    let class = if width(svg) >= WIDE && embedded { " class=\"full\"" } else { "" };
-    let svg = if embedded { svg.replacen("<svg ", &label, 1) } else { String::new() };
-    let [file, bitmap] = ["svg", "png"].map(|extension| format!("{name}.{extension}"));
-    format!(
-        "<figure{class}><div class=\"picture\">\n{}</div><figcaption>{} ({} · {})</figcaption></figure>\n",
-        svg,
-        escape(caption),
-        file_link(&file, "svg"),
-        file_link(&bitmap, "png"),
-    )
+    let link = |extension| file_link(&format!("{name}.{extension}"), extension);
+    html! {
+        figure class=[(embedded && width(svg) >= WIDE).then_some("full")] {
+            @if embedded {
+                div class="picture" role="img" aria-label=(caption) { (PreEscaped(svg)) }
+            }
+            figcaption { (caption) " (" (link("svg")) " · " (link("png")) ")" }
+        }
+    }
 }
 
 /// The width of a plot in pixels.

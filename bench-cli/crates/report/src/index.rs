@@ -1,11 +1,9 @@
 //! The page that lists all sweeps of a folder.
 
-use std::fmt::Write as _;
-
 use bench_harness::plural::count;
 use bench_sweep::record::RunRecord;
 use bench_test::output::html;
-use bench_test::output::markup::escape;
+use maud::{Markup, html};
 
 use crate::RunsDone;
 use crate::page::{heading, progress};
@@ -32,14 +30,17 @@ pub fn page(root: &str, mut sweeps: Vec<Listed>) -> String {
         listed.records.iter().flatten().filter_map(|record| record.measured.started_at).max()
     };
     sweeps.sort_by_key(|listed| std::cmp::Reverse((listed.is_running, newest(listed))));
-    let body = match sweeps.as_slice() {
-        [] => "<p>There is no sweep here yet. Start one with bench-cli sweep; it appears by itself.</p>\n"
-            .to_owned(),
-        sweeps => sweeps.iter().map(entry).collect(),
-    };
     let title = format!("Sweeps in {root}");
-    let header = format!("<header>\n<h1>{}</h1>\n</header>\n", escape(&title));
-    html::document(&title, Some(5), &format!("{header}<main class=\"sweeps\">\n{body}</main>\n"))
+    let body = html! {
+        header { h1 { (title) } }
+        main class="sweeps" {
+            @if sweeps.is_empty() {
+                p { "There is no sweep here yet. Start one with bench-cli sweep; it appears by itself." }
+            }
+            @for listed in &sweeps { (entry(listed)) }
+        }
+    };
+    html::document(&title, Some(5), body, Markup::default())
 }
 
 /// The page of a folder: links to what is in it. `path` is its own, with or without a slash at its end.
@@ -49,61 +50,67 @@ pub fn folder(shown: &str, path: &str, names: &[String]) -> String {
         Some((_, last)) if !path.ends_with('/') => format!("{last}/"),
         _ => String::new(),
     };
-    let link = |name: &String| {
-        let target = html::file_link(name, name);
-        format!("<li>{}</li>\n", target.replacen("\"./", &format!("\"./{prefix}"), 1))
-    };
-    let items: String = names.iter().map(link).collect();
-    let body = format!(
-        "<header>\n<h1>{}</h1>\n<nav><a href=\"/\">all sweeps</a></nav>\n</header>\n<main>\n<ul>\n{items}</ul>\n</main>\n",
-        escape(shown)
-    );
-    html::document(shown, None, &body)
-}
-
-fn entry(listed: &Listed) -> String {
-    let Listed { folder, records, planned, is_running, files } = listed;
-    let below = |name: &str| if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
-    let shown = if folder.is_empty() { "this folder" } else { folder.as_str() };
-    let mut html = "<article>\n".to_owned();
-    let name = match files.iter().find(|name| name.ends_with(".html")) {
-        Some(report) => html::file_link(&below(report), shown),
-        None => escape(shown),
-    };
-    let _ = writeln!(html, "<h2>{name}</h2>");
-    match records {
-        Err(problem) => {
-            let _ = writeln!(html, "<p class=\"bad\">{}</p>", escape(problem));
+    let body = html! {
+        header {
+            h1 { (shown) }
+            nav { a href="/" { "all sweeps" } }
         }
-        Ok(records) => {
-            if !records.is_empty() {
-                let _ = writeln!(html, "<p>{}</p>", escape(&heading(records)));
+        main {
+            ul {
+                @for name in names {
+                    li { a href={ "./" (prefix) (html::percent_encode(name)) } { (name) } }
+                }
             }
-            html.push_str(&state(records, *planned, *is_running));
         }
-    }
-    let links: Vec<String> = files.iter().map(|name| html::file_link(&below(name), name)).collect();
-    let _ = writeln!(html, "<p class=\"note\">{}</p>\n</article>", links.join(" · "));
-    html
+    };
+    html::document(shown, None, body, Markup::default())
 }
 
-/// How far a sweep has come, and how many of its runs are ok.
-fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> String {
-    let ok = records.iter().filter(|record| record.is_ok()).count();
-    let failed = match records.len() - ok {
-        0 => String::new(),
-        failed => format!(", <span class=\"bad\">{failed} failed</span>"),
-    };
-    let planned = planned.unwrap_or(records.len());
-    if is_running {
-        let so_far = progress(RunsDone { done: records.len(), planned });
-        return format!("{so_far}<p>{ok} ok{failed}</p>\n");
+fn entry(listed: &Listed) -> Markup {
+    let Listed { folder, records, planned, is_running, files } = listed;
+    let path = |name: &str| if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
+    let title = if folder.is_empty() { "this folder" } else { folder.as_str() };
+    let links = files.iter().map(|name| html::file_link(&path(name), name));
+    html! {
+        article {
+            h2 {
+                @match files.iter().find(|name| name.ends_with(".html")) {
+                    Some(report) => { (html::file_link(&path(report), title)) }
+                    None => { (title) }
+                }
+            }
+            @match records {
+                Err(problem) => { p class="bad" { (problem) } }
+                Ok(records) => {
+                    @if !records.is_empty() { p { (heading(records)) } }
+                    (state(records, *planned, *is_running))
+                }
+            }
+            p class="note" { (html::join(links, " · ")) }
+        }
     }
-    let missing = match planned.saturating_sub(records.len()) {
-        0 => String::new(),
-        missing => format!(", {missing} not run yet"),
+}
+
+/// Renders the progress of a sweep, and how many of its runs are ok.
+fn state(records: &[RunRecord], planned: Option<usize>, is_running: bool) -> Markup {
+    let done = records.len();
+    let planned = planned.unwrap_or(done);
+    let ok = records.iter().filter(|record| record.is_ok()).count();
+    let outcomes = html! {
+        (ok) " ok"
+        @if ok < done { ", " span class="bad" { (done - ok) " failed" } }
     };
-    format!("<p>{}: {ok} ok{failed}{missing}</p>\n", count(records.len(), "run"))
+    html! {
+        @if is_running {
+            (progress(RunsDone { done, planned }))
+            p { (outcomes) }
+        } @else {
+            p {
+                (count(done, "run")) ": " (outcomes)
+                @if done < planned { ", " (planned - done) " not run yet" }
+            }
+        }
+    }
 }
 
 #[cfg(test)]

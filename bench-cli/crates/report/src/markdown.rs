@@ -31,7 +31,7 @@ pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
         for failure in &failures {
             let FailureGroup { status, reason, .. } = failure;
             let runs = failure.names(|name, record| match runs::explanation(record) {
-                Some(path) => format!("[{}]({})", escape(name), html::address(&path)),
+                Some(path) => format!("[{}]({})", escape(name), html::relative_url(&path)),
                 None => escape(name),
             });
             let _ = writeln!(text, "- {runs}: {status}: {}", escape(reason));

@@ -1,6 +1,5 @@
 //! `report.html`: a whole sweep in one file, which fetches nothing and can be mailed, kept and printed.
 
-use std::fmt::Write as _;
 use std::path::Path;
 
 use bench_harness::plural::count;
@@ -13,7 +12,7 @@ use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 use bench_test::output::html;
 use bench_test::output::html::prose;
-use bench_test::output::markup::escape;
+use maud::{Markup, PreEscaped, html};
 
 use crate::advice::{Answer, Described};
 use crate::failures::FailureGroup;
@@ -43,25 +42,29 @@ pub fn page(report: &SweepReport<'_>) -> String {
         ("run", "What was run", Some(run(report))),
     ];
     let present = || sections.iter().filter_map(|(id, name, body)| Some((id, name, body.as_ref()?)));
-    let links: String = present().map(|(id, name, _)| format!("<a href=\"#{id}\">{name}</a>\n")).collect();
-    let body: String = present()
-        .map(|(id, name, body)| {
-            format!("<section aria-labelledby=\"{id}\">\n<h2 id=\"{id}\">{name}</h2>\n{body}</section>\n")
-        })
-        .collect();
     let title = format!("{heading} – {}", report.title).replace('\u{a0}', " ");
-    let body = format!(
-        "<header>\n<h1>{}</h1>\n<p class=\"lead\">{}</p>\n{}<nav aria-label=\"Sections\">\n{links}</nav>\n</header>\n\
-         <main>\n{body}</main>\n<div id=\"hover\" role=\"status\" hidden></div>\n\
-         <footer class=\"note\">Written by bench-cli {}. The runs are in {}.</footer>\n\
-         <script>\n{SCRIPT}</script>\n",
-        escape(&heading),
-        escape(&lead(report.sweep)),
-        report.progress.map(progress).unwrap_or_default(),
-        env!("CARGO_PKG_VERSION"),
-        html::file_link(report.csv, report.csv),
-    );
-    html::document(&title, report.progress.map(|_| REFRESH), &body)
+    let body = html! {
+        header {
+            h1 { (heading) }
+            p class="lead" { (lead(report.sweep)) }
+            @if let Some(done) = report.progress { (progress(done)) }
+            nav aria-label="Sections" {
+                @for (id, name, _) in present() { a href={ "#" (id) } { (name) } " " }
+            }
+        }
+        main {
+            @for (id, name, body) in present() {
+                section aria-labelledby=(id) { h2 id=(id) { (name) } (body) }
+            }
+        }
+        div id="hover" role="status" hidden {}
+        footer class="note" {
+            "Written by bench-cli " (env!("CARGO_PKG_VERSION")) ". The runs are in "
+            (html::file_link(report.csv, report.csv)) "."
+        }
+    };
+    let script = html! { script { (PreEscaped(SCRIPT)) } };
+    html::document(&title, report.progress.map(|_| REFRESH), body, script)
 }
 
 /// The series, engine and time of a sweep: a name that tells sweeps apart whatever their folders' names.
@@ -76,12 +79,13 @@ pub(super) fn heading(records: &[RunRecord]) -> String {
 }
 
 /// How far a sweep has come, as a bar.
-pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> String {
-    format!(
-        "<p class=\"progress\"><progress value=\"{done}\" max=\"{}\"></progress> running: {done} of {}</p>\n",
-        planned.max(1),
-        count(planned, "run")
-    )
+pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
+    html! {
+        p class="progress" {
+            progress value=(done) max=(planned.max(1)) {}
+            " running: " (done) " of " (count(planned, "run"))
+        }
+    }
 }
 
 /// The sweep in one sentence.
@@ -108,12 +112,13 @@ fn parameters(records: &[RunRecord]) -> String {
 }
 
 /// A command of the page, which works wherever it is pasted.
-fn pasted(report: &SweepReport<'_>, command: &str) -> String {
+fn pasted(report: &SweepReport<'_>, command: &str) -> Markup {
     let start = report.sweep.spec.and_then(|spec| spec.start(Path::new(report.folder)));
-    escape(&start.map_or_else(|| command.to_owned(), |start| command::from(&start, command)))
+    let command = start.map_or_else(|| command.to_owned(), |start| command::from(&start, command));
+    html! { pre { code { (command) } } }
 }
 
-fn run(report: &SweepReport<'_>) -> String {
+fn run(report: &SweepReport<'_>) -> Markup {
     let Sweep { records, spec, .. } = report.sweep;
     let of = |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
     let began = || records.iter().filter_map(|record| record.measured.started_at);
@@ -133,95 +138,98 @@ fn run(report: &SweepReport<'_>) -> String {
         pairs.push(("Sample of the grid", sampled));
     }
     pairs.push(("Settings", names::settings(records).join(", ")));
-    html::definitions(&pairs) + &repeat(report)
+    html! { (html::definitions(&pairs)) (repeat(report)) }
 }
 
 /// How to run the sweep again.
-fn repeat(report: &SweepReport<'_>) -> String {
-    let heading = "<h3>To repeat it</h3>\n";
-    if report.sweep.spec.is_none() {
-        return format!(
-            "{heading}<p class=\"note\">There is no sweep.toml next to the runs, so the command that made them is not \
-             known. The CSV has the settings of each run.</p>\n"
-        );
+fn repeat(report: &SweepReport<'_>) -> Markup {
+    html! {
+        h3 { "To repeat it" }
+        @if report.sweep.spec.is_some() {
+            (pasted(report, &format!("{PROGRAM} sweep --spec {}", shell::quote(report.folder))))
+        } @else {
+            p class="note" {
+                "There is no sweep.toml next to the runs, so the command that made them is not known. "
+                "The CSV has the settings of each run."
+            }
+        }
     }
-    let command = format!("{PROGRAM} sweep --spec {}", shell::quote(report.folder));
-    format!("{heading}<pre><code>{}</code></pre>\n", pasted(report, &command))
 }
 
-fn figures(report: &SweepReport<'_>) -> String {
-    let mut html = String::new();
+fn figures(report: &SweepReport<'_>) -> Markup {
     let series = Series::group_on(report.sweep.axis, report.sweep.records);
-    for Part { title, sheet, legend, remarks } in summary::parts(&series, report.sweep.limits) {
-        if !sheet.rows.is_empty() {
-            html += &html::table(title, &sheet);
-            let _ = writeln!(html, "<p class=\"note\">{}</p>", prose(&legend));
-        }
-        if !remarks.is_empty() {
-            html += &html::list(&remarks);
+    html! {
+        @for Part { title, sheet, legend, remarks } in summary::parts(&series, report.sweep.limits) {
+            @if !sheet.rows.is_empty() {
+                (html::sheet(title, &sheet))
+                p class="note" { (prose(&legend)) }
+            }
+            @if !remarks.is_empty() { (html::list(&remarks)) }
         }
     }
-    html
 }
 
-fn advice(report: &SweepReport<'_>) -> Option<String> {
+fn advice(report: &SweepReport<'_>) -> Option<Markup> {
     let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(report.folder) });
     let answers = advice::answers(&Series::group(report.sweep.records), report.sweep.limits, sweep);
-    let mut html = String::new();
-    for Answer { question, findings, next, .. } in &answers {
-        let _ = write!(html, "<h3>{}</h3>\n{}", prose(question), html::list(findings));
-        for (aim, command) in next {
-            let (aim, command) = (escape(aim), pasted(report, command));
-            let _ = writeln!(html, "<p>{aim}:</p>\n<pre><code>{command}</code></pre>");
-        }
+    if answers.is_empty() {
+        return None;
     }
-    (!answers.is_empty()).then_some(html)
+    Some(html! {
+        @for Answer { question, findings, next, .. } in &answers {
+            h3 { (prose(question)) }
+            (html::list(findings))
+            @for (aim, command) in next {
+                p { (aim) ":" }
+                (pasted(report, command))
+            }
+        }
+    })
 }
 
-fn pictures(pictures: &[&Picture]) -> Option<String> {
+fn pictures(pictures: &[&Picture]) -> Option<Markup> {
     if pictures.is_empty() {
         return None;
     }
-    let hint =
-        "<p class=\"note screen\">Point at a run to see its values; click it to find it in the table.</p>\n";
-    let mut room = MOST_BYTES;
-    let show = |picture: &&Picture| {
-        room = room.saturating_sub(picture.svg.len());
-        figure::picture(picture, room > 0)
-    };
-    let pictures: String = pictures.iter().map(show).collect();
-    Some(format!("{hint}<div class=\"pictures\">\n{pictures}</div>\n"))
+    let mut bytes_left = MOST_BYTES;
+    let figures = pictures.iter().map(|picture| {
+        bytes_left = bytes_left.saturating_sub(picture.svg.len());
+        figure::picture(picture, bytes_left > 0)
+    });
+    Some(html! {
+        p class="note screen" { "Point at a run to see its values; click it to find it in the table." }
+        div class="pictures" { @for figure in figures { (figure) } }
+    })
 }
 
-fn failed(records: &[RunRecord]) -> Option<String> {
+fn failed(records: &[RunRecord]) -> Option<Markup> {
     let failures = failures::by_reason(records);
     if failures.is_empty() {
         return None;
     }
     let header = ["status", "reason", "runs"].map(|name| (name, true));
-    let mut html = html::open(&failures::headline(records), "", &header);
-    for FailureGroup { status, reason, runs } in failures {
-        let link = |(name, record): &(String, &RunRecord)| match runs::explanation(record) {
-            Some(path) => html::file_link(&path, name),
-            None => format!("<span>{}</span>", escape(name)),
-        };
-        let runs: Vec<String> = runs.iter().map(link).collect();
-        let _ = writeln!(
-            html,
-            "<tr><th scope=\"row\" class=\"bad\">{status}</th><td class=\"text prose\">{}</td>\
-             <td class=\"text prose\">{}</td></tr>",
-            prose(reason),
-            runs.join(", ")
-        );
-    }
-    html.push_str(html::CLOSE);
-    // The likely reason of all of them.
-    for warning in Warning::on(&Series::group(records)) {
-        if warning.subject == Subject::Loss {
-            let _ = writeln!(html, "<p class=\"bad\">{}</p>", prose(&summary::sentence(&warning)));
+    let link = |(name, record): &(String, &RunRecord)| match runs::explanation(record) {
+        Some(path) => html::file_link(&path, name),
+        None => html! { span { (name) } },
+    };
+    let rows = html! {
+        @for FailureGroup { status, reason, runs } in &failures {
+            tr {
+                th scope="row" class="bad" { (status) }
+                td class="text prose" { (prose(reason)) }
+                td class="text prose" { (html::join(runs.iter().map(link), ", ")) }
+            }
         }
-    }
-    Some(html)
+    };
+    Some(html! {
+        (html::table(&failures::headline(records), None, &header, rows))
+        // If runs lost nearly all values, this warning names the likely cause.
+        @for warning in Warning::on(&Series::group(records)) {
+            @if warning.subject == Subject::Loss {
+                p class="bad" { (prose(&summary::sentence(&warning))) }
+            }
+        }
+    })
 }
 
 #[cfg(test)]
@@ -267,7 +275,7 @@ mod tests {
             "<h1>hub · embedded · 2026-01-01\u{a0}00:00\u{a0}UTC</h1>",
             "<title>hub · embedded · 2026-01-01 00:00 UTC – a &lt;sweep&gt;</title>",
             "<code>bench-cli sweep --spec ",
-            "<svg role=\"img\" aria-label=\"One &amp; all\" width=\"1\">",
+            "role=\"img\" aria-label=\"One &amp; all\"><svg width=\"1\">",
             "<a href=\"./fit-a%20b.svg\">",
             "<tr data-run=\"hub 200 ms #1\">",
             "<li>3e (msgs/op &lt; 20.00, ",
@@ -314,7 +322,7 @@ mod tests {
         assert!(!said.findings.is_empty() && !said.next.is_empty());
         let commands = said.next.iter().map(|(_, command)| command);
         let findings = said.findings.iter().map(|words| prose(words));
-        for words in findings.chain(commands.map(|words| escape(words))) {
+        for words in findings.chain(commands.map(|words| html! { (words) })).map(Markup::into_string) {
             assert!(page.contains(&words), "{words}\n{page}");
         }
         assert!(page.contains("<h3>What meets 3d"), "{page}");

@@ -1,7 +1,5 @@
 //! The page's table of runs: the columns of `sweep.csv`.
 
-use std::fmt::Write as _;
-
 use bench_harness::plural::count;
 use bench_sweep::record::columns::Cell;
 use bench_sweep::record::parameter_columns::ParameterColumns;
@@ -10,9 +8,9 @@ use bench_sweep::spec::Names;
 use bench_test::explain::EXPLANATION_FILE;
 use bench_test::options::engine::EngineKind;
 use bench_test::output::html;
-use bench_test::output::markup::escape;
 use bench_test::page::FILE;
 use bench_test::spacing::evenly_spaced;
+use maud::{Markup, html};
 
 /// From this many runs on, the table of runs is folded up until it is asked for.
 const MANY_RUNS: usize = 100;
@@ -35,7 +33,7 @@ const ELSEWHERE: [&str; 8] =
     ["strategy", "valid", "reason", "log", "started_at", "node_bin", "node_args", "node_env"];
 
 /// The table, with the names that the plots' points have. `csv` is the name of the file with all columns.
-pub(super) fn table(records: &[RunRecord], csv: &str) -> String {
+pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
     let names: Vec<String> = columns::names(&parameters).collect();
     let cells = |record| columns::cells(record, &parameters).collect::<Vec<Cell>>();
@@ -57,42 +55,43 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> String {
         titles.iter().zip(&shown).map(|(title, &place)| (title.as_str(), is_text(place))).collect();
     header.push(("files", true));
 
-    let open = if records.len() < MANY_RUNS { " open" } else { "" };
-    let all = count(records.len(), "run");
-    let mut html = format!("<details{open}><summary>{all}, in the order in which they ended</summary>\n");
-    let shown_of = html::shown_of(records.len(), csv);
-    let caption = format!("Columns without differences are left out; {csv} has all{shown_of}");
-    html.push_str(&html::open(&caption, "sortable", &header));
-    let names = Names::among(records.iter().map(|record| &record.run));
-    for record in evenly_spaced(records.len(), html::MAX_ROWS).into_iter().map(|row| &records[row]) {
-        let _ = write!(html, "<tr data-run=\"{}\">", escape(&names.run(&record.run)));
-        let cells = cells(record);
-        for (&place, (title, is_text)) in shown.iter().zip(&header) {
-            let class = match is_text {
-                true if *title == "status" && !record.is_ok() => " class=\"text bad\"",
-                true => " class=\"text\"",
-                false => "",
-            };
-            let _ = write!(html, "<td{class}>{}</td>", escape(&cells[place].text()));
+    let run_names = Names::among(records.iter().map(|record| &record.run));
+    let rows = html! {
+        @for row in evenly_spaced(records.len(), html::MAX_ROWS) {
+            @let record = &records[row];
+            @let cells = cells(record);
+            tr data-run=(run_names.run(&record.run)) {
+                @for (&place, &(title, is_text)) in shown.iter().zip(&header) {
+                    @let class = if title == "status" && !record.is_ok() { "text bad" } else { "text" };
+                    td class=[is_text.then_some(class)] { (cells[place].text()) }
+                }
+                td class="text" { (files(record)) }
+            }
         }
-        let _ = writeln!(html, "<td class=\"text\">{}</td></tr>", files(record));
+    };
+    let note = html::truncation_note(records.len(), csv);
+    let caption = format!("Columns without differences are left out; {csv} has all{note}");
+    html! {
+        details open[records.len() < MANY_RUNS] {
+            summary { (count(records.len(), "run")) ", in the order in which they ended" }
+            (html::table(&caption, Some("sortable"), &header, rows))
+        }
     }
-    html + html::CLOSE + "</details>\n"
 }
 
 /// Links to what a run left: its log, its messages, and its history. A run without figures may have only the
 /// first.
-fn files(record: &RunRecord) -> String {
+fn files(record: &RunRecord) -> Markup {
     let path = record.measured.log.as_str();
     if path.is_empty() {
-        return String::new();
+        return Markup::default();
     }
     let mut links = vec![html::file_link(path, "log")];
     if let Some(store) = store(record) {
         let stored = |name: &str, label| html::file_link(&format!("{store}/{name}"), label);
         links.extend([stored(page_or(record, "messages.svg"), "messages"), stored("history.edn", "history")]);
     }
-    links.join(" · ")
+    html::join(links, " · ")
 }
 
 /// The folder with the files of a run that got as far as its results, if they were kept.
@@ -129,7 +128,8 @@ mod tests {
             (released, "messages.svg", "explanation.html"),
             (maelstroms, "messages.svg", "explanation.html"),
         ] {
-            assert!(files(&record).contains(&format!("latest/{messages}\">messages<")), "{}", files(&record));
+            let links = files(&record).into_string();
+            assert!(links.contains(&format!("latest/{messages}\">messages<")), "{links}");
             assert_eq!(explanation(&record), Some(format!("runs/hub-50ms-r1/store/latest/{explained}")));
         }
     }

@@ -1,127 +1,162 @@
-//! Pieces of HTML. Text from users and nodes is escaped here.
+//! The HTML building blocks that all pages share.
+//!
+//! Pages are `maud` templates, which escape everything except [`Markup`]. Use [`PreEscaped`] only for our own
+//! CSS, JavaScript and SVG plots, and for data that has been made safe for a `<script>` element.
 
-use std::fmt::Write as _;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 
+use super::markup::is_unprintable;
 use super::sheet::Sheet;
-use crate::output::markup::escape;
 use crate::spacing::evenly_spaced;
 
-/// The style of every page.
 const STYLE: &str = include_str!("style.css");
 
-/// A whole page, which may load its own style and script, and nothing from anywhere. It loads itself again
-/// after `refresh` seconds.
-pub fn document(title: &str, refresh: Option<u32>, body: &str) -> String {
-    let refresh = refresh.map(|seconds| format!("<meta http-equiv=\"refresh\" content=\"{seconds}\">\n"));
-    format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'; \
-         script-src 'unsafe-inline'\">\n{}\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <title>{}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n{body}</body>\n</html>\n",
-        refresh.unwrap_or_default(),
-        escape(title)
-    )
+/// Allows inline styles and scripts, and forbids loading anything else.
+const CONTENT_SECURITY_POLICY: &str =
+    "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'";
+
+/// The maximum number of rows in a table. Nobody reads more, and they slow the browser down.
+pub const MAX_ROWS: usize = 1000;
+
+/// Renders a self-contained page, which reloads itself every `refresh` seconds.
+///
+/// Control characters in `title` and `body` become U+FFFD. `scripts` follows the body unchanged.
+pub fn document(title: &str, refresh: Option<u32>, body: Markup, scripts: Markup) -> String {
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta http-equiv="Content-Security-Policy" content=(CONTENT_SECURITY_POLICY);
+                @if let Some(seconds) = refresh {
+                    meta http-equiv="refresh" content=(seconds);
+                }
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (printable(html! { (title) })) }
+                style { (PreEscaped(STYLE)) }
+            }
+            body { (printable(body)) (scripts) }
+        }
+        "\n"
+    };
+    page.into_string()
 }
 
-/// Text as HTML, in which no line breaks between a number and its unit or its margin.
-pub fn prose(text: &str) -> String {
+/// Replaces control characters, which `maud` passes through, with U+FFFD.
+fn printable(mut markup: Markup) -> Markup {
+    markup.0 = markup.0.replace(is_unprintable, "\u{fffd}");
+    markup
+}
+
+/// Renders text with no-break spaces between a number and its unit, and around `±`.
+pub fn prose(text: &str) -> Markup {
     const UNITS: [&str; 4] = ["ms", "s", "µs", "%"];
     let is_unit = |word: &str| UNITS.contains(&word.trim_end_matches([',', ';', ':', '.', ')']));
     let mut words = text.split(' ');
-    let mut last = words.next().unwrap_or_default();
-    let mut html = escape(last);
+    let mut previous = words.next().unwrap_or_default();
+    let mut joined = previous.to_owned();
     for word in words {
-        let is_value = last.ends_with(|last: char| last.is_ascii_digit()) && is_unit(word);
-        html.push(if is_value || last == "±" || word == "±" { '\u{a0}' } else { ' ' });
-        html.push_str(&escape(word));
-        last = word;
+        let is_quantity = previous.ends_with(|last: char| last.is_ascii_digit()) && is_unit(word);
+        joined.push(if is_quantity || previous == "±" || word == "±" { '\u{a0}' } else { ' ' });
+        joined.push_str(word);
+        previous = word;
     }
-    html
+    html! { (joined) }
 }
 
-/// The most rows of a table: more are not read, and make a browser slow.
-pub const MAX_ROWS: usize = 1000;
-
-/// How many of all rows a table has, as the end of its caption; empty if it has all.
-pub fn shown_of(all: usize, file: &str) -> String {
-    if all > MAX_ROWS {
-        format!(" ({MAX_ROWS} of {all}, evenly spaced; {file} has all)")
+/// Returns a caption suffix that points to `file` if `rows` exceeds [`MAX_ROWS`], and otherwise "".
+pub fn truncation_note(rows: usize, file: &str) -> String {
+    if rows > MAX_ROWS {
+        format!(" ({MAX_ROWS} of {rows}, evenly spaced; {file} has all)")
     } else {
         String::new()
     }
 }
 
-/// A table whose first column names its rows.
-pub fn table(caption: &str, sheet: &Sheet) -> String {
+/// Renders up to [`MAX_ROWS`] evenly spaced rows of `sheet`, with the first column as row headers.
+pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
     let header: Vec<(&str, bool)> =
         (0..).zip(&sheet.header).map(|(n, name)| (name.as_str(), !sheet.numbers.contains(&n))).collect();
-    let caption = caption.to_owned() + &shown_of(sheet.rows.len(), "the summary");
-    let mut html = open(&caption, "", &header);
-    for cells in evenly_spaced(sheet.rows.len(), MAX_ROWS).into_iter().map(|row| &sheet.rows[row]) {
-        html.push_str("<tr>");
-        for (column, cell) in cells.iter().enumerate() {
-            let _ = match cell.split_once(" (") {
-                _ if column == 0 => write!(html, "<th scope=\"row\">{}</th>", escape(cell)),
-                // A range or a remark leaves room for more columns.
-                Some((value, remark)) => {
-                    write!(html, "<td>{} <small>({}</small></td>", escape(value), escape(remark))
+    let caption = caption.to_owned() + &truncation_note(sheet.rows.len(), "the summary");
+    let rows = html! {
+        @for row in evenly_spaced(sheet.rows.len(), MAX_ROWS) {
+            tr {
+                @for (column, cell) in sheet.rows[row].iter().enumerate() {
+                    @if column == 0 {
+                        th scope="row" { (cell) }
+                    } @else if let Some((value, remark)) = cell.split_once(" (") {
+                        // Small print for ranges and remarks leaves room for more columns.
+                        td { (value) " " small { "(" (remark) } }
+                    } @else {
+                        td { (cell) }
+                    }
                 }
-                None => write!(html, "<td>{}</td>", escape(cell)),
-            };
+            }
         }
-        html.push_str("</tr>\n");
-    }
-    html + CLOSE
+    };
+    table(&caption, None, &header, rows)
 }
 
-/// The start of a table, up to its first row. Each column has a name, and is text or not, that is, numbers.
-pub fn open(caption: &str, class: &str, header: &[(&str, bool)]) -> String {
-    let mut html = format!(
-        "<div class=\"wide\" tabindex=\"0\" role=\"region\" aria-label=\"{0}\">\
-         <table class=\"{class}\"><caption>{0}</caption>\n<thead><tr>",
-        escape(caption)
-    );
-    for &(name, is_text) in header {
-        let class = if is_text { " class=\"text\"" } else { "" };
-        let _ = write!(html, "<th scope=\"col\"{class}>{}</th>", escape(name));
+/// Wraps `<tr>` elements in a table that scrolls horizontally. `header` has the title of each column, and
+/// whether the column holds text (aligned left) rather than numbers.
+pub fn table(caption: &str, class: Option<&str>, header: &[(&str, bool)], rows: Markup) -> Markup {
+    html! {
+        div class="wide" tabindex="0" role="region" aria-label=(caption) {
+            table class=[class] {
+                caption { (caption) }
+                thead {
+                    tr {
+                        @for &(title, is_text) in header {
+                            th scope="col" class=[is_text.then_some("text")] { (title) }
+                        }
+                    }
+                }
+                tbody { (rows) }
+            }
+        }
     }
-    html + "</tr></thead>\n<tbody>\n"
 }
 
-/// The end of a table.
-pub const CLOSE: &str = "</tbody></table></div>\n";
+/// Percent-encodes `path` as a URL relative to the page's folder.
+pub fn relative_url(path: &str) -> String {
+    // The dot keeps the URL relative even if the path begins with a slash or looks like a scheme.
+    format!("./{}", percent_encode(path))
+}
 
-/// The address of a file below the page's own folder.
-pub fn address(path: &str) -> String {
+/// Percent-encodes every byte of `path` except slashes and the unreserved characters of RFC 3986.
+pub fn percent_encode(path: &str) -> String {
     let encoded = path.bytes().map(|byte| match byte {
         b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' | b'/' => {
             char::from(byte).to_string()
         }
         other => format!("%{other:02X}"),
     });
-    // The dot makes every path relative, also one that begins with a slash or looks like a protocol.
-    format!("./{}", encoded.collect::<String>())
+    encoded.collect()
 }
 
-/// A link to a file below the page's own folder, shown as `label`.
-pub fn file_link(path: &str, label: &str) -> String {
-    format!("<a href=\"{}\">{}</a>", address(path), escape(label))
+/// Renders a link to `path`, which is relative to the page's folder.
+pub fn file_link(path: &str, label: &str) -> Markup {
+    html! { a href=(relative_url(path)) { (label) } }
 }
 
-/// Lines as a list.
-pub fn list<'a>(lines: impl IntoIterator<Item = &'a String>) -> String {
-    let lines = lines.into_iter().map(|line| format!("<li>{}</li>\n", prose(line)));
-    format!("<ul>\n{}</ul>\n", lines.collect::<String>())
-}
-
-/// A list of names and values.
-pub fn definitions(pairs: &[(&str, String)]) -> String {
-    let mut html = "<dl>\n".to_owned();
-    for (name, value) in pairs {
-        let _ = writeln!(html, "<div><dt>{}</dt><dd>{}</dd></div>", escape(name), prose(value));
+/// Concatenates `items` with `separator` between them.
+pub fn join(items: impl IntoIterator<Item = Markup>, separator: &str) -> Markup {
+    html! {
+        @for (index, item) in items.into_iter().enumerate() {
+            @if index > 0 { (separator) }
+            (item)
+        }
     }
-    html + "</dl>\n"
+}
+
+/// Renders a bulleted list with one item per line.
+pub fn list(lines: &[String]) -> Markup {
+    html! { ul { @for line in lines { li { (prose(line)) } } } }
+}
+
+/// Renders pairs of a name and a value as a description list.
+pub fn definitions(pairs: &[(&str, String)]) -> Markup {
+    html! { dl { @for (name, value) in pairs { div { dt { (name) } dd { (prose(value)) } } } } }
 }
 
 #[cfg(test)]
@@ -131,22 +166,23 @@ mod tests {
     #[test]
     fn a_number_stays_with_its_unit_and_its_margin() {
         assert_eq!(
-            prose("max 409 ± 41 ms (at 5 %), 3 runs < 2 s"),
+            prose("max 409 ± 41 ms (at 5 %), 3 runs < 2 s").into_string(),
             "max 409\u{a0}±\u{a0}41\u{a0}ms (at 5\u{a0}%), 3 runs &lt; 2\u{a0}s"
         );
     }
 
     #[test]
-    fn a_link_never_leaves_the_folder_by_its_looks() {
-        assert_eq!(file_link("runs/a b/log.txt", "a&b"), "<a href=\"./runs/a%20b/log.txt\">a&amp;b</a>");
-        for (path, target) in
-            [("javascript:alert(1)", "./javascript%3Aalert%281%29"), ("//host/x", ".///host/x")]
-        {
-            assert!(
-                file_link(path, path).starts_with(&format!("<a href=\"{target}\">")),
-                "{}",
-                file_link(path, path)
-            );
-        }
+    fn links_are_always_relative() {
+        let link = file_link("runs/a b/log.txt", "a&b").into_string();
+        assert_eq!(link, "<a href=\"./runs/a%20b/log.txt\">a&amp;b</a>");
+        assert_eq!(relative_url("javascript:alert(1)"), "./javascript%3Aalert%281%29");
+        assert_eq!(relative_url("//host/x"), ".///host/x");
+    }
+
+    #[test]
+    fn control_characters_do_not_reach_a_page() {
+        let text = "a\u{1b}[0m\u{0}\r\u{9b}\tb\n";
+        let page = document(text, None, html! { p title=(text) { (text) } }, Markup::default());
+        assert_eq!(page.matches("a\u{fffd}[0m\u{fffd}\u{fffd}\u{fffd}\tb\n").count(), 3, "{page}");
     }
 }

@@ -1,7 +1,6 @@
-//! Text inside XML and HTML.
+//! Escaping for XML that is written without a template. HTML pages use [`super::html`].
 
-/// The text with entities for the characters that XML and HTML reserve. Usable in content and in quoted
-/// attributes.
+/// Escapes `text` for element content or a quoted attribute. Control characters become U+FFFD.
 pub fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
@@ -11,12 +10,17 @@ pub fn escape(text: &str) -> String {
             '>' => escaped.push_str("&gt;"),
             '"' => escaped.push_str("&quot;"),
             '\'' => escaped.push_str("&#39;"),
-            // XML has no way to write the other control characters.
-            control if control.is_control() && !"\n\t".contains(control) => escaped.push('\u{fffd}'),
+            control if is_unprintable(control) => escaped.push('\u{fffd}'),
             plain => escaped.push(plain),
         }
     }
     escaped
+}
+
+/// Returns whether `character` is a control character other than newline and tab. XML cannot represent most
+/// of these, not even as entities.
+pub(super) fn is_unprintable(character: char) -> bool {
+    character.is_control() && !matches!(character, '\n' | '\t')
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use bench_harness::nemesis::timeline::FaultPeriod;
 use bench_harness::network::Loss;
 use bench_harness::settings::Fault;
 use bench_harness::{history, json};
+use maud::{Markup, PreEscaped, html};
 use memchr::memchr2;
 use rustc_hash::FxHashMap;
 use serde::Serialize;
@@ -87,13 +88,8 @@ struct ShownMessage<'a> {
     body: std::borrow::Cow<'a, str>,
 }
 
-/// Appends the data as two elements that the script reads.
-pub(super) fn write(
-    page: &mut String,
-    history: &History,
-    stories: &[Counterexample],
-    journal: Option<&Journal>,
-) {
+/// Renders the two `<script>` elements that `draw.js` reads: `#data` with JSON, and `#texts` with the bodies.
+pub(super) fn scripts(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> Markup {
     let lanes = Lanes::of(history, journal);
     let mut messages = journal.map_or_else(|| asked(history, &lanes), |journal| sent(journal, &lanes));
     messages.sort_by_key(|message| message.sent);
@@ -148,9 +144,10 @@ pub(super) fn write(
     // In a script element only this character can mean something else than itself. JSON has no control
     // characters, so one of them can stand for it.
     let text = text.replace('<', "\u{1}");
-    page.reserve(json.len() + text.len() + 200);
-    page.extend(["<script type=\"application/json\" id=\"data\">", &json, "</script>\n"]);
-    page.extend(["<script type=\"text/plain\" id=\"texts\">", &text, "</script>\n"]);
+    html! {
+        script type="application/json" id="data" { (PreEscaped(json)) }
+        script type="text/plain" id="texts" { (PreEscaped(text)) }
+    }
 }
 
 /// A fault as the script draws it, in a run that ended after so many nanoseconds.

@@ -5,18 +5,17 @@
 
 mod data;
 mod sent;
-
-use std::fmt::Write as _;
+mod view;
 
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
+use maud::{DOCTYPE, PreEscaped, html};
 
 pub use self::sent::Traffic;
 use crate::explain;
 use crate::output::html;
 use crate::output::html::prose;
-use crate::output::markup::escape;
 
 /// The name of the page in the folder of its run.
 pub const FILE: &str = "run.html";
@@ -41,19 +40,26 @@ pub struct RunPage<'a> {
 impl RunPage<'_> {
     /// The page, and files under the names that its parts once had, which lead to it.
     pub fn files(&self) -> [(&'static str, String); 4] {
-        let link = format!("<a href=\"{FILE}\">{FILE} shows this run</a>");
-        let refresh =
-            format!("<!doctype html>\n<meta http-equiv=\"refresh\" content=\"0; url={FILE}\">\n{link}\n");
-        let drawn = format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"400\" height=\"60\" font-family=\"sans-serif\">\
-             <rect width=\"400\" height=\"60\" fill=\"white\"/><a href=\"{FILE}\"><text x=\"20\" y=\"36\" \
-             fill=\"#005a92\" text-decoration=\"underline\">{FILE} shows the messages of this run</text></a></svg>\n"
-        );
+        let redirect = html! {
+            (DOCTYPE)
+            meta http-equiv="refresh" content={ "0; url=" (FILE) };
+            a href=(FILE) { (FILE) " shows this run" }
+        };
+        let svg_link = html! {
+            svg xmlns="http://www.w3.org/2000/svg" width="400" height="60" font-family="sans-serif" {
+                rect width="400" height="60" fill="white" {}
+                a href=(FILE) {
+                    text x="20" y="36" fill="#005a92" text-decoration="underline" {
+                        (FILE) " shows the messages of this run"
+                    }
+                }
+            }
+        };
         [
             (FILE, self.html()),
-            ("explanation.html", refresh.clone()),
-            ("timeline.html", refresh),
-            ("messages.svg", drawn),
+            ("explanation.html", redirect.clone().into_string()),
+            ("timeline.html", redirect.into_string()),
+            ("messages.svg", svg_link.into_string()),
         ]
     }
 
@@ -61,37 +67,42 @@ impl RunPage<'_> {
     pub fn html(&self) -> String {
         let RunPage { title, history, stories, sent, problems, .. } = *self;
         let journal = sent.map(|sent| sent.journal);
-        let advice = stories.first().map_or(String::new(), |story| {
-            format!(
-                "<p>{}</p>\n",
-                prose(format!("{} {}", explain::advice(history, story, journal), story.more()).trim())
-            )
-        });
-        // The page begins with the words of the first one.
-        let fault = |(place, story)| explain::section(history, story, journal, place > 0);
-        let faults: String = stories.iter().enumerate().map(fault).collect();
-        let sent = sent.map_or(String::new(), sent::section);
-        let problems = match problems.trim() {
-            "" => String::new(),
-            lines => format!("<pre>{}</pre>\n", escape(lines)),
+        let body = html! {
+            style { (PreEscaped(include_str!("run.css"))) }
+            header {
+                h1 { (prose(self.verdict())) }
+                @if let Some(first) = stories.first() {
+                    @let advice = explain::advice(history, first, journal);
+                    p { (prose(format!("{advice} {}", first.more()).trim())) }
+                }
+                // One span per word keeps the browser from breaking a line after the dashes of a flag.
+                p class="note" { @for word in title.split(' ') { span { (word) } " " } }
+            }
+            main {
+                (view::section())
+                @for (index, counterexample) in stories.iter().enumerate() {
+                    (explain::section(history, counterexample, journal, index > 0))
+                }
+                @if !problems.trim().is_empty() {
+                    pre { (problems.trim()) }
+                }
+                @if let Some(traffic) = sent {
+                    (sent::section(traffic))
+                }
+            }
+            @if journal.is_some() {
+                footer class="note" {
+                    "Other files of this run: "
+                    (html::file_link("history.txt", "all operations")) ", "
+                    (html::file_link("node-logs/", "the nodes' logs")) "."
+                }
+            }
         };
-        let files = journal.map_or(String::new(), |_| {
-            let links = [("history.txt", "all operations"), ("node-logs/", "the nodes' logs")];
-            let links = links.map(|(file, name)| html::file_link(file, name)).join(", ");
-            format!("<footer class=\"note\">Other files of this run: {links}.</footer>\n")
-        });
-        let mut body = format!(
-            "<style>\n{}</style>\n<header>\n<h1>{}</h1>\n{advice}<p class=\"note\">{}</p>\n</header>\n<main>\n\
-             {}{faults}{problems}{sent}</main>\n{files}",
-            include_str!("run.css"),
-            prose(self.verdict()),
-            // A line may end between words of the command, but not after the dashes of a flag.
-            escape(title).split(' ').map(|word| format!("<span>{word}</span> ")).collect::<String>(),
-            include_str!("view.html"),
-        );
-        data::write(&mut body, history, stories, journal);
-        let _ = write!(body, "<script>\n{}{}</script>\n", include_str!("draw.js"), include_str!("view.js"));
-        html::document(title, None, &body)
+        let scripts = html! {
+            (data::scripts(history, stories, journal))
+            script { (PreEscaped(include_str!("draw.js"))) (PreEscaped(include_str!("view.js"))) }
+        };
+        html::document(title, None, body, scripts)
     }
 
     fn verdict(&self) -> &str {

@@ -9,11 +9,10 @@ use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::Stats;
 use bench_harness::history::History;
 use bench_harness::network::Loss;
+use maud::{Markup, html};
 use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 
 use crate::output::html;
-use crate::output::html::prose;
-use crate::output::markup::escape;
 use crate::output::sheet::Sheet;
 use crate::store::journal::{COUNTERS, Journal};
 
@@ -140,12 +139,12 @@ impl MessageType<'_> {
 }
 
 /// The part of the page about this.
-pub(super) fn section(sent: &Traffic<'_>) -> String {
+pub(super) fn section(sent: &Traffic<'_>) -> Markup {
     /// More types than a reader wants to see have their number in them.
     const MOST: usize = 20;
     let Traffic { journal, nodes, kinds, operations } = sent;
     if kinds.is_empty() {
-        return String::new();
+        return Markup::default();
     }
     let mut sheet =
         Sheet::new(&["type", "sent", "per operation", "nothing new", "repeated", "without values", "lost"]);
@@ -157,16 +156,18 @@ pub(super) fn section(sent: &Traffic<'_>) -> String {
     }));
     let explained = "Nothing new: the receiver had got all values in it before. Repeated: the same node had sent the same \
                      to the same one before.";
-    format!(
-        "<section>\n<h2>What the messages were</h2>\n<p class=\"note\">{}</p>\n{}{}</section>\n",
-        prose(explained),
-        html::table("By type", &sheet),
-        pairs(nodes, journal)
-    )
+    html! {
+        section {
+            h2 { "What the messages were" }
+            p class="note" { (explained) }
+            (html::sheet("By type", &sheet))
+            (pairs(nodes, journal))
+        }
+    }
 }
 
 /// How many messages each node sent to each other one.
-fn pairs(names: &[String], journal: &Journal) -> String {
+fn pairs(names: &[String], journal: &Journal) -> Markup {
     let mut counts = vec![vec![0_usize; names.len()]; names.len()];
     for message in journal.messages() {
         if let Address::Node(dest) = message.dest {
@@ -175,21 +176,24 @@ fn pairs(names: &[String], journal: &Journal) -> String {
     }
     let most = counts.iter().flatten().copied().max().unwrap_or_default();
     if most == 0 {
-        return String::new();
+        return Markup::default();
     }
     let header = std::iter::once(("from, to", true)).chain(names.iter().map(|name| (name.as_str(), false)));
-    let mut text = html::open("By sender and receiver", "pairs", &header.collect::<Vec<_>>());
-    for (name, counts) in std::iter::zip(names, counts) {
-        let _ = write!(text, "<tr><th scope=\"row\">{}</th>", escape(name));
-        for count in counts {
-            let _ = match count {
-                0 => write!(text, "<td></td>"),
-                _ => write!(text, "<td style=\"--part: {}%\">{count}</td>", (100 * count).div_ceil(most)),
-            };
+    let rows = html! {
+        @for (name, counts) in std::iter::zip(names, counts) {
+            tr {
+                th scope="row" { (name) }
+                @for count in counts {
+                    @if count == 0 {
+                        td {}
+                    } @else {
+                        td style={ "--part: " ((100 * count).div_ceil(most)) "%" } { (count) }
+                    }
+                }
+            }
         }
-        text += "</tr>\n";
-    }
-    text + html::CLOSE
+    };
+    html::table("By sender and receiver", Some("pairs"), &header.collect::<Vec<_>>(), rows)
 }
 
 /// What a message says, apart from numbers that count messages.
