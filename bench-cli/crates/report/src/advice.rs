@@ -1,4 +1,4 @@
-//! Recommendations in words: which timeouts meet limits, which are best, and what to measure next.
+//! Recommendations as text: which configurations meet the limits, which are best, and what to measure next.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,51 +8,55 @@ use bench_sweep::analysis::advice::{Assessed, NextSweep, Verdict};
 use bench_sweep::analysis::{Advice, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
-/// Which configurations meet some limits, in words. The terminal, the report and the summary show the same.
+/// The recommendation for one set of limits and one combination of settings, as text. The terminal,
+/// `report.html` and `summary.md` share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
-    /// The question: which configurations meet these limits.
+    /// The heading, such as `What meets 3d (…)`.
     pub question: String,
-    /// The best configurations. Then, for each series, the timeouts that pass, fail, or are unclear.
+    /// The best configurations, then one line per series with the x values that pass, fail or are unclear.
     pub findings: Vec<String>,
     /// Whether any measured configuration passes.
     pub is_met: bool,
-    /// The next sweep that is worth running, and its command.
+    /// Suggested follow-up sweeps, each as a pair of its purpose and its command.
     pub next: Vec<(String, String)>,
 }
 
-/// A sweep that is described.
+/// The spec and the folder of a sweep, from which follow-up commands are built.
 #[derive(Clone, Copy, Debug)]
 pub struct Described<'a> {
-    /// The description of the sweep.
     pub spec: &'a SweepSpec,
-    /// Its folder as one would type it, if another sweep can extend it.
+    /// The sweep's folder as the user would type it, or `None` if a follow-up sweep cannot add runs to it.
     pub folder: Option<&'a str>,
 }
 
-/// The answer for each limit and each combination of settings. `sweep` is the one that was measured, if there
-/// is a description of it.
+/// Returns an answer for each of `limits` and each combination of settings. `sweep` is the measured sweep, if
+/// its spec is known.
 pub fn answers(series: &[Series<'_>], limits: &[Limits], sweep: Option<Described<'_>>) -> Vec<Answer> {
     let mut combinations = Series::by_settings(series);
-    // The question names the settings, so the series need not.
+    // The heading already names the settings, so drop them from the series names.
     combinations.iter_mut().flatten().for_each(|one| one.name.clone_from(&one.subject));
-    // The next sweep needs limits that were given for these answers alone.
+    // Follow-up commands need `--limit`, unless the limits are the challenges that the settings imply.
     let is_implied =
         sweep.is_none_or(|sweep| sweep.spec.limits.is_empty()) && limits == Series::challenges(series);
     let asked = if is_implied { &[][..] } else { limits };
-    let of_limits = |limits| combinations.iter().map(move |series| Answer::on(series, limits, sweep, asked));
-    limits.iter().flat_map(of_limits).collect()
+    let answers_for =
+        |limits| combinations.iter().map(move |series| Answer::new(series, limits, sweep, asked));
+    limits.iter().flat_map(answers_for).collect()
 }
 
 impl Answer {
-    /// The answer for series with the same settings. The next sweep has the limits that were `asked` about.
-    fn on(series: &[Series<'_>], limits: &Limits, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {
+    /// Builds the answer for series that share their settings. Follow-up commands get the limits in `asked`.
+    fn new(series: &[Series<'_>], limits: &Limits, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {
         let advice = Advice::on(series, *limits);
         let mut findings = best(&advice);
-        findings.extend(series.iter().map(|series| of_series(&advice, series)));
+        findings.extend(series.iter().map(|series| verdict_ranges(&advice, series)));
         let next = advice.next.iter().filter_map(|next| {
             let series = series.iter().find(|series| series.name == next.series)?;
-            Some((format!("To know {} better", next.series), command(next, series, sweep, asked)?))
+            Some((
+                format!("To narrow down the result for {}", next.series),
+                command(next, series, sweep, asked)?,
+            ))
         });
         let settings = series.first().map(|series| series.settings.as_str()).unwrap_or_default();
         let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
@@ -65,8 +69,8 @@ impl Answer {
     }
 }
 
-/// The command of the next sweep, which extends this one if the settings are the same.
-/// `None` if the node's arguments at other timeouts are not known.
+/// Returns the command of a follow-up sweep, which adds to the same folder if the settings match. Returns
+/// `None` if the node's arguments for other timeouts are unknown.
 fn command(
     next: &NextSweep,
     series: &Series<'_>,
@@ -75,9 +79,11 @@ fn command(
 ) -> Option<String> {
     let runs: Vec<&RunSpec> = series.records.iter().map(|record| &record.run).collect();
     let mut like = SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs)?;
-    // More runs than before; otherwise the verdict would stay unclear.
-    let there = next.timeouts_ms.iter().map(|&timeout| series.at(timeout as f64).count()).max().unwrap_or(0);
-    let repetitions = if there < next.repetitions { next.repetitions } else { there + next.repetitions };
+    // Ask for more runs than already exist, or the verdict would stay unclear.
+    let existing =
+        next.timeouts_ms.iter().map(|&timeout| series.at(timeout as f64).count()).max().unwrap_or(0);
+    let repetitions =
+        if existing < next.repetitions { next.repetitions } else { existing + next.repetitions };
     like.grid.set_timeouts(next.timeouts_ms.iter().copied().map(Duration::from_millis));
     like.grid.repetitions = u32::try_from(repetitions).unwrap_or(u32::MAX);
     like.limits = limits.to_vec();
@@ -102,12 +108,12 @@ impl fmt::Display for Answer {
     }
 }
 
-/// The timeouts of one series that pass, fail, or are unclear.
-fn of_series(advice: &Advice, series: &Series<'_>) -> String {
+/// Lists the x values at which a series passes, fails or is unclear.
+fn verdict_ranges(advice: &Advice, series: &Series<'_>) -> String {
     let assessed: Vec<&Assessed> =
         advice.assessed.iter().filter(|assessed| assessed.series == series.name).collect();
     let with = |verdict: Verdict| {
-        // Neighbours with the same verdict are one range.
+        // Merge adjacent x values with the same verdict into a range.
         let ranges =
             assessed.chunk_by(|a, b| a.verdict == b.verdict).filter(|range| range[0].verdict == verdict);
         let shown = ranges.map(|range| match range {
@@ -124,14 +130,14 @@ fn of_series(advice: &Advice, series: &Series<'_>) -> String {
         Parameter::BatchTimeout => String::new(),
         _ => format!("{} ", series.axis.words()),
     };
-    let said: Vec<String> = parts
+    let phrases: Vec<String> = parts
         .filter(|(_, timeouts)| !timeouts.is_empty())
         .map(|(verdict, values)| format!("{verdict} at {axis}{values} {unit}").trim_end().to_owned())
         .collect();
-    format!("{}: {}", series.name, said.join("; "))
+    format!("{}: {}", series.name, phrases.join("; "))
 }
 
-/// The best configurations of those that reliably meet the limits.
+/// Describes the best of the configurations that pass, one line per goal.
 fn best(advice: &Advice) -> Vec<String> {
     let recommended = advice.recommended();
     if recommended.is_empty() {
@@ -147,7 +153,7 @@ mod tests {
 
     use super::*;
 
-    /// The record with the arguments that the node is given for its strategy and timeout.
+    /// Adds the arguments that the bundled node gets for the hub strategy and the record's timeout.
     fn with_args(record: RunRecord) -> RunRecord {
         record.with(|record| {
             let timeout = format!("{}ms", record.batch_timeout_ms().unwrap());
@@ -170,7 +176,7 @@ mod tests {
         insta::assert_snapshot!(answers[0]);
     }
 
-    /// Runs that pass, that cannot tell, and that fail, at 100, 380 and 800 ms.
+    /// The runs pass at 100 ms, are unclear at 380 ms, and fail at 800 ms.
     #[test]
     fn tables_and_advice_have_the_same_verdict() {
         let runs = |timeout: u64| {

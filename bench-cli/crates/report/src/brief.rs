@@ -1,4 +1,4 @@
-//! The results of a sweep on the terminal, as much as fits a screen of 24 lines. The summary has the rest.
+//! The short summary of a sweep, sized for a terminal of 24 lines. [`summary`] has the full tables.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -18,16 +18,14 @@ use bench_test::spacing::evenly_spaced;
 
 use crate::{Sweep, failures, summary};
 
-/// The most rows of the table, lines of fits, and reasons of failures.
 const MAX_ROWS: usize = 10;
-const MOST_FITS: usize = 3;
-const MOST_FAILURES: usize = 2;
-/// The columns of the widest lines, however wide the terminal is.
+const MAX_FITS: usize = 3;
+const MAX_FAILURE_REASONS: usize = 2;
+/// The maximum line width in columns, even on a wider terminal.
 pub const WIDEST: usize = 100;
 
-/// The medians of the most important configurations, the fits of the slowest values, one recommendation for
-/// each limit, and the failures. Logs are shown relative to `directory`. Lines of text have up to `width`
-/// columns.
+/// Formats the medians of up to ten configurations, the latency fits, one recommendation for each of the
+/// limits, and the failures, for a terminal of `width` columns. Log paths are joined to `directory`.
 pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, width: usize) -> String {
     let series = Series::group_on(axis, records);
     let (sheet, all) = points(&series, limits);
@@ -45,40 +43,41 @@ pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, wi
     if let Some(rate) = failures::pass_rates(&series).first() {
         let _ = writeln!(text, "{rate}");
     }
-    failures::write(&mut text, records, directory, width, MOST_FAILURES);
+    failures::write(&mut text, records, directory, width, MAX_FAILURE_REASONS);
     text
 }
 
-/// The medians of as many configurations as fit, and how many there are.
+/// Returns the table of medians, cut to [`MAX_ROWS`], and the number of rows before the cut.
 fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
     let median = |spread: Option<Spread>, decimals: usize| {
         spread.map_or_else(|| "–".to_owned(), |spread| format!("{:.decimals$}", spread.median))
     };
     let mut sheet = summary::points(series, limits, median);
     sheet.remove(summary::ABOVE_MODEL);
-    let verdicts = sheet.header.len() - limits.len();
-    // First the rows between which limits begin to be met or missed.
-    let differ =
-        |pair: &[Vec<String>]| pair[0][0] == pair[1][0] && pair[0][verdicts..] != pair[1][verdicts..];
+    let first_verdict = sheet.header.len() - limits.len();
+    // Prefer adjacent rows of a series whose verdicts differ: they show where a limit is crossed.
+    let differ = |pair: &[Vec<String>]| {
+        pair[0][0] == pair[1][0] && pair[0][first_verdict..] != pair[1][first_verdict..]
+    };
     let boundaries = (0..).zip(sheet.rows.windows(2)).filter(|(_, pair)| differ(pair));
-    let boundaries: BTreeSet<usize> = boundaries.flat_map(|(place, _)| [place, place + 1]).collect();
+    let boundaries: BTreeSet<usize> = boundaries.flat_map(|(index, _)| [index, index + 1]).collect();
     let boundaries: Vec<usize> = boundaries.into_iter().collect();
-    let chosen = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|place| boundaries[place]);
+    let chosen = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|index| boundaries[index]);
     let mut kept: BTreeSet<usize> = chosen.collect();
     let all = sheet.rows.len();
-    for place in evenly_spaced(all, MAX_ROWS) {
+    for index in evenly_spaced(all, MAX_ROWS) {
         if kept.len() < MAX_ROWS {
-            kept.insert(place);
+            kept.insert(index);
         }
     }
-    sheet.rows = kept.into_iter().map(|place| std::mem::take(&mut sheet.rows[place])).collect();
+    sheet.rows = kept.into_iter().map(|index| std::mem::take(&mut sheet.rows[index])).collect();
     (sheet, all)
 }
 
-/// The lines of the median and of the maximum, the figures that limits name.
+/// Appends the fits of the median and the maximum latency, the two quantiles that limits apply to.
 fn fits(text: &mut String, series: &[Series<'_>], width: usize) {
     let line = |one: &Series<'_>, quantile: Quantile| {
-        // A slope that may be 0 is noise.
+        // Omit a fit whose slope is not significantly different from 0.
         let line = Fit::of(one, quantile).ok()?.line;
         let line = Some(line).filter(|line| line.slope.abs() > line.slope_margin())?;
         let axis = match one.axis {
@@ -94,17 +93,17 @@ fn fits(text: &mut String, series: &[Series<'_>], width: usize) {
             line.intercept.abs()
         ))
     };
-    let of_series = series.iter().filter_map(|one| {
+    let fit_lines = series.iter().filter_map(|one| {
         let lines: Vec<String> =
             [Quantile::P50, Quantile::Max].into_iter().filter_map(|quantile| line(one, quantile)).collect();
         (!lines.is_empty()).then(|| format!("fit, {}: {}", one.name, lines.join("; ")))
     });
-    for line in of_series.take(MOST_FITS) {
+    for line in fit_lines.take(MAX_FITS) {
         text.push_str(&wrapped(&line, width));
     }
 }
 
-/// The configuration with the fewest messages that passes.
+/// Appends the configuration that meets `limits` with the fewest messages, or says that none does.
 fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, width: usize) {
     let advice = Advice::on(series, *limits);
     let name = limits.short();
@@ -120,18 +119,18 @@ fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, wid
                 _ => writeln!(
                     text,
                     "{name}: no measured configuration passes for certain; more --repetitions would decide {}",
-                    count(unclear, "unclear one")
+                    count(unclear, "unclear verdict")
                 ),
             };
         }
     }
 }
 
-/// The warnings about wrong measurements, and the number of other warnings.
+/// Appends the warnings. Several warnings about fits are only counted, to save lines.
 fn warnings(text: &mut String, series: &[Series<'_>], width: usize) {
-    let (grave, others): (Vec<Warning>, Vec<Warning>) =
+    let (serious, others): (Vec<Warning>, Vec<Warning>) =
         Warning::on(series).into_iter().partition(|warning| warning.subject != Subject::Fit);
-    for warning in grave {
+    for warning in serious {
         text.push_str(&wrapped(&format!("warning: {warning}"), width));
     }
     match others.as_slice() {
@@ -165,8 +164,8 @@ mod tests {
         text
     }
 
-    fn fits_a_screen(text: &str) {
-        // Two lines are for the files and the prompt.
+    fn assert_fits_a_screen(text: &str) {
+        // Leave two of the 24 lines for the list of files and the prompt.
         assert!(text.lines().count() <= 22, "{} lines:\n{text}", text.lines().count());
     }
 
@@ -177,9 +176,9 @@ mod tests {
             timeouts.iter().flat_map(|&timeout| [1, 2, 3].map(|run| example(timeout, run))).collect();
         records[0] = late(50, 1);
         let text = shown(&records);
-        fits_a_screen(&text);
+        assert_fits_a_screen(&text);
         insta::assert_snapshot!(text);
-        fits_a_screen(&shown_in(&records, 80));
+        assert_fits_a_screen(&shown_in(&records, 80));
     }
 
     #[test]

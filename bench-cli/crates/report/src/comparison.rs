@@ -15,35 +15,34 @@ use crate::brief::WIDEST;
 use crate::markdown;
 use crate::markdown::escape;
 
-/// How one sweep differs from the first.
+/// The differences between a baseline sweep and one other sweep.
 #[derive(Clone, Copy, Debug)]
 pub struct Comparison<'a> {
-    /// The name of the first sweep.
+    /// The name of the baseline sweep.
     pub first: &'a str,
-    /// The name of the other one.
+    /// The name of the sweep that is compared with the baseline.
     pub other: &'a str,
-    /// The question that the comparison answers.
+    /// The options of the comparison, such as the primary metrics and the threshold.
     pub question: &'a CompareOptions,
-    /// Every difference.
+    /// Both primary and exploratory differences.
     pub differences: &'a [Difference],
     /// The configurations that fail only in the other sweep.
     pub failures: &'a [NewFailure],
-    /// The title of the horizontal axis.
+    /// The title of the column with the x values.
     pub axis: &'a str,
 }
 
-/// Which differences tables show. JSON has them all.
+/// Which differences the tables show. JSON always has all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shown {
-    /// Those that answer the question, those of the most important figures over all timeouts, and others that
-    /// are significant.
+    /// Primary differences, significant differences, and the default metrics pooled over all x values.
     Relevant,
     /// Every difference.
     All,
 }
 
 impl Comparison<'_> {
-    /// How many answers are significant and for the worse, and how many configurations fail now.
+    /// Counts the primary differences that are significantly worse, plus the configurations that newly fail.
     pub fn regressions(&self) -> usize {
         self.worse() + self.failures.len()
     }
@@ -68,22 +67,22 @@ impl Comparison<'_> {
         format!("{} → {}", self.first, self.other)
     }
 
-    /// The change of each series in one line: `hub: 8.8 × fewer messages, 1.4 × the median latency`.
-    /// New failures follow.
+    /// Returns one line per series, such as `hub: 8.8 × fewer messages, 1.4 × the median latency`, followed
+    /// by one line per new failure.
     fn ratios(&self) -> Vec<String> {
         let primary: Vec<&Difference> = self.primary().collect();
-        let of_series = primary.chunk_by(|one, other| one.series == other.series);
-        let line = |of_series: &[&Difference]| {
-            if of_series.iter().all(|one| is_equal(one)) {
-                return format!("{}: equal in every measurement", of_series[0].series);
+        let group = primary.chunk_by(|one, other| one.series == other.series);
+        let line = |group: &[&Difference]| {
+            if group.iter().all(|one| is_equal(one)) {
+                return format!("{}: equal in every measurement", group[0].series);
             }
-            let ratios: Vec<String> = of_series.iter().map(|one| ratio(one)).collect();
-            format!("{}: {}", of_series[0].series, ratios.join(", "))
+            let ratios: Vec<String> = group.iter().map(|one| ratio(one)).collect();
+            format!("{}: {}", group[0].series, ratios.join(", "))
         };
-        of_series.map(line).chain(self.failures.iter().map(failure)).collect()
+        group.map(line).chain(self.failures.iter().map(failure)).collect()
     }
 
-    /// How many differences are significant, and how many the table leaves out.
+    /// Returns the paragraph below the table: how many differences are significant, and how many are hidden.
     fn conclusion(&self, shown: Shown) -> String {
         let primary = self.primary().count();
         let significant = self.primary().filter(|one| one.is_significant()).count();
@@ -96,7 +95,9 @@ impl Comparison<'_> {
             self.worse()
         );
         if self.shown(shown).any(|one| !one.is_primary()) {
-            text.push_str(" Exploratory differences are hints: among many, some are there by chance.");
+            text.push_str(
+                " Exploratory differences are only hints: among many tests, some are significant by chance.",
+            );
         }
         let hidden = self.differences.len() - self.shown(shown).count();
         if hidden > 0 {
@@ -113,10 +114,10 @@ impl Comparison<'_> {
 }
 
 const COLUMNS: usize = 8;
-/// The columns with numbers.
+/// The indices of the numeric columns, which are aligned right.
 const NUMBERS: Range<usize> = 3..7;
 
-/// Tables for the terminal, and sentences in lines of up to `width` columns.
+/// Formats the comparisons for a terminal of `width` columns.
 pub fn text(comparisons: &[Comparison<'_>], shown: Shown, width: usize) -> String {
     let mut text = String::new();
     for comparison in comparisons {
@@ -131,8 +132,8 @@ pub fn text(comparisons: &[Comparison<'_>], shown: Shown, width: usize) -> Strin
     text
 }
 
-/// A row for each difference, below the name of its series. The title has the names of the sweeps, so that
-/// columns do without where they have no room.
+/// Formats one row per difference, grouped by series. If the names of the sweeps make the table too wide,
+/// their columns are titled `first` and `other`.
 fn table(comparison: &Comparison<'_>, shown: Shown, width: usize) -> String {
     let fits = |text: &String| text.lines().all(|line| line.chars().count() <= width);
     let unnamed = || rows(&Comparison { first: "first", other: "other", ..*comparison }, shown, width);
@@ -146,7 +147,7 @@ fn rows(comparison: &Comparison<'_>, shown: Shown, width: usize) -> String {
     for difference in comparison.shown(shown) {
         if names.last() != Some(&&difference.series) {
             names.push(&difference.series);
-            // A row without text is the line of the name.
+            // An empty row is a placeholder, replaced below by the name of the series.
             sheet.rows.push(vec![String::new(); COLUMNS - 1]);
         }
         sheet.rows.push(cells(difference)[1..].to_vec());
@@ -159,7 +160,7 @@ fn rows(comparison: &Comparison<'_>, shown: Shown, width: usize) -> String {
     sheet.text(COLUMNS - 2, width).lines().map(line).collect::<String>().trim_end().to_owned()
 }
 
-/// Tables for a README or a pull request.
+/// Formats the comparisons as Markdown, for a README or a pull request.
 pub fn markdown(comparisons: &[Comparison<'_>], shown: Shown) -> String {
     let mut text = String::new();
     for comparison in comparisons {
@@ -175,11 +176,8 @@ pub fn markdown(comparisons: &[Comparison<'_>], shown: Shown) -> String {
     text
 }
 
-/// A list with an object for each sweep but the first. Latencies are in milliseconds, changes and margins are
-/// fractions of the value before. What is of all timeouts together has neither a timeout nor means.
-///
-/// # Errors
-/// If a number cannot be written.
+/// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change` and `margin` are
+/// fractions of the baseline. In a difference pooled over all x values, `x`, `first` and `other` are `null`.
 pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
     let difference = |difference: &Difference| {
         json!({
@@ -220,7 +218,7 @@ fn cells(difference: &Difference) -> [String; COLUMNS] {
         difference.means.map(|(first, _)| shown(first)).unwrap_or_default(),
         difference.means.map(|(_, second)| shown(second)).unwrap_or_default(),
         format!("{:+.1}{margin} %", difference.relative * 100.0),
-        difference.p.map_or_else(|| "–".to_owned(), shown_probability),
+        difference.p.map_or_else(|| "–".to_owned(), format_p_value),
         match difference.conclusion {
             Conclusion::NotSignificant => {
                 format!("{} ({}){role}", verdict(difference), sample_sizes(difference.runs))
@@ -234,16 +232,16 @@ fn failure(NewFailure { configuration, failed, runs }: &NewFailure) -> String {
     format!("{configuration}: worse, since {failed} of {} failed, and none before", count(*runs, "run"))
 }
 
-/// `n = 3`, or the runs of both sides if they differ.
+/// Formats the numbers of runs as `n = 3`, or as `n = 3 and 5` if the two sweeps differ.
 fn sample_sizes((before, after): (usize, usize)) -> String {
     if before == after { format!("n = {before}") } else { format!("n = {before} and {after}") }
 }
 
-fn shown_probability(p: f64) -> String {
+fn format_p_value(p: f64) -> String {
     if p < 0.001 { "< 0.001".to_owned() } else { format!("{p:.3}") }
 }
 
-/// Whether single runs measured the same.
+/// Returns whether the difference compares single runs that measured exactly the same value.
 fn is_equal(difference: &Difference) -> bool {
     let same = difference.means.is_none_or(|(first, other)| first == other);
     difference.conclusion == Conclusion::SingleRuns && difference.relative == 0.0 && same
@@ -259,10 +257,10 @@ fn verdict(difference: &Difference) -> &'static str {
     }
 }
 
-/// A change in words: `8.8 × fewer messages`, `+3 % max latency (not significant, n = 3)`.
+/// Describes a change: `8.8 × fewer messages`, `+3 % max latency (not significant, n = 3)`.
 fn ratio(difference: &Difference) -> String {
-    /// From this ratio on a factor is easier to read than a percentage.
-    const FACTOR: f64 = 1.15;
+    /// The smallest ratio that is written as a factor rather than as a percentage.
+    const MIN_FACTOR: f64 = 1.15;
     let ratio = 1.0 + difference.relative;
     let what = match difference.figure {
         Metric::MsgsPerOp => "messages",
@@ -271,10 +269,10 @@ fn ratio(difference: &Difference) -> String {
         Metric::Max => "max latency",
     };
     let less = if difference.figure == Metric::MsgsPerOp { "fewer" } else { "lower" };
-    let change = if ratio >= FACTOR {
-        format!("{} × the {what}", two_digits(ratio))
-    } else if ratio > 0.0 && 1.0 / ratio >= FACTOR {
-        format!("{} × {less} {what}", two_digits(1.0 / ratio))
+    let change = if ratio >= MIN_FACTOR {
+        format!("{} × the {what}", format_factor(ratio))
+    } else if ratio > 0.0 && 1.0 / ratio >= MIN_FACTOR {
+        format!("{} × {less} {what}", format_factor(1.0 / ratio))
     } else {
         format!("{:+.1} % {what}", difference.relative * 100.0)
     };
@@ -287,8 +285,8 @@ fn ratio(difference: &Difference) -> String {
     }
 }
 
-/// A factor with two significant digits.
-fn two_digits(factor: f64) -> String {
+/// Formats a factor with one decimal below 10, and with none from 10 on.
+fn format_factor(factor: f64) -> String {
     if factor < 9.95 { format!("{factor:.1}") } else { format!("{factor:.0}") }
 }
 
@@ -337,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_single_runs_are_called_so_once() {
+    fn equal_single_runs_are_summarized_in_one_line() {
         let [worse, single] = differences();
         let equal = Difference { relative: 0.0, ..single };
         let both = [equal.clone(), Difference { figure: Metric::P50, ..equal }];
@@ -365,7 +363,7 @@ mod tests {
         assert!(
             text(Shown::Relevant).contains("1 exploratory difference is not significant; --all shows it.")
         );
-        // The whole row has 107 columns, so that the name of the series is a line of its own.
+        // The series name gets a line of its own; with the name the row would need 107 columns.
         let all = text(Shown::All);
         assert!(all.contains("\nhub | 25 nodes\n"), "{all}");
         assert!(all.contains("not significant (n = 3), exploratory"), "{all}");
@@ -390,7 +388,7 @@ mod tests {
             let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
             let numbers = "50 max 100 ms 150 ms +50.0 ± 10.0 % < 0.001 not";
             assert_eq!(shown.lines().filter(|line| words(line).starts_with(numbers)).count(), 1, "{shown}");
-            // The name of each series is there once, in as many lines as it takes.
+            // The series name appears once, wrapped if necessary.
             assert_eq!(words(&shown).matches(name).count(), 1, "{shown}");
         }
         let shown = table(&comparison, Shown::All, 100);

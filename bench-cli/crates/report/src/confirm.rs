@@ -1,4 +1,4 @@
-//! Recommended configurations and further runs of them, as a table.
+//! The table of `bench-cli confirm`: predictions for recommended configurations, next to fresh runs of them.
 
 use std::fmt::Write as _;
 
@@ -20,30 +20,30 @@ pub struct Confirmation<'a> {
 }
 
 impl<'a> Confirmation<'a> {
-    /// The recommendation with the runs of its configuration among `series`.
+    /// Pairs a recommendation with the runs in `series` that have its configuration.
     pub fn new(recommended: &'a BestConfiguration, series: &[Series<'a>]) -> Confirmation<'a> {
         Confirmation { recommended, runs: recommended.assessed.runs(series) }
     }
 
-    /// How many runs are ok and below every limit.
-    fn below(&self) -> usize {
+    /// Counts the runs that are ok and meet every limit.
+    fn runs_within_limits(&self) -> usize {
         self.runs.iter().filter(|record| self.recommended.limits.are_met_by(record)).count()
     }
 
-    /// Whether every run stayed below every limit.
+    /// Returns whether there is at least one run, and all runs meet every limit.
     pub fn is_confirmed(&self) -> bool {
-        !self.runs.is_empty() && self.below() == self.runs.len()
+        !self.runs.is_empty() && self.runs_within_limits() == self.runs.len()
     }
 }
 
-/// Three rows for each recommendation, which fit a narrow terminal: one for each figure that can be limited,
-/// with what is recommended next to them.
+/// Builds three rows per recommendation, one for each metric that can have a limit. The description of the
+/// recommendation is spread over the first column, so that the table fits a narrow terminal.
 pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
     let mut sheet = Sheet::new(&["recommended", "figure", "predicted", "measured"]);
     for confirmation in confirmations {
         let BestConfiguration { limits, aim, assessed } = confirmation.recommended;
         let runs = count(confirmation.runs.len(), "run");
-        let below = format!("{} of {runs} below limits", confirmation.below());
+        let below = format!("{} of {runs} below limits", confirmation.runs_within_limits());
         let titles = [format!("{}, {}:", limits.short(), aim), assessed.configuration(), below];
         sheet.rows.extend(titles.into_iter().zip(Metric::LIMITED).map(|(title, figure)| {
             let decimals = figure.decimals();
@@ -63,11 +63,11 @@ pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
     sheet
 }
 
-/// How to read [`sheet`].
-pub const LEGEND: &str = "Latencies in ms. Predicted: means of the sweep that was asked, ± for one more run, with \
+/// The legend of [`sheet`].
+pub const LEGEND: &str = "Latencies in ms. Predicted: mean of the original sweep ± prediction interval, with \
     95 % confidence for all limits together. Measured: medians and ranges of runs made afterwards.";
 
-/// The table as Markdown, with the limits in words, warnings, and the commands that made it.
+/// Formats the table as Markdown, followed by the limits, the warnings and the `command` that produced it.
 pub fn markdown(confirmations: &[Confirmation<'_>], warnings: &[Warning], command: &str) -> String {
     let mut text = markdown::table(&sheet(confirmations));
     let _ = writeln!(text, "\n{LEGEND}\n");
@@ -99,7 +99,7 @@ mod tests {
         assert_eq!((fastest.aim, fastest.assessed.timeout_ms()), ("lowest latency", 100));
         let confirmed = |records: &[RunRecord]| {
             let one = Confirmation::new(fastest, &Series::group(records));
-            (one.below(), one.runs.len(), one.is_confirmed())
+            (one.runs_within_limits(), one.runs.len(), one.is_confirmed())
         };
         assert_eq!(confirmed(&[example(100, 1), example(100, 2), example(800, 1)]), (2, 2, true));
         let bad = [example(100, 1), with_max(100, 2, 600), failed(100, 3, Status::Crashed)];
@@ -119,7 +119,7 @@ mod tests {
             narrow.contains(" 3d, fewest messages:") && narrow.contains(" of 2 runs below limits "),
             "{narrow}"
         );
-        // Equal figures are shown once, not as a range.
+        // Equal values are shown as one number, not as a range.
         assert!(!narrow.contains('–'), "{narrow}");
         assert!(narrow.lines().all(|line| line.chars().count() <= 80), "{narrow}");
         let warnings = Warning::lateness(&Series::group(&[bench_sweep::examples::late(100, 1)]));

@@ -1,5 +1,4 @@
-//! The files for other programs: `sweep.json` with all runs, and `summary.csv` with a line for each
-//! configuration.
+//! Machine-readable output: `sweep.json` with every run, and `summary.csv` with a row per configuration.
 
 use bench_sweep::analysis::pareto::{Fronts, Standing};
 use bench_sweep::analysis::{Series, pareto};
@@ -9,11 +8,8 @@ use bench_sweep::record::{Quantile, RunRecord, columns};
 use bench_sweep::stats::median::Spread;
 use serde::{Serialize, Serializer};
 
-/// An array with an object for each record. It has the names of the CSV's columns, in their order. A figure
-/// that a run does not have is `null`.
-///
-/// # Errors
-/// If a number is infinite, which JSON cannot express and no record of a CSV has.
+/// Renders `sweep.json`: an array with one object per run. The keys are the columns of `sweep.csv`, in the
+/// same order. A missing metric is `null`.
 pub fn json(records: &[RunRecord]) -> anyhow::Result<String> {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
     let objects: Vec<JsonRecord<'_>> = records.iter().map(|record| JsonRecord(record, &parameters)).collect();
@@ -29,22 +25,19 @@ impl Serialize for JsonRecord<'_> {
     }
 }
 
-/// The medians of each configuration, and whether it is on the Pareto front.
-///
-/// # Errors
-/// If a value cannot be written as a field, which no value does.
+/// Renders `summary.csv`: the medians of each configuration, and the Pareto fronts that it is on.
 pub fn summary(records: &[RunRecord]) -> anyhow::Result<String> {
     let series = Series::group(records);
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
-    let is_known = |column: &&Column| {
+    let is_key = |column: &&Column| {
         column.is_setting() || ["engine", "strategy", "batch_timeout_ms"].contains(&column.name)
     };
     let median = |spread: Option<Spread>| spread.map_or(Cell::Empty, |spread| Cell::Number(spread.median));
-    let line = |Standing { series, point, run, fronts, .. }: Standing<'_>| {
-        let mut line = vec![("series".to_owned(), Cell::Text(series))];
-        let known = columns::all().iter().filter(is_known);
-        line.extend(known.map(|column| (column.name.to_owned(), column.cell(run))));
-        line.extend(parameters.names().zip(parameters.cells(&run.run)));
+    let row = |Standing { series, point, run, fronts, .. }: Standing<'_>| {
+        let mut row = vec![("series".to_owned(), Cell::Text(series))];
+        let keys = columns::all().iter().filter(is_key);
+        row.extend(keys.map(|column| (column.name.to_owned(), column.cell(run))));
+        row.extend(parameters.names().zip(parameters.cells(&run.run)));
         let figures = [
             ("runs", Cell::Count(point.runs as u64)),
             ("ok", Cell::Count(point.ok as u64)),
@@ -55,23 +48,21 @@ pub fn summary(records: &[RunRecord]) -> anyhow::Result<String> {
             ("stable_max_ms", median(point.latency(Quantile::Max))),
             ("pareto", fronts.map_or(Cell::Empty, |fronts| Fronts::name(fronts).into())),
         ];
-        line.extend(figures.map(|(name, cell)| (name.to_owned(), cell)));
-        line
+        row.extend(figures.map(|(name, cell)| (name.to_owned(), cell)));
+        row
     };
-    csv(pareto::standings(&series).into_iter().map(line))
+    csv(pareto::standings(&series).into_iter().map(row))
 }
 
-/// Lines as CSV. Each has the names of the same columns, and its fields.
-///
-/// # Errors
-/// If a value cannot be written as a field, which no value does.
-pub(super) fn csv<N: AsRef<[u8]>>(lines: impl Iterator<Item = Vec<(N, Cell)>>) -> anyhow::Result<String> {
+/// Writes rows of `(column name, value)` pairs as CSV. All rows must have the same columns; the header is
+/// taken from the first.
+pub(super) fn csv<N: AsRef<[u8]>>(rows: impl Iterator<Item = Vec<(N, Cell)>>) -> anyhow::Result<String> {
     let mut csv = csv::Writer::from_writer(Vec::new());
-    for (place, line) in lines.enumerate() {
-        if place == 0 {
-            csv.write_record(line.iter().map(|(name, _)| name))?;
+    for (index, row) in rows.enumerate() {
+        if index == 0 {
+            csv.write_record(row.iter().map(|(name, _)| name))?;
         }
-        csv.write_record(line.iter().map(|(_, cell)| cell.text()))?;
+        csv.write_record(row.iter().map(|(_, cell)| cell.text()))?;
     }
     Ok(String::from_utf8(csv.into_inner()?)?)
 }
@@ -122,8 +113,8 @@ mod tests {
         let header = reader.headers().unwrap().clone();
         let rows: Vec<csv::StringRecord> = reader.records().map(Result::unwrap).collect();
         let column = |name: &str| -> Vec<String> {
-            let place = header.iter().position(|one| one == name).unwrap();
-            rows.iter().map(|row| row[place].to_owned()).collect()
+            let index = header.iter().position(|one| one == name).unwrap();
+            rows.iter().map(|row| row[index].to_owned()).collect()
         };
         assert_eq!(column("series"), ["hub, fanout 2", "hub, fanout 2", "hub, fanout 3"]);
         assert_eq!(column("param_fanout"), ["2", "2", "3"]);

@@ -1,4 +1,4 @@
-//! The runs that are not ok, each reason once, and how many passed.
+//! Failed runs grouped by reason, and pass rates.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -11,19 +11,17 @@ use bench_sweep::spec::Names;
 use bench_sweep::spec::names::first_names;
 use bench_test::output::wrap::wrapped;
 
-/// The runs that failed for one reason.
+/// Runs that failed with the same status and reason.
 #[derive(Clone, Debug, PartialEq)]
-pub struct FailureGroup<'a> {
-    /// Their common status.
+pub(crate) struct FailureGroup<'a> {
     pub status: Status,
-    /// Their common reason.
     pub reason: &'a str,
-    /// Each with its name, in the order in which they ended.
+    /// The name and the record of each run, in the order in which the runs ended.
     pub runs: Vec<(String, &'a RunRecord)>,
 }
 
-/// The runs of a sweep that failed, by reason, in the order in which the reasons first appear.
-pub fn by_reason(records: &[RunRecord]) -> Vec<FailureGroup<'_>> {
+/// Groups the failed runs by status and reason, in order of first appearance.
+pub(crate) fn by_reason(records: &[RunRecord]) -> Vec<FailureGroup<'_>> {
     let names = Names::among(records.iter().map(|record| &record.run));
     let mut failures: Vec<FailureGroup<'_>> = Vec::new();
     for record in records.iter().filter(|record| !record.is_ok()) {
@@ -37,28 +35,34 @@ pub fn by_reason(records: &[RunRecord]) -> Vec<FailureGroup<'_>> {
     failures
 }
 
-/// The first `most` reasons in lines of up to `width` columns, each with a log, whose path is relative to
-/// `directory`.
-pub fn write(text: &mut String, records: &[RunRecord], directory: &Path, width: usize, most: usize) {
+/// Appends up to `max_reasons` failure reasons, wrapped to `width` columns. Each has the path of one log,
+/// joined to `directory`.
+pub(crate) fn write(
+    text: &mut String,
+    records: &[RunRecord],
+    directory: &Path,
+    width: usize,
+    max_reasons: usize,
+) {
     let failures = by_reason(records);
     if failures.is_empty() {
         return;
     }
     let _ = writeln!(text, "{}:", headline(records));
-    for failure in failures.iter().take(most) {
+    for failure in failures.iter().take(max_reasons) {
         text.push_str(&wrapped(&format!("  {}", failure.text()), width));
         let mut logs = failure.runs.iter().map(|(_, record)| &record.measured.log);
         if let Some(log) = logs.find(|log| !log.is_empty()) {
             let _ = writeln!(text, "    log: {}", directory.join(log).display());
         }
     }
-    if failures.len() > most {
-        let _ = writeln!(text, "  and {}, with -v", count(failures.len() - most, "other reason"));
+    if failures.len() > max_reasons {
+        let _ = writeln!(text, "  and {}, with -v", count(failures.len() - max_reasons, "other reason"));
     }
 }
 
-/// How many runs failed, in a sentence without its end; empty if none did.
-pub fn headline(records: &[RunRecord]) -> String {
+/// Says how many runs failed, without final punctuation. Returns "" if none did.
+pub(crate) fn headline(records: &[RunRecord]) -> String {
     match records.iter().filter(|record| !record.is_ok()).count() {
         0 => String::new(),
         failed => {
@@ -69,20 +73,20 @@ pub fn headline(records: &[RunRecord]) -> String {
 }
 
 impl FailureGroup<'_> {
-    /// The runs, their status and the reason.
-    pub fn text(&self) -> String {
+    /// Formats the group as `<runs>: <status>: <reason>`.
+    pub(crate) fn text(&self) -> String {
         format!("{}: {}: {}", self.names(|name, _| name.to_owned()), self.status, self.reason)
     }
 
-    /// The first runs, each as `shown` has its name, and how many others there are.
-    pub fn names(&self, shown: impl Fn(&str, &RunRecord) -> String) -> String {
-        let names: Vec<String> = self.runs.iter().map(|(name, record)| shown(name, record)).collect();
+    /// Lists the first three runs, formatted by `format_name`, and the number of remaining ones.
+    pub(crate) fn names(&self, format_name: impl Fn(&str, &RunRecord) -> String) -> String {
+        let names: Vec<String> = self.runs.iter().map(|(name, record)| format_name(name, record)).collect();
         first_names(&names, 3)
     }
 }
 
-/// The pass rate over all runs, and that of each point of which not every run passed at the first attempt.
-pub fn pass_rates(series: &[Series<'_>]) -> Vec<String> {
+/// Returns the overall pass rate, then that of each configuration with a failed or retried run.
+pub(crate) fn pass_rates(series: &[Series<'_>]) -> Vec<String> {
     let all: Vec<&RunRecord> = series.iter().flat_map(|series| series.records.iter().copied()).collect();
     let mut sentences = vec![format!("pass rate: {}", rate(&all))];
     for series in series {
@@ -96,13 +100,13 @@ pub fn pass_rates(series: &[Series<'_>]) -> Vec<String> {
     sentences
 }
 
-/// `4 of 5 runs ok, 1 of them repeated through no fault of the node`.
+/// Formats a pass rate: `4 of 5 runs ok, 1 of them after a retry`.
 fn rate(records: &[&RunRecord]) -> String {
     let ok: Vec<&&RunRecord> = records.iter().filter(|record| record.is_ok()).collect();
     let mut text = format!("{} of {} ok", ok.len(), count(records.len(), "run"));
     let again = ok.iter().filter(|record| record.measured.attempts > 1).count();
     if again > 0 {
-        text.push_str(&format!(", {again} of them repeated through no fault of the node"));
+        text.push_str(&format!(", {again} of them after a retry"));
     }
     text
 }
@@ -151,9 +155,9 @@ mod tests {
         assert_eq!(
             pass_rates(&Series::group(&records)),
             [
-                "pass rate: 3 of 4 runs ok, 1 of them repeated through no fault of the node",
+                "pass rate: 3 of 4 runs ok, 1 of them after a retry",
                 "hub 200 ms: 1 of 2 runs ok",
-                "hub 300 ms: 1 of 1 run ok, 1 of them repeated through no fault of the node",
+                "hub 300 ms: 1 of 1 run ok, 1 of them after a retry",
             ]
         );
         assert_eq!(pass_rates(&Series::group(&records[..2])), ["pass rate: 2 of 2 runs ok"]);

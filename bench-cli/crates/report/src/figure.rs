@@ -5,16 +5,15 @@ use maud::{Markup, PreEscaped, html};
 
 use crate::Picture;
 
-/// From this width on, in pixels, a plot has a row of the page for itself.
-const WIDE: u32 = 1000;
+/// Plots at least this wide, in pixels, span the whole width of the page.
+const MIN_FULL_WIDTH: u32 = 1000;
 
-/// A plot with a description for those who cannot see it, and links to its files; the links alone if it is
-/// not `embedded`.
-pub fn picture(picture: &Picture, embedded: bool) -> Markup {
+/// Renders a plot with its caption and links to its files. The image is omitted unless `embedded` is set.
+pub(crate) fn picture(picture: &Picture, embedded: bool) -> Markup {
     let Picture { name, caption, svg } = picture;
     let link = |extension| file_link(&format!("{name}.{extension}"), extension);
     html! {
-        figure class=[(embedded && width(svg) >= WIDE).then_some("full")] {
+        figure class=[(embedded && width(svg) >= MIN_FULL_WIDTH).then_some("full")] {
             @if embedded {
                 div class="picture" role="img" aria-label=(caption) { (PreEscaped(svg)) }
             }
@@ -23,7 +22,7 @@ pub fn picture(picture: &Picture, embedded: bool) -> Markup {
     }
 }
 
-/// The width of a plot in pixels.
+/// Returns the first `width` attribute of `svg`, in pixels, or 0 if there is none.
 fn width(svg: &str) -> u32 {
     let digits = svg.split_once("width=\"").and_then(|(_, rest)| rest.split_once('"'));
     digits.and_then(|(digits, _)| digits.parse().ok()).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! The page that lists all sweeps of a folder.
+//! The index pages of `bench-cli serve`: the list of sweeps, and directory listings.
 
 use bench_harness::plural::count;
 use bench_sweep::record::RunRecord;
@@ -11,21 +11,21 @@ use crate::page::{heading, progress};
 /// A sweep in the list.
 #[derive(Clone, Debug)]
 pub struct Listed {
-    /// Its folder, relative to the page.
+    /// The sweep's folder, relative to the index page.
     pub folder: String,
-    /// Its runs so far, or why they cannot be read.
+    /// The finished runs, or the error from reading them.
     pub records: Result<Vec<RunRecord>, String>,
-    /// How many runs it will have, if known.
+    /// The total number of runs in the sweep's spec, if it has one.
     pub planned: Option<usize>,
-    /// Whether it is being measured now.
+    /// Whether the sweep is still running.
     pub is_running: bool,
-    /// The names of files in its folder that are worth a link.
+    /// The names of the files in `folder` to link to.
     pub files: Vec<String>,
 }
 
-/// The page of all sweeps below `root`, the newest first. It loads itself again every few seconds.
+/// Renders the list of sweeps below `root`: running ones first, then the newest. The page reloads itself
+/// every 5 seconds.
 pub fn page(root: &str, mut sweeps: Vec<Listed>) -> String {
-    // Running sweeps first, then the newest.
     let newest = |listed: &Listed| {
         listed.records.iter().flatten().filter_map(|record| record.measured.started_at).max()
     };
@@ -35,7 +35,7 @@ pub fn page(root: &str, mut sweeps: Vec<Listed>) -> String {
         header { h1 { (title) } }
         main class="sweeps" {
             @if sweeps.is_empty() {
-                p { "There is no sweep here yet. Start one with bench-cli sweep; it appears by itself." }
+                p { "There is no sweep here yet. Start one with bench-cli sweep, and it will appear here." }
             }
             @for listed in &sweeps { (entry(listed)) }
         }
@@ -43,9 +43,10 @@ pub fn page(root: &str, mut sweeps: Vec<Listed>) -> String {
     html::document(&title, Some(5), body, Markup::default())
 }
 
-/// The page of a folder: links to what is in it. `path` is its own, with or without a slash at its end.
+/// Renders a directory listing with the title `shown` and a link to each of `names`. `path` is the URL path
+/// of the request, with or without a trailing slash.
 pub fn folder(shown: &str, path: &str, names: &[String]) -> String {
-    // Links are relative to the last slash.
+    // Without a trailing slash the browser resolves links against the parent, so repeat the last segment.
     let prefix = match path.trim_end_matches('/').rsplit_once('/') {
         Some((_, last)) if !path.ends_with('/') => format!("{last}/"),
         _ => String::new(),

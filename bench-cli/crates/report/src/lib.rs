@@ -1,24 +1,21 @@
-//! Reports of a sweep: an HTML page, and tables for a README and for other programs.
+//! Reports and plots of a sweep.
 //!
-//! Records and plots go in, text comes out; nothing here reads or writes files.
+//! Run records go in and text comes out. Only [`plot`] reads or writes files.
 //!
-//! | module | what it makes |
+//! | module | output |
 //! |---|---|
-//! | [`advice`] | which timeouts meet limits, and the next sweep |
-//! | [`comparison`] | the differences between sweeps as text, JSON and Markdown |
-//! | [`confirm`] | recommended configurations compared with further runs |
-//! | [`page`] | `report.html`: settings, measurements, plots and every run in one self-contained file |
-//! | [`index`] | all sweeps of a folder, as a page |
-//! | [`parity`] | an engine compared with recorded runs, as a table and as CSV |
-//! | [`run_page`] | `run.html`: one run, with its messages over time |
-//! | [`runs`] | the page's table of runs |
-//! | [`markdown`] | `summary.md`: the tables of medians and fits for a README |
-//! | [`data`] | `sweep.json` and `summary.csv`, for programs |
-//! | [`html`] | tables and links as HTML |
-//! | [`summary`] | the tables of a sweep, for the terminal and all of the above |
-//! | [`sheet`] | a table, and its form on a terminal |
-//! | [`brief`] | what fits a screen |
-//! | [`failures`] | the runs that are not ok, each reason once, and how many passed |
+//! | [`summary`] | the tables of a sweep, shared by the terminal, HTML and Markdown |
+//! | [`brief`] | the short summary that fits one terminal screen |
+//! | [`advice`] | which configurations meet the limits, and what to measure next |
+//! | [`failures`] | failed runs grouped by reason, and pass rates |
+//! | [`plot`] | plots as SVG, PNG and PDF |
+//! | [`page`] | `report.html`, with plots from [`figure`] and the table from [`runs`] |
+//! | [`markdown`] | `summary.md` |
+//! | [`data`] | `sweep.json` and `summary.csv` |
+//! | [`index`] | the index pages of `bench-cli serve` |
+//! | [`comparison`] | the differences between sweeps |
+//! | [`confirm`] | recommended configurations next to fresh runs of them |
+//! | [`parity`] | an engine's metrics next to those of recorded runs |
 
 pub mod advice;
 pub mod brief;
@@ -26,7 +23,7 @@ pub mod comparison;
 pub mod confirm;
 pub mod data;
 mod failures;
-pub mod figure;
+mod figure;
 pub mod index;
 pub mod markdown;
 pub mod page;
@@ -38,52 +35,50 @@ pub mod summary;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Parameter, SweepSpec};
 
-/// A sweep to report on.
+/// The runs of a sweep, and the options for reporting on them.
 #[derive(Clone, Copy, Debug)]
 pub struct Sweep<'a> {
-    /// Every run.
     pub records: &'a [RunRecord],
-    /// The description of the sweep; `None` if its folder has none.
+    /// The contents of `sweep.toml`, or `None` if the sweep's folder has no such file.
     pub spec: Option<&'a SweepSpec>,
-    /// The horizontal axis of tables and plots, if the user asked for one.
+    /// The parameter on the x axis of tables and plots. `None` selects the default.
     pub axis: Option<&'a Parameter>,
-    /// The limits to advise on.
+    /// The limits, such as those of challenge 3d, for which to recommend configurations.
     pub limits: &'a [Limits],
 }
 
-/// The contents of a report.
+/// Everything that `report.html` shows.
 #[derive(Clone, Copy, Debug)]
 pub struct SweepReport<'a> {
-    /// The title of the page: the name of the sweep's folder.
+    /// The name of the sweep's folder, for the page title.
     pub title: &'a str,
-    /// The whole path of that folder, which the page's commands extend from wherever they are pasted.
+    /// The absolute path of the sweep's folder, so that commands on the page work from any directory.
     pub folder: &'a str,
-    /// The name of the CSV with the runs, in the page's folder.
+    /// The file name of the sweep's CSV, which is next to the page.
     pub csv: &'a str,
-    /// The sweep.
     pub sweep: Sweep<'a>,
     /// The plots, in the order in which they are shown.
     pub pictures: &'a [Picture],
-    /// How far the sweep has come; `None` if it has ended.
+    /// The progress of a running sweep, or `None` if it has ended.
     pub progress: Option<RunsDone>,
 }
 
-/// How many runs of a sweep have ended.
+/// The progress of a running sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunsDone {
-    /// The runs that have ended.
+    /// The number of finished runs.
     pub done: usize,
-    /// All runs of the sweep.
+    /// The total number of runs, finished or not.
     pub planned: usize,
 }
 
-/// A plot of the records.
+/// A rendered plot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Picture {
-    /// The name of its files, without the extension.
+    /// The name of the plot's SVG and PNG files, without the extension.
     pub name: String,
-    /// What it shows, in a few words.
+    /// A short description, also used as the text alternative for screen readers.
     pub caption: String,
-    /// The plot: an `<svg>` element.
+    /// The `<svg>` element. Pages embed it without escaping.
     pub svg: String,
 }

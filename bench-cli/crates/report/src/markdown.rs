@@ -13,7 +13,7 @@ use crate::failures::FailureGroup;
 use crate::summary::Part;
 use crate::{Sweep, advice, failures, runs, summary};
 
-/// The tables of medians and fits, the recommendations, and the settings of the runs.
+/// Renders `summary.md`: the tables, the recommendations, the failed runs and the settings.
 pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
     let mut text = String::new();
     for Part { sheet, legend, remarks, .. } in summary::parts(&Series::group_on(axis, records), limits) {
@@ -43,7 +43,7 @@ pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
     text
 }
 
-/// A table as Markdown.
+/// Formats `sheet` as a Markdown table, with numeric columns aligned right.
 pub fn table(sheet: &Sheet) -> String {
     let line = |cells: &[String]| {
         let cells: Vec<String> = cells.iter().map(|cell| escape(cell)).collect();
@@ -56,13 +56,13 @@ pub fn table(sheet: &Sheet) -> String {
     text
 }
 
-/// Lines as a list, and an empty line after it.
+/// Formats `lines` as a bulleted list followed by a blank line, or returns "" if there are none.
 pub(super) fn list(lines: &[String]) -> String {
     let lines: String = lines.iter().map(|line| format!("- {}\n", escape(line))).collect();
     if lines.is_empty() { lines } else { lines + "\n" }
 }
 
-/// Text in which markup is escaped.
+/// Escapes Markdown and HTML syntax in `text`, and replaces control characters with spaces.
 pub(super) fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bend_and_a_busy_machine_are_no_secret() {
+    fn nonlinearity_and_a_busy_machine_are_reported() {
         let bend = |(timeout, repetition): (u64, u32)| {
             with_max(timeout, repetition, timeout.pow(2) / 100 + u64::from(repetition))
         };
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn challenges_are_shown_of_their_own_settings_alone() {
+    fn without_limits_there_are_no_verdicts() {
         let small = summary(Sweep { records: &[with_nodes(5, 100, 1)], spec: None, axis: None, limits: &[] });
         assert!(small.contains("| max | ok |\n") && !small.contains("3d"), "{small}");
     }

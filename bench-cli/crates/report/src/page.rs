@@ -1,4 +1,4 @@
-//! `report.html`: a whole sweep in one file, which fetches nothing and can be mailed, kept and printed.
+//! `report.html`: the report of a sweep as one self-contained file, which can be mailed or printed.
 
 use std::path::Path;
 
@@ -20,26 +20,26 @@ use crate::summary::Part;
 use crate::{Picture, RunsDone, Sweep, SweepReport, advice, failures, figure, runs, summary};
 
 const SCRIPT: &str = include_str!("script.js");
-/// The first plot of the page.
-const FIRST_PICTURE: &str = "frontier";
-/// The size of all plots of a section. The others are links to their files.
-const MOST_BYTES: usize = 2_000_000;
-/// After so many seconds the page of a sweep that is running is loaded again.
-const REFRESH: u32 = 3;
+/// The name of the plot that gets a section of its own, above the tables.
+const LEADING_PLOT: &str = "frontier";
+/// The maximum total size of the plots embedded in one section. Further plots are only linked.
+const MAX_PLOT_BYTES: usize = 2_000_000;
+/// How often the page of a running sweep reloads itself.
+const REFRESH_SECONDS: u32 = 3;
 
-/// The page.
+/// Renders `report.html`.
 pub fn page(report: &SweepReport<'_>) -> String {
     let heading = heading(report.sweep.records);
     let (first, others): (Vec<&Picture>, Vec<&Picture>) =
-        report.pictures.iter().partition(|picture| picture.name.ends_with(FIRST_PICTURE));
+        report.pictures.iter().partition(|picture| picture.name.ends_with(LEADING_PLOT));
     let sections = [
         ("failed", "Failed runs", failed(report.sweep.records)),
         ("advice", "Recommendation", advice(report)),
         ("frontier", "Messages against latency", pictures(&first)),
-        ("figures", "Measurements", Some(figures(report))),
+        ("figures", "Measurements", Some(measurements(report))),
         ("pictures", "Plots", pictures(&others)),
         ("runs", "All runs", Some(runs::table(report.sweep.records, report.csv))),
-        ("run", "What was run", Some(run(report))),
+        ("run", "What was run", Some(provenance(report))),
     ];
     let present = || sections.iter().filter_map(|(id, name, body)| Some((id, name, body.as_ref()?)));
     let title = format!("{heading} – {}", report.title).replace('\u{a0}', " ");
@@ -64,21 +64,21 @@ pub fn page(report: &SweepReport<'_>) -> String {
         }
     };
     let script = html! { script { (PreEscaped(SCRIPT)) } };
-    html::document(&title, report.progress.map(|_| REFRESH), body, script)
+    html::document(&title, report.progress.map(|_| REFRESH_SECONDS), body, script)
 }
 
-/// The series, engine and time of a sweep: a name that tells sweeps apart whatever their folders' names.
+/// Returns the series, engines and start time of a sweep, which identify it better than its folder name.
 pub(super) fn heading(records: &[RunRecord]) -> String {
     let subjects = first_names(&distinct(records.iter().map(RunRecord::series)), 4);
     let engine = |record: &RunRecord| format!("{}{}", record.run.engine, record.fallback_suffix());
     let engines = distinct(records.iter().map(engine)).join(", ");
     let began = records.iter().filter_map(|record| record.measured.started_at).min();
-    // No line breaks within the time.
+    // No-break spaces keep the timestamp on one line.
     let began = began.map(|at| at.strftime("%Y-%m-%d\u{a0}%H:%M\u{a0}UTC").to_string());
     [subjects, engines].into_iter().chain(began).collect::<Vec<_>>().join(" · ")
 }
 
-/// How far a sweep has come, as a bar.
+/// Renders the progress bar of a running sweep.
 pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
     html! {
         p class="progress" {
@@ -88,7 +88,7 @@ pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
     }
 }
 
-/// The sweep in one sentence.
+/// Summarizes the workload, the x axis and the number of ok runs, for the line below the heading.
 fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
     let ok = records.iter().filter(|record| record.is_ok()).count();
     let runs = count(records.len(), "run");
@@ -99,7 +99,7 @@ fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
     format!("{workload}: {} and messages against {axis}. {runs}, {outcome}.", workload.latency_name())
 }
 
-/// The node's parameters and their values.
+/// Lists the node's own parameters and the batch timeout, each with the values that were measured.
 fn parameters(records: &[RunRecord]) -> String {
     let all = Parameter::all(records.iter().map(|record| &record.run));
     let own =
@@ -111,42 +111,42 @@ fn parameters(records: &[RunRecord]) -> String {
     shown.collect::<Vec<_>>().join("; ")
 }
 
-/// A command of the page, which works wherever it is pasted.
-fn pasted(report: &SweepReport<'_>, command: &str) -> Markup {
+/// Renders a command for pasting. If the node's path is relative, the command changes directory first.
+fn command_block(report: &SweepReport<'_>, command: &str) -> Markup {
     let start = report.sweep.spec.and_then(|spec| spec.start(Path::new(report.folder)));
     let command = start.map_or_else(|| command.to_owned(), |start| command::from(&start, command));
     html! { pre { code { (command) } } }
 }
 
-fn run(report: &SweepReport<'_>) -> Markup {
+fn provenance(report: &SweepReport<'_>) -> Markup {
     let Sweep { records, spec, .. } = report.sweep;
-    let of = |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
+    let values = |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
     let began = || records.iter().filter_map(|record| record.measured.started_at);
     let time = |at: Option<_>| at.map(columns::to_the_second).unwrap_or_default();
     let took: f64 = records.iter().map(|record| columns::seconds(record.measured.duration)).sum();
     let mut pairs = vec![
-        ("Node", of(&|record| record.run.node.shown())),
-        ("Series", of(&RunRecord::series)),
+        ("Node", values(&|record| record.run.node.shown())),
+        ("Series", values(&RunRecord::series)),
         ("Parameters", parameters(records)),
-        ("Engine", of(&RunRecord::engine)),
-        ("bench-cli", of(&|record| record.measured.bench_version.clone())),
+        ("Engine", values(&RunRecord::engine)),
+        ("bench-cli", values(&|record| record.measured.bench_version.clone())),
         ("First run began", time(began().min())),
         ("Last run began", time(began().max())),
-        ("Runs took together", format!("{took:.0} s")),
+        ("Total run time", format!("{took:.0} s")),
     ];
     if let Some(sampled) = spec.and_then(SweepSpec::sampled) {
         pairs.push(("Sample of the grid", sampled));
     }
     pairs.push(("Settings", names::settings(records).join(", ")));
-    html! { (html::definitions(&pairs)) (repeat(report)) }
+    html! { (html::definitions(&pairs)) (repeat_command(report)) }
 }
 
-/// How to run the sweep again.
-fn repeat(report: &SweepReport<'_>) -> Markup {
+/// Renders the command that repeats the sweep.
+fn repeat_command(report: &SweepReport<'_>) -> Markup {
     html! {
         h3 { "To repeat it" }
         @if report.sweep.spec.is_some() {
-            (pasted(report, &format!("{PROGRAM} sweep --spec {}", shell::quote(report.folder))))
+            (command_block(report, &format!("{PROGRAM} sweep --spec {}", shell::quote(report.folder))))
         } @else {
             p class="note" {
                 "There is no sweep.toml next to the runs, so the command that made them is not known. "
@@ -156,7 +156,7 @@ fn repeat(report: &SweepReport<'_>) -> Markup {
     }
 }
 
-fn figures(report: &SweepReport<'_>) -> Markup {
+fn measurements(report: &SweepReport<'_>) -> Markup {
     let series = Series::group_on(report.sweep.axis, report.sweep.records);
     html! {
         @for Part { title, sheet, legend, remarks } in summary::parts(&series, report.sweep.limits) {
@@ -181,7 +181,7 @@ fn advice(report: &SweepReport<'_>) -> Option<Markup> {
             (html::list(findings))
             @for (aim, command) in next {
                 p { (aim) ":" }
-                (pasted(report, command))
+                (command_block(report, command))
             }
         }
     })
@@ -191,7 +191,7 @@ fn pictures(pictures: &[&Picture]) -> Option<Markup> {
     if pictures.is_empty() {
         return None;
     }
-    let mut bytes_left = MOST_BYTES;
+    let mut bytes_left = MAX_PLOT_BYTES;
     let figures = pictures.iter().map(|picture| {
         bytes_left = bytes_left.saturating_sub(picture.svg.len());
         figure::picture(picture, bytes_left > 0)
@@ -245,10 +245,10 @@ mod tests {
     use super::*;
 
     fn report<'a>(records: &'a [RunRecord]) -> SweepReport<'a> {
-        limited(records, &[])
+        report_with_limits(records, &[])
     }
 
-    fn limited<'a>(records: &'a [RunRecord], limits: &'a [Limits]) -> SweepReport<'a> {
+    fn report_with_limits<'a>(records: &'a [RunRecord], limits: &'a [Limits]) -> SweepReport<'a> {
         SweepReport {
             title: "a <sweep>",
             folder: "/sweeps/a",
@@ -268,7 +268,7 @@ mod tests {
         let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
         spec.grid.repetitions = 1;
         let limits = [Limits::CHALLENGES[1]];
-        let mut report = SweepReport { pictures: &[picture], ..limited(&records, &limits) };
+        let mut report = SweepReport { pictures: &[picture], ..report_with_limits(&records, &limits) };
         report.sweep.spec = Some(&spec);
         let page = page(&report);
         for part in [
@@ -287,10 +287,10 @@ mod tests {
     }
 
     #[test]
-    fn a_page_of_many_runs_has_some_of_them_and_says_so() {
-        let timeout = |place: u64| example(place, 1);
+    fn large_sweeps_are_truncated_with_a_note() {
+        let timeout = |millis: u64| example(millis, 1);
         let records: Vec<RunRecord> = (1..=3000).map(timeout).collect();
-        let svg = format!("<svg width=\"1\">{}</svg>", "x".repeat(MOST_BYTES));
+        let svg = format!("<svg width=\"1\">{}</svg>", "x".repeat(MAX_PLOT_BYTES));
         let picture = Picture { name: "large".to_owned(), caption: "Large".to_owned(), svg };
         let page = page(&SweepReport { pictures: &[picture], ..report(&records) });
         assert!(page.len() < 1_000_000, "{}", page.len());
@@ -302,13 +302,13 @@ mod tests {
     }
 
     #[test]
-    fn without_a_description_the_page_says_that_the_command_is_unknown() {
+    fn without_a_spec_the_command_is_unknown() {
         let page = page(&report(&[example(100, 1)]));
         assert!(page.contains("There is no sweep.toml") && !page.contains("<code>bench-cli sweep"), "{page}");
     }
 
     #[test]
-    fn the_advice_is_that_of_the_terminal() {
+    fn the_advice_matches_the_terminal() {
         let records = [(100, 1), (100, 2), (200, 1), (200, 2)].map(|(timeout, run)| {
             example(timeout, run).with(|record| {
                 record.run.args = ["--batch-timeout", &format!("{timeout}ms"), "--strategy", "hub"]
@@ -317,11 +317,11 @@ mod tests {
             })
         });
         let limits = [Limits::CHALLENGES[0]];
-        let page = page(&limited(&records, &limits));
-        let said = advice::answers(&Series::group(&records), &limits, None).remove(0);
-        assert!(!said.findings.is_empty() && !said.next.is_empty());
-        let commands = said.next.iter().map(|(_, command)| command);
-        let findings = said.findings.iter().map(|words| prose(words));
+        let page = page(&report_with_limits(&records, &limits));
+        let answer = advice::answers(&Series::group(&records), &limits, None).remove(0);
+        assert!(!answer.findings.is_empty() && !answer.next.is_empty());
+        let commands = answer.next.iter().map(|(_, command)| command);
+        let findings = answer.findings.iter().map(|words| prose(words));
         for words in findings.chain(commands.map(|words| html! { (words) })).map(Markup::into_string) {
             assert!(page.contains(&words), "{words}\n{page}");
         }
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_of_a_grid_have_names_of_their_own() {
+    fn runs_of_a_grid_have_unique_names() {
         let with = |node_count, loss| {
             with_nodes(node_count, 100, 1).with(|record| record.run.settings.message_faults.loss = loss)
         };
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_a_node_says_becomes_markup() {
+    fn node_output_is_escaped() {
         let attack = "<script>alert('x')</script>\"><img src=x onerror=alert(1)>";
         let record = of_program(attack, 100).with(|record| {
             record.run.args = vec![attack.to_owned()];
@@ -359,7 +359,7 @@ mod tests {
         });
         let records = [record, example(200, 1)];
         let limits = [Limits { name: attack, msgs_per_op: Some(1.0), median: None, max: None }];
-        let page = page(&SweepReport { title: attack, csv: attack, ..limited(&records, &limits) });
+        let page = page(&SweepReport { title: attack, csv: attack, ..report_with_limits(&records, &limits) });
         assert!(page.contains("&lt;script&gt;alert"));
         assert!(!page.contains("<script>alert") && !page.contains("<img"), "{page}");
         assert_eq!(page.matches("<script>").count(), 1);
@@ -388,12 +388,12 @@ mod tests {
         };
         let pictures = ["latency-fit", "frontier"].map(picture);
         let limits = [Limits::CHALLENGES[0]];
-        let page = page(&SweepReport { pictures: &pictures, ..limited(&records, &limits) });
-        let places: Vec<usize> = ["failed", "advice", "frontier", "figures", "pictures", "runs", "run"]
+        let page = page(&SweepReport { pictures: &pictures, ..report_with_limits(&records, &limits) });
+        let offsets: Vec<usize> = ["failed", "advice", "frontier", "figures", "pictures", "runs", "run"]
             .iter()
             .map(|id| page.find(&format!("<h2 id=\"{id}\">")).unwrap())
             .collect();
-        assert!(places.is_sorted(), "{places:?}");
+        assert!(offsets.is_sorted(), "{offsets:?}");
         for link in [
             "<a href=\"./runs/hub-50ms-r1/log.txt\">log</a>",
             "<a href=\"./runs/hub-50ms-r1/store/latest/run.html\">messages</a>",
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_of_a_running_sweep_loads_itself_again() {
+    fn the_page_of_a_running_sweep_reloads() {
         let progress = Some(RunsDone { done: 1, planned: 18 });
         let page = page(&SweepReport { progress, ..report(&[example(100, 1)]) });
         assert!(page.contains("<meta http-equiv=\"refresh\" content=\"3\">"), "{page}");

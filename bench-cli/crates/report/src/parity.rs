@@ -1,4 +1,4 @@
-//! An engine's figures next to recorded ones, as a table for people and as CSV for programs.
+//! The output of `bench-cli parity`: an engine's metrics next to those of recorded runs, as a table or CSV.
 
 use std::fmt::Write as _;
 
@@ -12,8 +12,8 @@ use node::StrategyKind;
 
 use crate::{data, summary};
 
-/// The comparisons with the recorded runs of `recorded_name` as text in lines of up to `width` columns, and
-/// how late the engine's timers fired.
+/// Formats the ratios of `engine` to the runs named `recorded_name` for a terminal of `width` columns, and
+/// reports how late the engine's timers fired in `records`.
 pub fn text<'a>(
     Parity { ratios, tolerance }: &Parity<'a>,
     recorded_name: &str,
@@ -44,8 +44,8 @@ pub fn text<'a>(
     let mut text = format!("recorded: {recorded_name}\n{}\n", sheet.text(0, width));
     let count = |wanted: fn(&MedianRatio<'a>) -> bool| ratios.iter().filter(|&one| wanted(one)).count();
     let within = format!(
-        "{} of {} medians within the limits (latencies {:.0} %, msgs/op {:.0} %); the whole interval is within them for {}, \
-         outside for {}",
+        "{} of {} medians within the limits (latencies {:.0} %, msgs/op {:.0} %); \
+         95 % intervals: {} entirely within, {} entirely outside",
         count(MedianRatio::is_within),
         ratios.len(),
         100.0 * tolerance.latency,
@@ -64,15 +64,12 @@ pub fn text<'a>(
     text
 }
 
-/// The comparisons as CSV, a line each.
-///
-/// # Errors
-/// If a line cannot be written, which no comparison gives a reason for.
+/// Renders `parity.csv`, with one row per ratio.
 pub fn csv(Parity { ratios, .. }: &Parity<'_>) -> anyhow::Result<String> {
     data::csv(ratios.iter().map(line))
 }
 
-/// A line of `parity.csv`: the columns' names and the fields.
+/// Returns a row of `parity.csv` as pairs of column name and value.
 fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
     let MedianRatio { configuration, recorded, measured, runs, interval, .. } = one;
     let quantity = match one.figure {

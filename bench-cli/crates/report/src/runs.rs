@@ -1,4 +1,4 @@
-//! The page's table of runs: the columns of `sweep.csv`.
+//! The table of all runs in `report.html`, with the columns of `sweep.csv`.
 
 use bench_harness::plural::count;
 use bench_sweep::record::columns::Cell;
@@ -12,11 +12,11 @@ use bench_test::page::FILE;
 use bench_test::spacing::evenly_spaced;
 use maud::{Markup, html};
 
-/// From this many runs on, the table of runs is folded up until it is asked for.
-const MANY_RUNS: usize = 100;
+/// The table starts collapsed if it has at least this many runs.
+const MIN_RUNS_TO_COLLAPSE: usize = 100;
 
 /// The first columns, which are shown even if all runs have the same value.
-const FIRST: [&str; 9] = [
+const LEADING_COLUMNS: [&str; 9] = [
     "series",
     "batch_timeout_ms",
     "repetition",
@@ -28,11 +28,12 @@ const FIRST: [&str; 9] = [
     "stable_max_ms",
 ];
 
-/// Columns that other parts of the page show.
-const ELSEWHERE: [&str; 8] =
+/// Columns that the table omits because other parts of the page show them.
+const OMITTED_COLUMNS: [&str; 8] =
     ["strategy", "valid", "reason", "log", "started_at", "node_bin", "node_args", "node_env"];
 
-/// The table, with the names that the plots' points have. `csv` is the name of the file with all columns.
+/// Renders the table. Each row has the same `data-run` as the run's points in the plots, so that `script.js`
+/// can highlight both. `csv` is the name of the file that has all columns.
 pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
     let names: Vec<String> = columns::names(&parameters).collect();
@@ -43,16 +44,16 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
         let cells = columns::cells(record, &parameters).zip(&first);
         differs.iter_mut().zip(cells).for_each(|(differs, (cell, first))| *differs |= cell != *first);
     }
-    let others = (0..names.len()).filter(|&place| {
-        let name = names[place].as_str();
-        differs[place] && !FIRST.contains(&name) && !ELSEWHERE.contains(&name)
+    let others = (0..names.len()).filter(|&index| {
+        let name = names[index].as_str();
+        differs[index] && !LEADING_COLUMNS.contains(&name) && !OMITTED_COLUMNS.contains(&name)
     });
-    let shown = FIRST.iter().filter_map(|name| names.iter().position(|own| own == name));
+    let shown = LEADING_COLUMNS.iter().filter_map(|name| names.iter().position(|own| own == name));
     let shown: Vec<usize> = shown.chain(others).collect();
-    let titles: Vec<String> = shown.iter().map(|&place| names[place].replace('_', " ")).collect();
-    let is_text = |place: usize| matches!(first.get(place), Some(Cell::Text(_) | Cell::Flag(_)));
+    let titles: Vec<String> = shown.iter().map(|&index| names[index].replace('_', " ")).collect();
+    let is_text = |index: usize| matches!(first.get(index), Some(Cell::Text(_) | Cell::Flag(_)));
     let mut header: Vec<(&str, bool)> =
-        titles.iter().zip(&shown).map(|(title, &place)| (title.as_str(), is_text(place))).collect();
+        titles.iter().zip(&shown).map(|(title, &index)| (title.as_str(), is_text(index))).collect();
     header.push(("files", true));
 
     let run_names = Names::among(records.iter().map(|record| &record.run));
@@ -61,26 +62,25 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
             @let record = &records[row];
             @let cells = cells(record);
             tr data-run=(run_names.run(&record.run)) {
-                @for (&place, &(title, is_text)) in shown.iter().zip(&header) {
+                @for (&index, &(title, is_text)) in shown.iter().zip(&header) {
                     @let class = if title == "status" && !record.is_ok() { "text bad" } else { "text" };
-                    td class=[is_text.then_some(class)] { (cells[place].text()) }
+                    td class=[is_text.then_some(class)] { (cells[index].text()) }
                 }
                 td class="text" { (files(record)) }
             }
         }
     };
     let note = html::truncation_note(records.len(), csv);
-    let caption = format!("Columns without differences are left out; {csv} has all{note}");
+    let caption = format!("Columns that are equal in all runs are omitted; {csv} has all columns{note}");
     html! {
-        details open[records.len() < MANY_RUNS] {
+        details open[records.len() < MIN_RUNS_TO_COLLAPSE] {
             summary { (count(records.len(), "run")) ", in the order in which they ended" }
             (html::table(&caption, Some("sortable"), &header, rows))
         }
     }
 }
 
-/// Links to what a run left: its log, its messages, and its history. A run without figures may have only the
-/// first.
+/// Renders links to a run's log and, if the run produced metrics, to its messages and its history.
 fn files(record: &RunRecord) -> Markup {
     let path = record.measured.log.as_str();
     if path.is_empty() {
@@ -89,27 +89,30 @@ fn files(record: &RunRecord) -> Markup {
     let mut links = vec![html::file_link(path, "log")];
     if let Some(store) = store(record) {
         let stored = |name: &str, label| html::file_link(&format!("{store}/{name}"), label);
-        links.extend([stored(page_or(record, "messages.svg"), "messages"), stored("history.edn", "history")]);
+        links.extend([
+            stored(run_page_or(record, "messages.svg"), "messages"),
+            stored("history.edn", "history"),
+        ]);
     }
     html::join(links, " · ")
 }
 
-/// The folder with the files of a run that got as far as its results, if they were kept.
+/// Returns the run's store directory, or `None` if the run has no metrics or its files were not kept.
 fn store(record: &RunRecord) -> Option<String> {
     let (folder, _) = record.measured.log.rsplit_once('/').filter(|_| record.figures().is_some())?;
     Some(format!("{folder}/store/latest"))
 }
 
-/// The page that explains a failed run. Where there is none, the log has the reason, if it was kept.
+/// Returns the path of the page that explains a failed run, or else of its log. `None` if neither was kept.
 pub(super) fn explanation(record: &RunRecord) -> Option<String> {
     let log = Some(record.measured.log.clone()).filter(|log| !log.is_empty());
-    store(record).map(|store| format!("{store}/{}", page_or(record, EXPLANATION_FILE))).or(log)
+    store(record).map(|store| format!("{store}/{}", run_page_or(record, EXPLANATION_FILE))).or(log)
 }
 
-/// The page of a run, or else the `other` file: Maelstrom writes no page, nor did the first release.
-fn page_or(record: &RunRecord, other: &'static str) -> &'static str {
+/// Returns `run.html`, or `fallback` for runs of Maelstrom and of bench-cli 0.1.0, which have no such page.
+fn run_page_or(record: &RunRecord, fallback: &'static str) -> &'static str {
     let has_page = record.run.engine != EngineKind::Maelstrom && record.measured.bench_version != "0.1.0";
-    if has_page { FILE } else { other }
+    if has_page { FILE } else { fallback }
 }
 
 #[cfg(test)]

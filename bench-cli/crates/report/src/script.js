@@ -1,9 +1,9 @@
-// The page says everything without this: it shows a point's run at once, marks the run wherever it appears, and sorts.
+// Optional extras for report.html: instant tooltips, highlighting a run in all plots and tables, and sorting.
 "use strict";
 const hover = document.getElementById("hover");
 const textOf = new WeakMap();
 
-// Takes over from the browser's own slow tooltip.
+// Returns a point's tooltip. Removes its <title>, so that the browser's slower tooltip does not appear too.
 function text(spot) {
   const title = spot.querySelector("title");
   if (title) {
@@ -44,7 +44,7 @@ document.addEventListener("click", (event) => {
   row.scrollIntoView({ block: "center" });
 });
 
-// Numbers by value, everything else by letters, empty cells last.
+// Orders cells numerically if both are numbers, otherwise alphabetically. Empty cells come last.
 function compare(a, b) {
   if (a === "" || b === "") return (a === "") - (b === "");
   const [x, y] = [Number(a), Number(b)];

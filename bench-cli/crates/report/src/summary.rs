@@ -17,20 +17,20 @@ use bench_test::output::wrap::wrapped;
 
 use crate::{Sweep, failures};
 
-/// A table of a sweep with how to read it. The terminal, the page and Markdown show the same ones.
+/// A table with its legend. The terminal, `report.html` and `summary.md` all show the same parts.
 #[derive(Clone, Debug)]
 pub struct Part {
-    /// What the table is about.
     pub title: &'static str,
-    /// The table; it may have no rows.
+    /// The table, which may have no rows.
     pub sheet: Sheet,
-    /// How to read it.
+    /// The explanation of the columns, shown below the table.
     pub legend: String,
-    /// What else to know, a line each.
+    /// Limits, warnings or pass rates, shown as a list below the legend.
     pub remarks: Vec<String>,
 }
 
-/// The tables of a sweep, with its warnings and pass rates.
+/// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last also carries the warnings
+/// and the pass rates.
 pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
     let part = |title, sheet, legend| Part { title, sheet, legend, remarks: Vec::new() };
     let mut parts =
@@ -43,8 +43,8 @@ pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
     parts
 }
 
-/// The tables, the warnings and the failed runs of a sweep, as text in lines of up to `width` columns. Logs
-/// are shown relative to `directory`.
+/// Formats the tables, warnings and failed runs of a sweep for a terminal of `width` columns. Log paths are
+/// joined to `directory`, the sweep's folder.
 pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, width: usize) -> String {
     let mut text = String::new();
     for Part { sheet, legend, remarks, .. } in parts(&Series::group_on(axis, records), limits) {
@@ -58,38 +58,43 @@ pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, wi
     text
 }
 
-/// How to read [`points`]; the limits follow.
+/// Returns the legend of [`points`]. With limits it ends in a colon, because the caller lists them next.
 fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
     let mut legend = "Latencies in ms; medians over ok runs, and their range".to_owned();
     if series.iter().any(|series| series.message_model().is_some()) {
         legend.push_str(
-            "; above model: messages above those of a model for as many hops and this timeout. Requests that wait behind a \
-             message in flight are batched at no extra cost, which the model leaves out, so short timeouts fall below it",
+            "; above model: excess messages over the model for this hop count and timeout. The model \
+             ignores that requests queued behind a message in flight are batched for free, so short \
+             timeouts beat it",
         );
     }
     legend.push('.');
     if !limits.is_empty() {
         legend.push_str(
-            " pass: one more run would stay below these limits, with 95 % confidence; fail: it would not, every run \
-             reached a limit, or a run failed:",
+            " pass: the next run would meet the limits (95 % confidence); fail: the next run would miss a \
+             limit, every run missed one, or a run failed. Limits:",
         );
     }
     legend
 }
 
-/// How to read [`fits`].
+/// Returns the legend of [`fits`].
 pub fn fits_legend(series: &[Series<'_>]) -> String {
     let axis = series.first().map_or_else(String::new, |series| series.axis.words());
     let latency = Series::latency_name(series);
     format!("{latency} = k · {axis} + b (least squares, 95 % intervals; robust: Theil–Sen)")
 }
 
-/// The column that compares messages with a model.
+/// The title of the column that compares measured messages with the message model.
 pub const ABOVE_MODEL: &str = "above model";
 
-/// The figures of each series at each timeout, and the verdict on each of some limits. `shown` writes a
-/// figure with so many decimals.
-pub fn points(series: &[Series<'_>], limits: &[Limits], shown: fn(Option<Spread>, usize) -> String) -> Sheet {
+/// Builds a row for each series and x value, with its metrics and a verdict for each of `limits`.
+/// `format_metric` formats a metric with the given number of decimals.
+pub fn points(
+    series: &[Series<'_>],
+    limits: &[Limits],
+    format_metric: fn(Option<Spread>, usize) -> String,
+) -> Sheet {
     let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", ABOVE_MODEL]);
     sheet.header.extend(Quantile::ALL.map(|quantile| quantile.name().to_owned()));
     sheet.header.push("ok".to_owned());
@@ -97,16 +102,17 @@ pub fn points(series: &[Series<'_>], limits: &[Limits], shown: fn(Option<Spread>
     for series in series {
         let model = series.message_model();
         let verdicts: Vec<Vec<Assessed>> = limits.iter().map(|limits| assess(series, limits)).collect();
-        for (place, point) in series.by_x().iter().enumerate() {
+        for (index, point) in series.by_x().iter().enumerate() {
             let above = model.zip(point.msgs_per_op).and_then(|(model, msgs_per_op)| {
                 let modelled = model.msgs_per_op(Duration::from_secs_f64(point.x / 1e3));
                 (modelled > 0.0).then(|| format!("{:+.0} %", 100.0 * (msgs_per_op.median / modelled - 1.0)))
             });
-            let mut cells = vec![series.name.clone(), point.x.to_string(), shown(point.msgs_per_op, 2)];
+            let mut cells =
+                vec![series.name.clone(), point.x.to_string(), format_metric(point.msgs_per_op, 2)];
             cells.push(above.unwrap_or_else(|| "–".to_owned()));
-            cells.extend(point.latencies.map(|latency| shown(latency, 0)));
+            cells.extend(point.latencies.map(|latency| format_metric(latency, 0)));
             cells.push(format!("{}/{}", point.ok, point.runs));
-            cells.extend(verdicts.iter().map(|assessed| assessed[place].verdict.to_string()));
+            cells.extend(verdicts.iter().map(|assessed| assessed[index].verdict.to_string()));
             sheet.rows.push(cells);
         }
     }
@@ -116,16 +122,16 @@ pub fn points(series: &[Series<'_>], limits: &[Limits], shown: fn(Option<Spread>
     sheet
 }
 
-/// The configurations on a Pareto front, fewest messages first, and how to read that; `None` if there is
-/// nothing to choose from.
+/// Builds the table of configurations on a Pareto front, fewest messages first, and its legend. Returns
+/// `None` if fewer than two configurations can be compared.
 fn front(series: &[Series<'_>]) -> Option<(Sheet, String)> {
     let standings = pareto::standings(series);
     if standings.iter().filter(|one| one.fronts.is_some()).count() < 2 {
         return None;
     }
     let legend = front_legend(&standings);
-    let on_one = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
-    let mut front: Vec<Standing<'_>> = standings.into_iter().filter(on_one).collect();
+    let is_on_a_front = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
+    let mut front: Vec<Standing<'_>> = standings.into_iter().filter(is_on_a_front).collect();
     let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
     front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
     let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", "p50", "max", "front of"]);
@@ -145,7 +151,7 @@ fn front(series: &[Series<'_>]) -> Option<(Sheet, String)> {
 
 fn front_legend(standings: &[Standing<'_>]) -> String {
     let noise = if standings.iter().any(|one| one.point.runs > 1) {
-        "beyond noise (t tests, 95 % confidence)"
+        "by t tests at 95 % confidence"
     } else {
         "as measured; without repetitions noise is unknown"
     };
@@ -153,29 +159,30 @@ fn front_legend(standings: &[Standing<'_>]) -> String {
     let kept = match standings.iter().filter(|one| one.is_kept_by_noise).count() {
         0 => String::new(),
         kept => format!(
-            " {kept} of these configurations {} behind another by less than noise: {repetitions} repetitions cannot tell them \
-             apart, and more would narrow the front.",
+            " {kept} of these configurations {} worse than another, but not significantly with {repetitions} \
+             repetitions; more repetitions would narrow the front.",
             are(kept)
         ),
     };
     format!(
-        "Pareto front of messages and median latency, of messages and maximum latency, or both: no other configuration has \
-         less of one and no more of the other, {noise}.{kept}"
+        "Pareto front of messages against median latency, maximum latency, or both: no other \
+         configuration is better in one metric and at least as good in the other, {noise}.{kept}"
     )
 }
 
-/// How to read [`effects`].
-pub const EFFECTS_LEGEND: &str = "How much of the variance each parameter explains, and each pair beyond its two \
-    parameters (analysis of variance of logarithms, sums of squares of type II); noise: not significant (F test, 5 % \
-    after Bonferroni's correction). Of a parameter with very many values, neighbours count as one.";
+/// The legend of [`effects`].
+pub const EFFECTS_LEGEND: &str = "Share of the variance explained by each parameter and by each pairwise \
+    interaction (ANOVA of logarithms, type II sums of squares); noise: not significant (F test, 5 % \
+    after Bonferroni's correction). If a parameter has very many values, adjacent ones are grouped.";
 
-/// What each parameter and each pair explains of the figures; `None` if fewer than two parameters vary.
+/// Builds the table of the share of each metric's variance that each parameter, and each pair of parameters,
+/// explains. Returns `None` if fewer than two parameters vary.
 pub fn effects(series: &[Series<'_>]) -> Option<Sheet> {
     let effects = Effects::all(series);
     let first = effects.first()?;
     let mut sheet = Sheet::new(&["parameter"]);
     sheet.header.extend(effects.iter().map(|effects| effects.figure.label().to_owned()));
-    // All figures are of the same runs, so that their terms are the same.
+    // All metrics come from the same runs, so they have the same terms.
     sheet.rows = first.terms.iter().map(|term| vec![first.name(term)]).collect();
     for effects in &effects {
         let cells = effects.terms.iter().map(|term| term.explained(&percent(term.share)));
@@ -193,12 +200,12 @@ pub fn effects(series: &[Series<'_>]) -> Option<Sheet> {
     Some(sheet)
 }
 
-/// Nothing explains exactly 0.
+/// Formats a share of the variance. A tiny share is not rounded to 0, which would claim no effect at all.
 fn percent(share: f64) -> String {
     if share < 0.0005 { "less than 0.1 %".to_owned() } else { format!("{:.1} %", 100.0 * share) }
 }
 
-/// The title of the column of the horizontal axis.
+/// Returns the title of the column with the x values.
 pub fn axis_title(series: &[Series<'_>]) -> String {
     match series.first() {
         Some(series) if series.axis != Parameter::BatchTimeout => series.axis_title(),
@@ -206,7 +213,7 @@ pub fn axis_title(series: &[Series<'_>]) -> String {
     }
 }
 
-/// A median, with its range where there is one.
+/// Formats a median as `176 (171–180)`. The range is omitted if it rounds to the median.
 pub fn spread(spread: Option<Spread>, decimals: usize) -> String {
     match spread {
         None => "–".to_owned(),
@@ -218,7 +225,7 @@ pub fn spread(spread: Option<Spread>, decimals: usize) -> String {
     }
 }
 
-/// The line of each series and quantile that has one; a [`Warning`] says why others have none.
+/// Builds the table of linear fits, one row per series and quantile. A [`Warning`] explains each missing fit.
 pub fn fits(series: &[Series<'_>]) -> Sheet {
     let header =
         ["series", "", "k", "theory", "b (ms)", "theory", "R²", "robust k", "robust b", "linear", "runs"];
@@ -254,13 +261,13 @@ fn fit_cells(fit: &Fit) -> [String; 9] {
     ]
 }
 
-/// A range, or its one value if both ends read the same.
+/// Formats a range as `1–2`, or as one number if both ends round to the same value.
 pub fn range(range: &RangeInclusive<f64>, decimals: usize) -> String {
     let (start, end) = (format!("{:.decimals$}", range.start()), format!("{:.decimals$}", range.end()));
     if start == end { start } else { format!("{start}–{end}") }
 }
 
-/// A warning as a sentence of a document.
+/// Formats a warning as a full sentence, for HTML and Markdown.
 pub fn sentence(warning: &Warning) -> String {
     format!("Warning: {warning}.")
 }
@@ -287,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn challenges_are_no_matter_of_other_settings() {
+    fn without_limits_there_are_no_verdicts() {
         let records =
             [with_nodes(5, 100, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(1))];
         let sheet = points(&Series::group(&records), &[], spread);

@@ -36,8 +36,8 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
         page,
         title: "Distribution of stable latencies",
         subtitle: &[
-            "How many of the values every node shows after this time, as medians over the runs.",
-            "A flat piece between two steep ones means that there are two groups of values.",
+            "Share of values visible on all nodes within a given time (median over runs).",
+            "A plateau between two steep parts means that the latencies form two groups.",
             if panels.len() > 1 { "Each panel has its own scale." } else { "" },
         ],
         footer: layout::settings(series),

@@ -39,18 +39,18 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
     let shown = strongest(&rows, first.parameters.len());
     let left_out = match first.parameters.len() - shown.len() {
         0 => String::new(),
-        more => format!(" The {more} parameters that explain least are in the tables only."),
+        more => format!(" The {more} weakest parameters are only in the tables."),
     };
     let first_line = format!(
-        "Down is better. Large points: the average over all values of the other parameters.{left_out}"
+        "Lower is better. Large points: the average over all values of the other parameters.{left_out}"
     );
     let layout = Layout {
         page,
         title: "Effects of the parameters",
         subtitle: &[
             &first_line,
-            "Small points: the median of each configuration. Per cent: how much of the variance the parameter explains by itself; \
-             noise: no more than chance does.",
+            "Small points: the median of each configuration. Percentages: share of the variance that the \
+             parameter alone explains; noise: not significant.",
         ],
         footer: layout::settings(series),
     };

@@ -36,12 +36,13 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let summarised = runs::thinning_notice(all().map(|curve| curve.runs.len()), max_points);
     let subtitle: &[&str] = if has_models {
         &[
-            "Points are runs. Curves are models for clients that take turns, not fits.",
-            "Requests that wait behind a message in flight are batched at no extra cost, so short timeouts fall below.",
+            "Points are runs. Curves are predictions for round-robin clients, not fits.",
+            "Requests queued behind a message in flight are batched for free, \
+             so short timeouts beat the model.",
             summarised,
         ]
     } else {
-        &["Down is better. Points are runs; lines join the medians.", summarised]
+        &["Lower is better. Points are runs; lines join the medians.", summarised]
     };
     let title = format!("Messages against {}", series[0].axis.words());
     let layout = Layout { page, title: &title, subtitle, footer: layout::settings(series) };

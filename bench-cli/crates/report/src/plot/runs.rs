@@ -36,7 +36,7 @@ pub fn points_per_group(groups: usize) -> usize {
 /// Returns a subtitle line if any of the group sizes exceeds `max_points`, otherwise an empty string.
 pub fn thinning_notice(groups: impl IntoIterator<Item = usize>, max_points: usize) -> &'static str {
     if groups.into_iter().any(|points| points > max_points) {
-        "There are too many runs for a point each: of runs that are close together, one is drawn."
+        "Too many runs to draw: nearby runs share one point."
     } else {
         ""
     }
@@ -82,7 +82,8 @@ pub fn nothing_to_draw<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> 
     match records.iter().filter(|record| record.is_ok()).count() {
         0 => format!("there is nothing to draw: none of the {} runs is ok", records.len()),
         ok => format!(
-            "there is nothing to draw: none of the {ok} ok runs has figures for both axes (a logarithmic one has no 0)"
+            "there is nothing to draw: none of the {ok} ok runs has values for both axes \
+             (a logarithmic axis cannot show 0)"
         ),
     }
 }

@@ -1,7 +1,7 @@
-//! The data of the page: columns of whole numbers, and a line for the text of each message.
+//! Encodes a run for the scripts of `run.html`: JSON with columns of integers, and one line per message body.
 //!
-//! Times are in microseconds. A message's text is often that of an earlier one of its sender with another
-//! end, so only what follows the common beginning is written.
+//! Times are in microseconds. A body often shares a long prefix with an earlier one from the same sender, so
+//! only the rest after that prefix is written.
 
 use bench_harness::address::{Address, ClientId, NodeId};
 use bench_harness::checker::counterexample::Counterexample;
@@ -21,36 +21,36 @@ use serde_json::{Value as Json, json};
 use crate::explain;
 use crate::store::journal::{COUNTERS, Journal, Message, plain};
 
-/// How many messages a page has at most. A browser opens it in a second.
-const MOST: usize = 150_000;
-/// How much text of messages a page has, in bytes. After that, texts are cut.
-const MOST_TEXT: usize = 48 << 20;
-/// The length of a cut text, in bytes.
-const CUT: usize = 200;
-/// Longer texts are always cut. A read of 4,000 values fits.
-const LONGEST: usize = 20 << 10;
+/// The maximum number of messages on a page. A browser opens a page of this size in a second.
+const MAX_MESSAGES: usize = 150_000;
+/// Once the encoded bodies reach this size, further bodies are cut to [`TRUNCATED_BODY_BYTES`].
+const MAX_TEXT_BYTES: usize = 48 << 20;
+const TRUNCATED_BODY_BYTES: usize = 200;
+/// Longer bodies are always truncated. A read of 4,000 values fits.
+const MAX_BODY_BYTES: usize = 20 << 10;
 
 #[derive(Debug, Default, Serialize)]
 struct Data {
-    /// The columns of the page. The messages and operations have their places.
+    /// The vertical lanes of the diagram. Messages, operations and marks refer to them by index.
     lanes: Vec<Lane>,
     /// When the run ended.
     end: u64,
     messages: Messages,
-    /// The clients' operations: place, begin, duration and outcome.
+    /// The client operations: lane, invocation time, duration, and [`OpType`] as a number.
     operations: Vec<[u64; 4]>,
-    /// The operations of the explanation: place, begin and words.
+    /// The operations of the counterexamples: lane, invocation time and label.
     marks: Vec<(usize, u64, String)>,
-    /// The faults that were injected.
+    /// The periods in which the nemesis injected a fault; see [`area`].
     areas: Vec<Json>,
-    /// The values to follow first, and where the page opens.
+    /// The initial search: the values whose messages are highlighted.
     follow: String,
+    /// The time at which the diagram opens.
     at: u64,
-    /// Fields whose numbers are no values.
+    /// The names of fields, such as `msg_id`, whose numbers the search ignores.
     counters: [&'static str; COUNTERS.len()],
-    /// How many messages the page does not have.
+    /// The number of messages omitted because of [`MAX_MESSAGES`].
     left_out: usize,
-    /// Whether it has the whole texts of all messages.
+    /// Whether the page has every message of the run, with no body truncated.
     is_complete: bool,
 }
 
@@ -58,27 +58,28 @@ struct Data {
 struct Lane {
     name: String,
     kind: &'static str,
-    /// The place of the node that a client asks.
+    /// For a client, the lane of the node that it sends requests to.
     of: usize,
 }
 
-/// Columns, in the order in which messages were sent.
+/// The messages as parallel arrays, sorted by send time.
 #[derive(Debug, Default, Serialize)]
 struct Messages {
-    /// Since the last one was sent.
+    /// The time since the previous message was sent.
     after: Vec<u64>,
-    /// From being sent to being delivered or lost.
+    /// The time from sending to delivery or loss.
     took: Vec<u64>,
     from: Vec<usize>,
     to: Vec<usize>,
-    /// 0 if it was delivered, otherwise why not.
+    /// 0 if the message was delivered, otherwise its [`Loss`] plus 1.
     lost: Vec<u8>,
-    /// How many messages before it is the one that its text begins like, and for how many UTF-16 units.
+    /// The distance back to the message with which this body shares a prefix.
     back: Vec<usize>,
+    /// The length of the shared prefix, in UTF-16 code units as JavaScript counts them.
     same: Vec<usize>,
 }
 
-/// A message as the page needs it.
+/// A message between two lanes. Times are in nanoseconds.
 struct ShownMessage<'a> {
     from: usize,
     to: usize,
@@ -90,8 +91,9 @@ struct ShownMessage<'a> {
 
 /// Renders the two `<script>` elements that `draw.js` reads: `#data` with JSON, and `#texts` with the bodies.
 pub(super) fn scripts(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> Markup {
-    let lanes = Lanes::of(history, journal);
-    let mut messages = journal.map_or_else(|| asked(history, &lanes), |journal| sent(journal, &lanes));
+    let lanes = Lanes::new(history, journal);
+    let mut messages = journal
+        .map_or_else(|| history_messages(history, &lanes), |journal| journal_messages(journal, &lanes));
     messages.sort_by_key(|message| message.sent);
     let last_event = history.events().last().map_or(0, |event| event.time);
     let end = messages.iter().filter_map(|message| message.end).fold(last_event, u64::max);
@@ -104,25 +106,27 @@ pub(super) fn scripts(history: &History, stories: &[Counterexample], journal: Op
         follow,
         at: at / 1000,
         counters: COUNTERS,
-        left_out: messages.len().saturating_sub(MOST),
+        left_out: messages.len().saturating_sub(MAX_MESSAGES),
         ..Data::default()
     };
     data.is_complete = journal.is_some_and(Journal::is_complete) && data.left_out == 0;
     let first = messages.partition_point(|message| message.sent < at).min(data.left_out);
     let mut text = String::new();
-    // The sender's last text of a similar length is mostly one of the same type.
+    // The latest body for each sender and power of two of its length. It usually has the same message type,
+    // and therefore a long common prefix.
     let mut similar: Vec<(usize, &str)> = vec![(0, ""); lanes.all.len() * usize::BITS as usize];
     let mut last_sent = 0;
-    for (place, message) in messages.iter().skip(first).take(MOST).enumerate() {
+    for (index, message) in messages.iter().skip(first).take(MAX_MESSAGES).enumerate() {
         let whole = &*message.body;
-        let most = if text.len() < MOST_TEXT { LONGEST } else { CUT };
-        let body = &whole[..whole.floor_char_boundary(most)];
+        let max_bytes = if text.len() < MAX_TEXT_BYTES { MAX_BODY_BYTES } else { TRUNCATED_BODY_BYTES };
+        let body = &whole[..whole.floor_char_boundary(max_bytes)];
         data.is_complete &= body.len() == whole.len();
         let length = body.len().max(1).ilog2() as usize;
         let similar = &mut similar[message.from * usize::BITS as usize + length];
-        let (earlier, last) = std::mem::replace(similar, (place, body));
-        let (same, rest) = body.split_at(body.floor_char_boundary(common(body.as_bytes(), last.as_bytes())));
-        // A line break between values is a space.
+        let (earlier, last) = std::mem::replace(similar, (index, body));
+        let (same, rest) =
+            body.split_at(body.floor_char_boundary(common_prefix_len(body.as_bytes(), last.as_bytes())));
+        // Newlines separate the bodies. Inside JSON they are only whitespace, so a space can replace them.
         match memchr2(b'\r', b'\n', rest.as_bytes()) {
             None => text.push_str(rest),
             Some(_) => text.push_str(&rest.replace(['\r', '\n'], " ")),
@@ -135,14 +139,14 @@ pub(super) fn scripts(history: &History, stories: &[Counterexample], journal: Op
         columns.from.push(message.from);
         columns.to.push(message.to);
         columns.lost.push(message.lost.map_or(0, |why| why as u8 + 1));
-        columns.back.push(place - earlier);
+        columns.back.push(index - earlier);
         columns.same.push(if same.is_ascii() { same.len() } else { same.encode_utf16().count() });
         last_sent = sent;
     }
     data.lanes = lanes.all;
     let json = serde_json::to_string(&data).unwrap_or_default().replace('<', "\\u003c");
-    // In a script element only this character can mean something else than itself. JSON has no control
-    // characters, so one of them can stand for it.
+    // Only `<` can end a script element or start a comment in it. JSON never contains a raw U+0001, so that
+    // stands in for `<`, and `draw.js` changes it back.
     let text = text.replace('<', "\u{1}");
     html! {
         script type="application/json" id="data" { (PreEscaped(json)) }
@@ -150,7 +154,7 @@ pub(super) fn scripts(history: &History, stories: &[Counterexample], journal: Op
     }
 }
 
-/// A fault as the script draws it, in a run that ended after so many nanoseconds.
+/// Encodes a fault period for `draw.js`. `end` is the end of the run, in nanoseconds.
 fn area(history: &History, period: &FaultPeriod, end: u64) -> Json {
     let kind = match period.fault {
         Fault::Partition => "cut off",
@@ -161,9 +165,8 @@ fn area(history: &History, period: &FaultPeriod, end: u64) -> Json {
     json!({"kind": kind, "lanes": lanes, "from": period.began / 1000, "to": period.ended.min(end) / 1000})
 }
 
-/// The length of the common beginning.
-fn common(one: &[u8], other: &[u8]) -> usize {
-    // Most of a long list is compared in steps of this size.
+fn common_prefix_len(one: &[u8], other: &[u8]) -> usize {
+    // Comparing whole chunks first is faster for long bodies.
     const STEP: usize = 64;
     let steps = std::iter::zip(one.chunks_exact(STEP), other.chunks_exact(STEP));
     let begin = STEP * steps.take_while(|(one, other)| one == other).count();
@@ -171,18 +174,18 @@ fn common(one: &[u8], other: &[u8]) -> usize {
     begin + rest.take_while(|(one, other)| one == other).count()
 }
 
-/// Who has which place.
+/// Maps nodes, services and clients to lane indices.
 struct Lanes {
     all: Vec<Lane>,
     nodes: usize,
-    /// The place of each thread or, if their number is not known, of each process.
+    /// The lane of each client thread, keyed by process number modulo `threads`.
     clients: FxHashMap<u32, usize>,
     threads: u32,
 }
 
 impl Lanes {
-    /// The nodes, then the services that were asked, then the clients.
-    fn of(history: &History, journal: Option<&Journal>) -> Lanes {
+    /// Assigns lanes to the nodes, then to the services that received a message, then to the clients.
+    fn new(history: &History, journal: Option<&Journal>) -> Lanes {
         let threads = u32::try_from(history.clients()).unwrap_or(u32::MAX).max(1);
         let lane = |name: String, kind| Lane { name, kind, of: 0 };
         let mut all: Vec<Lane> = history.nodes().iter().map(|name| lane(name.clone(), "node")).collect();
@@ -207,52 +210,61 @@ impl Lanes {
                 all.push(lane(service.name().to_owned(), "service"));
             }
         }
-        let mut places = FxHashMap::default();
+        let mut client_lanes = FxHashMap::default();
         for (client, node) in clients {
-            places.insert(client, all.len());
+            client_lanes.insert(client, all.len());
             let of = all[..nodes].iter().position(|lane| lane.name == node).unwrap_or_default();
             all.push(Lane { name: format!("client {client}"), kind: "client", of });
         }
-        Lanes { all, nodes, clients: places, threads }
+        Lanes { all, nodes, clients: client_lanes, threads }
     }
 
-    fn of_process(&self, process: Process) -> Option<usize> {
+    fn process_lane(&self, process: Process) -> Option<usize> {
         let Process::Client(process) = process else { return None };
         self.clients.get(&(process % self.threads)).copied()
     }
 
-    fn place(&self, address: Address) -> Option<usize> {
+    fn address_lane(&self, address: Address) -> Option<usize> {
         match address {
             Address::Node(NodeId(node)) => Some(node as usize),
             Address::Client(ClientId(thread)) => self.clients.get(&thread).copied(),
             Address::Service(service) => {
                 let services = self.all[self.nodes..].iter().position(|lane| lane.name == service.name());
-                services.map(|place| self.nodes + place)
+                services.map(|index| self.nodes + index)
             }
         }
     }
 }
 
-/// All messages that were sent while operations could run.
-fn sent<'a>(journal: &'a Journal, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
-    let of_nodes = journal.messages().iter().map(|message| shown(message, Address::Node(message.src), lanes));
+/// Returns the messages of the journal, except those of the setup phase.
+fn journal_messages<'a>(journal: &'a Journal, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
+    let from_nodes =
+        journal.messages().iter().map(|message| shown(message, Address::Node(message.src), lanes));
     let others = journal.others().iter().map(|message| shown(message, message.src, lanes));
-    of_nodes.chain(others).flatten().collect()
+    from_nodes.chain(others).flatten().collect()
 }
 
 fn shown<'a, S>(message: &'a Message<S>, src: Address, lanes: &Lanes) -> Option<ShownMessage<'a>> {
     let end = message.delivered.or(message.lost.map(|(at, _)| at));
-    let (from, to) = (lanes.place(src)?, lanes.place(message.dest)?);
+    let (from, to) = (lanes.address_lane(src)?, lanes.address_lane(message.dest)?);
     let (lost, body) = (message.lost.map(|(_, why)| why), (&*message.body).into());
-    // Clients do not take part in the set-up, so their messages at its end are those of the first operations.
-    let is_of_client = matches!((src, message.dest), (Address::Client(_), _) | (_, Address::Client(_)));
-    (end != Some(0) || is_of_client).then_some(ShownMessage { from, to, sent: message.sent, end, lost, body })
+    // Setup messages end at time 0. Clients take no part in the setup, so their messages at time 0 belong to
+    // the first operations.
+    let involves_client = matches!((src, message.dest), (Address::Client(_), _) | (_, Address::Client(_)));
+    (end != Some(0) || involves_client).then_some(ShownMessage {
+        from,
+        to,
+        sent: message.sent,
+        end,
+        lost,
+        body,
+    })
 }
 
-/// The requests and answers that a history is about, if nothing else is known.
-fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
+/// Reconstructs the clients' requests and replies from the history, for a run without a journal.
+fn history_messages<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
     let message = |event: &Op| {
-        let client = lanes.of_process(event.process)?;
+        let client = lanes.process_lane(event.process)?;
         let node = lanes.all[client].of;
         let value = json::from_edn(&history::file::value(history, &event.value, usize::MAX));
         let name = event.function.name();
@@ -263,7 +275,7 @@ fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
                 let error = event.failure.as_ref().map(|failure| json::from_edn(&failure.error));
                 (node, client, json!({"type": "error", "text": error}))
             }
-            // Nobody knows whether there was an answer.
+            // The history does not say whether an indefinite operation got a reply.
             OpType::Info => return None,
         };
         let time = event.time;
@@ -279,30 +291,30 @@ fn asked<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
     history.events().iter().filter_map(message).collect()
 }
 
-/// Each operation as its place, begin, duration and outcome.
+/// Encodes each operation as lane, invocation time, duration and outcome.
 fn operations(history: &History, lanes: &Lanes, end: u64) -> Vec<[u64; 4]> {
     let operation = |(event, completion): (&Op, Option<&Op>)| {
         let took = completion.map_or(end, |event| event.time).saturating_sub(event.time);
         let kind = completion.map_or(OpType::Invoke, |event| event.kind);
-        Some([lanes.of_process(event.process)? as u64, event.time / 1000, took / 1000, kind as u64])
+        Some([lanes.process_lane(event.process)? as u64, event.time / 1000, took / 1000, kind as u64])
     };
     history.operations().filter_map(operation).collect()
 }
 
-/// The operations that prove a fault.
+/// Encodes each operation of the counterexamples as lane, invocation time and label.
 fn marks(history: &History, stories: &[Counterexample], lanes: &Lanes) -> Vec<(usize, u64, String)> {
     let moments = stories.iter().flat_map(|story| &story.moments);
     let mark = |moment: &bench_harness::checker::counterexample::WitnessOp| {
         let (event, begun) = (history.event(moment.operation), history.began(moment.operation));
         let words = [&*moment.request, &moment.answer, &moment.remark];
         let words: Vec<&str> = words.into_iter().filter(|words| !words.is_empty()).collect();
-        Some((lanes.of_process(event.process)?, begun / 1000, words.join(" → ")))
+        Some((lanes.process_lane(event.process)?, begun / 1000, words.join(" → ")))
     };
     moments.filter_map(mark).collect()
 }
 
-/// What is followed when the page opens, and from when on: the first fault or else the value that took
-/// longest to reach all nodes.
+/// Returns the initial search and the time, in nanoseconds, at which the diagram opens: those of the first
+/// counterexample, or else of the value that took longest to reach all nodes.
 fn first_view(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> (String, u64) {
     if let Some(story) = stories.first() {
         let followed: Vec<String> = story.subjects.iter().map(plain).collect();

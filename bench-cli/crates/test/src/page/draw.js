@@ -1,5 +1,5 @@
 "use strict";
-// Draws the part of the run that is in view. Times are in microseconds, positions in pixels.
+// Draws the visible part of the message diagram. Times are in microseconds, positions in pixels.
 const $ = (id) => document.getElementById(id);
 const data = JSON.parse($("data").textContent);
 const { lanes, messages } = data;
@@ -16,18 +16,19 @@ const texts = new Array(count);
     texts[i] = (texts[i - messages.back[i]] ?? "").slice(0, messages.same[i]) + rests[i];
   }
 }
-// The latest end among each so many messages: earlier ones that are still on their way are found by it.
+// The latest end time in each block of messages, so that `between` can skip blocks with nothing in flight.
 const BLOCK = 256;
 const blocks = new Float64Array(Math.ceil(count / BLOCK));
 ended.forEach((time, i) => {
   blocks[Math.floor(i / BLOCK)] = Math.max(blocks[Math.floor(i / BLOCK)], time);
 });
 
-// What is shown. `about` has a 1 for each message that is followed, `reached` when each node first got one.
+// The state of the view. `about[i]` is 1 if message i matches the search, and `reached[lane]` is when that
+// node first sent or received a match. `scale` is in pixels per microsecond.
 const state = { now: 0, scale: 0.001, chosen: -1, hovered: -1, about: null, reached: [], playing: false };
 const HEAD = 26,
   LEFT = 58;
-// The begin of the run is so far below the names.
+// The y coordinate of time 0, just below the lane names.
 const TOP = HEAD + 16;
 const seconds = (time, digits = 3) => `${(time / 1e6).toFixed(digits)} s`;
 const firstTime = () => $("scroll").scrollTop / state.scale;
@@ -58,7 +59,7 @@ function readColours() {
   colours = Object.fromEntries(names.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
 }
 
-// Each node is followed by its clients, and the services are last.
+// Lanes from left to right: each node followed by its clients, then the services.
 const of = (kind) => lanes.map((lane, i) => i).filter((i) => lanes[i].kind === kind);
 const nodes = of("node");
 const order = [
@@ -77,7 +78,7 @@ function layOut(width) {
   }
 }
 
-// Calls `each` with the messages that are on their way between these times.
+// Calls `each` with the index of every message that is in flight at some time between `from` and `to`.
 function between(from, to, each) {
   for (let block = 0; block < blocks.length && sent[block * BLOCK] <= to; block++) {
     if (blocks[block] < from) continue;
@@ -86,18 +87,18 @@ function between(from, to, each) {
   }
 }
 
-// The ends of a message's line. One that never arrived ends in front of its receiver.
+// Returns [x1, y1, x2, y2] of a message's line. An undelivered message stops short of its receiver.
 function line(i) {
   const [from, to] = [xs[messages.from[i]], xs[messages.to[i]]];
   const short = messages.lost[i] === 0 ? 0 : (Math.sign(to - from) * unit) / 2;
   return [from, y(sent[i]), to - short, y(ended[i])];
 }
 
-// How far the middle of a line is below its ends. Messages that take no time would cover each other, so those to the
-// right bend up, and those to the left down, the longer ones more.
+// Returns how far the middle of a line sags. Messages with no latency would overlap, so lines to the right
+// bend up and lines to the left bend down, longer ones more.
 const bend = ([x1, y1, x2, y2]) =>
   Math.sign(x1 - x2) * Math.min(18, 4 + Math.abs(x1 - x2) / 60) * Math.max(0, 1 - (y2 - y1) / 16);
-// The point after a part of a line.
+// Returns the point at the fraction `part` of a bent line.
 const along = (ends, part) => [
   ends[0] + (ends[2] - ends[0]) * part,
   ends[1] + (ends[3] - ends[1]) * part + 4 * bend(ends) * part * (1 - part),
@@ -181,7 +182,7 @@ function drawMessages(pen, height) {
   between(timeAt(HEAD), Math.min(limit, timeAt(height)), (i) =>
     (!state.about || state.about[i] ? shown : faint).push(i),
   );
-  // More lines than these look the same.
+  // Samples about `most` lines; drawing more would look no different.
   const some = (all, most) =>
     all.length > most ? all.filter((_, k) => k % Math.ceil(all.length / most) === 0) : all;
   for (const i of some(faint, 3000)) trace(path("faint"), i, limit);
@@ -211,7 +212,7 @@ function drawMessages(pen, height) {
   return shown;
 }
 
-// Adds a message's line up to a time.
+// Adds the line of message `i`, up to the time `limit`, to `path`. Returns the ends of the whole line.
 function trace(path, i, limit) {
   const ends = line(i);
   const [x1, y1, x2, y2] = ends;
@@ -238,7 +239,7 @@ function tip(path, ends) {
   path.lineTo(x2 - x + y / 2.5, y2 - y - x / 2.5);
 }
 
-// Labels where there is room for them, those of the chosen messages first.
+// Draws the labels that fit, in order of priority: counterexample, faults, selected messages, the rest.
 function drawLabels(pen, shown, width, height) {
   const taken = [];
   const place = (text, x, y, colour, isNeeded, align = "left") => {
@@ -246,12 +247,12 @@ function drawLabels(pen, shown, width, height) {
     const left = Math.max(LEFT, Math.min(width - wide - 4, align === "center" ? x - wide / 2 : x));
     const isFree = (y) =>
       taken.every(([other, row, size]) => Math.abs(row - y) > 14 || left > other + size + 4 || other > left + wide + 4);
-    // A text that is needed moves to the next free row.
+    // A required label moves to a nearby free row; any other label is dropped.
     if (isNeeded) y = [y, y + 15, y - 15, y + 30, y - 30].find((row) => row > HEAD + 6 && isFree(row)) ?? y;
     else if (!isFree(y)) return false;
     if (y < HEAD + 6 || y > height) return false;
     taken.push([left, y, wide]);
-    // Lines behind a text would strike it through.
+    // A background keeps lines from striking through the label.
     Object.assign(pen, { fillStyle: colours.page, globalAlpha: 0.85, textAlign: "left" });
     pen.fillRect(left - 2, y - 7, wide + 4, 14);
     Object.assign(pen, { fillStyle: colour, globalAlpha: 1 });
@@ -285,11 +286,11 @@ function drawLabels(pen, shown, width, height) {
   for (const i of shown) {
     const kind = kindOf(i);
     if (kind === "clients" && unit < 40) continue;
-    // One label is enough for what a node sends to many.
+    // Label a message only once if a node sends it to many receivers.
     const key = `${messages.from[i]} ${label(i)}`;
     if (named.has(key)) continue;
     named.add(key);
-    // Near the sender, where lines have not crossed yet, if there is room. Outside of a bent line, so that it is seen.
+    // Prefer a spot near the sender, where lines have not crossed yet, and on the outer side of the bend.
     const ends = line(i);
     [1 / 3, 1 / 2, 2 / 3].some((part) => {
       const [x, above] = along(ends, part);
@@ -359,7 +360,7 @@ function draw() {
   drawMap(height);
 }
 
-// The whole run: how many messages when, the faults, and what is in view.
+// The minimap of the whole run: a histogram of messages over time, the faults, and the viewport.
 const BINS = 300;
 const bins = [new Float64Array(BINS), new Float64Array(BINS)];
 function countBins() {
@@ -384,7 +385,7 @@ function drawMap(height) {
   bins.forEach((bin, isAbout) => {
     pen.fillStyle = isAbout ? colours.nodes : colours.muted;
     pen.globalAlpha = isAbout || !state.about ? 0.9 : 0.4;
-    // A single message is seen, too.
+    // A minimum width keeps a single message visible.
     bin.forEach(
       (n, i) =>
         n && pen.fillRect(0, (i / BINS) * height, Math.max(isAbout ? 10 : 1, (n / most) * width), height / BINS),

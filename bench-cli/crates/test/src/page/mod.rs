@@ -1,7 +1,8 @@
-//! `run.html`: one run as a page, with its verdict, its messages over time, and what these messages were.
+//! `run.html`: the verdict of one run, a diagram of its messages over time, and message statistics.
 //!
-//! The page needs no other file. [`data`] condenses the run for the script `view.js`, which draws what is in
-//! view with `draw.js`. Everything else is written here as text, so that it can be read without the script.
+//! The page is self-contained. [`data`] encodes the run for the scripts: `draw.js` draws the visible part of
+//! the diagram into the elements of [`view`], and `view.js` handles input. Everything else, including the
+//! statistics of [`sent`], is static HTML that can be read without JavaScript.
 
 mod data;
 mod sent;
@@ -17,28 +18,28 @@ use crate::explain;
 use crate::output::html;
 use crate::output::html::prose;
 
-/// The name of the page in the folder of its run.
+/// The file name of the page in the run's folder.
 pub const FILE: &str = "run.html";
 
-/// A run to show.
+/// Everything that `run.html` shows.
 #[derive(Clone, Copy, Debug)]
 pub struct RunPage<'a> {
-    /// What was run.
+    /// The page title, usually the command that started the run.
     pub title: &'a str,
-    /// The verdict.
     pub validity: Validity,
-    /// What clients and the nemesis did.
+    /// The operations of the clients and the nemesis.
     pub history: &'a History,
-    /// The faults that the checker has proved.
+    /// The counterexamples that the checker found.
     pub stories: &'a [Counterexample],
-    /// All messages, if they are known. The page is then next to the other files of the run.
+    /// The run's messages, or `None` if only its history is known. With `Some`, the page also links to
+    /// `history.txt` and `node-logs/` in its own folder.
     pub sent: Option<&'a Traffic<'a>>,
-    /// The nodes' other problems, in lines.
+    /// Problems of the nodes that the checker does not report, as preformatted text.
     pub problems: &'a str,
 }
 
 impl RunPage<'_> {
-    /// The page, and files under the names that its parts once had, which lead to it.
+    /// Returns the names and contents of `run.html` and of three legacy files that redirect or link to it.
     pub fn files(&self) -> [(&'static str, String); 4] {
         let redirect = html! {
             (DOCTYPE)
@@ -63,7 +64,7 @@ impl RunPage<'_> {
         ]
     }
 
-    /// The page.
+    /// Renders `run.html`.
     pub fn html(&self) -> String {
         let RunPage { title, history, stories, sent, problems, .. } = *self;
         let journal = sent.map(|sent| sent.journal);

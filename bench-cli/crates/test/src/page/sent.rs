@@ -1,5 +1,5 @@
-//! What the messages between nodes were: how many of each type and between whom, how many repeated an earlier
-//! one, and how many brought nothing that the receiver lacked.
+//! Statistics of the messages that nodes sent: by type and by pair of nodes, with the number of
+//! retransmissions and of messages that told the receiver nothing new.
 
 use std::cmp::Reverse;
 use std::fmt::Write as _;
@@ -16,58 +16,58 @@ use crate::output::html;
 use crate::output::sheet::Sheet;
 use crate::store::journal::{COUNTERS, Journal};
 
-/// The messages of a run, counted.
+/// Statistics of the messages that nodes sent to other nodes and to services.
 #[derive(Debug)]
 pub struct Traffic<'a> {
     pub(super) journal: &'a Journal,
     nodes: &'a [String],
-    /// The most frequent ones first.
+    /// Sorted by count, most frequent first.
     kinds: Vec<MessageType<'a>>,
-    /// How many operations clients began, at least one.
+    /// The number of client invocations, but at least 1 because it is a divisor.
     operations: f64,
 }
 
-/// The messages of one type to nodes, or to one service.
+/// The counts for one message type, sent either to nodes or to one service.
 #[derive(Debug, PartialEq)]
 struct MessageType<'a> {
     name: &'a str,
-    /// The service that got them; empty for nodes.
+    /// The name of the receiving service, or "" for messages to nodes.
     to: &'static str,
     sent: usize,
-    /// Those that one node had sent to the same one before, apart from numbers such as `msg_id`.
+    /// Retransmissions: messages that equal an earlier one between the same nodes, ignoring [`COUNTERS`].
     repeated: usize,
-    /// Those whose values the receiver had all got before. Only known of sets.
+    /// Messages with only values that the receiver already had. Counted only in set workloads.
     known: usize,
-    /// Those without any value.
+    /// Messages without a payload, such as plain acknowledgements.
     empty: usize,
     lost: usize,
 }
 
-/// All types, the most frequent first.
-fn kinds<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType<'a>> {
+/// Counts the messages of each type, and returns the most frequent type first.
+fn count_by_type<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType<'a>> {
     let mut kinds: Vec<MessageType<'a>> = Vec::new();
-    let mut places: FxHashMap<(&str, &str), usize> = FxHashMap::default();
+    let mut indices: FxHashMap<(&str, &str), usize> = FxHashMap::default();
     let mut before: FxHashSet<(NodeId, NodeId, u64)> = FxHashSet::default();
-    // When which node got which values, and by which type of message if another node sent them.
+    // Each delivery: time, receiver, body and, if a node sent it, the index of its type in `kinds`.
     let mut arrivals: Vec<(u64, NodeId, &str, Option<usize>)> = Vec::new();
     let is_set = history.workload().is_set();
     for message in journal.messages() {
-        let MessageContent { name, hash, is_empty, is_answer } = MessageContent::of(&message.body);
+        let MessageContent { name, hash, is_empty, is_reply } = MessageContent::parse(&message.body);
         let to = if let Address::Service(service) = message.dest { service.name() } else { "" };
-        let place = *places.entry((name, to)).or_insert_with(|| {
+        let index = *indices.entry((name, to)).or_insert_with(|| {
             kinds.push(MessageType { name, to, sent: 0, repeated: 0, known: 0, empty: 0, lost: 0 });
             kinds.len() - 1
         });
-        let kind = &mut kinds[place];
+        let kind = &mut kinds[index];
         kind.sent += 1;
         kind.empty += usize::from(is_empty);
         kind.lost += usize::from(message.lost.is_some_and(|(_, why)| why != Loss::Ended));
         let Address::Node(dest) = message.dest else { continue };
-        if !is_empty && !is_answer && !before.insert((message.src, dest, hash)) {
+        if !is_empty && !is_reply && !before.insert((message.src, dest, hash)) {
             kind.repeated += 1;
         }
         if let Some(at) = message.delivered.filter(|_| is_set && !is_empty) {
-            arrivals.push((at, dest, &message.body, Some(place)));
+            arrivals.push((at, dest, &message.body, Some(index)));
         }
     }
     if is_set {
@@ -78,10 +78,10 @@ fn kinds<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType<'a>> {
         }));
         arrivals.sort_by_key(|(at, ..)| *at);
         let mut known = vec![SeenValues::default(); history.nodes().len()];
-        for (_, node, body, place) in arrivals {
+        for (_, node, body, index) in arrivals {
             let is_new = known[node.index()].add_all(body);
-            if let Some(place) = place.filter(|_| !is_new) {
-                kinds[place].known += 1;
+            if let Some(index) = index.filter(|_| !is_new) {
+                kinds[index].known += 1;
             }
         }
     }
@@ -93,15 +93,16 @@ impl<'a> Traffic<'a> {
     /// Counts the messages of a run.
     pub fn of(history: &'a History, journal: &'a Journal) -> Traffic<'a> {
         let operations = Stats::of(history).invocations.max(1) as f64;
-        Traffic { journal, nodes: history.nodes(), kinds: kinds(history, journal), operations }
+        Traffic { journal, nodes: history.nodes(), kinds: count_by_type(history, journal), operations }
     }
 
-    /// Where the messages come from, if there are many: the three largest types in words. Empty if there are
-    /// few.
+    /// Describes the three most frequent message types if the nodes sent unusually many messages per
+    /// operation. Otherwise returns "".
     pub fn in_words(&self) -> String {
         let (nodes, operations) = (self.nodes.len() as f64, self.operations);
         let per_operation = self.journal.messages().len() as f64 / operations;
-        // A value needs a message to each node but one, and half of the operations are reads.
+        // An efficient broadcast stays near `nodes / 2`: a value needs `nodes - 1` messages, and half of the
+        // operations are reads.
         if nodes < 2.0 || per_operation < 0.8 * nodes {
             return String::new();
         }
@@ -124,12 +125,12 @@ impl MessageType<'_> {
         let share = |part: usize| (100.0 * part as f64 / sent as f64).round();
         let mut words = format!("{}: {:.1} per operation", self.title(), sent as f64 / operations);
         if share(empty) >= 50.0 {
-            words += ", without any value";
+            words += ", without a payload";
         }
         let parts = [
-            (known, "brought only values that the receiver had"),
-            (repeated, "repeated an earlier one"),
-            (lost, "got lost"),
+            (known, "had only values that the receiver knew"),
+            (repeated, "were retransmissions"),
+            (lost, "were lost"),
         ];
         for (part, what) in parts.into_iter().filter(|(part, _)| share(*part) >= 1.0) {
             let _ = write!(words, "; {} % {what}", share(part));
@@ -138,27 +139,27 @@ impl MessageType<'_> {
     }
 }
 
-/// The part of the page about this.
+/// Renders the tables of messages by type and by pair of nodes, or nothing if the nodes sent no messages.
 pub(super) fn section(sent: &Traffic<'_>) -> Markup {
-    /// More types than a reader wants to see have their number in them.
-    const MOST: usize = 20;
+    /// A node that puts a counter into its type names would otherwise get a row per message.
+    const MAX_TYPES: usize = 20;
     let Traffic { journal, nodes, kinds, operations } = sent;
     if kinds.is_empty() {
         return Markup::default();
     }
     let mut sheet =
-        Sheet::new(&["type", "sent", "per operation", "nothing new", "repeated", "without values", "lost"]);
-    sheet.rows.extend(kinds.iter().take(MOST).map(|kind| {
+        Sheet::new(&["type", "sent", "per operation", "nothing new", "retransmitted", "no payload", "lost"]);
+    sheet.rows.extend(kinds.iter().take(MAX_TYPES).map(|kind| {
         let parts = [kind.known, kind.repeated, kind.empty, kind.lost];
         let parts = parts.map(|part| if part == 0 { String::new() } else { part.to_string() });
         let per_operation = format!("{:.2}", kind.sent as f64 / operations);
         [vec![kind.title(), kind.sent.to_string(), per_operation], parts.to_vec()].concat()
     }));
-    let explained = "Nothing new: the receiver had got all values in it before. Repeated: the same node had sent the same \
-                     to the same one before.";
+    let explained = "Nothing new: the receiver already had every value in the message. Retransmitted: \
+                     the sender had already sent the same payload to this receiver.";
     html! {
         section {
-            h2 { "What the messages were" }
+            h2 { "Message statistics" }
             p class="note" { (explained) }
             (html::sheet("By type", &sheet))
             (pairs(nodes, journal))
@@ -166,7 +167,7 @@ pub(super) fn section(sent: &Traffic<'_>) -> Markup {
     }
 }
 
-/// How many messages each node sent to each other one.
+/// Renders a heat map of the number of messages from each node to each other node.
 fn pairs(names: &[String], journal: &Journal) -> Markup {
     let mut counts = vec![vec![0_usize; names.len()]; names.len()];
     for message in journal.messages() {
@@ -174,8 +175,8 @@ fn pairs(names: &[String], journal: &Journal) -> Markup {
             counts[message.src.index()][dest.index()] += 1;
         }
     }
-    let most = counts.iter().flatten().copied().max().unwrap_or_default();
-    if most == 0 {
+    let max_count = counts.iter().flatten().copied().max().unwrap_or_default();
+    if max_count == 0 {
         return Markup::default();
     }
     let header = std::iter::once(("from, to", true)).chain(names.iter().map(|name| (name.as_str(), false)));
@@ -187,7 +188,7 @@ fn pairs(names: &[String], journal: &Journal) -> Markup {
                     @if count == 0 {
                         td {}
                     } @else {
-                        td style={ "--part: " ((100 * count).div_ceil(most)) "%" } { (count) }
+                        td style={ "--part: " ((100 * count).div_ceil(max_count)) "%" } { (count) }
                     }
                 }
             }
@@ -196,23 +197,23 @@ fn pairs(names: &[String], journal: &Journal) -> Markup {
     html::table("By sender and receiver", Some("pairs"), &header.collect::<Vec<_>>(), rows)
 }
 
-/// What a message says, apart from numbers that count messages.
+/// The type of a message and a hash of its payload, ignoring [`COUNTERS`] such as `msg_id`.
 struct MessageContent<'a> {
     name: &'a str,
     hash: u64,
     is_empty: bool,
-    is_answer: bool,
+    is_reply: bool,
 }
 
 impl MessageContent<'_> {
-    fn of(body: &str) -> MessageContent<'_> {
-        let mut content = MessageContent { name: "?", hash: 0, is_empty: true, is_answer: false };
+    fn parse(body: &str) -> MessageContent<'_> {
+        let mut content = MessageContent { name: "?", hash: 0, is_empty: true, is_reply: false };
         let mut hasher = FxHasher::default();
         let (mut field, mut is_counter) = ("", false);
         for token in Tokens(body) {
             match token {
                 Token::Name(name) => {
-                    content.is_answer |= name == "in_reply_to";
+                    content.is_reply |= name == "in_reply_to";
                     (field, is_counter) = (name, COUNTERS.contains(&name));
                     name.hash(&mut hasher);
                 }
@@ -228,20 +229,20 @@ impl MessageContent<'_> {
     }
 }
 
-/// A set of small whole numbers.
+/// A bit set of the workload values that a node has received.
 #[derive(Clone, Debug, Default)]
 struct SeenValues(Vec<u64>);
 
 impl SeenValues {
-    /// Adds the values in a message. Returns whether it had any that was not there.
+    /// Inserts the integers in a message body, and returns whether any of them was new.
     fn add_all(&mut self, body: &str) -> bool {
-        /// Larger numbers are no values of a workload, but times, for example.
-        const LARGEST: usize = 1 << 24;
+        /// Integers from here on are not workload values but, for example, timestamps.
+        const MAX_VALUE: usize = 1 << 24;
         let (mut is_skipped, mut is_new) = (false, false);
         for token in Tokens(body) {
             let value = match token {
                 Token::Name(name) => {
-                    // A number as a name is a value itself, and a number there only fills its place.
+                    // In `{"17": 1}` the key is the value, and the number is only a placeholder.
                     is_skipped = COUNTERS.contains(&name) || name.parse::<usize>().is_ok();
                     name
                 }
@@ -249,7 +250,9 @@ impl SeenValues {
                 Token::Number(_) if is_skipped => continue,
                 Token::Number(value) => value,
             };
-            let Some(value) = value.parse::<usize>().ok().filter(|value| *value < LARGEST) else { continue };
+            let Some(value) = value.parse::<usize>().ok().filter(|value| *value < MAX_VALUE) else {
+                continue;
+            };
             let (word, bit) = (value / 64, 1 << (value % 64));
             if word >= self.0.len() {
                 self.0.resize(word + 1, 0);
@@ -261,18 +264,18 @@ impl SeenValues {
     }
 }
 
-/// A part of a JSON text that is not only punctuation.
+/// A JSON token other than punctuation.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Token<'a> {
-    /// The name of a field, with its escapes.
+    /// An object key, with escape sequences left as they are.
     Name(&'a str),
-    /// A text, with its escapes.
+    /// A string, with escape sequences left as they are.
     Text(&'a str),
     /// A number, or `true`, `false` or `null`.
     Number(&'a str),
 }
 
-/// The parts of a JSON text. Ten times as fast as a parser that builds values.
+/// An iterator over the tokens of a JSON text. Ten times as fast as a parser that builds values.
 struct Tokens<'a>(&'a str);
 
 impl<'a> Iterator for Tokens<'a> {
@@ -312,7 +315,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_divided_into_its_parts() {
+    fn json_is_tokenized() {
         let text = r#"{ "type" : "a\"b", "é\\": [1,-2.5e3 , null], "7":{"x":true}}"#;
         let expected = [
             Token::Name("type"),
@@ -338,7 +341,7 @@ mod tests {
         let messages = [
             (Address::Client(ClientId(0)), node(0), r#"{"type":"broadcast","message":7,"msg_id":1}"#),
             (node(0), node(1), r#"{"type":"gossip","values":[7],"msg_id":1}"#),
-            // Sent again, and sent back.
+            // A retransmission, then the same value sent back to n0.
             (node(0), node(1), r#"{"type":"gossip","values":[7],"msg_id":2}"#),
             (node(1), node(0), r#"{"type":"gossip","values":[7],"msg_id":1}"#),
             (node(1), node(0), r#"{"type":"gossip_ok","in_reply_to":1}"#),
@@ -359,12 +362,16 @@ mod tests {
             empty,
             lost: 0,
         };
-        assert_eq!(kinds(&history, &journal), [kind("gossip", 3, 1, 2, 0), kind("gossip_ok", 2, 0, 0, 2)]);
+        assert_eq!(
+            count_by_type(&history, &journal),
+            [kind("gossip", 3, 1, 2, 0), kind("gossip_ok", 2, 0, 0, 2)]
+        );
         assert_eq!(
             Traffic::of(&history, &journal).in_words(),
             "The nodes sent 5.0 messages per operation. Most of them were:\n\
-             - gossip: 3.0 per operation; 67 % brought only values that the receiver had; 33 % repeated an earlier one\n\
-             - gossip_ok: 2.0 per operation, without any value\n"
+             - gossip: 3.0 per operation; 67 % had only values that the receiver knew; \
+             33 % were retransmissions\n\
+             - gossip_ok: 2.0 per operation, without a payload\n"
         );
     }
 }

@@ -1,4 +1,4 @@
-// What messages are about, and what people do with the page.
+// Search, playback and input handling for the message diagram. Runs after draw.js and shares its globals.
 const plain = (value) => (typeof value === "string" ? value : JSON.stringify(value));
 const isObject = (json) => typeof json === "object" && json !== null;
 const fields = (json) =>
@@ -13,29 +13,30 @@ function parsed(i) {
   }
 }
 
-// Whether a message has a value: a number, a text or the name of a field. Parsing long lists would take seconds.
+// Returns whether a body contains `value` as a number, string or key. Scans the text, because parsing long
+// lists would take seconds.
 function mentions(text, value) {
   for (let at = text.indexOf(value); at >= 0; at = text.indexOf(value, at + 1)) {
     const [before, after] = [text[at - 1] ?? "", text[at + value.length] ?? ""];
     if (before === '"' && after === '"') return true;
     if (!" ,:[".includes(before) || !" ,}]".includes(after)) continue;
     const field = /"([^"]*)"\s*:\s*$/.exec(text.slice(Math.max(0, at - 40), at))?.[1];
-    // A number whose name is a number only fills its place.
+    // In {"17": 1} the key is the value, and the number is only a placeholder.
     if (field === undefined || !(data.counters.includes(field) || /^-?\d+$/.test(field))) return true;
   }
   return false;
 }
 
-// Whether a value is somewhere in another, or the name of a field there.
+// Returns whether `json` contains `value` at any depth, as a value or as a key.
 function has(json, value) {
   if (!isObject(json)) return plain(json) === value;
-  // A number as a name is a value itself, and a number there only fills its place.
+  // In {"17": 1} the key is the value, and the number is only a placeholder.
   return fields(json).some(
     ([name, part]) => name === value || (!(typeof part === "number" && /^-?\d+$/.test(name)) && has(part, value)),
   );
 }
 
-// Whether a key is somewhere with a value: as the name of the value's field, or next to the value.
+// Returns whether `json` pairs `key` with `value`: as a field's name and content, or as siblings.
 function hasTogether(json, key, value) {
   if (!isObject(json)) return false;
   const parts = fields(json);
@@ -51,8 +52,10 @@ function hasTogether(json, key, value) {
   );
 }
 
-// The messages about a value, or about a key and a value, or else those whose text has these words.
+// The terms of the current search.
 let followed = [];
+// Returns the indices of the messages that match a search, and its terms. Looks for a value, then for a key
+// with a value, and falls back to substrings.
 function about(text) {
   const words = text.split(/[\s,:]+/).filter(Boolean);
   const texted = (values) => [...texts.keys()].filter((i) => values.every((value) => texts[i].includes(value)));
@@ -92,9 +95,10 @@ function follow(text) {
     });
     const without = nodes.filter((i) => state.reached[i] === undefined).map((i) => lanes[i].name);
     words = `${found.length} message${found.length === 1 ? "" : "s"}` + (lost > 0 ? `, ${lost} lost` : "");
-    if (text === data.follow && data.marks.length === 0) words += "; no value took longer to reach all nodes";
+    if (text === data.follow && data.marks.length === 0) words += "; this value was the slowest to reach all nodes";
     if (found.length > 0 && without.length > 0 && data.is_complete) {
-      words += `; none with it reached ${without.length > 4 ? `${without.length} of ${nodes.length} nodes` : without.join(", ")}`;
+      const who = without.length > 4 ? `${without.length} of ${nodes.length} nodes` : without.join(", ");
+      words += `; ${who} never received ${text}`;
     }
   }
   $("found").textContent = words;
@@ -103,7 +107,7 @@ function follow(text) {
   refresh();
 }
 
-// A message in a few words: its type and its content.
+// A message's label is its type and an abbreviation of its payload.
 const short = (text) => (text.length > 26 ? `${text.slice(0, 26)}…` : text);
 function content(i) {
   const json = parsed(i);
@@ -127,7 +131,7 @@ function label(i) {
   return labels.get(key);
 }
 
-// The last answer of each node with a content, before `state.now`.
+// For each lane, the indices of its replies to clients that have a payload, in order of time.
 const answers = lanes.map(() => []);
 for (let i = 0; i < count; i++) {
   const isAnswer =
@@ -165,12 +169,12 @@ function showAnswers() {
   });
 }
 
-const WHY = [
+const LOSS_REASONS = [
   "",
   "lost at random",
-  "lost, because the link was cut",
+  "lost in a network partition",
   "lost, because its receiver was killed",
-  "still on its way when the run ended",
+  "still in flight when the run ended",
 ];
 function choose(i) {
   state.chosen = i;
@@ -185,13 +189,13 @@ function choose(i) {
   head.append(
     name,
     document.createElement("br"),
-    `sent at ${seconds(sent[i])}, ${WHY[messages.lost[i]] || `took ${took}`}`,
+    `sent at ${seconds(sent[i])}, ${LOSS_REASONS[messages.lost[i]] || `took ${took}`}`,
   );
   const text = document.createElement("pre");
-  // A click on a value follows it.
-  const MOST = 4000;
+  // Each value becomes a button that searches for it.
+  const MAX_CHARS = 4000;
   for (const [part, isName] of texts[i]
-    .slice(0, MOST)
+    .slice(0, MAX_CHARS)
     .matchAll(/"(?:[^"\\]|\\.)*"(\s*:)?|-?\d+(?:\.\d+)?|[^"\d-]+|./g)) {
     if (/^["\d-]/.test(part) && !isName && part.length < 40) {
       const button = document.createElement("button");
@@ -203,7 +207,7 @@ function choose(i) {
       text.append(part);
     }
   }
-  if (texts[i].length > MOST) text.append("…");
+  if (texts[i].length > MAX_CHARS) text.append("…");
   box.append(head, text);
   refresh();
 }
@@ -220,7 +224,7 @@ function refresh() {
   });
 }
 
-// Scrolls so that this time is at a part of the height.
+// Scrolls so that `time` is at the fraction `part` of the viewport's height.
 function show(time, part = 0.5) {
   const height = $("scroll").clientHeight - HEAD;
   $("length").style.height = `${data.end * state.scale + 60}px`;
@@ -233,7 +237,7 @@ function moveTo(time) {
   refresh();
 }
 function zoom(factor) {
-  // A browser's longest element has some ten million pixels.
+  // The scale is capped, because browsers limit an element's height to some ten million pixels.
   const height = $("scroll").clientHeight - HEAD;
   const middle = timeAt(HEAD + height / 2);
   const isNowInView = Math.abs(state.now - middle) * state.scale < height / 2;
@@ -244,7 +248,7 @@ function zoom(factor) {
   refresh();
 }
 
-// The next or last time at which a message that is shown was sent or arrived.
+// Moves to the next (1) or previous (-1) time at which a message that matches the search was sent or ended.
 function step(direction) {
   pause();
   let [best, chosen] = [direction * Infinity, -1];
@@ -276,7 +280,7 @@ function play() {
     if (!state.playing) return;
     const time = performance.now();
     const height = $("scroll").clientHeight;
-    // What is in view passes in eight seconds.
+    // Playback covers one viewport in eight seconds.
     state.now += ((Math.min(100, time - last) / 8000) * height) / state.scale;
     last = time;
     if (state.now >= data.end) {
@@ -290,7 +294,7 @@ function play() {
   requestAnimationFrame(frame);
 }
 
-// The message whose line is nearest to a place, if one is near.
+// Returns the index of the message whose line is nearest to a point, or -1 if none is within 7 pixels.
 function nearest(px, py) {
   let [best, distance] = [-1, 7];
   between(timeAt(py - 16), timeAt(py + 16), (i) => {
@@ -376,7 +380,7 @@ document.addEventListener("keydown", (event) => {
   event.preventDefault();
   keys[event.key]();
 });
-// A row of a table shows its time, and its message if it is one.
+// A click on a table row scrolls to its time, and selects the message sent at that time, if any.
 document.addEventListener("click", (event) => {
   const row = event.target.closest?.("tr[data-at]");
   if (!row) return;
@@ -406,20 +410,20 @@ new ResizeObserver(refresh).observe($("scroll"));
 if (data.left_out > 0) {
   const note = document.createElement("p");
   note.className = "note";
-  note.textContent = `The page has ${count} of ${count + data.left_out} messages.`;
+  note.textContent = `Showing ${count} of ${count + data.left_out} messages.`;
   $("run").append(note);
 }
 
-// Opens at the fault, with its first messages in view.
+// Sets the initial search, zoom and scroll position from the URL's fragment, or else from `data`.
 function begin() {
   readColours();
   let hash = location.hash.slice(1);
   try {
     hash = decodeURIComponent(hash);
   } catch {
-    /* It is a text as it is. */
+    /* Not valid percent-encoding: use the fragment as it is. */
   }
-  // The smallest run of a search has so few messages that nothing has to fade.
+  // A small run, such as a shrunk counterexample, is readable without fading any messages.
   const isSmall = !hash && count > 0 && count <= 60;
   follow(isSmall ? "" : hash || data.follow);
   const from = hash && state.about.indexOf(1) >= 0 ? sent[state.about.indexOf(1)] : data.at;
@@ -427,11 +431,11 @@ function begin() {
   const shown = [];
   for (let i = 0; i < count && shown.length < 40; i++) {
     if (sent[i] < first || (state.about && !state.about[i]) || (!isSmall && kindOf(i) === "clients")) continue;
-    // After a silence, such as the recovery, something else begins.
+    // A gap of over a second, such as the recovery period, ends the initial view.
     if (isSmall && shown.length > 0 && sent[i] - ended[shown.at(-1)] > 1e6) break;
     shown.push(i);
   }
-  // A recorded history has no messages between nodes.
+  // A run without a journal has no messages between nodes, so frame the counterexample's operations.
   const proofs =
     shown.length > 0
       ? []
@@ -441,7 +445,7 @@ function begin() {
     ...shown.map((i) => ended[i]),
     ...proofs.map(([, begun, took]) => begun + took),
   );
-  // So that lines are neither flat nor steep, in view is a multiple of the time that a message takes.
+  // Show 4 to 20 times the median message latency, so that lines are neither flat nor steep.
   const near = [];
   for (let i = sent.findIndex((time) => time >= first); i >= 0 && i < count && near.length < 200; i++) {
     if (kindOf(i) !== "clients" && messages.lost[i] === 0) near.push(ended[i] - sent[i]);

@@ -159,9 +159,10 @@ impl<'a> Scene<'a> {
         let cluster = first.filter(|_| has_models);
         let published = if Series::challenges(series).is_empty() { Vec::new() } else { best_known() };
         let front = match pareto::fronts(series) {
-            0 | 1 => "Pareto front: no other configuration is better beyond noise",
+            0 | 1 => "Pareto front: no other configuration is significantly better",
             _ => {
-                "Pareto front of each network, workload and set of faults: no other configuration is better beyond noise"
+                "Pareto front of each network, workload and set of faults: \
+                 no other configuration is significantly better"
             }
         };
         Ok(Scene { curves, rows, cluster, limits, recommended, published, front })
@@ -171,7 +172,8 @@ impl<'a> Scene<'a> {
     fn subtitle(&self, series: &[Series<'_>]) -> Vec<String> {
         let words = series.first().map_or_else(String::new, |series| series.axis.words());
         let mut lines = vec![format!(
-            "Down and left is better. Small points are runs, large ones the medians of each {words}, joined in its order."
+            "Lower left is better. Small points are runs; large points are medians, \
+             joined in order of {words}."
         )];
         if self.rows.len() > 1 {
             lines.push("Grey points are the medians of the series in other rows.".to_owned());
@@ -181,8 +183,8 @@ impl<'a> Scene<'a> {
         }
         if self.cluster.is_some() {
             lines.push(
-                "Requests that wait behind a message in flight hide up to one hop (the grey bands) and are batched at no \
-                 extra cost, so short timeouts fall below the models."
+                "Requests queued behind a message in flight save up to one hop (grey bands) and are \
+                 batched for free, so short timeouts beat the models."
                     .to_owned(),
             );
         }
@@ -195,7 +197,7 @@ impl<'a> Scene<'a> {
             self.curves[row].iter().map(|curve| Entry::new(Symbol::Series(curve.look), &curve.series.name));
         let front = self.curves.iter().any(|curve| !curve.fronts.is_empty());
         let front = front.then(|| Entry::new(Symbol::Front, self.front));
-        let models = self.cluster.map(|_| Entry::new(models::SYMBOL, "model, and up to one hop less"));
+        let models = self.cluster.map(|_| Entry::new(models::SYMBOL, "model; band: up to one hop less"));
         let others = (!self.published.is_empty()).then(|| Entry::new(Symbol::Others, "others' nodes"));
         let recommended = Recommended::entry(self.recommended, self.curves.iter().map(|curve| curve.series));
         curves.chain(recommended).chain(front).chain(models).chain(others).collect()
