@@ -1,31 +1,28 @@
 //! Plots as HTML figures.
 
 use bench_test::output::html::file_link;
-use bench_test::output::markup::escape;
+use maud::{Markup, PreEscaped, html};
 
 use crate::Picture;
 
-/// From this width on, in pixels, a plot has a row of the page for itself.
-const WIDE: u32 = 1000;
+/// Plots at least this wide, in pixels, span the whole width of the page.
+const MIN_FULL_WIDTH: u32 = 1000;
 
-/// A plot with a description for those who cannot see it, and links to its files; the links alone if it is
-/// not `embedded`.
-pub fn picture(picture: &Picture, embedded: bool) -> String {
+/// Renders a plot with its caption and links to its files. The image is omitted unless `embedded` is set.
+pub(crate) fn picture(picture: &Picture, embedded: bool) -> Markup {
     let Picture { name, caption, svg } = picture;
-    let label = format!("<svg role=\"img\" aria-label=\"{}\" ", escape(caption));
-    let class = if width(svg) >= WIDE && embedded { " class=\"full\"" } else { "" };
-    let svg = if embedded { svg.replacen("<svg ", &label, 1) } else { String::new() };
-    let [file, bitmap] = ["svg", "png"].map(|extension| format!("{name}.{extension}"));
-    format!(
-        "<figure{class}><div class=\"picture\">\n{}</div><figcaption>{} ({} · {})</figcaption></figure>\n",
-        svg,
-        escape(caption),
-        file_link(&file, "svg"),
-        file_link(&bitmap, "png"),
-    )
+    let link = |extension| file_link(&format!("{name}.{extension}"), extension);
+    html! {
+        figure class=[(embedded && width(svg) >= MIN_FULL_WIDTH).then_some("full")] {
+            @if embedded {
+                div class="picture" role="img" aria-label=(caption) { (PreEscaped(svg)) }
+            }
+            figcaption { (caption) " (" (link("svg")) " · " (link("png")) ")" }
+        }
+    }
 }
 
-/// The width of a plot in pixels.
+/// Returns the first `width` attribute of `svg`, in pixels, or 0 if there is none.
 fn width(svg: &str) -> u32 {
     let digits = svg.split_once("width=\"").and_then(|(_, rest)| rest.split_once('"'));
     digits.and_then(|(digits, _)| digits.parse().ok()).unwrap_or_default()

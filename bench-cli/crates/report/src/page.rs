@@ -1,6 +1,5 @@
-//! `report.html`: a whole sweep in one file, which fetches nothing and can be mailed, kept and printed.
+//! `report.html`: the report of a sweep as one self-contained file, which can be mailed or printed.
 
-use std::fmt::Write as _;
 use std::path::Path;
 
 use bench_harness::plural::count;
@@ -13,7 +12,7 @@ use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 use bench_test::output::html;
 use bench_test::output::html::prose;
-use bench_test::output::markup::escape;
+use maud::{Markup, PreEscaped, html};
 
 use crate::advice::{Answer, Described};
 use crate::failures::FailureGroup;
@@ -21,70 +20,75 @@ use crate::summary::Part;
 use crate::{Picture, RunsDone, Sweep, SweepReport, advice, failures, figure, runs, summary};
 
 const SCRIPT: &str = include_str!("script.js");
-/// The first plot of the page.
-const FIRST_PICTURE: &str = "frontier";
-/// The size of all plots of a section. The others are links to their files.
-const MOST_BYTES: usize = 2_000_000;
-/// After so many seconds the page of a sweep that is running is loaded again.
-const REFRESH: u32 = 3;
+/// The name of the plot that gets a section of its own, above the tables.
+const LEADING_PLOT: &str = "frontier";
+/// The maximum total size of the plots embedded in one section. Further plots are only linked.
+const MAX_PLOT_BYTES: usize = 2_000_000;
+/// How often the page of a running sweep reloads itself.
+const REFRESH_SECONDS: u32 = 3;
 
-/// The page.
+/// Renders `report.html`.
 pub fn page(report: &SweepReport<'_>) -> String {
     let heading = heading(report.sweep.records);
     let (first, others): (Vec<&Picture>, Vec<&Picture>) =
-        report.pictures.iter().partition(|picture| picture.name.ends_with(FIRST_PICTURE));
+        report.pictures.iter().partition(|picture| picture.name.ends_with(LEADING_PLOT));
     let sections = [
         ("failed", "Failed runs", failed(report.sweep.records)),
         ("advice", "Recommendation", advice(report)),
         ("frontier", "Messages against latency", pictures(&first)),
-        ("figures", "Measurements", Some(figures(report))),
+        ("figures", "Measurements", Some(measurements(report))),
         ("pictures", "Plots", pictures(&others)),
         ("runs", "All runs", Some(runs::table(report.sweep.records, report.csv))),
-        ("run", "What was run", Some(run(report))),
+        ("run", "What was run", Some(provenance(report))),
     ];
     let present = || sections.iter().filter_map(|(id, name, body)| Some((id, name, body.as_ref()?)));
-    let links: String = present().map(|(id, name, _)| format!("<a href=\"#{id}\">{name}</a>\n")).collect();
-    let body: String = present()
-        .map(|(id, name, body)| {
-            format!("<section aria-labelledby=\"{id}\">\n<h2 id=\"{id}\">{name}</h2>\n{body}</section>\n")
-        })
-        .collect();
     let title = format!("{heading} – {}", report.title).replace('\u{a0}', " ");
-    let body = format!(
-        "<header>\n<h1>{}</h1>\n<p class=\"lead\">{}</p>\n{}<nav aria-label=\"Sections\">\n{links}</nav>\n</header>\n\
-         <main>\n{body}</main>\n<div id=\"hover\" role=\"status\" hidden></div>\n\
-         <footer class=\"note\">Written by bench-cli {}. The runs are in {}.</footer>\n\
-         <script>\n{SCRIPT}</script>\n",
-        escape(&heading),
-        escape(&lead(report.sweep)),
-        report.progress.map(progress).unwrap_or_default(),
-        env!("CARGO_PKG_VERSION"),
-        html::file_link(report.csv, report.csv),
-    );
-    html::document(&title, report.progress.map(|_| REFRESH), &body)
+    let body = html! {
+        header {
+            h1 { (heading) }
+            p class="lead" { (lead(report.sweep)) }
+            @if let Some(done) = report.progress { (progress(done)) }
+            nav aria-label="Sections" {
+                @for (id, name, _) in present() { a href={ "#" (id) } { (name) } " " }
+            }
+        }
+        main {
+            @for (id, name, body) in present() {
+                section aria-labelledby=(id) { h2 id=(id) { (name) } (body) }
+            }
+        }
+        div id="hover" role="status" hidden {}
+        footer class="note" {
+            "Written by bench-cli " (env!("CARGO_PKG_VERSION")) ". The runs are in "
+            (html::file_link(report.csv, report.csv)) "."
+        }
+    };
+    let script = html! { script { (PreEscaped(SCRIPT)) } };
+    html::document(&title, report.progress.map(|_| REFRESH_SECONDS), body, script)
 }
 
-/// The series, engine and time of a sweep: a name that tells sweeps apart whatever their folders' names.
+/// Returns the series, engines and start time of a sweep, which identify it better than its folder name.
 pub(super) fn heading(records: &[RunRecord]) -> String {
     let subjects = first_names(&distinct(records.iter().map(RunRecord::series)), 4);
     let engine = |record: &RunRecord| format!("{}{}", record.run.engine, record.fallback_suffix());
     let engines = distinct(records.iter().map(engine)).join(", ");
     let began = records.iter().filter_map(|record| record.measured.started_at).min();
-    // No line breaks within the time.
+    // No-break spaces keep the timestamp on one line.
     let began = began.map(|at| at.strftime("%Y-%m-%d\u{a0}%H:%M\u{a0}UTC").to_string());
     [subjects, engines].into_iter().chain(began).collect::<Vec<_>>().join(" · ")
 }
 
-/// How far a sweep has come, as a bar.
-pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> String {
-    format!(
-        "<p class=\"progress\"><progress value=\"{done}\" max=\"{}\"></progress> running: {done} of {}</p>\n",
-        planned.max(1),
-        count(planned, "run")
-    )
+/// Renders the progress bar of a running sweep.
+pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
+    html! {
+        p class="progress" {
+            progress value=(done) max=(planned.max(1)) {}
+            " running: " (done) " of " (count(planned, "run"))
+        }
+    }
 }
 
-/// The sweep in one sentence.
+/// Summarizes the workload, the x axis and the number of ok runs, for the line below the heading.
 fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
     let ok = records.iter().filter(|record| record.is_ok()).count();
     let runs = count(records.len(), "run");
@@ -95,7 +99,7 @@ fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
     format!("{workload}: {} and messages against {axis}. {runs}, {outcome}.", workload.latency_name())
 }
 
-/// The node's parameters and their values.
+/// Lists the node's own parameters and the batch timeout, each with the values that were measured.
 fn parameters(records: &[RunRecord]) -> String {
     let all = Parameter::all(records.iter().map(|record| &record.run));
     let own =
@@ -107,121 +111,125 @@ fn parameters(records: &[RunRecord]) -> String {
     shown.collect::<Vec<_>>().join("; ")
 }
 
-/// A command of the page, which works wherever it is pasted.
-fn pasted(report: &SweepReport<'_>, command: &str) -> String {
+/// Renders a command for pasting. If the node's path is relative, the command changes directory first.
+fn command_block(report: &SweepReport<'_>, command: &str) -> Markup {
     let start = report.sweep.spec.and_then(|spec| spec.start(Path::new(report.folder)));
-    escape(&start.map_or_else(|| command.to_owned(), |start| command::from(&start, command)))
+    let command = start.map_or_else(|| command.to_owned(), |start| command::from(&start, command));
+    html! { pre { code { (command) } } }
 }
 
-fn run(report: &SweepReport<'_>) -> String {
+fn provenance(report: &SweepReport<'_>) -> Markup {
     let Sweep { records, spec, .. } = report.sweep;
-    let of = |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
+    let values = |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
     let began = || records.iter().filter_map(|record| record.measured.started_at);
     let time = |at: Option<_>| at.map(columns::to_the_second).unwrap_or_default();
     let took: f64 = records.iter().map(|record| columns::seconds(record.measured.duration)).sum();
     let mut pairs = vec![
-        ("Node", of(&|record| record.run.node.shown())),
-        ("Series", of(&RunRecord::series)),
+        ("Node", values(&|record| record.run.node.shown())),
+        ("Series", values(&RunRecord::series)),
         ("Parameters", parameters(records)),
-        ("Engine", of(&RunRecord::engine)),
-        ("bench-cli", of(&|record| record.measured.bench_version.clone())),
+        ("Engine", values(&RunRecord::engine)),
+        ("bench-cli", values(&|record| record.measured.bench_version.clone())),
         ("First run began", time(began().min())),
         ("Last run began", time(began().max())),
-        ("Runs took together", format!("{took:.0} s")),
+        ("Total run time", format!("{took:.0} s")),
     ];
     if let Some(sampled) = spec.and_then(SweepSpec::sampled) {
         pairs.push(("Sample of the grid", sampled));
     }
     pairs.push(("Settings", names::settings(records).join(", ")));
-    html::definitions(&pairs) + &repeat(report)
+    html! { (html::definitions(&pairs)) (repeat_command(report)) }
 }
 
-/// How to run the sweep again.
-fn repeat(report: &SweepReport<'_>) -> String {
-    let heading = "<h3>To repeat it</h3>\n";
-    if report.sweep.spec.is_none() {
-        return format!(
-            "{heading}<p class=\"note\">There is no sweep.toml next to the runs, so the command that made them is not \
-             known. The CSV has the settings of each run.</p>\n"
-        );
+/// Renders the command that repeats the sweep.
+fn repeat_command(report: &SweepReport<'_>) -> Markup {
+    html! {
+        h3 { "To repeat it" }
+        @if report.sweep.spec.is_some() {
+            (command_block(report, &format!("{PROGRAM} sweep --spec {}", shell::quote(report.folder))))
+        } @else {
+            p class="note" {
+                "There is no sweep.toml next to the runs, so the command that made them is not known. "
+                "The CSV has the settings of each run."
+            }
+        }
     }
-    let command = format!("{PROGRAM} sweep --spec {}", shell::quote(report.folder));
-    format!("{heading}<pre><code>{}</code></pre>\n", pasted(report, &command))
 }
 
-fn figures(report: &SweepReport<'_>) -> String {
-    let mut html = String::new();
+fn measurements(report: &SweepReport<'_>) -> Markup {
     let series = Series::group_on(report.sweep.axis, report.sweep.records);
-    for Part { title, sheet, legend, remarks } in summary::parts(&series, report.sweep.limits) {
-        if !sheet.rows.is_empty() {
-            html += &html::table(title, &sheet);
-            let _ = writeln!(html, "<p class=\"note\">{}</p>", prose(&legend));
-        }
-        if !remarks.is_empty() {
-            html += &html::list(&remarks);
+    html! {
+        @for Part { title, sheet, legend, remarks } in summary::parts(&series, report.sweep.limits) {
+            @if !sheet.rows.is_empty() {
+                (html::sheet(title, &sheet))
+                p class="note" { (prose(&legend)) }
+            }
+            @if !remarks.is_empty() { (html::list(&remarks)) }
         }
     }
-    html
 }
 
-fn advice(report: &SweepReport<'_>) -> Option<String> {
+fn advice(report: &SweepReport<'_>) -> Option<Markup> {
     let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(report.folder) });
     let answers = advice::answers(&Series::group(report.sweep.records), report.sweep.limits, sweep);
-    let mut html = String::new();
-    for Answer { question, findings, next, .. } in &answers {
-        let _ = write!(html, "<h3>{}</h3>\n{}", prose(question), html::list(findings));
-        for (aim, command) in next {
-            let (aim, command) = (escape(aim), pasted(report, command));
-            let _ = writeln!(html, "<p>{aim}:</p>\n<pre><code>{command}</code></pre>");
-        }
+    if answers.is_empty() {
+        return None;
     }
-    (!answers.is_empty()).then_some(html)
+    Some(html! {
+        @for Answer { question, findings, next, .. } in &answers {
+            h3 { (prose(question)) }
+            (html::list(findings))
+            @for (aim, command) in next {
+                p { (aim) ":" }
+                (command_block(report, command))
+            }
+        }
+    })
 }
 
-fn pictures(pictures: &[&Picture]) -> Option<String> {
+fn pictures(pictures: &[&Picture]) -> Option<Markup> {
     if pictures.is_empty() {
         return None;
     }
-    let hint =
-        "<p class=\"note screen\">Point at a run to see its values; click it to find it in the table.</p>\n";
-    let mut room = MOST_BYTES;
-    let show = |picture: &&Picture| {
-        room = room.saturating_sub(picture.svg.len());
-        figure::picture(picture, room > 0)
-    };
-    let pictures: String = pictures.iter().map(show).collect();
-    Some(format!("{hint}<div class=\"pictures\">\n{pictures}</div>\n"))
+    let mut bytes_left = MAX_PLOT_BYTES;
+    let figures = pictures.iter().map(|picture| {
+        bytes_left = bytes_left.saturating_sub(picture.svg.len());
+        figure::picture(picture, bytes_left > 0)
+    });
+    Some(html! {
+        p class="note screen" { "Point at a run to see its values; click it to find it in the table." }
+        div class="pictures" { @for figure in figures { (figure) } }
+    })
 }
 
-fn failed(records: &[RunRecord]) -> Option<String> {
+fn failed(records: &[RunRecord]) -> Option<Markup> {
     let failures = failures::by_reason(records);
     if failures.is_empty() {
         return None;
     }
     let header = ["status", "reason", "runs"].map(|name| (name, true));
-    let mut html = html::open(&failures::headline(records), "", &header);
-    for FailureGroup { status, reason, runs } in failures {
-        let link = |(name, record): &(String, &RunRecord)| match runs::explanation(record) {
-            Some(path) => html::file_link(&path, name),
-            None => format!("<span>{}</span>", escape(name)),
-        };
-        let runs: Vec<String> = runs.iter().map(link).collect();
-        let _ = writeln!(
-            html,
-            "<tr><th scope=\"row\" class=\"bad\">{status}</th><td class=\"text prose\">{}</td>\
-             <td class=\"text prose\">{}</td></tr>",
-            prose(reason),
-            runs.join(", ")
-        );
-    }
-    html.push_str(html::CLOSE);
-    // The likely reason of all of them.
-    for warning in Warning::on(&Series::group(records)) {
-        if warning.subject == Subject::Loss {
-            let _ = writeln!(html, "<p class=\"bad\">{}</p>", prose(&summary::sentence(&warning)));
+    let link = |(name, record): &(String, &RunRecord)| match runs::explanation(record) {
+        Some(path) => html::file_link(&path, name),
+        None => html! { span { (name) } },
+    };
+    let rows = html! {
+        @for FailureGroup { status, reason, runs } in &failures {
+            tr {
+                th scope="row" class="bad" { (status) }
+                td class="text prose" { (prose(reason)) }
+                td class="text prose" { (html::join(runs.iter().map(link), ", ")) }
+            }
         }
-    }
-    Some(html)
+    };
+    Some(html! {
+        (html::table(&failures::headline(records), None, &header, rows))
+        // If runs lost nearly all values, this warning names the likely cause.
+        @for warning in Warning::on(&Series::group(records)) {
+            @if warning.subject == Subject::Loss {
+                p class="bad" { (prose(&summary::sentence(&warning))) }
+            }
+        }
+    })
 }
 
 #[cfg(test)]
@@ -237,10 +245,10 @@ mod tests {
     use super::*;
 
     fn report<'a>(records: &'a [RunRecord]) -> SweepReport<'a> {
-        limited(records, &[])
+        report_with_limits(records, &[])
     }
 
-    fn limited<'a>(records: &'a [RunRecord], limits: &'a [Limits]) -> SweepReport<'a> {
+    fn report_with_limits<'a>(records: &'a [RunRecord], limits: &'a [Limits]) -> SweepReport<'a> {
         SweepReport {
             title: "a <sweep>",
             folder: "/sweeps/a",
@@ -260,14 +268,14 @@ mod tests {
         let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
         spec.grid.repetitions = 1;
         let limits = [Limits::CHALLENGES[1]];
-        let mut report = SweepReport { pictures: &[picture], ..limited(&records, &limits) };
+        let mut report = SweepReport { pictures: &[picture], ..report_with_limits(&records, &limits) };
         report.sweep.spec = Some(&spec);
         let page = page(&report);
         for part in [
             "<h1>hub · embedded · 2026-01-01\u{a0}00:00\u{a0}UTC</h1>",
             "<title>hub · embedded · 2026-01-01 00:00 UTC – a &lt;sweep&gt;</title>",
             "<code>bench-cli sweep --spec ",
-            "<svg role=\"img\" aria-label=\"One &amp; all\" width=\"1\">",
+            "role=\"img\" aria-label=\"One &amp; all\"><svg width=\"1\">",
             "<a href=\"./fit-a%20b.svg\">",
             "<tr data-run=\"hub 200 ms #1\">",
             "<li>3e (msgs/op &lt; 20.00, ",
@@ -279,10 +287,10 @@ mod tests {
     }
 
     #[test]
-    fn a_page_of_many_runs_has_some_of_them_and_says_so() {
-        let timeout = |place: u64| example(place, 1);
+    fn large_sweeps_are_truncated_with_a_note() {
+        let timeout = |millis: u64| example(millis, 1);
         let records: Vec<RunRecord> = (1..=3000).map(timeout).collect();
-        let svg = format!("<svg width=\"1\">{}</svg>", "x".repeat(MOST_BYTES));
+        let svg = format!("<svg width=\"1\">{}</svg>", "x".repeat(MAX_PLOT_BYTES));
         let picture = Picture { name: "large".to_owned(), caption: "Large".to_owned(), svg };
         let page = page(&SweepReport { pictures: &[picture], ..report(&records) });
         assert!(page.len() < 1_000_000, "{}", page.len());
@@ -294,13 +302,13 @@ mod tests {
     }
 
     #[test]
-    fn without_a_description_the_page_says_that_the_command_is_unknown() {
+    fn without_a_spec_the_command_is_unknown() {
         let page = page(&report(&[example(100, 1)]));
         assert!(page.contains("There is no sweep.toml") && !page.contains("<code>bench-cli sweep"), "{page}");
     }
 
     #[test]
-    fn the_advice_is_that_of_the_terminal() {
+    fn the_advice_matches_the_terminal() {
         let records = [(100, 1), (100, 2), (200, 1), (200, 2)].map(|(timeout, run)| {
             example(timeout, run).with(|record| {
                 record.run.args = ["--batch-timeout", &format!("{timeout}ms"), "--strategy", "hub"]
@@ -309,12 +317,12 @@ mod tests {
             })
         });
         let limits = [Limits::CHALLENGES[0]];
-        let page = page(&limited(&records, &limits));
-        let said = advice::answers(&Series::group(&records), &limits, None).remove(0);
-        assert!(!said.findings.is_empty() && !said.next.is_empty());
-        let commands = said.next.iter().map(|(_, command)| command);
-        let findings = said.findings.iter().map(|words| prose(words));
-        for words in findings.chain(commands.map(|words| escape(words))) {
+        let page = page(&report_with_limits(&records, &limits));
+        let answer = advice::answers(&Series::group(&records), &limits, None).remove(0);
+        assert!(!answer.findings.is_empty() && !answer.next.is_empty());
+        let commands = answer.next.iter().map(|(_, command)| command);
+        let findings = answer.findings.iter().map(|words| prose(words));
+        for words in findings.chain(commands.map(|words| html! { (words) })).map(Markup::into_string) {
             assert!(page.contains(&words), "{words}\n{page}");
         }
         assert!(page.contains("<h3>What meets 3d"), "{page}");
@@ -322,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_of_a_grid_have_names_of_their_own() {
+    fn runs_of_a_grid_have_unique_names() {
         let with = |node_count, loss| {
             with_nodes(node_count, 100, 1).with(|record| record.run.settings.message_faults.loss = loss)
         };
@@ -334,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_a_node_says_becomes_markup() {
+    fn node_output_is_escaped() {
         let attack = "<script>alert('x')</script>\"><img src=x onerror=alert(1)>";
         let record = of_program(attack, 100).with(|record| {
             record.run.args = vec![attack.to_owned()];
@@ -351,7 +359,7 @@ mod tests {
         });
         let records = [record, example(200, 1)];
         let limits = [Limits { name: attack, msgs_per_op: Some(1.0), median: None, max: None }];
-        let page = page(&SweepReport { title: attack, csv: attack, ..limited(&records, &limits) });
+        let page = page(&SweepReport { title: attack, csv: attack, ..report_with_limits(&records, &limits) });
         assert!(page.contains("&lt;script&gt;alert"));
         assert!(!page.contains("<script>alert") && !page.contains("<img"), "{page}");
         assert_eq!(page.matches("<script>").count(), 1);
@@ -380,12 +388,12 @@ mod tests {
         };
         let pictures = ["latency-fit", "frontier"].map(picture);
         let limits = [Limits::CHALLENGES[0]];
-        let page = page(&SweepReport { pictures: &pictures, ..limited(&records, &limits) });
-        let places: Vec<usize> = ["failed", "advice", "frontier", "figures", "pictures", "runs", "run"]
+        let page = page(&SweepReport { pictures: &pictures, ..report_with_limits(&records, &limits) });
+        let offsets: Vec<usize> = ["failed", "advice", "frontier", "figures", "pictures", "runs", "run"]
             .iter()
             .map(|id| page.find(&format!("<h2 id=\"{id}\">")).unwrap())
             .collect();
-        assert!(places.is_sorted(), "{places:?}");
+        assert!(offsets.is_sorted(), "{offsets:?}");
         for link in [
             "<a href=\"./runs/hub-50ms-r1/log.txt\">log</a>",
             "<a href=\"./runs/hub-50ms-r1/store/latest/run.html\">messages</a>",
@@ -396,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_of_a_running_sweep_loads_itself_again() {
+    fn the_page_of_a_running_sweep_reloads() {
         let progress = Some(RunsDone { done: 1, planned: 18 });
         let page = page(&SweepReport { progress, ..report(&[example(100, 1)]) });
         assert!(page.contains("<meta http-equiv=\"refresh\" content=\"3\">"), "{page}");
