@@ -76,6 +76,7 @@
 #![warn(missing_docs)]
 
 pub mod command;
+mod compat;
 mod config;
 mod link;
 mod links;

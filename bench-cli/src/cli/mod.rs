@@ -10,6 +10,9 @@
 
 pub mod check;
 pub mod compare;
+#[doc(hidden)]
+#[path = "../compat/completions.rs"]
+pub mod completions;
 pub mod confirm;
 pub mod doctor;
 mod flags;

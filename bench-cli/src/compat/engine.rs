@@ -1,7 +1,8 @@
 //! `bench_cli::engine` of earlier releases.
 
 pub use bench_sweep::engine::{
-    Engine, EngineResult as Finished, Execute, Interrupted, Phase, Progress, RunRequest,
+    Engine, EngineResult as Finished, Execute, Interrupted, Phase, Progress, RunRequest as Request,
+    RunRequest,
 };
 
 pub mod child {
@@ -17,5 +18,16 @@ pub mod programs {
 }
 
 pub mod simulated {
-    pub use bench_sweep::engine::in_process::{SimulatedRun, Simulation, Storage, run};
+    pub use bench_sweep::engine::in_process::{
+        SimulatedRun as Finished, SimulatedRun, Simulation, Storage, run,
+    };
+
+    pub mod figures {
+        use bench_sweep::engine::in_process::SimulatedRun;
+        use bench_sweep::record::Metrics;
+
+        pub fn of(finished: &SimulatedRun) -> Metrics {
+            finished.figures()
+        }
+    }
 }

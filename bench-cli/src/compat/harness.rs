@@ -6,9 +6,9 @@ pub mod address {
 
 pub mod checker {
     pub use bench_harness::checker::{
-        AvailabilityReport, Exceptions, Outcomes, Report, Stats, Validity, WorkloadResult, acknowledged,
-        known_to_clients, messages_per_operation, missed_by_final_reads, missing_values, never_successful,
-        operation_latencies,
+        AvailabilityReport, Exceptions, Outcomes, Report, Stats, Validity, WorkloadResult as Verdict,
+        WorkloadResult, acknowledged, known_to_clients, messages_per_operation, missed_by_final_reads,
+        missing_values, never_successful, operation_latencies,
     };
     pub use bench_harness::verdict::check;
 
@@ -18,8 +18,8 @@ pub mod checker {
 
     pub mod story {
         pub use bench_harness::checker::counterexample::{
-            CAUSES_FIRST, Counterexample as Story, Diagram, ValueRow, WitnessOp as Moment, error_in_words,
-            list, merged, never_successful, problem,
+            CAUSES_FIRST, Counterexample as Story, Diagram as Picture, Diagram, ValueRow as Row, ValueRow,
+            WitnessOp as Moment, error_in_words, list, merged, never_successful, problem,
         };
     }
 }
@@ -31,14 +31,18 @@ pub mod delays {
     };
 }
 
+pub mod distribution {
+    pub use bench_harness::network::delays::DelayDistribution as Distribution;
+}
+
 pub mod generator {
-    pub use bench_harness::generator::{Due, Generator};
+    pub use bench_harness::generator::{Due as Step, Due, Generator};
 }
 
 pub mod history {
     pub use bench_harness::history::{
-        Element, Function, History, Invocation as Operation, LogId, Op, OpType as Kind, OpValue,
-        OperationError, Process, ReadValue, TIMED_OUT,
+        Element, Function, History, Invocation as Operation, LogId, Op as Event, Op, OpType as Kind, OpValue,
+        OperationError as Failure, OperationError, Process, ReadValue, TIMED_OUT,
     };
 }
 
@@ -47,6 +51,10 @@ pub mod history_file {
         HistoryError, add_messages, event, lacks_messages, operation, read_edn, read_edn_of, value,
         workload_of, write_edn, write_event, write_text,
     };
+}
+
+pub mod host_delays {
+    pub use bench_harness::network::delays::{HostDelays, RecentDeliveries, StageDelays};
 }
 
 pub mod injected {
@@ -61,6 +69,10 @@ pub mod launch {
     pub use bench_harness::launch::schedule;
 }
 
+pub mod maelstrom_timing {
+    pub use bench_harness::network::delays::{DISPATCH_LATENESS, DeliveryTiming, dispatch_lateness_share};
+}
+
 pub mod message_counts {
     pub use bench_harness::network::counts::{Count, Delays, MessageCounts};
 }
@@ -70,7 +82,7 @@ pub mod network {
 }
 
 pub mod partition {
-    pub use bench_harness::nemesis::partition::{Grudge, PartitionKind};
+    pub use bench_harness::nemesis::partition::{Grudge, PartitionKind as Kind, PartitionKind};
 }
 
 pub mod payload {
@@ -86,11 +98,15 @@ pub mod rng_streams {
 }
 
 pub mod run {
-    pub use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError, Undeliverable as Unheard};
+    pub use bench_harness::history::TIMED_OUT;
+    pub use bench_harness::run::{
+        ProcessAction, Run, RunPhase as Phase, RunPhase, SetupError, Undeliverable as Unheard,
+    };
     pub use bench_harness::workload::Turn;
 }
 
 pub mod services {
+    pub use bench_harness::address::Service;
     pub use bench_harness::services::{Served, Services, Stores};
 }
 

@@ -1,7 +1,7 @@
 //! `bench_cli::plot` of earlier releases.
 
 pub use bench_report::plot::{
-    Content, DISTRIBUTION, EFFECTS, PICTURES, PlotKind, Recommended, check_output, write,
+    Content, DISTRIBUTION, EFFECTS, PICTURES, PlotKind as Picture, PlotKind, Recommended, check_output, write,
 };
 
 pub mod axes {
@@ -9,11 +9,51 @@ pub mod axes {
 }
 
 pub mod canvas {
-    pub use bench_report::plot::canvas::{Canvas, Font, Note, Position, RADIUS, bold, regular, text_width};
+    pub use bench_report::plot::canvas::{
+        Canvas, Font, Note, Position as Point, Position, RADIUS, bold, regular, text_width,
+    };
 }
 
 pub mod distribution {
     pub use bench_report::plot::distribution::draw;
+}
+
+pub mod draw {
+    pub use bench_report::plot::canvas::RADIUS;
+    use bench_report::plot::canvas::{Canvas, Font, Position};
+    use bench_report::plot::style::{Colour, Look};
+
+    pub fn text(canvas: &mut Canvas, at: (i32, i32), text: &str, font: Font, colour: Colour) {
+        canvas.write(at, text, font, colour);
+    }
+
+    pub fn marker(canvas: &mut Canvas, at: Position, look: Look, radius: f64) {
+        canvas.marker(at, look, radius);
+    }
+
+    pub fn ring(canvas: &mut Canvas, at: Position) {
+        canvas.ring(at);
+    }
+
+    pub fn path(canvas: &mut Canvas, corners: &[Position], look: Look, width: f64) {
+        canvas.path(corners, look, width);
+    }
+
+    pub fn line(canvas: &mut Canvas, corners: &[Position], colour: Colour, width: f64) {
+        canvas.line(corners, colour, width);
+    }
+
+    pub fn shade(canvas: &mut Canvas, corners: [Position; 2], colour: Colour, opacity: f64) {
+        canvas.shade(corners, colour, opacity);
+    }
+
+    pub fn fill(canvas: &mut Canvas, corners: &[Position], colour: Colour, opacity: f64) {
+        canvas.fill(corners, colour, opacity);
+    }
+
+    pub fn cross(canvas: &mut Canvas, at: Position) {
+        canvas.cross(at);
+    }
 }
 
 pub mod effects {

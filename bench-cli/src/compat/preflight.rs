@@ -1,6 +1,6 @@
 //! `bench_cli::preflight` of earlier releases.
 
-pub use bench_sweep::preflight::{Finding, Severity};
+pub use bench_sweep::preflight::{Finding, Severity as Verdict, Severity};
 
 pub mod machine {
     pub use bench_sweep::preflight::machine::{clock, cores, disk, is_full, timers};

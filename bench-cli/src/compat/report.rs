@@ -1,6 +1,6 @@
 //! `bench_cli::report` of earlier releases.
 
-pub use bench_report::{Picture, RunsDone, Sweep, SweepReport};
+pub use bench_report::{Picture, RunsDone as Progress, RunsDone, Sweep, SweepReport as Report, SweepReport};
 
 pub mod advice {
     pub use bench_report::advice::{Answer, Described, answers};
@@ -31,6 +31,10 @@ pub mod index {
     pub use bench_report::index::{Listed, folder, page};
 }
 
+pub mod json {
+    pub use bench_report::data::json as rows;
+}
+
 pub mod markdown {
     pub use bench_report::markdown::{summary, table};
 }
@@ -45,6 +49,10 @@ pub mod parity {
 
 pub mod run_page {
     pub use bench_test::page::{FILE, RunPage, Traffic as Sent};
+}
+
+pub mod settings {
+    pub use bench_report::data::summary as csv;
 }
 
 pub mod sheet {

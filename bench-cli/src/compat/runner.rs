@@ -6,7 +6,8 @@ pub use bench_test::options::engine::ClockKind;
 pub use bench_test::process::output_tail::OutputTail;
 pub use bench_test::runner::{
     CaughtSignals, CrashPoint as OutputKill, DATA_VARIABLE, FAILED_STATUS, Lateness, METRICS_FILE, RunError,
-    TestConfig as Spec, TestResult as TestedRun, run, run_without_fallback as run_as_specified,
+    TestConfig as Spec, TestResult as Finished, TestResult as TestedRun, run,
+    run_without_fallback as run_as_specified,
 };
 pub use bench_test::store::abort::{AbortReason as Broken, on_one_line};
 pub use bench_test::store::journal::Journal;
@@ -25,7 +26,7 @@ pub mod journal {
 }
 
 pub mod json {
-    pub use bench_test::wire::message::{BadLine, Body, NodeMessage, parse_line};
+    pub use bench_test::wire::message::{BadLine, Body, NodeMessage as Line, NodeMessage, parse_line};
 }
 
 pub mod lateness {

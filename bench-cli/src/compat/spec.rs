@@ -23,6 +23,7 @@ pub mod file {
     pub use bench_sweep::spec::file::{
         DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile, parameters,
     };
+    pub use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, STRATEGY, strategy};
     pub use bench_test::options::value_list::ValueList;
 }
 
@@ -52,7 +53,9 @@ pub mod run {
 }
 
 pub mod setting {
-    pub use bench_test::options::setting_table::{Scope, SettingDef as Setting, ValueKind};
+    pub use bench_test::options::setting_table::{
+        Scope, SettingDef as Setting, ValueKind as Kind, ValueKind,
+    };
 }
 
 pub mod settings {

@@ -15,7 +15,7 @@ pub mod orphans {
 pub mod process {
     pub use bench_sweep::supervise::process::{Exit, children_cpu, supervise};
     pub use bench_test::parallel::cores;
-    pub use bench_test::process::group::ProcessGroup;
+    pub use bench_test::process::group::{ProcessGroup, ProcessGroup as Group};
 }
 
 pub mod stop {

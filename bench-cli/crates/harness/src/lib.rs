@@ -15,6 +15,7 @@
 
 pub mod address;
 pub mod checker;
+mod compat;
 pub mod edn;
 pub mod function;
 pub mod generator;

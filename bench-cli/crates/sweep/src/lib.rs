@@ -2,6 +2,7 @@
 
 pub mod analysis;
 pub mod campaign;
+mod compat;
 pub mod engine;
 #[cfg(any(test, feature = "test-support"))]
 pub mod examples;

@@ -1,5 +1,6 @@
 //! TODO
 
+mod compat;
 pub mod explain;
 pub mod options;
 pub mod output;

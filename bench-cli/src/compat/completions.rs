@@ -1,0 +1,3 @@
+//! `bench_cli::cli::completions` of earlier releases.
+
+pub use super::manual::{CompletionsArgs, completions as run, man};
