@@ -39,6 +39,7 @@
 //! - A *configuration* has one value for each parameter. Its runs differ only in their seeds.
 //! - A *series* is the configurations that differ only in the parameter on the horizontal axis.
 
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 #![warn(missing_docs)]
 
 pub mod cli;

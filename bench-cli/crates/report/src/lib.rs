@@ -17,6 +17,8 @@
 //! | [`confirm`] | recommended configurations next to fresh runs of them |
 //! | [`parity`] | an engine's metrics next to those of recorded runs |
 
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 pub mod advice;
 pub mod brief;
 pub mod comparison;

@@ -7,8 +7,11 @@
 //! - [`campaign`] schedules runs: sweeps, tuning, shards and Slurm jobs.
 //! - [`analysis`] draws conclusions from records, using [`stats`] and the predictions of [`model`].
 
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 pub mod analysis;
 pub mod campaign;
+mod compat;
 pub mod engine;
 #[cfg(any(test, feature = "test-support"))]
 pub mod examples;

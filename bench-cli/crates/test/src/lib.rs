@@ -27,7 +27,10 @@
 //! | [`page`] | `run.html` |
 //! | [`output`] | terminal, tables and HTML |
 
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 pub mod challenge;
+mod compat;
 pub mod explain;
 mod library;
 pub mod options;
