@@ -47,8 +47,8 @@ pub mod sweep {
     pub use bench_sweep::campaign::sweep::{
         CSV_FILE, CannotResume, Event, Existing, Jobs, Keep, KeptNode, MeasuredJobs, Observer, Options, Pace,
         Plan, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep as Recorded, SweepResult as Ended, commands,
-        ended_runs, ensure_runnable as refuse_impossible, expected_duration, extended, left, run, run_chosen,
-        validate, validate_chosen,
+        ended_runs, ensure_runnable as refuse_impossible, expected_duration, extended, pending_runs as left,
+        run, run_chosen, validate, validate_chosen,
     };
 
     pub mod folder {

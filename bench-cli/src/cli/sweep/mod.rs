@@ -161,7 +161,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         }
         sweep::validate(&spec, &options)?;
         artifacts::ensure_no_foreign_files(&directory)?;
-        let left = sweep::left(&spec, &options).map_err(|error| with_restart(error, &commands))?;
+        let left = sweep::pending_runs(&spec, &options).map_err(|error| with_restart(error, &commands))?;
         return dry_run::print_plan(&spec, left, &options);
     }
     screen.note(&format!("engine: {} ({why})", spec.engine));

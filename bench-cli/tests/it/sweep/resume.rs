@@ -133,7 +133,7 @@ fn resuming_runs_that_are_older_than_bench_cli_warns() {
     fs::write(&csv, text).unwrap();
     let warned = sweep();
     assert_eq!(warned.status.code(), Some(0), "{}", stderr(&warned));
-    assert!(stderr(&warned).contains("the runs there began at 2001-02-03T04:05:06Z"), "{}", stderr(&warned));
+    assert!(stderr(&warned).contains("the stored runs began at 2001-02-03T04:05:06Z"), "{}", stderr(&warned));
 }
 
 fn timeless(place: &Place) -> Vec<RunRecord> {

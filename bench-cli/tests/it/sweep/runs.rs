@@ -193,7 +193,7 @@ fn problems_that_would_fail_every_run_are_found_before_the_first() {
     let said = stderr(&output);
     assert!(said.contains("crashed with exit status 2. It wrote to stderr: no such flag"), "{said}");
     assert!(said.contains("gnuplot: not on PATH; Maelstrom calls every run unknown without it"), "{said}");
-    assert!(said.contains("\n--engine embedded needs neither Maelstrom nor what it calls"), "{said}");
+    assert!(said.contains("\n--engine embedded needs neither Maelstrom nor its dependencies"), "{said}");
     assert!(!place.path("out").exists());
 }
 

@@ -58,7 +58,7 @@ fn a_sweep_without_sweep_toml_opens_and_resumes() {
     done(&resumed);
     let said = stderr(&resumed);
     assert!(
-        said.contains("warning: the runs there began at 2026-11-27T01:34:44Z with bench-cli 0.1.0, and"),
+        said.contains("warning: the stored runs began at 2026-11-27T01:34:44Z with bench-cli 0.1.0, and"),
         "{said}"
     );
     let after = records(&place.path("out"));

@@ -1,23 +1,21 @@
-//! Compares sweeps with a first one, the baseline: which differences are significant?
+//! Compares sweeps with a baseline, and tests the differences for significance.
 //!
-//! A series is compared with the one of the same strategy (or node) and settings. If there is none, it is
-//! compared with the only one that differs in strategy or node alone, or in settings alone: two nodes, or one
-//! node in two networks.
+//! A series is paired with the baseline series that has the same strategy (or node) and settings. Failing
+//! that, it is paired with a series that differs only in strategy or node, or only in settings, provided that
+//! the match is unique. This allows comparing two nodes, or one node on two networks.
 //!
-//! Welch's t test compares each figure at each timeout that both series have. It does not assume that both
-//! scatter alike. In addition each figure is compared over all common timeouts of a series at once: the mean
-//! of the logarithms' differences against the scatter of repetitions pooled over all timeouts. A slowdown
-//! that every timeout shares shows there first.
+//! Welch's t test, which does not assume equal variances, compares each metric at each shared timeout. Each
+//! metric is also tested over all shared timeouts at once, by comparing the mean difference of logarithms
+//! with the pooled variance. This test is more sensitive to a slowdown that affects every timeout.
 //!
-//! Many tests find something by chance, so probabilities are corrected by Holm's method (Holm, *Scandinavian
-//! Journal of Statistics* 6 (1979), 65–70). The tests that answer the [`CompareOptions`] are few: one for each
-//! figure asked about, over all common timeouts. They are corrected among themselves, over all sweeps
-//! together. All others are exploratory, and are corrected together with each other: looking around does not
-//! weaken the answer. A difference is significant if its corrected probability is below [`SIGNIFICANCE`] and
-//! it is larger than the question's threshold: two sweeps on one machine differ by about [`NEGLIGIBLE`]
-//! without a reason.
+//! P-values are corrected for multiple testing by Holm's method (Holm, *Scandinavian Journal of Statistics* 6
+//! (1979), 65–70). There is one primary test per series for each metric in [`CompareOptions`], over all
+//! shared timeouts. All other tests are exploratory. The two families are corrected separately, each across
+//! all sweeps, so exploratory tests do not weaken primary ones. A difference is significant if its corrected
+//! p-value is below [`SIGNIFICANCE`] and its size exceeds the threshold: even identical sweeps on one machine
+//! differ by about [`NEGLIGIBLE`].
 //!
-//! Means are compared, since that is what Welch's test is about; tables and plots of one sweep show medians.
+//! Welch's test compares means, whereas the tables and plots of a single sweep show medians.
 
 use super::metric::Metric;
 use super::series::{Point, Series};
@@ -27,29 +25,30 @@ use crate::stats::distribution::{t_quantile, t_two_sided};
 use crate::stats::groups::{Group, Groups};
 use crate::stats::least_squares::CONFIDENCE;
 
-/// How likely one false alarm among all differences may be; low, for comparisons that run every night.
+/// The family-wise false positive rate. It is low because comparisons may run every night.
 pub const SIGNIFICANCE: f64 = 0.01;
-/// Relative differences up to this one do not count, however unlikely they are by chance.
+/// The default threshold: relative differences up to this size are never significant.
 pub const NEGLIGIBLE: f64 = 0.02;
 
-/// What a comparison is asked.
+/// Which metrics to test, and how large a difference must be to count.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CompareOptions {
-    /// The figures that decide.
+    /// The metrics that get a primary test.
     pub figures: Vec<Metric>,
-    /// Relative differences up to this one do not count.
+    /// Relative differences up to this size are never significant.
     pub threshold: f64,
 }
 
 impl Default for CompareOptions {
-    /// The figures that can be limited.
+    /// Tests every metric that can have a limit.
     fn default() -> CompareOptions {
         CompareOptions { figures: Metric::LIMITED.to_vec(), threshold: NEGLIGIBLE }
     }
 }
 
 impl CompareOptions {
-    /// The question that a sweep's limits ask: the limited figures, or the default ones without limits.
+    /// Creates options that test the metrics which `limits` constrain, or the default metrics if there are
+    /// none.
     pub fn of_limits(limits: &[Limits], threshold: f64) -> CompareOptions {
         let limited: Vec<Metric> =
             limits.iter().flat_map(Limits::figures).map(|(figure, _)| figure).collect();
@@ -59,17 +58,17 @@ impl CompareOptions {
     }
 }
 
-/// What a difference is for.
+/// The family of tests that a difference belongs to. Each family is corrected for multiple testing
+/// separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// It answers the question.
+    /// A test of a metric in [`CompareOptions::figures`], over all shared timeouts.
     Primary,
-    /// It was looked at, too.
+    /// Any other test, reported for information.
     Exploratory,
 }
 
 impl Role {
-    /// The word for it.
     pub const fn name(self) -> &'static str {
         match self {
             Role::Primary => "primary",
@@ -78,57 +77,53 @@ impl Role {
     }
 }
 
-/// The result of a test.
+/// The result of a significance test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Conclusion {
-    /// Less, by more than chance and the threshold. Of every figure less is better.
+    /// Significantly lower than the baseline. Lower is better for every metric.
     Better,
-    /// More, by more than chance and the threshold.
+    /// Significantly higher than the baseline.
     Worse,
-    /// Chance could be the reason, or it is no larger than the threshold.
+    /// The difference could be noise, or does not exceed the threshold.
     NotSignificant,
-    /// Without repetitions on both sides there is no test.
+    /// There are too few repetitions for a test.
     SingleRuns,
 }
 
-/// One figure in two sweeps.
+/// The change of one metric between the baseline and another sweep.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Difference {
     /// The series' name; both names if they differ.
     pub series: String,
-    /// The value on the horizontal axis, such as a timeout in milliseconds; `None` for all common ones
-    /// together.
+    /// The value on the horizontal axis, such as a timeout in milliseconds; `None` for the test over all
+    /// shared values.
     pub x: Option<f64>,
-    /// The figure.
     pub figure: Metric,
-    /// Whether it answers the question.
+    /// Whether the test is primary or exploratory.
     pub role: Role,
-    /// How many runs there were before and after.
+    /// The number of runs in the baseline and in the other sweep.
     pub runs: (usize, usize),
-    /// Its means before and after, at one `x`.
+    /// The means of the baseline and of the other sweep; `None` if `x` is `None`.
     pub means: Option<(f64, f64)>,
-    /// The change as a fraction of the value before.
+    /// The change as a fraction of the baseline's value.
     pub relative: f64,
-    /// Half the width of the change's 95 % interval, if the repetitions allow a test.
+    /// The half-width of the 95 % confidence interval of `relative`; `None` without repetitions.
     pub margin: Option<f64>,
-    /// The probability of such a difference by chance, corrected for all tests made; `None` without a test.
+    /// The p-value after Holm's correction; `None` without repetitions.
     pub p: Option<f64>,
-    /// The result of its test.
     pub conclusion: Conclusion,
 }
 
 impl Difference {
-    /// Whether it is more than chance and the threshold.
     pub fn is_significant(&self) -> bool {
         matches!(self.conclusion, Conclusion::Better | Conclusion::Worse)
     }
 
-    /// Whether it is significant and for the worse.
+    /// Returns whether the metric is significantly worse than in the baseline.
     pub fn is_regression(&self) -> bool {
         self.conclusion == Conclusion::Worse
     }
 
-    /// Whether it answers the question.
     pub fn is_primary(&self) -> bool {
         self.role == Role::Primary
     }
@@ -143,42 +138,42 @@ impl Difference {
     }
 }
 
-/// Compares each of the `others` with the baseline; the differences of each by themselves.
+/// Compares each sweep in `others` with the baseline. Returns one list of differences per sweep.
 pub fn compare(
-    question: &CompareOptions,
+    options: &CompareOptions,
     baseline: &[Series<'_>],
     others: &[Vec<Series<'_>>],
 ) -> Vec<Vec<Difference>> {
     let against = |other: &Vec<Series<'_>>| {
         let pairs = pairs(baseline, other);
         let differences = pairs.into_iter().flat_map(|(before, after)| {
-            Metric::ALL.into_iter().flat_map(move |figure| compare_figure(before, after, figure, question))
+            Metric::ALL.into_iter().flat_map(move |figure| compare_figure(before, after, figure, options))
         });
         differences.collect()
     };
     let mut differences: Vec<Vec<Difference>> = others.iter().map(against).collect();
     for role in [Role::Primary, Role::Exploratory] {
-        correct(differences.iter_mut().flatten().filter(|difference| difference.role == role));
+        holm_correct(differences.iter_mut().flatten().filter(|difference| difference.role == role));
     }
     for difference in differences.iter_mut().flatten() {
-        difference.conclude(question.threshold);
+        difference.conclude(options.threshold);
     }
     differences
 }
 
-/// A configuration whose node failed in no run of the baseline, and in some of another sweep. The figures of
-/// its other runs do not show that.
+/// A configuration in which the node never failed in the baseline, but did fail in another sweep. Comparing
+/// metrics would miss this, since only ok runs have metrics.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct NewFailure {
-    /// The series and the value on its horizontal axis, in words.
+    /// A display name such as `hub at 100 ms`.
     pub configuration: String,
-    /// How many runs the node failed.
+    /// The number of runs in which the node failed.
     pub failed: usize,
-    /// How many runs there are.
+    /// The total number of runs of the configuration.
     pub runs: usize,
 }
 
-/// The configurations that fail in `other`, and did not in the baseline.
+/// Returns the configurations that fail in `other` but not in the baseline.
 pub fn new_failures(baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<NewFailure> {
     let failed = |series: &Series<'_>, x| series.at(x).filter(|run| run.is_result() && !run.is_ok()).count();
     let mut failures = Vec::new();
@@ -193,7 +188,7 @@ pub fn new_failures(baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<NewFai
     failures
 }
 
-/// Which series are compared; see the module's documentation.
+/// Pairs each baseline series with its counterpart, by the rules in the module documentation.
 pub(super) fn pairs<'a, 'r>(
     before: &'a [Series<'r>],
     after: &'a [Series<'r>],
@@ -224,12 +219,12 @@ pub(super) fn pairs<'a, 'r>(
         }
         pairs.extend(found);
     }
-    // In the baseline's order.
+    // Restore the baseline's order.
     pairs.sort_by_key(|(one, _)| before.iter().position(|series| series.name == one.name));
     pairs
 }
 
-/// The name of two series that are compared.
+/// Returns the display name of a pair of series, such as `hub → direct`.
 fn name(before: &Series<'_>, after: &Series<'_>) -> String {
     if before.name == after.name {
         before.name.clone()
@@ -247,7 +242,7 @@ pub(super) struct Pair {
 }
 
 impl Pair {
-    /// A figure of two series at each timeout that both have.
+    /// Pairs the samples of one metric at each timeout that both series have.
     pub(super) fn all(before: &Series<'_>, after: &Series<'_>, figure: Metric) -> Vec<Pair> {
         let [before, after] = [before, after].map(|series| Groups::of(&series.figures(figure)));
         let pair = |before: &Group| {
@@ -262,7 +257,7 @@ fn compare_figure(
     before: &Series<'_>,
     after: &Series<'_>,
     figure: Metric,
-    question: &CompareOptions,
+    options: &CompareOptions,
 ) -> Vec<Difference> {
     let pairs = Pair::all(before, after, figure);
     let series = name(before, after);
@@ -281,8 +276,8 @@ fn compare_figure(
         p,
         conclusion: Conclusion::SingleRuns,
     };
-    let asked = if question.figures.contains(&figure) { Role::Primary } else { Role::Exploratory };
-    // All timeouts together answer the question, or the only one.
+    let asked = if options.figures.contains(&figure) { Role::Primary } else { Role::Exploratory };
+    // The primary test is the one over all timeouts or, if there is only one timeout, that timeout's test.
     let all = (pairs.len() > 1).then(|| overall(&pairs, figure));
     let of_each = if all.is_some() { Role::Exploratory } else { asked };
     let mut differences: Vec<Difference> = Vec::new();
@@ -295,11 +290,10 @@ fn compare_figure(
     differences
 }
 
-/// Relative change, its margin, and the uncorrected probability.
+/// The relative change, the half-width of its confidence interval, and the uncorrected p-value.
 type Test = (f64, Option<f64>, Option<f64>);
 
-/// Welch's t test. Figures that are written in steps scatter by at least their rounding, which repetitions
-/// that happen to be equal hide.
+/// Runs Welch's t test. The variance is at least that of rounding, even if all repetitions are equal.
 fn welch(pair: &Pair, figure: Metric) -> Test {
     let (before, after) = (pair.before.mean(), pair.after.mean());
     let change = after - before;
@@ -317,7 +311,8 @@ fn welch(pair: &Pair, figure: Metric) -> Test {
     t_test(relative, (change, error, degrees_of_freedom), 1.0 / before)
 }
 
-/// The test of a change with this standard error. `scale` turns the error into one of the relative change.
+/// Tests whether `change` differs from 0, given its standard error. `scale` converts the error to the scale
+/// of `relative`.
 fn t_test(relative: f64, (change, error, degrees_of_freedom): (f64, f64, f64), scale: f64) -> Test {
     if error == 0.0 {
         return (relative, Some(0.0), Some(if change == 0.0 { 1.0 } else { 0.0 }));
@@ -326,7 +321,7 @@ fn t_test(relative: f64, (change, error, degrees_of_freedom): (f64, f64, f64), s
     (relative, Some(margin), Some(t_two_sided(change / error, degrees_of_freedom)))
 }
 
-/// The mean over all timeouts of ln(after) − ln(before), with the pooled scatter of the logarithms.
+/// Tests the mean of ln(after) − ln(before) over all timeouts, using the pooled variance of the logarithms.
 fn overall(pairs: &[Pair], figure: Metric) -> Test {
     let log = |y: &f64| figure.above_zero(*y).ln();
     let logs = |group: &Group| Group { x: group.x, ys: group.ys.iter().map(log).collect() };
@@ -345,14 +340,14 @@ fn overall(pairs: &[Pair], figure: Metric) -> Test {
     t_test(relative, (change, error, degrees_of_freedom), change.exp())
 }
 
-/// Holm's correction, in place.
-fn correct<'a>(differences: impl Iterator<Item = &'a mut Difference>) {
+/// Applies Holm's correction to the p-values, in place.
+fn holm_correct<'a>(differences: impl Iterator<Item = &'a mut Difference>) {
     let mut tested: Vec<&mut f64> = differences.filter_map(|one| one.p.as_mut()).collect();
     tested.sort_by(|a, b| a.total_cmp(b));
     let count = tested.len();
     let mut floor: f64 = 0.0;
-    for (place, p) in tested.into_iter().enumerate() {
-        floor = floor.max(((count - place) as f64 * *p).min(1.0));
+    for (rank, p) in tested.into_iter().enumerate() {
+        floor = floor.max(((count - rank) as f64 * *p).min(1.0));
         *p = floor;
     }
 }

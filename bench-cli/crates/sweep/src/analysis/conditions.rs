@@ -1,25 +1,23 @@
-//! Which models, limits and published results runs may be compared with. That depends on how the runs were
-//! made, and tables, advice and plots all ask here.
+//! Decides from the settings of runs which models, limits and published results apply to them.
 
 use bench_harness::settings::{LatencyDistribution, Settings};
 
 use crate::model::Cluster;
 use crate::record::RunRecord;
 
-/// How runs were made, the strictest conditions first.
+/// A classification of a run's settings, strictest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Conditions {
-    /// As challenges 3d and 3e ask: their limits and published results apply, and everything that applies to
-    /// regular runs.
+    /// The settings of challenges 3d and 3e. Their limits and published results apply, as do the models.
     Challenge,
-    /// As models assume: broadcasts, a constant latency, no faults, and one client for each node.
+    /// The settings that the models assume: broadcasts, constant latency, no faults, and one client per node.
     Regular,
-    /// Otherwise: runs can be compared only with runs of the same settings.
+    /// Any other settings. Such runs are comparable only with runs that have the same settings.
     Other,
 }
 
 impl Conditions {
-    /// The conditions of one run.
+    /// Classifies the settings of one run.
     pub fn of(settings: &Settings) -> Conditions {
         let is_regular = settings.workload.has_stable_latencies()
             && settings.latency.distribution == LatencyDistribution::Constant
@@ -36,19 +34,19 @@ impl Conditions {
         if is_challenge { Conditions::Challenge } else { Conditions::Regular }
     }
 
-    /// The conditions that all of some runs have.
+    /// Returns the strictest conditions that all runs satisfy, or `Other` if there are no runs.
     pub fn of_all<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Conditions {
         let conditions = records.into_iter().map(|record| Conditions::of(record.settings()));
         conditions.max().unwrap_or(Conditions::Other)
     }
 
-    /// Whether models apply.
+    /// Returns whether the models in [`crate::model`] apply.
     pub fn are_regular(self) -> bool {
         self <= Conditions::Regular
     }
 }
 
-/// The cluster of a run, as models see it.
+/// Extracts the settings that the models depend on.
 pub(super) fn cluster(settings: &Settings) -> Cluster {
     Cluster { node_count: settings.node_count, rate: settings.rate, latency: settings.latency.mean }
 }

@@ -1,13 +1,12 @@
-//! Which parameters matter: the medians at each value of a parameter, and how much of the variance each
-//! parameter and each pair of them explains.
+//! Measures how much each parameter, and each pair of parameters, affects a metric.
 //!
-//! This is an analysis of variance with every parameter as a factor and its values as levels. It uses the
-//! logarithms of the runs, since figures scatter in proportion to their size. A parameter's share is its sum
-//! of squares given all other parameters (type II). A pair's share is the sum of squares of its interaction
-//! given all parameters. An F test compares both with the scatter of repetitions. In a full grid with equal
-//! repetitions these are the sums of squares of textbooks: D. C. Montgomery, *Design and Analysis of
-//! Experiments*, 8th edition, sections 5.3 and 15.2 (unbalanced data). The error of the tests of one figure
-//! is divided by their number (Bonferroni, section 3.5).
+//! This is an analysis of variance, with parameters as factors and their values as levels. It uses
+//! logarithms, since the noise of a metric is proportional to its size. A parameter's share is its sum of
+//! squares given all other parameters (type II). A pair's share is the sum of squares of its interaction
+//! given all parameters. An F test compares each share with the variance between repetitions. In a balanced
+//! grid these are the textbook sums of squares: D. C. Montgomery, *Design and Analysis of Experiments*, 8th
+//! edition, sections 5.3 and 15.2 (unbalanced data). The significance level is divided by the number of tests
+//! per metric (Bonferroni, section 3.5).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -23,66 +22,64 @@ use crate::stats::groups::Group;
 use crate::stats::median::Spread;
 use crate::stats::regression::{Explained, NormalEquations};
 
-/// The probability that some term counts as an effect although all are noise.
+/// The family-wise false positive rate: the probability of reporting any effect if there is only noise.
 pub const SIGNIFICANCE: f64 = 0.05;
 
-/// Least squares have at most about as many columns, since their cost grows with the cube. Beyond that,
-/// neighbouring values of a parameter count as one level.
-const MOST_COLUMNS: usize = 250;
+/// The approximate limit on columns in the design matrix, since solving takes cubic time. To stay within the
+/// limit, adjacent values of a parameter are merged into one level.
+const MAX_COLUMNS: usize = 250;
 
-/// The effects of all parameters on one figure.
+/// The effects of all parameters on one metric.
 #[derive(Clone, Debug)]
 pub struct Effects {
-    /// The figure.
     pub figure: Metric,
     /// A main effect for each parameter that varies, in the order of [`Parameter::varying`].
     pub parameters: Vec<Main>,
-    /// The parameters, then the pairs of them.
+    /// The main effects, followed by the two-way interactions.
     pub terms: Vec<Term>,
-    /// The share of the variance that is between repetitions; `None` without any.
+    /// The share of the variance that is due to noise between repetitions; `None` without repetitions.
     pub noise: Option<f64>,
-    /// The share that only combinations of three or more parameters explain; `None` unless the grid is full
-    /// and every point has as many runs, so that shares add up.
+    /// The share of the variance that is due to interactions of three or more parameters. `None` with fewer
+    /// than three parameters, or in an unbalanced grid, where shares do not add up.
     pub others: Option<f64>,
 }
 
 /// The main effect of a parameter.
 #[derive(Clone, Debug)]
 pub struct Main {
-    /// The parameter.
     pub parameter: Parameter,
-    /// Its name with its unit.
+    /// The axis title: the parameter's name and unit.
     pub title: String,
-    /// Its values, in rising order.
+    /// The parameter's values, in ascending order.
     pub levels: Vec<Level>,
 }
 
 /// One value of a parameter.
 #[derive(Clone, Debug)]
 pub struct Level {
-    /// The value in words.
+    /// The value, formatted for display.
     pub label: String,
-    /// The value as a number in the unit of the title; `None` for words.
+    /// The value in the unit of [`Main::title`]; `None` if it is not numeric.
     pub x: Option<f64>,
-    /// The medians averaged over the values of all other parameters; by least squares if the grid has gaps.
+    /// The average of the medians over all other parameters, estimated by least squares if the grid has gaps.
     pub mean: f64,
     /// The medians of the configurations with this value.
     pub medians: Vec<f64>,
 }
 
-/// What a parameter or a pair explains.
+/// A main effect or a two-way interaction in the analysis of variance.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Term {
-    /// Its parameters, by their places.
+    /// The one or two parameters of the term, as indices into [`Effects::parameters`].
     pub of: Vec<usize>,
     /// The share of the variance, from 0 to 1.
     pub share: f64,
-    /// Whether it is more than noise.
+    /// The result of the term's F test.
     pub verdict: Significance,
 }
 
 impl Term {
-    /// What it explains in words, for a `share` with its unit.
+    /// Annotates `share`, the formatted share of the variance, with the result of the F test.
     pub fn explained(&self, share: &str) -> String {
         match self.verdict {
             Significance::Effect => share.to_owned(),
@@ -93,35 +90,35 @@ impl Term {
     }
 }
 
-/// The outcome of a test.
+/// The result of a term's F test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Significance {
-    /// The share is more than noise explains.
+    /// The effect is significant.
     Effect,
     /// The effect is not significant.
     Noise,
-    /// There are no repetitions, nor other combinations, that tell noise.
+    /// There are no degrees of freedom left to estimate the noise.
     Untested,
-    /// The values vary together with those of other parameters only.
+    /// The term varies only together with other parameters, so its effect cannot be separated from theirs.
     Confounded,
 }
 
-/// The ok runs by the level that they have of each parameter.
+/// The ok runs, grouped by their combination of parameter levels.
 struct Design {
     /// How many levels each parameter has.
     counts: Vec<usize>,
-    /// The figures of the runs of each combination of levels.
+    /// The measured values, keyed by the level index of each parameter.
     cells: BTreeMap<Vec<usize>, Vec<f64>>,
 }
 
 impl Effects {
-    /// The effects on each figure that can be limited, as far as there are any.
+    /// Analyses each metric in [`Metric::LIMITED`], skipping those for which [`Effects::of`] returns `None`.
     pub fn all(series: &[Series<'_>]) -> Vec<Effects> {
         Metric::LIMITED.into_iter().filter_map(|figure| Effects::of(series, figure)).collect()
     }
 
-    /// The effects on `figure` in all runs of some series. `None` if fewer than two parameters vary among the
-    /// ok runs, or a value has no logarithm.
+    /// Analyses the effects on `figure`. Returns `None` if fewer than two parameters vary among the ok runs,
+    /// a value has no logarithm, or a non-numeric parameter has too many values.
     pub fn of(series: &[Series<'_>], figure: Metric) -> Option<Effects> {
         let records = series.iter().flat_map(|series| &series.records);
         let records: Vec<(&RunRecord, f64)> =
@@ -135,34 +132,38 @@ impl Effects {
             return None;
         }
         let values: Vec<Levels<'_>> = parameters.iter().map(|one| values(one, &runs)).collect();
-        let most = most_levels(&values.iter().map(BTreeMap::len).collect::<Vec<_>>());
-        // The neighbours of a word are others by chance.
-        if parameters.iter().zip(&values).any(|(one, values)| values.len() > most && !one.is_numeric(&runs)) {
+        let max_count = max_levels(&values.iter().map(BTreeMap::len).collect::<Vec<_>>());
+        // Non-numeric values have no meaningful order, so adjacent ones cannot be merged.
+        if parameters
+            .iter()
+            .zip(&values)
+            .any(|(one, values)| values.len() > max_count && !one.is_numeric(&runs))
+        {
             return None;
         }
-        let places: Vec<Vec<&Option<Value>>> = values.iter().map(|values| values.keys().collect()).collect();
-        let levels: Vec<Vec<&RunSpec>> = values.iter().map(|values| levels(values, most)).collect();
+        let keys: Vec<Vec<&Option<Value>>> = values.iter().map(|values| values.keys().collect()).collect();
+        let levels: Vec<Vec<&RunSpec>> = values.iter().map(|values| levels(values, max_count)).collect();
         let mut design = Design { counts: levels.iter().map(Vec::len).collect(), cells: BTreeMap::new() };
         for (record, value) in records {
-            let place =
+            let index =
                 |(parameter, (values, levels)): (&Parameter, (&Vec<&Option<Value>>, &Vec<&RunSpec>))| {
-                    let place = values.binary_search(&&parameter.of(&record.run)).ok()?;
-                    Some(place * levels.len() / values.len())
+                    let index = values.binary_search(&&parameter.of(&record.run)).ok()?;
+                    Some(index * levels.len() / values.len())
                 };
-            let key = parameters.iter().zip(places.iter().zip(&levels)).filter_map(place).collect();
+            let key = parameters.iter().zip(keys.iter().zip(&levels)).filter_map(index).collect();
             design.cells.entry(key).or_default().push(value);
         }
-        let fitted = design.fits(&design.mains(), |cell| (1.0, median(cell))).of_all();
+        let fitted = design.fits(&design.mains(), |cell| (1.0, median(cell))).fit_all();
         let mut coefficients = fitted.coefficients.iter().copied();
         let average = coefficients.next().unwrap_or_default();
-        let main = |(place, (parameter, levels)): (usize, (Parameter, Vec<&RunSpec>))| {
+        let main = |(index, (parameter, levels)): (usize, (Parameter, Vec<&RunSpec>))| {
             let mut deviations: Vec<f64> = coefficients.by_ref().take(levels.len() - 1).collect();
             deviations.push(-deviations.iter().sum::<f64>());
             let level = |(level, (run, deviation)): (usize, (&RunSpec, f64))| Level {
                 label: parameter.shown(run),
                 x: parameter.number(run),
                 mean: average + deviation,
-                medians: design.at(place, level).map(|cell| median(cell)).collect(),
+                medians: design.at(index, level).map(|cell| median(cell)).collect(),
             };
             Main {
                 title: parameter.axis_title(levels[0]),
@@ -174,56 +175,57 @@ impl Effects {
         Some(design.analysis_of_variance(figure, mains))
     }
 
-    /// The name of a term: its parameters in words.
+    /// Returns the display name of a term, such as `a × b`.
     pub fn name(&self, term: &Term) -> String {
         term.of.iter().map(|&one| self.parameters[one].parameter.words()).collect::<Vec<_>>().join(" × ")
     }
 }
 
-/// The values of a parameter in rising order, each with a run that has it.
+/// The values of a parameter in ascending order, each with an example run.
 type Levels<'a> = BTreeMap<Option<Value>, &'a RunSpec>;
 
 fn values<'a>(parameter: &Parameter, runs: &[&'a RunSpec]) -> Levels<'a> {
     runs.iter().map(|run| (parameter.of(run), *run)).collect()
 }
 
-/// How many levels each parameter has at most, of so many values.
-fn most_levels(values: &[usize]) -> usize {
-    let columns = |most: usize| {
-        let of = |count: &usize| (*count).min(most) - 1;
+/// Returns the largest number of levels per parameter that fits in [`MAX_COLUMNS`]. `values` holds the number
+/// of distinct values of each parameter.
+fn max_levels(values: &[usize]) -> usize {
+    let columns = |max_count: usize| {
+        let of = |count: &usize| (*count).min(max_count) - 1;
         let mains: usize = values.iter().map(of).sum();
         let squares: usize = values.iter().map(|count| of(count).pow(2)).sum();
-        // Every pair once: the square of a sum has each of them twice, and the squares.
+        // The sum of products over all pairs is ((Σ a)² − Σ a²) / 2.
         mains + (mains * mains - squares) / 2
     };
-    let largest = values.iter().copied().max().unwrap_or(2).min(MOST_COLUMNS);
-    (2..=largest).rev().find(|&most| columns(most) <= MOST_COLUMNS).unwrap_or(2)
+    let largest = values.iter().copied().max().unwrap_or(2).min(MAX_COLUMNS);
+    (2..=largest).rev().find(|&max_count| columns(max_count) <= MAX_COLUMNS).unwrap_or(2)
 }
 
-/// A run for each level: for each value, or for as many neighbouring values as it takes.
-fn levels<'a>(values: &Levels<'a>, most: usize) -> Vec<&'a RunSpec> {
-    let (runs, count) = (values.values().copied().collect::<Vec<_>>(), values.len().min(most));
+/// Merges adjacent values into at most `max_count` levels, and returns a run from the middle of each level.
+fn levels<'a>(values: &Levels<'a>, max_count: usize) -> Vec<&'a RunSpec> {
+    let (runs, count) = (values.values().copied().collect::<Vec<_>>(), values.len().min(max_count));
     let first = |level: usize| (level * runs.len()).div_ceil(count);
     (0..count).map(|level| runs[usize::midpoint(first(level), first(level + 1) - 1)]).collect()
 }
 
-/// Least squares of some terms of a design.
+/// The normal equations of a design, from which any subset of its terms can be fitted.
 struct Fits {
-    /// The columns of each term; the mean's is before all of them.
+    /// The column range of each term. Column 0 is the intercept.
     columns: Vec<Range<usize>>,
     equations: NormalEquations,
 }
 
 impl Fits {
-    /// What the mean and these terms explain, by their places.
-    fn of(&self, terms: impl IntoIterator<Item = usize>) -> Explained {
+    /// Fits the intercept and the terms with the given indices.
+    fn fit(&self, terms: impl IntoIterator<Item = usize>) -> Explained {
         let columns = terms.into_iter().flat_map(|term| self.columns[term].clone());
         self.equations.explained(&[0].into_iter().chain(columns).collect::<Vec<usize>>())
     }
 
-    /// What the mean and all terms explain.
-    fn of_all(&self) -> Explained {
-        self.of(0..self.columns.len())
+    /// Fits the intercept and all terms.
+    fn fit_all(&self) -> Explained {
+        self.fit(0..self.columns.len())
     }
 }
 
@@ -236,17 +238,18 @@ fn logarithms(figure: Metric, cell: &[f64]) -> Group {
 }
 
 impl Design {
-    /// The terms of the main effects.
+    /// Returns one term per parameter: the main effects.
     fn mains(&self) -> Vec<Vec<usize>> {
         (0..self.counts.len()).map(|one| vec![one]).collect()
     }
 
-    /// The cells with this level of a parameter.
+    /// Returns the cells in which `parameter` has the given level.
     fn at(&self, parameter: usize, level: usize) -> impl Iterator<Item = &Vec<f64>> {
         self.cells.iter().filter(move |(key, _)| key[parameter] == level).map(|(_, cell)| cell)
     }
 
-    /// Least squares of the mean and any of `terms`; `value` gives the weight of each cell and its y.
+    /// Builds the normal equations for the intercept and `terms`. `value` maps a cell to its weight and its
+    /// y.
     fn fits(&self, terms: &[Vec<usize>], value: impl Fn(&[f64]) -> (f64, f64)) -> Fits {
         let row = |(key, cell): (&Vec<usize>, &Vec<f64>)| {
             let mut row = vec![1.0];
@@ -264,8 +267,8 @@ impl Design {
         Fits { columns: columns.collect(), equations }
     }
 
-    /// The columns of a term in a cell: effect coding, in which a level has a column of its own and the last
-    /// one −1 in all of them, so that effects add up to 0.
+    /// Returns a term's entries in the design matrix row of cell `key`. Uses effect coding: each level has
+    /// its own column, except the last, which is −1 in all columns so that the effects sum to 0.
     fn columns(&self, term: &[usize], key: &[usize]) -> Vec<f64> {
         term.iter().fold(vec![1.0], |columns, &one| {
             let last = self.counts[one] - 1;
@@ -277,7 +280,7 @@ impl Design {
         })
     }
 
-    /// Whether every combination is there, equally often.
+    /// Returns whether every combination of levels has the same number of runs.
     fn is_balanced(&self) -> bool {
         let mut sizes = self.cells.values().map(Vec::len);
         let first = sizes.next();
@@ -295,12 +298,12 @@ impl Design {
         let mains = terms.len();
         terms.extend((0..mains).flat_map(|a| (a + 1..mains).map(move |b| vec![a, b])));
         let fits = self.fits(&terms, |cell| (cell.len() as f64, logarithms(figure, cell).mean() - mean));
-        let together = fits.of(0..mains);
-        let gains = terms.iter().enumerate().map(|(place, term)| {
-            let (less, more) = if place < mains {
-                (fits.of((0..mains).filter(|one| *one != place)), together.clone())
+        let together = fits.fit(0..mains);
+        let gains = terms.iter().enumerate().map(|(index, term)| {
+            let (less, more) = if index < mains {
+                (fits.fit((0..mains).filter(|one| *one != index)), together.clone())
             } else {
-                (together.clone(), fits.of((0..mains).chain([place])))
+                (together.clone(), fits.fit((0..mains).chain([index])))
             };
             (term.clone(), (more.squares - less.squares).max(0.0), more.rank - less.rank)
         });
@@ -308,8 +311,8 @@ impl Design {
         let error = if degrees_of_freedom > 0 {
             Some((within, degrees_of_freedom))
         } else {
-            // What no pair explains is taken for noise.
-            let model = fits.of_all();
+            // Without repetitions, use the residual of the two-way model as the noise.
+            let model = fits.fit_all();
             let left = logs.len().saturating_sub(model.rank);
             (left > 0).then(|| ((total - model.squares).max(0.0), left))
         };
@@ -331,7 +334,8 @@ impl Design {
     }
 }
 
-/// Whether squares with their degrees of freedom are more than the error explains, of so many tests.
+/// Runs an F test of a sum of squares against `error`, with a Bonferroni correction for `tests` tests. Each
+/// sum of squares comes with its degrees of freedom.
 fn verdict((squares, freedom): (f64, usize), error: Option<(f64, usize)>, tests: usize) -> Significance {
     if freedom == 0 {
         return Significance::Confounded;
@@ -339,7 +343,7 @@ fn verdict((squares, freedom): (f64, usize), error: Option<(f64, usize)>, tests:
     let Some((within, degrees_of_freedom)) = error else { return Significance::Untested };
     let (freedom, degrees_of_freedom) = (freedom as f64, degrees_of_freedom as f64);
     let ratio = (squares / freedom) / (within / degrees_of_freedom);
-    // Without any scatter, rounding is all that is left of an effect of 0.
+    // Without noise the ratio is not finite. The `EPSILON` check below rejects mere rounding error.
     let p = if ratio.is_finite() { f_tail(ratio, (freedom, degrees_of_freedom)) } else { 0.0 };
     if p * (tests as f64) < SIGNIFICANCE && squares > f64::EPSILON {
         Significance::Effect
@@ -357,7 +361,7 @@ mod tests {
     use super::*;
     use crate::examples::example;
 
-    /// A run with these three parameters, whose messages are exp(`log`).
+    /// Returns a run with parameters `a`, `b` and `c`, and exp(`log`) messages per operation.
     fn run([a, b, c]: [usize; 3], repetition: u32, log: f64) -> RunRecord {
         example(100, repetition).with(|record| {
             let named = [("a", a), ("b", b), ("c", c)];
@@ -367,7 +371,7 @@ mod tests {
         })
     }
 
-    /// A grid of 3 × 2 × 2 values with noise whose standard deviation is 0.02 around `log`.
+    /// Returns a 3 × 2 × 2 grid whose logarithms follow `log`, plus noise with a standard deviation of 0.02.
     fn planted(seed: u64, log: impl Fn(f64, f64, f64) -> f64, repetitions: u32) -> Vec<RunRecord> {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mut noise = || 0.02 * ((0..12).map(|_| rng.random::<f64>()).sum::<f64>() - 6.0);
@@ -381,8 +385,8 @@ mod tests {
         records
     }
 
-    /// Whether nearly all of many seeds give these terms and no others.
-    fn is_found(terms: &[&str], log: impl Fn(f64, f64, f64) -> f64) {
+    /// Asserts that all of 100 seeds find `terms`, and that at most 10 find other terms as well.
+    fn assert_found(terms: &[&str], log: impl Fn(f64, f64, f64) -> f64) {
         let seeds = 0..100;
         let found: Vec<Vec<String>> = seeds.map(|seed| found(&effects(&planted(seed, &log, 3)))).collect();
         let all = |found: &Vec<String>| terms.iter().all(|term| found.iter().any(|one| one == term));
@@ -395,7 +399,7 @@ mod tests {
         Effects::of(&Series::group(records), Metric::MsgsPerOp).unwrap()
     }
 
-    /// The terms that are more than noise.
+    /// Returns the names of the significant terms.
     fn found(effects: &Effects) -> Vec<String> {
         let terms = effects.terms.iter().filter(|term| term.verdict == Significance::Effect);
         terms.map(|term| effects.name(term)).collect()
@@ -403,7 +407,7 @@ mod tests {
 
     #[test]
     fn a_planted_main_effect_is_found_and_all_else_is_noise() {
-        is_found(&["a"], |a, _, _| 0.05 * a);
+        assert_found(&["a"], |a, _, _| 0.05 * a);
         let effects = effects(&planted(1, |a, _, _| 0.5 * a, 3));
         assert!(effects.terms[0].share > 0.98, "{:?}", effects.terms);
         let shares: f64 = effects.terms.iter().map(|term| term.share).sum();
@@ -412,13 +416,13 @@ mod tests {
 
     #[test]
     fn a_planted_interaction_is_found() {
-        is_found(&["b × c"], |_, b, c| 0.2 * (b - 1.5) * (c - 1.5));
-        is_found(&["a", "b", "a × b"], |a, b, _| 0.1 * a + 0.1 * b + 0.05 * a * b);
+        assert_found(&["b × c"], |_, b, c| 0.2 * (b - 1.5) * (c - 1.5));
+        assert_found(&["a", "b", "a × b"], |a, b, _| 0.1 * a + 0.1 * b + 0.05 * a * b);
     }
 
     #[test]
     fn noise_alone_has_no_effects() {
-        is_found(&[], |_, _, _| 0.0);
+        assert_found(&[], |_, _, _| 0.0);
     }
 
     #[test]
@@ -460,7 +464,7 @@ mod tests {
         assert_eq!((levels.len(), effects.parameters[1].levels.len()), (125, 2));
         assert!(levels[0].x < Some(10.0) && levels[124].x > Some(590.0), "{levels:?}");
         assert!(effects.terms[0].share > 0.99 && effects.terms[0].verdict == Significance::Effect);
-        assert_eq!(most_levels(&[6, 3, 2]), 6);
+        assert_eq!(max_levels(&[6, 3, 2]), 6);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! One quantile of one series against the batch timeout: the line, and what says how far to trust it.
+//! Fits a line to one latency quantile of a series, and checks how well the line fits.
 
 use std::ops::RangeInclusive;
 
@@ -9,17 +9,17 @@ use crate::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE, longest_fit};
 use crate::stats::least_squares::{FitError, Line};
 use crate::stats::theil_sen::TheilSen;
 
-/// A fitted line and its tests.
+/// A fitted line and its diagnostics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fit {
-    /// Least squares over all ok runs.
+    /// The least-squares line through all ok runs.
     pub line: Line,
-    /// The robust line.
+    /// The Theil–Sen line, which is robust to outliers.
     pub robust: TheilSen,
-    /// Whether the line fits, if the repetitions can say.
+    /// The lack-of-fit test of `line`; `None` if there are too few timeouts or repetitions.
     pub lack_of_fit: Option<LackOfFit>,
-    /// The timeouts (ms) for which latency is linear, and the line there, if the repetitions can say: all of
-    /// them and the same line if it fits.
+    /// The longest range of timeouts (ms) over which latency is linear, and the line fitted to that range.
+    /// `None` if there is no such range, or there are no repetitions.
     pub linear: Option<(RangeInclusive<f64>, Line)>,
     /// The line that theory predicts, for this repository's strategies.
     pub model: Option<LatencyModel>,
@@ -28,10 +28,10 @@ pub struct Fit {
 }
 
 impl Fit {
-    /// Fits `series`.
+    /// Fits `quantile` against the horizontal axis of `series`.
     ///
     /// # Errors
-    /// If its points have no line; see [`Line::fit`].
+    /// Fails if [`Line::fit`] does.
     pub fn of(series: &Series<'_>, quantile: Quantile) -> Result<Fit, FitError> {
         let points = series.points(quantile);
         let line = Line::fit(&points)?;
@@ -46,35 +46,37 @@ impl Fit {
         })
     }
 
-    /// Whether the robust line is outside the intervals of least squares, and by more than is negligible.
+    /// Returns whether the robust line is outside the least-squares intervals, by more than [`NEGLIGIBLE`].
     pub fn robust_disagrees(&self) -> bool {
         self.robust.disagrees_with(&self.line) && self.robust_distance() > NEGLIGIBLE
     }
 
-    /// Whether latency does not depend on the timeout: the slope may be 0, and is far below that of a node
-    /// that batches, whose median value waits for half of the timeout. One run in many may be an outlier.
+    /// Returns whether latency is independent of the timeout: the slope may be 0, and is well below the 0.5
+    /// expected for the median of a batching node. Tolerates an outlier if there are enough runs.
     pub fn is_flat(&self) -> bool {
-        const OF_BATCHES: f64 = 0.5;
-        /// Runs of which the robust line tells the slope.
-        const MANY: usize = 6;
-        let is_surely = self.line.slope.abs() + self.line.slope_margin() < OF_BATCHES / 2.0;
-        let is_robustly = self.line.count >= MANY && self.robust.slope.abs() < OF_BATCHES / 10.0;
-        self.may_be_flat() && (is_surely || is_robustly)
+        const BATCHING_SLOPE: f64 = 0.5;
+        /// The number of runs needed to trust the robust slope.
+        const MIN_ROBUST_RUNS: usize = 6;
+        let is_flat_by_least_squares =
+            self.line.slope.abs() + self.line.slope_margin() < BATCHING_SLOPE / 2.0;
+        let is_flat_by_theil_sen =
+            self.line.count >= MIN_ROBUST_RUNS && self.robust.slope.abs() < BATCHING_SLOPE / 10.0;
+        self.may_be_flat() && (is_flat_by_least_squares || is_flat_by_theil_sen)
     }
 
-    /// Whether the slope may be 0.
+    /// Returns whether the slope is within twice its confidence margin of 0.
     pub fn may_be_flat(&self) -> bool {
         self.line.slope.abs() <= 2.0 * self.line.slope_margin()
     }
 
-    /// The largest distance of the robust line from the other over the timeouts measured, as a fraction of
-    /// it.
+    /// Returns the largest relative distance between the robust and least-squares lines over the measured
+    /// range.
     fn robust_distance(&self) -> f64 {
         let distance = |x: f64| {
             let robust = self.robust.intercept + self.robust.slope * x;
             ((robust - self.line.at(x)) / self.line.at(x)).abs()
         };
-        // Both are straight, so no distance is larger than at one of the ends.
+        // Both are straight lines, so the distance is largest at an endpoint.
         distance(self.measured.0).max(distance(self.measured.1))
     }
 }

@@ -1,4 +1,4 @@
-//! The figures of a run that are limited and compared. Less is better for each of them.
+//! The metrics by which runs are limited and compared. Lower is better for all of them.
 
 use std::time::Duration;
 
@@ -7,27 +7,27 @@ use bench_test::options::durations::milliseconds;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::Limits;
 
-/// One of a run's figures.
+/// A quantity that is measured in each run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Metric {
     /// Messages between nodes per operation.
     MsgsPerOp,
     /// The median stable latency, in milliseconds.
     P50,
-    /// Its 95th percentile, in milliseconds.
+    /// The 95th percentile of the stable latency, in milliseconds.
     P95,
-    /// Its maximum, in milliseconds.
+    /// The maximum stable latency, in milliseconds.
     Max,
 }
 
 impl Metric {
-    /// Every figure, in the order of tables.
+    /// Every metric, in the order of table columns.
     pub const ALL: [Metric; 4] = [Metric::MsgsPerOp, Metric::P50, Metric::P95, Metric::Max];
 
-    /// Those that can be limited.
+    /// The metrics that [`Limits`] can constrain.
     pub const LIMITED: [Metric; 3] = [Metric::MsgsPerOp, Metric::P50, Metric::Max];
 
-    /// Its short name.
+    /// Returns the short name used in tables.
     pub const fn label(self) -> &'static str {
         match self {
             Metric::MsgsPerOp => "msgs/op",
@@ -37,7 +37,7 @@ impl Metric {
         }
     }
 
-    /// Its value, if the run is ok and has one.
+    /// Returns the metric's value in `record`, or `None` if the run is not ok or lacks the metric.
     pub fn of(self, record: &RunRecord) -> Option<f64> {
         let latency = |quantile| record.latency(quantile).map(milliseconds);
         match self {
@@ -48,7 +48,7 @@ impl Metric {
         }
     }
 
-    /// The smallest difference that it can show: Maelstrom writes latencies in whole milliseconds.
+    /// Returns the step to which values are rounded. Maelstrom reports latencies in whole milliseconds.
     pub const fn resolution(self) -> f64 {
         match self {
             Metric::MsgsPerOp => 0.0,
@@ -56,20 +56,18 @@ impl Metric {
         }
     }
 
-    /// The logarithm of a value, for tests of figures that scatter in proportion to their size. One step is
-    /// added to figures that are written in steps, so that a latency of 0 has one, too. `None` without
-    /// messages.
+    /// Returns ln(`value` + resolution), for tests that assume noise proportional to the value. Adding the
+    /// resolution keeps a latency of 0 finite. Returns `None` for 0 messages per operation.
     pub fn logarithm(self, value: f64) -> Option<f64> {
         Some((value + self.resolution()).ln()).filter(|logarithm| logarithm.is_finite())
     }
 
-    /// A value as a part of a ratio. 0 counts as half of the last digit that tables show, so that a rise from
-    /// 0 has a size, and two values of 0 are equal.
+    /// Replaces 0 with half of the last displayed digit, so that `value` is safe to use in a ratio.
     pub fn above_zero(self, value: f64) -> f64 {
         if value > 0.0 { value } else { 0.5 / 10_f64.powi(self.decimals() as i32) }
     }
 
-    /// How many decimals of its values are worth showing.
+    /// Returns the number of decimal places to display.
     pub const fn decimals(self) -> usize {
         match self {
             Metric::MsgsPerOp => 2,
@@ -77,7 +75,7 @@ impl Metric {
         }
     }
 
-    /// A value with its unit.
+    /// Formats a value of this metric. Latencies get the suffix `ms`.
     pub fn show(self, value: f64) -> String {
         match self {
             Metric::MsgsPerOp => format!("{value:.2}"),
@@ -87,7 +85,7 @@ impl Metric {
 }
 
 impl Limits {
-    /// The limited figures, each with its limit in the figure's unit.
+    /// Returns each metric that has a limit, with the limit in the metric's unit.
     pub fn figures(&self) -> Vec<(Metric, f64)> {
         let ms = |limit: Option<Duration>| limit.map(milliseconds);
         [(Metric::MsgsPerOp, self.msgs_per_op), (Metric::P50, ms(self.median)), (Metric::Max, ms(self.max))]
@@ -96,13 +94,14 @@ impl Limits {
             .collect()
     }
 
-    /// Whether `record` is an ok run below every limit. A run that failed, or lacks a limited figure, is not.
+    /// Returns whether `record` is ok and below every limit. A run that lacks a limited metric does not
+    /// qualify.
     pub fn are_met_by(&self, record: &RunRecord) -> bool {
         let below = |(figure, limit): (Metric, f64)| figure.of(record).is_some_and(|value| value < limit);
         record.is_ok() && self.figures().into_iter().all(below)
     }
 
-    /// Whether some figure of `record` is at or above its limit. A run without figures exceeds nothing.
+    /// Returns whether any metric of `record` is at or above its limit. Missing metrics exceed nothing.
     pub fn are_exceeded_by(&self, record: &RunRecord) -> bool {
         let reached = |(figure, limit): (Metric, f64)| figure.of(record).is_some_and(|value| value >= limit);
         self.figures().into_iter().any(reached)

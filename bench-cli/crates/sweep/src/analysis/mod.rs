@@ -1,11 +1,11 @@
-//! What the figures of a sweep mean.
+//! Analyses the records of a sweep.
 //!
 //! Nothing here does I/O: records go in, numbers and verdicts come out.
 //!
 //! | module | what it answers |
 //! |---|---|
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
-//! | [`figure`] | which figures of a run are limited and compared, and whether it stays below limits |
+//! | [`metric`] | which metrics of a run are limited and compared, and whether a run stays below limits |
 //! | [`names`] | how a run is described, and how sweeps differ |
 //! | [`conditions`] | which models, limits and published results apply to runs |
 //! | [`fit`] | how a series' latency grows with the batch timeout |
@@ -15,8 +15,8 @@
 //! | [`effects`] | which parameters matter, alone and in pairs |
 //! | [`pareto`] | which configurations no other beats in messages and latency |
 //! | [`parity`] | whether an engine measures what another one measures |
-//! | [`published`] | what others have reached |
-//! | [`warning`] | what to know before using any of this |
+//! | [`published`] | what results other people's nodes achieve |
+//! | [`warning`] | what makes the results unreliable |
 
 pub mod advice;
 pub mod compare;

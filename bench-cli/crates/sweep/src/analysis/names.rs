@@ -1,4 +1,4 @@
-//! How a run is described, and how sweeps differ.
+//! Text descriptions of runs, their settings, and the differences between sweeps.
 
 use bench_harness::settings::Settings;
 use bench_test::options::setting_table::{SettingDef, ValueKind};
@@ -8,12 +8,12 @@ use crate::record::{Quantile, RunRecord};
 use crate::spec::Parameter;
 use crate::spec::names::distinct;
 
-/// How two sweeps differ in series, settings and batch timeouts: for each of those that differs, the values
-/// of both sweeps. Empty if nothing differs.
+/// Compares the series, settings and parameters of two sweeps. For each one that differs, returns the
+/// formatted values of both sweeps.
 pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, String)> {
     let differing = |name: &dyn Fn(&RunRecord) -> String, order: &dyn Fn(&RunRecord) -> Option<Value>| {
         let names = |records: &[RunRecord]| {
-            // Records are in the order in which runs ended.
+            // Records are in completion order, so sort them by value.
             let mut records: Vec<&RunRecord> = records.iter().collect();
             records.sort_by_cached_key(|record| order(record));
             distinct(records.into_iter().map(name))
@@ -23,7 +23,7 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
         (!is_same).then(|| (one.join(", "), other.join(", ")))
     };
     let mut all = Parameter::all(one.iter().chain(other).map(|record| &record.run));
-    // The name of the series says it.
+    // The series name already includes the strategy.
     all.retain(|parameter| *parameter != Parameter::Strategy);
     all.sort_by_key(|parameter| !matches!(parameter, Parameter::Setting(_)));
     let parameters = all.iter().map(|parameter| {
@@ -32,7 +32,8 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
     [differing(&RunRecord::series, &|_| None)].into_iter().chain(parameters).flatten().collect()
 }
 
-/// The settings of runs in words, several values where they differ. Rare ones that no run has are left out.
+/// Formats the settings of `records`, one string per setting, with differing values separated by `/`. Rarely
+/// used settings are omitted if every run has the default.
 pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
     const ALWAYS: [&str; 7] =
         ["node_count", "rate", "time_limit", "latency", "latency_dist", "topology", "nemesis"];
@@ -44,7 +45,7 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
     };
     let values = |setting: &SettingDef| {
         let label = |record: &&RunRecord| match setting.kind {
-            // A word alone does not say what it is of.
+            // A bare word such as "grid" needs the name of its setting.
             ValueKind::Word => {
                 format!("{} {}", setting.name.replace('_', " "), setting.text_of(record.settings()))
             }
@@ -55,7 +56,8 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
     SettingDef::ALL.iter().filter(is_shown).map(values).collect()
 }
 
-/// A run and its figures, in a few short lines. `settings` are those that other runs do not share, in words.
+/// Describes a run and its metrics in a few short lines. `settings` is the text for the settings that
+/// distinguish the run from others.
 pub fn describe(settings: &str, record: &RunRecord) -> String {
     let repetition = record.run.repetition;
     let timeout = record.batch_timeout_ms().map(|ms| format!("{ms} ms"));

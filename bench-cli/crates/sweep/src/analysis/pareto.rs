@@ -1,16 +1,15 @@
 //! The Pareto front: the configurations that no other configuration beats in messages and in latency.
 //!
-//! One configuration beats another if its medians are no higher, neither of messages nor of latency, and one
-//! of the two figures is lower beyond noise. So every configuration on the front of the plain medians stays,
-//! and so does each one that noise may have pushed behind it.
+//! One configuration beats another if neither of its medians (messages, latency) is higher, and at least one
+//! is significantly lower. The front therefore contains the plain Pareto front of the medians, plus any
+//! configuration that may be behind only because of noise.
 //!
-//! "Beyond noise" is a one-sided t test on the logarithms of the runs, since both figures scatter in
-//! proportion to their size. The scatter is pooled over all configurations: D. C. Montgomery, *Design and
-//! Analysis of Experiments*, 8th edition, section 3.5.7 (least significant difference). Each configuration is
-//! tested against each other one in two figures, so the error of a test is the allowed one divided by their
-//! number (Bonferroni, *ibid.*): if no other configuration is better than this one, it is left out with a
-//! probability of at most 1 − [`CONFIDENCE`]. Without repetitions noise is unknown, and the values are
-//! compared as measured.
+//! Significance is a one-sided t test on logarithms, since the noise of both metrics is proportional to their
+//! size. The variance is pooled over all configurations: D. C. Montgomery, *Design and Analysis of
+//! Experiments*, 8th edition, section 3.5.7 (least significant difference). Each configuration is tested
+//! against every other in two metrics, with a Bonferroni correction (*ibid.*). A configuration that is truly
+//! on the front is thus dropped with a probability of at most 1 − [`CONFIDENCE`]. Without repetitions the
+//! noise is unknown, and values are compared as measured.
 
 use std::collections::{HashMap, HashSet};
 
@@ -25,10 +24,10 @@ use crate::stats::distribution::t_quantile;
 use crate::stats::groups::Groups;
 use crate::stats::median::Spread;
 
-/// The probability that a configuration is on the front that no other configuration is better than.
+/// The minimum probability that a truly Pareto-optimal configuration is reported on the front.
 pub const CONFIDENCE: f64 = 0.95;
 
-/// The latency that is weighed against messages.
+/// The latency statistic that a Pareto front trades off against messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrontLatency {
     /// The median stable latency.
@@ -38,10 +37,8 @@ pub enum FrontLatency {
 }
 
 impl FrontLatency {
-    /// Both latencies.
     pub const ALL: [FrontLatency; 2] = [FrontLatency::Median, FrontLatency::Max];
 
-    /// Its figure.
     pub const fn figure(self) -> Metric {
         match self {
             FrontLatency::Median => Metric::P50,
@@ -50,17 +47,17 @@ impl FrontLatency {
     }
 }
 
-/// On which fronts a configuration is.
+/// Which of the two Pareto fronts a configuration is on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fronts {
-    /// That of messages and median latency.
+    /// Whether the configuration is on the front of messages and median latency.
     pub median: bool,
-    /// That of messages and maximum latency.
+    /// Whether the configuration is on the front of messages and maximum latency.
     pub max: bool,
 }
 
 impl Fronts {
-    /// Whether it is on the front of messages and this latency.
+    /// Returns whether the configuration is on the front of messages and `latency`.
     pub const fn of(self, latency: FrontLatency) -> bool {
         match latency {
             FrontLatency::Median => self.median,
@@ -68,7 +65,7 @@ impl Fronts {
         }
     }
 
-    /// The name for tables.
+    /// Returns the label shown in tables.
     pub const fn name(self) -> &'static str {
         match (self.median, self.max) {
             (true, true) => "both",
@@ -79,27 +76,27 @@ impl Fronts {
     }
 }
 
-/// One configuration: a value on the horizontal axis of a series.
+/// A configuration and its position relative to the Pareto fronts.
 #[derive(Clone, Debug)]
 pub struct Standing<'a> {
-    /// The name of its series.
+    /// The name of the configuration's series.
     pub series: String,
-    /// Its figures.
+    /// The configuration's axis value and metrics.
     pub point: Point,
-    /// Its first run.
+    /// The configuration's first run.
     pub run: &'a RunRecord,
-    /// The fronts that it is on. `None` if it is not compared: a run of it failed, or lacks a figure.
+    /// `None` if the configuration is not ranked, because one of its runs failed or lacks a metric.
     pub fronts: Option<Fronts>,
-    /// Whether it is on a front only because it is behind another one by less than noise: further
-    /// repetitions may take it off.
+    /// Whether the configuration is on a front only because no other beats it significantly. More repetitions
+    /// may remove it.
     pub is_kept_by_noise: bool,
 }
 
-/// Every configuration of some series, in their order. Configurations are compared if they have the same
-/// engine, network, workload and faults: what a node's user can choose differs, and nothing else.
+/// Computes the standing of every configuration, in series order. Only configurations with the same engine,
+/// network, workload and faults compete with each other.
 pub fn standings<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
     let mut all = Vec::new();
-    // The configurations that are compared with each other, by their places.
+    // Group the competing configurations, each with its index in `all`.
     let mut comparable: HashMap<_, Vec<(usize, Sample)>> = HashMap::new();
     for one in series {
         for point in one.by_x() {
@@ -112,27 +109,27 @@ pub fn standings<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
         }
     }
     for samples in comparable.into_values() {
-        let (places, samples): (Vec<usize>, Vec<Sample>) = samples.into_iter().unzip();
-        let [messages, median, max] = [0, 1, 2].map(|figure| Measure::of(figure, &samples));
+        let (indices, samples): (Vec<usize>, Vec<Sample>) = samples.into_iter().unzip();
+        let [messages, median, max] = [0, 1, 2].map(|figure| MetricStats::new(figure, &samples));
         let [median, max] = [median, max].map(|latency| {
             let behind = behind(&messages, &latency);
             (front([&messages, &latency], &behind), behind)
         });
-        for (one, place) in places.into_iter().enumerate() {
+        for (one, index) in indices.into_iter().enumerate() {
             let mut own = [&median, &max].into_iter().filter(|(front, _)| front[one]).peekable();
-            all[place].is_kept_by_noise = own.peek().is_some() && own.all(|(_, behind)| behind[one]);
-            all[place].fronts = Some(Fronts { median: median.0[one], max: max.0[one] });
+            all[index].is_kept_by_noise = own.peek().is_some() && own.all(|(_, behind)| behind[one]);
+            all[index].fronts = Some(Fronts { median: median.0[one], max: max.0[one] });
         }
     }
     all
 }
 
-/// What configurations have in common that are compared: engine, network, workload and faults.
+/// Returns what configurations must share in order to compete: engine, network, workload and faults.
 fn conditions(run: &RunSpec) -> (EngineKind, &Settings) {
     (run.engine, &run.settings)
 }
 
-/// How many sets of conditions the runs have: each has fronts of its own.
+/// Counts the distinct combinations of engine and settings. Each combination has its own Pareto fronts.
 pub fn fronts(series: &[Series<'_>]) -> usize {
     let runs = series.iter().flat_map(|one| &one.records).map(|record| conditions(&record.run));
     runs.collect::<HashSet<_>>().len()
@@ -141,7 +138,7 @@ pub fn fronts(series: &[Series<'_>]) -> usize {
 /// The values of each of [`Metric::LIMITED`] in the runs of one configuration: messages and both latencies.
 type Sample = [Vec<f64>; 3];
 
-/// The sample of these runs; `None` if one is not ok, or a figure has no logarithm.
+/// Collects the metrics of `runs`. Returns `None` if a run is not ok, or a value has no logarithm.
 fn sample(runs: &[&RunRecord]) -> Option<Sample> {
     let values = |figure: Metric| -> Option<Vec<f64>> {
         runs.iter().map(|run| figure.of(run).filter(|value| figure.logarithm(*value).is_some())).collect()
@@ -150,21 +147,21 @@ fn sample(runs: &[&RunRecord]) -> Option<Sample> {
     Some([messages?, median?, max?])
 }
 
-/// Which samples have another one whose medians are no higher, and one of them lower.
-fn behind(messages: &Measure, latency: &Measure) -> Vec<bool> {
+/// Returns, for each sample, whether another sample dominates its medians, ignoring noise.
+fn behind(messages: &MetricStats, latency: &MetricStats) -> Vec<bool> {
     let medians = messages.medians.iter().zip(&latency.medians).zip(0..);
-    let mut medians: Vec<(f64, f64, usize)> = medians.map(|((a, b), place)| (*a, *b, place)).collect();
+    let mut medians: Vec<(f64, f64, usize)> = medians.map(|((a, b), index)| (*a, *b, index)).collect();
     medians.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1)));
     let (mut behind, mut least) = (vec![false; medians.len()], f64::INFINITY);
     for equal in medians.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
-        equal.iter().for_each(|&(_, latency, place)| behind[place] = least <= latency);
+        equal.iter().for_each(|&(_, latency, index)| behind[index] = least <= latency);
         least = least.min(equal[0].1);
     }
     behind
 }
 
-/// Which samples are on the front of two figures. Only those `behind` another one can be off it.
-fn front(measures: [&Measure; 2], behind: &[bool]) -> Vec<bool> {
+/// Returns, for each sample, whether it is on the front. Only samples marked in `behind` need to be tested.
+fn front(measures: [&MetricStats; 2], behind: &[bool]) -> Vec<bool> {
     let beats = |a: usize, b: usize| {
         measures.iter().all(|measure| measure.medians[a] <= measure.medians[b])
             && measures.iter().any(|measure| measure.is_lower(a, b))
@@ -173,37 +170,38 @@ fn front(measures: [&Measure; 2], behind: &[bool]) -> Vec<bool> {
     (0..count).map(|one| !behind[one] || !(0..count).any(|other| beats(other, one))).collect()
 }
 
-/// One figure of every sample.
-struct Measure {
+/// The statistics of one metric, with one entry per configuration.
+struct MetricStats {
     medians: Vec<f64>,
-    /// The mean of each sample's logarithms, and how many there are.
+    /// The mean of each sample's logarithms, and the sample's size.
     logs: Vec<(f64, f64)>,
-    /// The least significant difference of two logarithms; `None` without repetitions.
+    /// The critical t value times the pooled standard deviation of the logarithms; `None` without
+    /// repetitions.
     least: Option<f64>,
 }
 
-impl Measure {
-    /// That of the figure at this place of [`Metric::LIMITED`].
-    fn of(figure: usize, samples: &[Sample]) -> Measure {
-        // Each configuration is tested against each other one in two figures.
+impl MetricStats {
+    /// Computes the statistics of the metric at index `figure` of [`Metric::LIMITED`].
+    fn new(figure: usize, samples: &[Sample]) -> MetricStats {
+        // Each configuration is tested against every other in two metrics.
         let tests = 2 * samples.len().saturating_sub(1).max(1);
         let error = (1.0 - CONFIDENCE) / tests as f64;
         let points = samples.iter().enumerate();
-        let points = points.flat_map(|(place, of)| of[figure].iter().map(move |y| (place as f64, *y)));
-        let points = points.filter_map(|(place, y)| Some((place, Metric::LIMITED[figure].logarithm(y)?)));
+        let points = points.flat_map(|(index, of)| of[figure].iter().map(move |y| (index as f64, *y)));
+        let points = points.filter_map(|(index, y)| Some((index, Metric::LIMITED[figure].logarithm(y)?)));
         let groups = Groups::of(&points.collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
         let least = || {
             (groups.pure_error() / degrees_of_freedom).sqrt() * t_quantile(1.0 - error, degrees_of_freedom)
         };
-        Measure {
+        MetricStats {
             medians: samples.iter().filter_map(|of| Some(Spread::of(of[figure].clone())?.median)).collect(),
             logs: groups.as_slice().iter().map(|group| (group.mean(), group.ys.len() as f64)).collect(),
             least: (degrees_of_freedom > 0.0).then(least),
         }
     }
 
-    /// Whether sample `a` is lower than `b` beyond noise.
+    /// Returns whether sample `a` is significantly lower than sample `b`.
     fn is_lower(&self, a: usize, b: usize) -> bool {
         let Some(least) = self.least else { return self.medians[a] < self.medians[b] };
         let ((mean_a, count_a), (mean_b, count_b)) = (self.logs[a], self.logs[b]);
@@ -224,7 +222,7 @@ mod tests {
     use crate::record::Status;
     use crate::stats::distribution::t_two_sided;
 
-    /// A run of the configuration at `timeout` with these figures.
+    /// Returns a run with the given metrics. Its maximum latency is twice the median.
     fn run(timeout: u64, repetition: u32, msgs: f64, median: u64) -> RunRecord {
         example(timeout, repetition).with(|record| {
             record.figures_mut().msgs_per_op = Some(msgs);
@@ -267,12 +265,12 @@ mod tests {
         let broken = failed(100, 1, Status::LostValues);
         let worse = of_strategy(StrategyKind::Tree, 900);
         assert_eq!(on_front(&[worse, example(50, 1), broken]), [Some("neither"), Some("both"), None]);
-        // A failed configuration between two others does not part them.
+        // Two configurations still compete if a failed one lies between them.
         let between = [run(50, 1, 1.0, 100), failed(100, 1, Status::LostValues), run(200, 1, 9.0, 900)];
         assert_eq!(on_front(&between), [Some("both"), None, Some("neither")]);
     }
 
-    /// The definition, word for word: every pair, with the t statistic of two samples written out.
+    /// Computes the front directly from its definition, with a two-sample t test for every pair.
     fn brute_force(settings: &[Vec<(f64, u64)>]) -> Vec<bool> {
         let mean = |values: &[f64]| values.iter().sum::<f64>() / values.len() as f64;
         let figure = |which: usize| -> Vec<Vec<f64>> {

@@ -1,5 +1,5 @@
-//! Whether an engine measures what another one measures, such as real Maelstrom: a comparison as in
-//! [`compare`](super::compare), whose medians may differ by a tolerance.
+//! Checks that an engine reproduces the results of a reference engine, such as real Maelstrom. Series are
+//! paired as in [`compare`](super::compare), and their medians must agree within a tolerance.
 
 use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
@@ -17,53 +17,52 @@ use crate::stats::rank_interval::ratio_interval;
 pub struct Tolerance {
     /// The largest relative difference of latencies.
     pub latency: f64,
-    /// For messages per operation.
+    /// The largest relative difference in messages per operation.
     pub messages: f64,
 }
 
 impl Tolerance {
-    /// For runs in real time. Repeated runs of real Maelstrom differ by as much from one to the next.
+    /// The tolerance for runs in real time. Repeated runs of real Maelstrom differ by about this much.
     pub const REAL_TIME: Tolerance = Tolerance { latency: 0.10, messages: 0.03 };
-    /// For runs in simulated time, which nothing disturbs.
+    /// The tolerance for runs in simulated time, which machine load cannot disturb.
     pub const SIMULATED_TIME: Tolerance = Tolerance { latency: 0.05, messages: 0.02 };
 }
 
-/// The medians of one figure in one configuration.
+/// The recorded and measured medians of one metric in one configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MedianRatio<'a> {
     /// The first recorded run of the configuration.
     pub configuration: &'a RunRecord,
-    /// The figure that is compared.
     pub figure: Metric,
-    /// Over the recorded runs.
+    /// The median and range of the recorded runs.
     pub recorded: Spread,
-    /// Over the engine's runs.
+    /// The median and range of the engine's runs.
     pub measured: Spread,
-    /// How many recorded runs there are, and how many of the engine.
+    /// The number of recorded runs and of the engine's runs.
     pub runs: (usize, usize),
-    /// The 95 % interval of the factor between the two, if there are enough runs for one.
+    /// The 95 % confidence interval of measured / recorded; `None` if there are too few runs.
     pub interval: Option<(f64, f64)>,
-    /// How far the medians may differ.
+    /// The largest acceptable difference between the medians, as a fraction of the recorded one.
     pub limit: f64,
 }
 
 impl MedianRatio<'_> {
-    /// The engine's median over the recorded one.
+    /// Returns the measured median divided by the recorded median.
     pub fn ratio(&self) -> f64 {
         self.figure.above_zero(self.measured.median) / self.figure.above_zero(self.recorded.median)
     }
 
-    /// Whether the medians differ by no more than the limit.
+    /// Returns whether the medians differ by no more than the limit.
     pub fn is_within(&self) -> bool {
         (self.ratio() - 1.0).abs() <= self.limit
     }
 
-    /// Whether the whole interval is within the limit: more runs would hardly change the verdict.
+    /// Returns whether the whole confidence interval is within the limit.
     pub fn is_reliably_within(&self) -> bool {
         self.interval.is_some_and(|(low, high)| 1.0 - low <= self.limit && high - 1.0 <= self.limit)
     }
 
-    /// Whether the whole interval is beyond the limit: more runs would hardly change the verdict.
+    /// Returns whether the whole confidence interval is outside the limit.
     pub fn is_reliably_outside(&self) -> bool {
         self.interval.is_some_and(|(low, high)| 1.0 - high > self.limit || low - 1.0 > self.limit)
     }
@@ -72,7 +71,7 @@ impl MedianRatio<'_> {
 /// How an engine's runs compare with recorded ones.
 #[derive(Clone, Debug)]
 pub struct Parity<'a> {
-    /// Each figure in each configuration that has runs on both sides.
+    /// One entry per metric for each configuration that has runs on both sides.
     pub ratios: Vec<MedianRatio<'a>>,
     /// How far medians may differ.
     pub tolerance: Tolerance,
@@ -104,13 +103,13 @@ impl<'a> Parity<'a> {
                 ratios.extend(Pair::all(recorded, measured, figure).into_iter().filter_map(ratio));
             }
         }
-        // The figures of a configuration are next to each other.
+        // Keep the metrics of each configuration together.
         let name = |record: &RunRecord| record.strategy().map_or("", StrategyKind::name);
         ratios.sort_by_key(|one| (name(one.configuration), one.configuration.run.batch_timeout));
         Parity { ratios, tolerance }
     }
 
-    /// Whether all medians are within the limits.
+    /// Returns whether all medians agree within the tolerance.
     pub fn is_within(&self) -> bool {
         self.ratios.iter().all(MedianRatio::is_within)
     }

@@ -1,5 +1,5 @@
-//! Others' results in challenges 3d and 3e, with a source for each: what their authors published, and what
-//! the same nodes reached when they were measured side by side on one machine.
+//! Other people's results for challenges 3d and 3e, each with a source. Includes both the numbers that the
+//! authors published and our own measurements of their nodes on one machine.
 
 use bench_test::options::durations::milliseconds;
 use bench_test::options::engine::EngineKind;
@@ -9,7 +9,7 @@ use crate::spec::Limits;
 
 const CSV: &str = include_str!("../../data/peers.csv");
 
-/// One result.
+/// One row of `data/peers.csv`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Published {
     /// The author.
@@ -18,11 +18,10 @@ pub struct Published {
     pub language: String,
     /// `author`, or `us` if this project measured it.
     pub by: String,
-    /// Which messages count: `servers` are those between nodes, `all` have those from and to clients, too.
+    /// Which messages are counted: `servers` for those between nodes, or `all` to include client messages.
     pub scope: String,
-    /// What ran the node.
+    /// The engine that ran the node, such as `maelstrom`.
     pub engine: String,
-    /// Messages for each operation.
     pub msgs_per_op: f64,
     /// The median stable latency.
     pub median_ms: f64,
@@ -34,14 +33,14 @@ pub struct Published {
     pub source: String,
 }
 
-/// Every result.
+/// Parses the embedded CSV.
 fn all() -> Vec<Published> {
     let records = csv::Reader::from_reader(CSV.as_bytes()).into_deserialize();
     records.collect::<Result<_, _>>().expect("a test reads the file")
 }
 
-/// One result of each node whose messages between nodes are known: measured with real Maelstrom if it was,
-/// else measured on the embedded runner, else as its author published it.
+/// Returns the most trustworthy result for each node, among those that count only messages between nodes.
+/// Prefers our measurement on real Maelstrom, then ours on the embedded runner, then the author's own.
 pub fn best_known() -> Vec<Published> {
     let mut all = all();
     all.retain(|one| one.scope == "servers");
@@ -50,7 +49,7 @@ pub fn best_known() -> Vec<Published> {
     all
 }
 
-/// How many messages others need within the limits of a challenge, in words.
+/// Returns a sentence that ranks `msgs_per_op` among the published solutions within the latency limits.
 pub fn compared(limits: &Limits, msgs_per_op: f64) -> String {
     let [median, max] = [limits.median, limits.max].map(|limit| limit.map_or(f64::INFINITY, milliseconds));
     let mut others = best_known();
@@ -58,13 +57,14 @@ pub fn compared(limits: &Limits, msgs_per_op: f64) -> String {
     others.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
     let fewer = others.iter().filter(|one| one.msgs_per_op < msgs_per_op).count();
     let best = others.first().map(|one| {
-        format!("; {} ({}) has the fewest, {:.2} msgs/op", one.name, one.language, one.msgs_per_op)
+        format!("; {} ({}) is the best of them, at {:.2} msgs/op", one.name, one.language, one.msgs_per_op)
     });
-    format!(
-        "{fewer} of {} published solutions within these limits need fewer messages{}",
-        others.len(),
-        best.unwrap_or_default()
-    )
+    let (total, best) = (others.len(), best.unwrap_or_default());
+    if total > 0 && others.iter().all(|one| msgs_per_op < one.msgs_per_op) {
+        format!("fewer messages than all {total} published solutions within these limits{best}")
+    } else {
+        format!("{fewer} of {total} published solutions within these limits send fewer messages{best}")
+    }
 }
 
 #[cfg(test)]

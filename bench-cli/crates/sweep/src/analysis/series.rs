@@ -1,4 +1,4 @@
-//! The records of a sweep as series: one for each strategy or node and combination of settings.
+//! Groups the records of a sweep into series: one for each strategy or node and combination of settings.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -23,38 +23,39 @@ use crate::stats::median::Spread;
 pub struct Series<'a> {
     /// The name in tables and plots: the strategy or node, and the settings.
     pub name: String,
-    /// The name without the settings: the strategy or node, with those of its own parameters that
-    /// distinguish this series from others.
+    /// The name without the settings: the strategy or node, plus any node parameters that distinguish the
+    /// series.
     pub subject: String,
     /// The settings that distinguish this series from the others; empty if all have the same.
     pub settings: String,
-    /// The parameter that is the horizontal axis.
+    /// The parameter on the horizontal axis.
     pub axis: Parameter,
-    /// The runs, failed ones included, by their place on the horizontal axis.
+    /// The runs, including failed ones, sorted by their value on the horizontal axis.
     pub records: Vec<&'a RunRecord>,
 }
 
 impl<'a> Series<'a> {
-    /// The latency by which the runs of these series are measured.
+    /// Returns the name of the latency that the series' workload measures.
     pub fn latency_name(series: &[Series<'_>]) -> &'static str {
         let run = series.iter().flat_map(|series| &series.records).next();
         run.map_or(WorkloadKind::default(), |run| run.settings().workload).latency_name()
     }
 
-    /// Groups records into series, sorted by settings, strategy and node. A name says which settings a series
-    /// has if not all records have the same.
+    /// Groups records into series, sorted by settings, strategy and node. Series names mention only the
+    /// settings that vary.
     pub fn group(records: &'a [RunRecord]) -> Vec<Series<'a>> {
         Series::group_on(None, records)
     }
 
-    /// The same on the horizontal axis that a user asked for, if any.
+    /// Like [`Series::group`], but uses `axis` as the horizontal axis if it is given.
     pub fn group_on(axis: Option<&Parameter>, records: &'a [RunRecord]) -> Vec<Series<'a>> {
         let mut names = Names::among(records.iter().map(|record| &record.run));
         names.axis = axis.cloned().unwrap_or(names.axis);
         Series::group_named(&names, records)
     }
 
-    /// The same with the names of a larger whole, so that series of several sweeps have comparable names.
+    /// Like [`Series::group`], but uses the given `names`, so that the series of several sweeps are named
+    /// alike.
     pub fn group_named(names: &Names, records: &'a [RunRecord]) -> Vec<Series<'a>> {
         let mut series: HashMap<String, Series<'a>> = HashMap::new();
         for record in records {
@@ -69,61 +70,61 @@ impl<'a> Series<'a> {
         }
         let mut series: Vec<Series<'a>> = series.into_values().collect();
         for Series { axis, records, .. } in &mut series {
-            records.sort_by_cached_key(|record| place(axis, record));
+            records.sort_by_cached_key(|record| axis_value(axis, record));
         }
-        // Records are in the order in which runs ended, which says nothing.
+        // Sort the series, so that the result does not depend on the order in which runs ended.
         let key =
             |series: &Series<'a>| (series.records.first().map(|record| order(record)), series.name.clone());
         series.sort_by_cached_key(key);
         series
     }
 
-    /// The series of each combination of settings: a user can choose a strategy and a timeout, but not the
-    /// number of nodes or their distance.
+    /// Partitions series by their settings. Each partition gets its own advice, since a user can choose a
+    /// strategy and a timeout, but not the node count or the network latency.
     pub fn by_settings(series: &[Series<'a>]) -> Vec<Vec<Series<'a>>> {
         let of = |settings: String| series.iter().filter(|one| one.settings == settings).cloned().collect();
         distinct(series.iter().map(|one| one.settings.clone())).into_iter().map(of).collect()
     }
 
-    /// The strategy of this repository's node; `None` for another node's series.
+    /// Returns the bundled node's strategy, or `None` if the series is for another node.
     pub fn strategy(&self) -> Option<StrategyKind> {
         self.records.first()?.strategy()
     }
 
-    /// A run's place on the horizontal axis.
+    /// Returns a run's value on the horizontal axis.
     pub fn x(&self, record: &RunRecord) -> Option<f64> {
         self.axis.number(&record.run)
     }
 
-    /// The runs at one value on the horizontal axis.
+    /// Returns the runs whose value on the horizontal axis is `x`.
     pub fn at(&self, x: f64) -> impl Iterator<Item = &'a RunRecord> + '_ {
-        let place = move |record: &RunRecord| place(&self.axis, record);
+        let axis_value = move |record: &RunRecord| axis_value(&self.axis, record);
         let x = Number::new(x);
-        let start = self.records.partition_point(|record| place(record) < x);
-        self.records[start..].iter().copied().take_while(move |record| place(record) == x)
+        let start = self.records.partition_point(|record| axis_value(record) < x);
+        self.records[start..].iter().copied().take_while(move |record| axis_value(record) == x)
     }
 
-    /// The title of the horizontal axis, with its unit.
+    /// Returns the title of the horizontal axis, including its unit.
     pub fn axis_title(&self) -> String {
         self.records.first().map_or_else(|| self.axis.words(), |record| self.axis.axis_title(&record.run))
     }
 
-    /// The unit of the horizontal axis; empty if it has none.
+    /// Returns the unit of the horizontal axis, or `""` if there is none.
     pub fn axis_unit(&self) -> &'static str {
         self.records.first().map_or("", |record| self.axis.unit(&record.run))
     }
 
-    /// A figure of every usable run, with its place on the horizontal axis.
+    /// Returns `(x, metric value)` for each ok run.
     pub fn figures(&self, figure: Metric) -> Vec<(f64, f64)> {
         self.runs(|record| figure.of(record)).map(|(at, _)| at).collect()
     }
 
-    /// The usable runs as points: place on the horizontal axis and latency in milliseconds.
+    /// Returns `(x, latency in milliseconds)` for each ok run.
     pub fn points(&self, quantile: Quantile) -> Vec<(f64, f64)> {
         self.runs(|record| record.latency(quantile).map(milliseconds)).map(|(at, _)| at).collect()
     }
 
-    /// The runs that have a place on the horizontal axis and some value, each with both.
+    /// Yields `((x, y), record)` for each run that has an x, and for which `value` returns a y.
     pub fn runs(
         &self,
         value: impl Fn(&RunRecord) -> Option<f64>,
@@ -131,66 +132,70 @@ impl<'a> Series<'a> {
         self.records.iter().filter_map(move |record| Some(((self.x(record)?, value(record)?), *record)))
     }
 
-    /// How its runs were made.
+    /// Returns the strictest [`Conditions`] that all runs of the series satisfy.
     pub fn conditions(&self) -> Conditions {
         Conditions::of_all(self.records.iter().copied())
     }
 
-    /// The limits that these series can be compared with: those of Gossip Glomers, if all runs were made as
-    /// its challenges ask.
+    /// Returns the limits of the Gossip Glomers challenges if all runs used the challenge settings, or else
+    /// none.
     pub fn challenges(series: &[Series<'_>]) -> &'static [Limits] {
-        let is_theirs = series.iter().all(|series| series.conditions() == Conditions::Challenge);
-        if is_theirs { &Limits::CHALLENGES } else { &[] }
+        let is_challenge = series.iter().all(|series| series.conditions() == Conditions::Challenge);
+        if is_challenge { &Limits::CHALLENGES } else { &[] }
     }
 
-    /// The cluster that models over batch timeouts are computed for. `None` if models do not apply to its
-    /// runs, and over other parameters.
+    /// Returns the cluster to evaluate models for. `None` if the models do not apply to these runs, or the
+    /// axis is not the batch timeout.
     pub fn cluster(&self) -> Option<Cluster> {
         let applies = self.axis == Parameter::BatchTimeout && self.conditions().are_regular();
         self.records.first().filter(|_| applies).map(|record| conditions::cluster(record.settings()))
     }
 
-    /// The message model of its strategy. `None` for other nodes, for the tree, and where models do not
-    /// apply.
+    /// Returns the strategy's message model. `None` for other nodes, for `tree` and `auto`, and where the
+    /// models do not apply.
     pub fn message_model(&self) -> Option<MessageModel> {
         MessageModel::of(self.strategy()?, self.cluster()?)
     }
 
-    /// The latency model of its strategy. `None` for other nodes, where models do not apply, and if latency
-    /// is not linear over the timeouts measured.
+    /// Returns the strategy's latency model. `None` for other nodes, where the models do not apply, and if
+    /// theory does not predict a line over the measured timeouts.
     pub fn latency_model(&self, quantile: Quantile) -> Option<LatencyModel> {
         let longest_ms = self.points(quantile).iter().map(|point| point.0).fold(0.0, f64::max);
         let longest = Duration::from_secs_f64(longest_ms / 1e3);
         LatencyModel::of(self.strategy()?, &self.cluster()?, longest, quantile)
     }
 
-    /// One summary for each value on the horizontal axis, smallest first.
+    /// Summarises the runs at each value on the horizontal axis, in ascending order.
     pub fn by_x(&self) -> Vec<Point> {
         let point = |records: &[&RunRecord]| {
             let x = self.x(records[0])?;
-            Some(Point::of(x, self.axis.label(&records[0].run), records))
+            Some(Point::new(x, self.axis.label(&records[0].run), records))
         };
         self.records.chunk_by(|a, b| self.x(a) == self.x(b)).filter_map(point).collect()
     }
 }
 
-/// A run's place on an axis, in a form that sorts.
-fn place(axis: &Parameter, record: &RunRecord) -> Option<Number> {
+/// Returns a run's value on `axis` as a totally ordered number.
+fn axis_value(axis: &Parameter, record: &RunRecord) -> Option<Number> {
     axis.number(&record.run).and_then(Number::new)
 }
 
-/// What series are sorted by: engine, settings, then strategies in the order of help texts, then other nodes,
-/// then the user's parameters.
+/// Returns the sort key of a series: engine, settings, strategy (in help order, other nodes last), and then
+/// user parameters.
 fn order(record: &RunRecord) -> impl Ord + use<> {
-    let settings = SettingDef::ALL.iter().map(|setting| in_order((setting.get)(record.settings())));
+    let settings = SettingDef::ALL.iter().map(|setting| natural_key((setting.get)(record.settings())));
     let strategy = StrategyKind::ALL.iter().position(|strategy| Some(*strategy) == record.strategy());
-    let parameters: Vec<_> =
-        record.run.parameters.iter().map(|(name, value)| (name.clone(), in_order(value.clone()))).collect();
+    let parameters: Vec<_> = record
+        .run
+        .parameters
+        .iter()
+        .map(|(name, value)| (name.clone(), natural_key(value.clone())))
+        .collect();
     (record.run.engine, settings.collect::<Vec<_>>(), strategy.unwrap_or(StrategyKind::ALL.len()), parameters)
 }
 
-/// A value that sorts as people count: `2n` before `10n`.
-fn in_order(value: Value) -> (u64, Value) {
+/// Returns a key for natural sorting, in which `2n` comes before `10n`.
+fn natural_key(value: Value) -> (u64, Value) {
     let digits = |word: &str| word.chars().take_while(char::is_ascii_digit).collect::<String>();
     let leading = value.as_word().and_then(|word| digits(word).parse().ok()).unwrap_or(0);
     (leading, value)
@@ -201,11 +206,11 @@ fn in_order(value: Value) -> (u64, Value) {
 pub struct Point {
     /// The value on the horizontal axis, in its unit.
     pub x: f64,
-    /// The value in words.
+    /// `x` formatted with its unit, such as `100 ms`.
     pub label: String,
-    /// How many runs there were.
+    /// The number of runs, including failed ones.
     pub runs: usize,
-    /// How many of them are ok; only these enter the figures below.
+    /// The number of ok runs. Only ok runs contribute to the metrics.
     pub ok: usize,
     /// Messages between nodes per operation.
     pub msgs_per_op: Option<Spread>,
@@ -214,12 +219,12 @@ pub struct Point {
 }
 
 impl Point {
-    /// One of the latencies in milliseconds.
+    /// Returns the median and range of one latency quantile, in milliseconds.
     pub fn latency(&self, quantile: Quantile) -> Option<Spread> {
         self.latencies[quantile as usize]
     }
 
-    fn of(x: f64, label: String, records: &[&RunRecord]) -> Point {
+    fn new(x: f64, label: String, records: &[&RunRecord]) -> Point {
         let usable = || records.iter().filter(|record| record.is_ok());
         Point {
             x,
@@ -293,8 +298,8 @@ mod tests {
 
     #[test]
     fn words_are_in_the_order_of_their_numbers() {
-        assert!(in_order(Value::word("2n")) < in_order(Value::word("10n")));
-        assert!(in_order(Value::word("none")) < in_order(Value::word("partition")));
+        assert!(natural_key(Value::word("2n")) < natural_key(Value::word("10n")));
+        assert!(natural_key(Value::word("none")) < natural_key(Value::word("partition")));
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Thresholds that fail a sweep, such as `msgs_per_op > 2`: a column of the CSV, a comparison and a value.
 //!
-//! A threshold is about the median of each point: of the usable runs of one series with one batch timeout.
-//! With `every:` in front it is about every run on its own, failed ones included, as far as they have the
-//! column.
+//! By default, a threshold applies to the median of each point: the ok runs of one series at one batch
+//! timeout. With the prefix `every:`, it applies to each run that has a value in the column, including failed
+//! runs.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -36,12 +36,12 @@ enum Aggregation {
 /// The prefix of [`Aggregation::EveryRun`].
 const EVERY_RUN: &str = "every:";
 
-/// The sign of a comparison, and how a value that fits is ordered to the threshold's.
+/// An operator's symbol, and its test on the result of `measured.cmp(threshold)`.
 type Operator = (&'static str, fn(Ordering) -> bool);
 
 const UNEQUAL: &str = "!=";
 
-/// Every comparison. Longer signs come first, so that `>` does not match the beginning of `>=`.
+/// All operators. Longer symbols come first, so that `>` does not match the start of `>=`.
 const COMPARISONS: [Operator; 6] = [
     (">=", Ordering::is_ge),
     ("<=", Ordering::is_le),
@@ -52,8 +52,8 @@ const COMPARISONS: [Operator; 6] = [
 ];
 
 impl Threshold {
-    /// Everywhere the threshold is crossed, in words. A threshold on a column that no run has is crossed,
-    /// too: nothing shows that it holds.
+    /// Returns a message for each point or run that crosses the threshold. A column that is empty in every
+    /// run also counts as a crossing, since nothing could be checked.
     pub fn crossings(&self, records: &[RunRecord]) -> Vec<String> {
         let mut values = 0;
         let mut crossings = Vec::new();
@@ -71,7 +71,7 @@ impl Threshold {
         crossings
     }
 
-    /// What is compared in a series, with the name of each.
+    /// Returns the values to test, one per point or per run, each with a label for messages.
     fn values(&self, series: &Series<'_>) -> Vec<(String, Value)> {
         let name = |record: &RunRecord| format!("{}, {}", series.name, series.axis.label(&record.run));
         let value = |record: &RunRecord| match self.column.cell(record) {
@@ -100,7 +100,7 @@ impl Threshold {
         match (value, &self.value) {
             (Value::Word(own), Value::Word(other)) => holds(own.to_lowercase().cmp(&other.to_lowercase())),
             (Value::Number(own), Value::Number(other)) => holds(own.cmp(other)),
-            // Of a column with numbers, some runs may have a text, and the other way round.
+            // A number and a word are never equal, and have no order.
             _ => sign == UNEQUAL,
         }
     }
@@ -126,7 +126,7 @@ impl FromStr for Threshold {
         let column = columns::all().iter().find(|column| column.name.eq_ignore_ascii_case(name));
         let column = column.ok_or_else(|| {
             let names = || columns::all().iter().map(|column| column.name);
-            // The words of tables.
+            // Map the headings of our tables to CSV column names.
             let meant = match name.to_lowercase().as_str() {
                 "median" => "p50".to_owned(),
                 "latency" | "stable latency" => "stable_max".to_owned(),
@@ -143,7 +143,7 @@ impl FromStr for Threshold {
         let value = match value.parse::<f64>() {
             Ok(number) if number.is_finite() && column.is_number() => Value::number(number),
             _ if column.is_number() => {
-                return Err(format!("{value:?} is not a number, which {name} is compared with; {example}"));
+                return Err(format!("{value:?} is not a number, but {name} is numeric; {example}"));
             }
             _ if scope == Aggregation::Medians => {
                 return Err(format!(
@@ -156,7 +156,7 @@ impl FromStr for Threshold {
     }
 }
 
-/// The threshold as it is parsed.
+/// Formats the threshold in the syntax that `from_str` accepts.
 impl fmt::Display for Threshold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let scope = if self.scope == Aggregation::EveryRun { EVERY_RUN } else { "" };
@@ -174,7 +174,7 @@ mod tests {
         text.parse().unwrap_or_else(|error| panic!("{text}: {error}"))
     }
 
-    /// A run with this many messages per operation.
+    /// Returns a run with the given messages per operation.
     fn run(timeout: u64, repetition: u32, msgs_per_op: f64) -> RunRecord {
         example(timeout, repetition).with(|record| {
             if let Some(figures) = &mut record.measured.figures {

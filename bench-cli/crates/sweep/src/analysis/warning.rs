@@ -1,5 +1,5 @@
-//! What a reader should know before using a sweep's figures. Every output prints the same warnings: the
-//! terminal, `summary.md`, `report.html`, `confirm.md` and `parity.txt`.
+//! Warnings that a sweep's results may be unreliable. Every output prints the same warnings: the terminal,
+//! `summary.md`, `report.html`, `confirm.md` and `parity.txt`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -16,10 +16,9 @@ use crate::spec::{Node, Parameter};
 use crate::stats::least_squares::FitError;
 use crate::stats::median::Spread;
 
-/// One warning, in words.
+/// A warning about a sweep's results. `Display` prints the message.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Warning {
-    /// What it is about.
     pub subject: Subject,
     text: String,
 }
@@ -31,7 +30,7 @@ pub enum Subject {
     Loss,
     /// Latencies are wrong, or do not depend on the batch timeout.
     Latency,
-    /// A series has no line, or one that does not fit.
+    /// No line can be fitted to a series, or the line fits badly.
     Fit,
 }
 
@@ -42,8 +41,8 @@ impl fmt::Display for Warning {
 }
 
 impl Warning {
-    /// Every warning about some series: wrong units, clocks and late runs first, then the fits of each
-    /// series, then missing fits.
+    /// Returns all warnings for `series`, in this order: lost values, timing problems, bad fits, missing
+    /// fits.
     pub fn on(series: &[Series<'_>]) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
@@ -66,25 +65,25 @@ impl Warning {
                 fits.extend(text.map(|text| Warning { subject: Subject::Fit, text }));
             }
         }
-        // Quantiles mostly lack a line for the same reason.
+        // The fits of all quantiles usually fail for the same reason.
         missing.dedup();
         warnings.extend(missing);
         warnings
     }
 
-    /// The warning that runs which should confirm a sweep are of another build of its node.
+    /// Warns that the confirmation runs used a different build of the node than the sweep did.
     pub fn another_build() -> Warning {
         let text =
             "the node has changed since the sweep, so the predictions are for another build".to_owned();
         Warning { subject: Subject::Latency, text }
     }
 
-    /// The warning that a node does not seem to know its batch timeout.
+    /// Warns if the node appears to ignore its batch timeout.
     pub fn flat(series: &Series<'_>) -> Option<Warning> {
         is_flat(series).then(|| {
             let text = format!(
                 "{}: latency does not depend on the batch timeout: does the node read {BATCH_TIMEOUT_VARIABLE}? This \
-                 environment variable has it in milliseconds; in Python: timeout = \
+                 environment variable holds the timeout in milliseconds; in Python: timeout = \
                  int(os.environ[\"{BATCH_TIMEOUT_VARIABLE}\"]) / 1000",
                 series.name
             );
@@ -92,9 +91,16 @@ impl Warning {
         })
     }
 
-    /// The warning that these runs of a series lost nearly all values, if there are so many.
-    fn loss(series: &Series<'_>, is_such: fn(&RunRecord) -> bool, share: f64, why: &str) -> Option<Warning> {
-        let lost = series.records.iter().filter(|record| lost_nearly_all(record) && is_such(record)).count();
+    /// Warns if more than `share` of the runs both match `has_cause` and lost nearly all values. `why` is
+    /// appended to the message.
+    fn loss(
+        series: &Series<'_>,
+        has_cause: fn(&RunRecord) -> bool,
+        share: f64,
+        why: &str,
+    ) -> Option<Warning> {
+        let lost =
+            series.records.iter().filter(|record| lost_nearly_all(record) && has_cause(record)).count();
         let runs = series.records.len();
         (lost as f64 > share * runs as f64).then(|| {
             let runs = count(runs, "run");
@@ -103,27 +109,27 @@ impl Warning {
         })
     }
 
-    /// Whether runs lost nearly all values because their batch timeouts are longer than they are.
+    /// Warns if runs lost nearly all values because the batch timeout is at least as long as the run.
     fn long_timeout(series: &Series<'_>) -> Option<Warning> {
         let why = " because the batch timeout is not shorter than the run. Use shorter timeouts (a number without \
                    a unit is milliseconds) or a longer --time-limit";
-        Warning::loss(series, waits_for_ever, 0.0, why)
+        Warning::loss(series, timeout_outlasts_run, 0.0, why)
     }
 
-    /// Whether the node of a series seems to take milliseconds for seconds: then it sends no batch before the
-    /// run has ended, and nearly all values stay where they are.
+    /// Warns if the node appears to read milliseconds as seconds. Such a node sends no batch before the run
+    /// ends, and so loses nearly all values.
     fn unit(series: &Series<'_>) -> Option<Warning> {
         let why = ". Does the node take its batch timeout in seconds? It was given milliseconds; \
-                   {batch_timeout_s} in --node-args or --node-env gives it seconds";
+                   to pass seconds, use {batch_timeout_s} in --node-args or --node-env";
         Warning::loss(series, may_take_seconds, 0.5, why)
     }
 
-    /// The warnings of [`Warning::fallbacks`] and [`Warning::lateness`].
+    /// Returns the warnings of [`Warning::fallbacks`] and [`Warning::lateness`].
     pub fn timing(series: &[Series<'_>]) -> Vec<Warning> {
         [Warning::fallbacks(series), Warning::lateness(series)].concat()
     }
 
-    /// The series with runs that were to be simulated, and ran in real time.
+    /// Warns about each series in which simulated runs fell back to real time.
     pub fn fallbacks(series: &[Series<'_>]) -> Vec<Warning> {
         series.iter().filter_map(Warning::fallback).collect()
     }
@@ -133,15 +139,15 @@ impl Warning {
         (real > 0).then(|| {
             let mixed = if real < records.len() { ", so the series mixes two clocks" } else { "" };
             let text = format!(
-                "{name}: {real} of {} fell back to real time{mixed}. No seed repeats such a run; the column clock marks \
-                 it. With --engine embedded, all runs are in real time",
+                "{name}: {real} of {} fell back to real time{mixed}. Such runs are not reproducible; \
+                 see the clock column. With --engine embedded, all runs are in real time",
                 count(records.len(), "run")
             );
             Warning { subject: Subject::Latency, text }
         })
     }
 
-    /// The series in which machines delivered messages too late, so that latencies read too high.
+    /// Warns about each series in which a busy machine delivered messages late, inflating the latencies.
     pub fn lateness(series: &[Series<'_>]) -> Vec<Warning> {
         series.iter().filter_map(Warning::late).collect()
     }
@@ -153,7 +159,7 @@ impl Warning {
         }
         let hosts = late_hosts(records);
         let (late_runs, runs) = (late.len(), count(records.len(), "run"));
-        let (busy, were) = (named(&hosts), were(hosts.len().max(1)));
+        let (busy, were) = (format_hosts(&hosts), were(hosts.len().max(1)));
         let worst = late.iter().filter_map(|record| record.measured.timer_p99).max();
         let worst = worst.map(|worst| format!(" (p99 up to {:.1} ms late)", milliseconds(worst)));
         let text = format!(
@@ -165,7 +171,7 @@ impl Warning {
     }
 }
 
-/// How measured latencies contradict their line, if they do.
+/// Explains why the line is a poor fit, or returns `None` if it fits.
 fn misfit(fit: &Fit) -> Option<String> {
     let Some(test) = fit.lack_of_fit.filter(|test| !test.accepts()) else {
         return fit.robust_disagrees().then(|| {
@@ -180,12 +186,12 @@ fn misfit(fit: &Fit) -> Option<String> {
         let (start, end, k, b) = (range.start(), range.end(), line.slope, line.intercept);
         format!("linear from {start} to {end} ms, with k = {k:.3} and b = {b:.0} ms")
     });
-    let linear = linear.unwrap_or_else(|| "no three neighbouring timeouts are on a line either".to_owned());
+    let linear = linear.unwrap_or_else(|| "not linear over any three adjacent timeouts either".to_owned());
     let p = if test.p < 0.001 { "p < 0.001".to_owned() } else { format!("p = {:.3}", test.p) };
     Some(format!("not linear over all timeouts (lack of fit: F = {:.1}, {p}); {linear}", test.f))
 }
 
-/// The machines with late runs and how many, most first. Empty if one machine made all runs.
+/// Counts the late runs on each host, highest count first. Empty if all runs were on one host.
 fn late_hosts(records: &[&RunRecord]) -> Vec<(String, usize)> {
     let mut late: BTreeMap<&str, usize> = BTreeMap::new();
     for record in records {
@@ -200,13 +206,16 @@ fn late_hosts(records: &[&RunRecord]) -> Vec<(String, usize)> {
     hosts
 }
 
-/// Machines in words, at most three by name: `sim2 (6 runs) and sim1 (1 run)`.
-fn named(hosts: &[(String, usize)]) -> String {
-    const SHOWN: usize = 3;
-    let mut names: Vec<String> =
-        hosts.iter().take(SHOWN).map(|(host, late)| format!("{host} ({})", count(*late, "run"))).collect();
-    if hosts.len() > SHOWN {
-        names.push(count(hosts.len() - SHOWN, "other host"));
+/// Formats a list of hosts, naming at most three: `sim2 (6 runs) and sim1 (1 run)`.
+fn format_hosts(hosts: &[(String, usize)]) -> String {
+    const MAX_NAMED_HOSTS: usize = 3;
+    let mut names: Vec<String> = hosts
+        .iter()
+        .take(MAX_NAMED_HOSTS)
+        .map(|(host, late)| format!("{host} ({})", count(*late, "run")))
+        .collect();
+    if hosts.len() > MAX_NAMED_HOSTS {
+        names.push(count(hosts.len() - MAX_NAMED_HOSTS, "other host"));
     }
     match names.split_last() {
         Some((last, [])) => last.clone(),
@@ -215,13 +224,13 @@ fn named(hosts: &[(String, usize)]) -> String {
     }
 }
 
-/// Whether no latency of a program depends on its batch timeout. The median shows it; the slowest values
-/// scatter too much in a few runs, but must not say otherwise.
+/// Returns whether the latency of a user's node is independent of the batch timeout. The median must be
+/// clearly flat. Higher quantiles are noisier, so they only have to be consistent with a slope of 0.
 fn is_flat(series: &Series<'_>) -> bool {
     let is_program = |record: &&RunRecord| matches!(record.run.node, Node::Program(_));
     series.axis == Parameter::BatchTimeout
         && series.records.iter().all(is_program)
-        && !batches_behind_its_replies(series)
+        && !batches_in_background(series)
         && Quantile::ALL.into_iter().all(|quantile| match Fit::of(series, quantile) {
             Ok(fit) if quantile == Quantile::P50 => fit.is_flat(),
             Ok(fit) => fit.may_be_flat(),
@@ -229,38 +238,38 @@ fn is_flat(series: &Series<'_>) -> bool {
         })
 }
 
-/// Whether the batch timeout shows in messages, and need not in latencies: a counter, say, answers at once
-/// and tells other nodes later.
-fn batches_behind_its_replies(series: &Series<'_>) -> bool {
-    /// The messages of repetitions differ by less than this factor.
-    const SCATTER: f64 = 1.2;
+/// Returns whether the batch timeout affects the message count in a workload where it need not affect
+/// latency. For example, a counter replies immediately and gossips later.
+fn batches_in_background(series: &Series<'_>) -> bool {
+    /// Message counts that differ by less than this factor may be noise.
+    const NOISE_FACTOR: f64 = 1.2;
     let messages = Spread::of(series.by_x().iter().filter_map(|point| Some(point.msgs_per_op?.median)));
     !series.records.iter().any(|record| record.settings().workload.has_stable_latencies())
-        && messages.is_some_and(|messages| messages.max > SCATTER * messages.min)
+        && messages.is_some_and(|messages| messages.max > NOISE_FACTOR * messages.min)
 }
 
-/// Whether so few values reached all nodes that single late ones are not the reason, and nodes sent each
-/// other next to nothing.
+/// Returns whether a run failed with almost no messages between nodes, and nearly all values lost or very
+/// slow.
 fn lost_nearly_all(record: &RunRecord) -> bool {
-    const NEARLY_ALL: f64 = 0.9;
-    const NEXT_TO_NOTHING: f64 = 0.5;
-    if record.is_ok() || record.msgs_per_op().is_some_and(|messages| messages > NEXT_TO_NOTHING) {
+    const MIN_LOST_FRACTION: f64 = 0.9;
+    const MAX_MSGS_PER_OP: f64 = 0.5;
+    if record.is_ok() || record.msgs_per_op().is_some_and(|messages| messages > MAX_MSGS_PER_OP) {
         return false;
     }
     record.figures().is_some_and(|figures| {
         let lost = figures.lost_count + figures.never_read_count;
         let slow = figures.stable.is_some_and(|stable| stable.p50 >= record.settings().recovery);
-        slow || lost as f64 >= NEARLY_ALL * figures.attempt_count as f64
+        slow || lost as f64 >= MIN_LOST_FRACTION * figures.attempt_count as f64
     })
 }
 
-/// Whether the node batches for longer than the run.
-fn waits_for_ever(record: &RunRecord) -> bool {
+/// Returns whether the batch timeout is at least as long as the run.
+fn timeout_outlasts_run(record: &RunRecord) -> bool {
     record.run.batch_timeout.is_some_and(|timeout| timeout >= record.settings().time_limit)
 }
 
-/// Whether a program that takes the number of milliseconds for seconds would batch for longer than the run.
-/// One that is given seconds does not.
+/// Returns whether the batch timeout would outlast the run if a user's node read its milliseconds as seconds.
+/// False if the node's arguments or environment already contain the timeout in seconds.
 fn may_take_seconds(record: &RunRecord) -> bool {
     let Some(timeout) = record.run.batch_timeout else { return false };
     let seconds = timeout.as_secs_f64().to_string();
@@ -282,11 +291,11 @@ mod tests {
     use crate::examples::{example, late, of_program, with_max};
     use crate::record::Status;
 
-    fn said(records: &[RunRecord]) -> Vec<String> {
+    fn messages(records: &[RunRecord]) -> Vec<String> {
         Warning::on(&Series::group(records)).iter().map(Warning::to_string).collect()
     }
 
-    /// Three runs at each timeout whose maxima scatter about `latency`.
+    /// Returns three runs per timeout, with maximum latencies near `latency(timeout)`.
     fn swept(latency: impl Fn(u64) -> u64) -> Vec<RunRecord> {
         [50, 100, 200, 400, 600, 800]
             .into_iter()
@@ -296,12 +305,12 @@ mod tests {
 
     #[test]
     fn a_straight_line_needs_no_warning() {
-        assert_eq!(said(&swept(|timeout| timeout + 200)), Vec::<String>::new());
+        assert_eq!(messages(&swept(|timeout| timeout + 200)), Vec::<String>::new());
     }
 
     #[test]
     fn a_bend_is_reported_with_the_straight_range() {
-        let warnings = said(&swept(|timeout| if timeout < 600 { timeout + 200 } else { 3 * timeout }));
+        let warnings = messages(&swept(|timeout| if timeout < 600 { timeout + 200 } else { 3 * timeout }));
         assert!(warnings[0].contains("linear from 50 to 400 ms, with k = 1.0"), "{warnings:?}");
         assert!(warnings[0].starts_with("hub, max: ") && warnings[0].contains("p < 0.001"), "{warnings:?}");
     }
@@ -314,7 +323,7 @@ mod tests {
                 record.run.node = Node::Program("node.py".into());
             })
         };
-        // Every quantile scatters alike.
+        // Give every quantile the same noise.
         let shifted = |slope: f64| -> Vec<RunRecord> {
             let base = swept(|_| 0);
             let shift = |record: RunRecord| {
@@ -328,11 +337,11 @@ mod tests {
             };
             base.into_iter().map(shift).collect()
         };
-        let warnings = said(&shifted(0.0));
+        let warnings = messages(&shifted(0.0));
         assert_eq!(warnings.len(), 1, "{warnings:?}");
         assert!(warnings[0].contains("int(os.environ[\"BATCH_TIMEOUT_MS\"]) / 1000"), "{warnings:?}");
-        assert!(!said(&shifted(0.5)).iter().any(|warning| warning.contains("does not depend")));
-        // In three runs the slowest value proves nothing, as a first sweep has it.
+        assert!(!messages(&shifted(0.5)).iter().any(|warning| warning.contains("does not depend")));
+        // A typical first sweep: with only three runs, the noisy maximum must not suppress the warning.
         let measured = [(50, 190, 404), (200, 188, 448), (400, 186, 423)].map(|(timeout, median, max)| {
             of_program(example(timeout, 1)).with(|record| {
                 let stable = record.stable_mut();
@@ -340,14 +349,14 @@ mod tests {
                 (stable.p50, stable.p95, stable.p99, stable.max) = (median, max, max, max);
             })
         });
-        assert!(said(&measured)[0].contains("does not depend"), "{:?}", said(&measured));
+        assert!(messages(&measured)[0].contains("does not depend"), "{:?}", messages(&measured));
         let mut disturbed = shifted(0.0);
         disturbed[17].stable_mut().p50 *= 3;
-        assert!(said(&disturbed)[0].contains("does not depend"), "{:?}", said(&disturbed));
-        // Noise that hides a slope proves nothing.
+        assert!(messages(&disturbed)[0].contains("does not depend"), "{:?}", messages(&disturbed));
+        // No warning if the noise is large enough to hide a slope.
         let few: Vec<RunRecord> =
             shifted(0.0).into_iter().filter(|record| record.batch_timeout_ms() < Some(101)).collect();
-        assert!(!said(&few[..4]).iter().any(|warning| warning.contains("does not depend")));
+        assert!(!messages(&few[..4]).iter().any(|warning| warning.contains("does not depend")));
     }
 
     #[test]
@@ -360,33 +369,33 @@ mod tests {
             })
         };
         let warning = "node: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
-        let warnings = said(&[lost(50, 990), lost(100, 1000)]);
+        let warnings = messages(&[lost(50, 990), lost(100, 1000)]);
         assert!(
             warnings[0].starts_with(warning) && warnings[0].contains("{batch_timeout_s}"),
             "{warnings:?}"
         );
-        // Whatever the node is, it sends nothing in time.
+        // A timeout as long as the run gets the warning for any node.
         let long = lost(20_000, 1000);
         let bundled = long.clone().with(|record| record.run.node = Node::Bundled);
         for record in [long, bundled] {
-            let warnings = said(&[record]);
+            let warnings = messages(&[record]);
             assert!(warnings[0].contains("lost in 1 of 1 run because the batch timeout"), "{warnings:?}");
         }
-        // Other losses, a node that sends values to a part of the others, a timeout that would be short in
-        // seconds, and this repository's node.
+        // No warning for partial losses, a timeout that is short even in seconds, a node that does send
+        // messages, the bundled node, or a node that is given seconds.
         let to_some = lost(50, 1000).with(|record| record.figures_mut().msgs_per_op = Some(2.0));
         let none = [lost(50, 500), lost(10, 1000)];
         let own = lost(50, 1000).with(|record| record.run.node = Node::Bundled);
         let seconds = lost(50, 1000).with(|record| record.run.args = vec!["--flush=0.05".to_owned()]);
         for records in [&none[..1], &none[1..], &[to_some], &[own], &[seconds]] {
-            assert!(!said(records).iter().any(|one| one.contains("unit") || one.contains("seconds?")));
+            assert!(!messages(records).iter().any(|one| one.contains("unit") || one.contains("seconds?")));
         }
     }
 
     #[test]
     fn of_several_hosts_the_late_ones_are_named() {
         let on = |host: &str, record: RunRecord| record.with(|record| record.measured.host = host.to_owned());
-        let of = |records: &[RunRecord]| said(records).swap_remove(0);
+        let of = |records: &[RunRecord]| messages(records).swap_remove(0);
         let mut records =
             vec![on("fast", example(100, 1)), on("slow", late(100, 2)), on("slow", late(100, 3))];
         assert!(
@@ -403,7 +412,7 @@ mod tests {
 
     #[test]
     fn late_runs_come_first_and_each_reason_for_no_line_once() {
-        let warnings = said(&[example(100, 1), late(100, 2)]);
+        let warnings = messages(&[example(100, 1), late(100, 2)]);
         assert_eq!(
             warnings,
             [

@@ -1,4 +1,4 @@
-//! The configurations that a sweep recommends, and the sweep that runs them again.
+//! Builds a sweep that reruns the recommended configurations of an earlier sweep.
 
 use std::path::Path;
 
@@ -12,8 +12,8 @@ use crate::analysis::advice::BestConfiguration;
 use crate::analysis::{Advice, Series};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
-/// What a sweep recommends for each of some limits: the configurations with the fewest messages and with the
-/// lowest latency.
+/// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest
+/// latency.
 ///
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
@@ -36,10 +36,10 @@ pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec
     Ok(recommended)
 }
 
-/// The sweep over the recommended values: every strategy at every timeout.
+/// Builds a sweep over every combination of the recommended strategies and timeouts.
 ///
 /// # Errors
-/// If the sweep has no description, and its records do not say what arguments the node has at other timeouts.
+/// If the sweep has no `sweep.toml`, and the node's arguments cannot be inferred from its records.
 pub fn sweep_of(sweep: &StoredSweep, recommended: &[BestConfiguration]) -> anyhow::Result<SweepSpec> {
     let series = Series::group(&sweep.records);
     let records = recommended.iter().flat_map(|best| best.assessed.runs(&series));
@@ -52,25 +52,23 @@ pub fn sweep_of(sweep: &StoredSweep, recommended: &[BestConfiguration]) -> anyho
     })
 }
 
-/// Whether the runs in `directory` are known to be of another build of the user's node than the sweep's.
+/// Returns whether the runs in `directory` are known to use a different build of the user's node than
+/// `sweep`.
 ///
 /// # Errors
-/// If the files that say so cannot be read.
+/// If an `origin.toml` cannot be read.
 pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<bool> {
     let origins = Origin::read(&sweep.csv.with_file_name(""))?.zip(Origin::read(directory)?);
     Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(false)))
 }
 
-/// Refuses to count runs that are older than the sweep: they confirmed an earlier one.
-///
-/// # Errors
-/// If there are such runs.
+/// Fails if any run in `confirming` predates the newest run of `sweep`. Such runs confirmed an earlier sweep.
 pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> anyhow::Result<()> {
     let newest = sweep.records.iter().filter_map(|record| record.measured.started_at).max();
     let older = confirming.records.iter().filter(|record| record.measured.started_at < newest).count();
     ensure!(
         older == 0,
-        "{} in {} {} older than the newest of {}, so the sweep there confirms an earlier one; --force replaces it, \
+        "{} in {} {} older than the newest run in {}, and cannot confirm that sweep; --force starts over, \
          --out takes another folder",
         count(older, "run"),
         confirming.csv.display(),

@@ -1,4 +1,4 @@
-//! Puts the shards of a sweep together: a folder like that of a sweep on one machine.
+//! Merges the shards of a sweep into one folder, as if a single machine had executed all runs.
 
 use std::collections::{HashMap, HashSet};
 use std::fs;
@@ -10,7 +10,7 @@ use bench_test::text;
 use super::sweep::folder::{add_distributions, files_in, label, spec_in, write_spec};
 use super::sweep::origin::Origin;
 use super::sweep::{
-    CSV_FILE, SHARDS_FOLDER, SweepResult, differences, recorded, refuse_other_records, refuse_rebuilt,
+    CSV_FILE, SHARDS_FOLDER, SweepResult, differences, ensure_not_rebuilt, ensure_records_match, recorded,
 };
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
@@ -20,73 +20,73 @@ use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
 
-/// A sweep that was put together from its shards.
+/// The result of merging shards.
 #[derive(Clone, Debug)]
 pub struct Merged {
-    /// The sweep, with its records in the order in which one machine would have made them.
+    /// The merged sweep, with its records in plan order.
     pub sweep: SweepResult,
-    /// How many records were left out since another one is of the same run.
+    /// The number of records dropped as duplicates of the same run.
     pub doubled: usize,
-    /// Files with a last line that was cut off in the writing, and its number; the line is not a record.
+    /// The path and line number of each truncated last line. These lines are ignored.
     pub torn: Vec<(PathBuf, usize)>,
     /// The runs that no shard has.
     pub missing: Vec<Missing>,
-    /// How many builds of bench-cli made the records, as far as they are known.
+    /// The number of distinct builds that the shards' `origin.toml` files name.
     pub builds: usize,
 }
 
-/// Runs without a record.
+/// Planned runs that have no record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// The shard that has them; `None` if the shards are not all of one division.
+    /// The shard that should have executed the runs; `None` if the inputs do not agree on a shard count.
     pub shard: Option<Shard>,
-    /// Their names.
+    /// The names of the runs.
     pub runs: Vec<String>,
 }
 
-/// The shards in the folder of a sweep, by name.
+/// Lists the folders of a sweep's shards, sorted by name.
 ///
 /// # Errors
-/// If the folder has none.
+/// If the shards cannot be listed, or none has started.
 pub fn shards_in(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let shards = folder.join(SHARDS_FOLDER);
     let entries = fs::read_dir(&shards).with_context(|| {
         format!("cannot read {}; name the folder of a sweep with shards, or the shards", shards.display())
     })?;
     let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<std::io::Result<Vec<PathBuf>>>()?;
-    // A shard makes its folder a moment before its records' file.
-    // On NFS, the list is newer than what is remembered of its files.
+    // A shard creates its folder shortly before its CSV. List the folder instead of calling `exists`, since
+    // NFS may have cached that the CSV is missing.
     paths.retain(|path| files_in(path).iter().any(|file| file.ends_with(CSV_FILE)));
     paths.sort();
     ensure!(!paths.is_empty(), "no shard in {} has started", shards.display());
     Ok(paths)
 }
 
-/// Puts `shards` together in the folder `out`. Runs that `out` has from an earlier merge stay, unless
-/// `replace` says otherwise.
+/// Merges `shards` into the folder `out`. Keeps the runs from an earlier merge, unless `replace` is set.
 ///
 /// # Errors
-/// If a shard is of another sweep than the first or another build of the user's node, `out` is, or something
-/// cannot be read or written.
+/// If the shards and `out` do not all belong to the same sweep and the same build of the user's node, or on
+/// I/O errors.
 pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Merged> {
-    let described =
-        described(shards.iter().map(PathBuf::as_path).chain([out].into_iter().filter(|_| !replace)))?;
+    let inferred =
+        infer_spec(shards.iter().map(PathBuf::as_path).chain([out].into_iter().filter(|_| !replace)))?;
     let mut parts = Vec::new();
     for path in shards {
-        parts.extend(SweepPart::read(path, out, described.as_ref())?);
+        parts.extend(SweepPart::read(path, out, inferred.as_ref())?);
     }
-    // Some shards may have had no run since the sweep was extended. Of equal ones, the first one counts.
+    // A shard that has not run since the sweep was extended has an outdated spec. Use the largest spec, and
+    // the first one on a tie.
     let widest = parts.iter().rev().max_by_key(|part| part.spec.run_count());
     let mut widest = widest.context("none of the shards has started")?.clone();
-    // All may have had none, if it was extended after an earlier merge.
+    // If the sweep was extended after an earlier merge, only `out` may have the current spec.
     if !replace
-        && let Some(there) = spec_in(out)?
-        && there.run_count() > widest.spec.run_count()
-        && differences(&widest.spec, &there, true).is_empty()
+        && let Some(stored) = spec_in(out)?
+        && stored.run_count() > widest.spec.run_count()
+        && differences(&widest.spec, &stored, true).is_empty()
     {
-        widest.spec = there;
+        widest.spec = stored;
     }
-    parts.iter().try_for_each(|other| widest.refuse_other(other))?;
+    parts.iter().try_for_each(|other| widest.ensure_compatible(other))?;
     let spec = widest.spec.clone();
     let plan = spec.runs()?;
 
@@ -94,20 +94,20 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     let parameters = ParameterColumns::of(&plan);
     let (mut csv, Rows { records, .. }) =
         CsvFile::open(&out.join(CSV_FILE), parameters.clone(), replace, true)?;
-    let of_shards: Vec<RunRecord> = parts.iter().flat_map(|part| part.records.clone()).collect();
-    let doubled = of_shards.len() - recorded(&of_shards).len();
+    let shard_records: Vec<RunRecord> = parts.iter().flat_map(|part| part.records.clone()).collect();
+    let doubled = shard_records.len() - recorded(&shard_records).len();
     let mut earlier = Vec::new();
     if !records.is_empty() {
-        let there = SweepPart::of_records(out, records, described.as_ref())?;
+        let stored = SweepPart::from_records(out, records, inferred.as_ref())?;
         widest
-            .refuse_other(&there)
-            .context("cannot add to the rows that are there, which --force would replace")?;
-        earlier = there.records;
+            .ensure_compatible(&stored)
+            .context("cannot merge into the existing rows (--force replaces them)")?;
+        earlier = stored.records;
     }
-    let records = best(of_shards, earlier, &plan);
+    let records = deduplicate(shard_records, earlier, &plan);
     write_spec(out, &spec, true)?;
     let origins: Vec<&Origin> = parts.iter().filter_map(|part| part.origin.as_ref()).collect();
-    // Those of earlier versions say less.
+    // Prefer an origin with a node digest, which earlier versions did not write.
     if let Some(origin) = origins.iter().find(|origin| origin.node.is_some()).or(origins.first()) {
         Origin { shard: None, ..(*origin).clone() }.write(out)?;
     }
@@ -115,20 +115,19 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     LatencyFile::open(out, parameters, true)
         .and_then(|mut latencies| latencies.append(&records))
         .with_context(|| format!("cannot write {}", out.join(LATENCIES_FILE).display()))?;
-    let missing = missing(&spec, &plan, &records, division(&parts))?;
+    let missing = missing(&spec, &plan, &records, shard_count(&parts))?;
     let builds = origins.iter().map(|origin| &origin.build).collect::<HashSet<_>>().len();
     let torn = parts.iter().filter_map(|part| Some((part.folder.join(CSV_FILE), part.torn_line?))).collect();
     let sweep = SweepResult { spec, records, planned: plan.len(), stopped: !missing.is_empty() };
     Ok(Merged { sweep, doubled, torn, missing, builds })
 }
 
-/// The description of the sweep in `folders` that have none, since an early version made them. It follows
-/// from all of their runs.
-fn described<'a>(folders: impl Iterator<Item = &'a Path>) -> anyhow::Result<Option<SweepSpec>> {
+/// Infers a spec from the records of folders that have no `sweep.toml` because an early version wrote them.
+fn infer_spec<'a>(folders: impl Iterator<Item = &'a Path>) -> anyhow::Result<Option<SweepSpec>> {
     let mut records = Vec::new();
     for folder in folders {
         let csv = folder.join(CSV_FILE);
-        if spec_in(folder)?.is_none() && text::read(&csv).is_ok_and(|text| has_begun(&text)) {
+        if spec_in(folder)?.is_none() && text::read(&csv).is_ok_and(|text| has_header(&text)) {
             records.extend(csv_file::read(&csv)?.records);
         }
     }
@@ -136,51 +135,50 @@ fn described<'a>(folders: impl Iterator<Item = &'a Path>) -> anyhow::Result<Opti
     let Some(mut spec) = SweepSpec::like(None, &runs) else { return Ok(None) };
     spec.grid.repetitions = runs.iter().map(|run| run.repetition).max().unwrap_or(1);
     spec.seed = runs.iter().filter_map(|run| run.seed).min().unwrap_or(spec.seed);
-    refuse_other_records(&records, &spec)?;
+    ensure_records_match(&records, &spec)?;
     Ok(Some(spec))
 }
 
-/// Whether a `sweep.csv` has more than a part of its first line, which is written along with the first
-/// record.
-fn has_begun(csv: &str) -> bool {
+/// Returns whether a `sweep.csv` has a complete header line. The header is written with the first record.
+fn has_header(csv: &str) -> bool {
     csv.contains('\n')
 }
 
-/// A folder with a part of a sweep.
+/// The contents of one shard's folder, or of an earlier merge.
 #[derive(Clone)]
 struct SweepPart {
     folder: PathBuf,
     spec: SweepSpec,
-    /// None of a sweep that was not divided.
+    /// `None` if the folder has no `origin.toml`.
     origin: Option<Origin>,
     records: Vec<RunRecord>,
     torn_line: Option<usize>,
 }
 
 impl SweepPart {
-    /// Reads a shard; `None` if it was stopped before it could say what it is. Its logs are named relative to
-    /// `out`. If it has no description, it is of the sweep `described`.
-    fn read(folder: &Path, out: &Path, described: Option<&SweepSpec>) -> anyhow::Result<Option<SweepPart>> {
+    /// Reads a shard, and makes its log paths relative to `out`. Uses `inferred` if the shard has no
+    /// `sweep.toml`. Returns `None` if the shard stopped before writing either a spec or a record.
+    fn read(folder: &Path, out: &Path, inferred: Option<&SweepSpec>) -> anyhow::Result<Option<SweepPart>> {
         let csv = folder.join(CSV_FILE);
         let text = text::read(&csv)
             .with_context(|| format!("cannot read {}: is that the folder of a shard?", csv.display()))?;
-        let Rows { mut records, torn_line, .. } = match has_begun(&text) {
+        let Rows { mut records, torn_line, .. } = match has_header(&text) {
             true => csv_file::read(&csv)?,
             false if spec_in(folder)?.is_none() => return Ok(None),
             false => Rows { torn_line: (!text.is_empty()).then_some(1), ..Rows::default() },
         };
         records.iter_mut().for_each(|record| relocate_log(record, folder, out));
-        Ok(Some(SweepPart { torn_line, ..SweepPart::of_records(folder, records, described)? }))
+        Ok(Some(SweepPart { torn_line, ..SweepPart::from_records(folder, records, inferred)? }))
     }
 
-    /// A folder whose records are known.
-    fn of_records(
+    /// Creates a part from records that have already been read from `folder`.
+    fn from_records(
         folder: &Path,
         mut records: Vec<RunRecord>,
-        described: Option<&SweepSpec>,
+        inferred: Option<&SweepSpec>,
     ) -> anyhow::Result<SweepPart> {
-        let spec = spec_in(folder)?.or_else(|| described.cloned()).with_context(|| {
-            format!("{} has no {SPEC_FILE}, and its runs do not say how others are made", folder.display())
+        let spec = spec_in(folder)?.or_else(|| inferred.cloned()).with_context(|| {
+            format!("{} has no {SPEC_FILE}, and the sweep cannot be inferred from its runs", folder.display())
         })?;
         let origin = Origin::read(folder)?;
         label(&mut records, &spec);
@@ -188,12 +186,13 @@ impl SweepPart {
         Ok(SweepPart { folder: folder.to_owned(), spec, origin, records, torn_line: None })
     }
 
-    /// Refuses a part of another sweep or another build, by name. A smaller one may have been extended.
-    fn refuse_other(&self, other: &SweepPart) -> anyhow::Result<()> {
+    /// Fails if `other` belongs to a different sweep or build. A smaller sweep is accepted if `self` extends
+    /// it.
+    fn ensure_compatible(&self, other: &SweepPart) -> anyhow::Result<()> {
         let is_smaller = other.spec.run_count() < self.spec.run_count();
         let differing = differences(&other.spec, &self.spec, is_smaller);
         let differing: Vec<String> =
-            differing.iter().map(|(name, there, own)| format!("{name}: {there} and not {own}")).collect();
+            differing.iter().map(|(name, stored, own)| format!("{name}: {stored} and not {own}")).collect();
         if !differing.is_empty() {
             bail!(
                 "{} belongs to another sweep than {}:\n  {}",
@@ -205,8 +204,8 @@ impl SweepPart {
         let Node::Program(program) = &self.spec.node else { return Ok(()) };
         let is_same = self.origin.as_ref().zip(other.origin.as_ref());
         let is_same = is_same.and_then(|(own, other)| own.has_same_node(other)).unwrap_or_else(|| {
-            // A program that was not modified since has only one build.
-            [self, other].iter().all(|part| refuse_rebuilt(program, &part.records, false).is_ok())
+            // Without digests, assume one build if the program has not been modified since the runs began.
+            [self, other].iter().all(|part| ensure_not_rebuilt(program, &part.records, false).is_ok())
         });
         ensure!(
             is_same,
@@ -219,14 +218,14 @@ impl SweepPart {
     }
 }
 
-/// The division that all parts are of; `None` if there are several, or a part is not a shard.
-fn division(parts: &[SweepPart]) -> Option<u32> {
+/// Returns the shard count that all parts agree on; `None` if they disagree or a part is not a shard.
+fn shard_count(parts: &[SweepPart]) -> Option<u32> {
     let mut counts = parts.iter().map(|part| part.origin.as_ref()?.shard.map(Shard::count));
     let first = counts.next()??;
     counts.all(|count| count == Some(first)).then_some(first)
 }
 
-/// Names a record's log relative to `out`, or absolutely if it is elsewhere.
+/// Makes a record's log path relative to `out`, or absolute if the log is outside `out`.
 fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
     if record.measured.log.is_empty() {
         return;
@@ -237,9 +236,9 @@ fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
     record.measured.log = log.strip_prefix(absolute(out)).unwrap_or(&log).display().to_string();
 }
 
-/// One record of each run: ok ones come first, then those of shards, then those that began first. They are in
-/// the order of `plan`, followed by those of an earlier extent of the sweep.
-fn best(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, plan: &[RunSpec]) -> Vec<RunRecord> {
+/// Picks one record per run, preferring ok records, then records from shards, then the earliest. Returns them
+/// in the order of `plan`, followed by any that are no longer in the plan.
+fn deduplicate(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, plan: &[RunSpec]) -> Vec<RunRecord> {
     let shards = shards.into_iter().map(|record| (false, record));
     let mut all: Vec<_> = shards.chain(earlier.into_iter().map(|record| (true, record))).collect();
     all.sort_by_key(|(is_earlier, record)| (!record.is_ok(), *is_earlier, record.measured.started_at));
@@ -254,17 +253,17 @@ fn best(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, plan: &[RunSpec]) -> Ve
     records
 }
 
-/// The runs of `plan` without a record, for each shard if there are `count`.
+/// Lists the runs of `plan` that have no record, grouped by shard if the shard `count` is known.
 fn missing(
     spec: &SweepSpec,
     plan: &[RunSpec],
     records: &[RunRecord],
     count: Option<u32>,
 ) -> anyhow::Result<Vec<Missing>> {
-    let there = recorded(records);
+    let stored = recorded(records);
     let names = Names::among(plan);
     let name = |runs: &[RunSpec]| -> Vec<String> {
-        runs.iter().filter(|run| !there.contains_key(&run.identity())).map(|run| names.run(run)).collect()
+        runs.iter().filter(|run| !stored.contains_key(&run.identity())).map(|run| names.run(run)).collect()
     };
     let mut missing = match count {
         None => vec![Missing { shard: None, runs: name(plan) }],

@@ -1,14 +1,14 @@
-//! Work that takes many runs. Nothing here knows the command line or the terminal.
+//! Operations that consist of many runs. Independent of the command line and the terminal.
 //!
 //! | module | what it does |
 //! |---|---|
-//! | [`sweep`] | executes every run of a [`SweepSpec`](crate::spec::SweepSpec), each record on disk before the next run starts |
+//! | [`sweep`] | executes every run of a [`SweepSpec`](crate::spec::SweepSpec), and saves the records |
 //! | [`tune`] | races configurations until the best within limits is known, and checks it |
 //! | [`confirm`] | runs the configurations that a sweep recommends again |
 //! | [`parity`] | compares an engine with recorded runs, or with another engine |
 //! | [`merge`] | merges the shards of a sweep |
 //! | [`slurm`] | executes the shards of a sweep on a Slurm cluster |
-//! | [`soak`] | searches random simulated runs for faults of the node |
+//! | [`bundled_soak`] | searches random simulated runs for failures of the bundled node |
 
 pub mod bundled_soak;
 pub mod confirm;

@@ -1,5 +1,4 @@
-//! What an engine's figures are compared with: recorded runs of real Maelstrom that are built in, or another
-//! sweep; and the sweep that measures the same.
+//! The reference for a parity check, which is either built-in recordings of real Maelstrom or another sweep.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,38 +12,37 @@ use super::sweep::StoredSweep;
 use crate::record::{RunRecord, csv_file};
 use crate::spec::{Node, Parameter, RunSpec, SweepSpec};
 
-/// The recorded runs: real Maelstrom v0.2.4 at the challenge's settings, as a sweep has them. All are of the
-/// tree's protocol; the parameter `node` says who wrote the node.
+/// Runs of real Maelstrom v0.2.4 at the challenge's settings, in the format of `sweep.csv`. All use the tree
+/// protocol; the parameter `node` identifies the implementation.
 const RECORDED: &str = include_str!("../../data/maelstrom-runs.csv");
 
 /// Which of the recorded runs of real Maelstrom to compare with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordedNodes {
-    /// Those of the tutorial's own node, in Go.
+    /// The runs of the tutorial's Go node.
     Article,
-    /// Those of this repository's node with the same protocol.
+    /// The runs of the bundled node with the `tree` strategy, which is the tutorial's protocol.
     Tree,
     /// The runs of both nodes.
     Both,
 }
 
-/// What is compared with.
+/// The runs that an engine is compared with.
 pub struct Reference {
-    /// What it is, for the table's title.
+    /// A description for the table's title.
     pub name: String,
-    /// Its runs.
     pub records: Vec<RunRecord>,
-    /// How often a sweep that is compared with it measures each point.
+    /// The number of repetitions for the sweep that is compared with this reference.
     repetitions: u32,
-    /// The seed of such a sweep.
+    /// The seed for the sweep that is compared with this reference.
     seed: u64,
 }
 
 impl Reference {
-    /// The built-in runs.
+    /// Loads the built-in recordings of real Maelstrom.
     ///
     /// # Errors
-    /// If they cannot be read, which would be a slip in this program.
+    /// If the embedded CSV is malformed, which would be a bug.
     pub fn built_in(nodes: RecordedNodes) -> anyhow::Result<Reference> {
         let (other, name) = match nodes {
             RecordedNodes::Article => ("tree", "the tutorial's node in Go"),
@@ -53,16 +51,13 @@ impl Reference {
         };
         let mut records = csv_file::parse(RECORDED)?.records;
         records.retain(|record| record.run.parameters.iter().all(|(_, value)| *value != Value::word(other)));
-        // They are of one protocol, whoever wrote the node.
+        // Both nodes implement the same protocol, so treat them as one series.
         records.iter_mut().for_each(|record| record.run.parameters.clear());
         let name = format!("real Maelstrom v0.2.4 (recorded runs of {name})");
         Ok(Reference { name, records, repetitions: 7, seed: 1 })
     }
 
-    /// The runs of a sweep.
-    ///
-    /// # Errors
-    /// If its CSV cannot be read.
+    /// Loads a stored sweep as the reference. `path` is its folder or its CSV.
     pub fn of_sweep(path: &Path) -> anyhow::Result<Reference> {
         let StoredSweep { csv, records, spec, .. } = StoredSweep::read(path)?;
         let engine = records.first().map_or("", |record| record.run.engine.name());
@@ -70,16 +65,17 @@ impl Reference {
         Ok(Reference {
             name: format!("{} ({engine})", csv.display()),
             repetitions: runs().map(|run| run.repetition).max().unwrap_or(1),
-            // With the same seed, both have the same launches and operations.
+            // Reuse the seed, so that both sweeps have the same node launches and operations.
             seed: spec.map(|spec| spec.seed).or(runs().filter_map(|run| run.seed).min()).unwrap_or(1),
             records,
         })
     }
 
-    /// The sweep that measures the same settings, with the same strategies or with another program.
+    /// Builds a sweep that repeats the reference's settings on `engine`. Runs `program` if given, or else the
+    /// bundled node with the reference's strategies.
     ///
     /// # Errors
-    /// If the reference has no strategy of this repository's node and there is no other program.
+    /// If no `program` is given, and the reference has no ok run of the bundled node.
     pub fn sweep(&self, engine: EngineKind, program: Option<PathBuf>) -> anyhow::Result<SweepSpec> {
         let ok = self.records.iter().filter(|record| record.is_ok());
         let runs: Vec<&RunSpec> = ok.map(|record| &record.run).collect();
@@ -93,7 +89,7 @@ impl Reference {
         }
         ensure!(
             spec.node != Node::Bundled || !spec.grid.values(&Parameter::Strategy).is_empty(),
-            "no run that is ok in {} is of this repository's node; --bin says which node to run",
+            "{} has no ok run of the bundled node; choose a node with --bin",
             self.name
         );
         Ok(spec)

@@ -1,12 +1,12 @@
-//! The latency model: what theory says about the line latency = k · batch timeout + b of a strategy.
+//! Predicts the line latency = k · batch timeout + b for each strategy.
 //!
 //! `W` is the batch timeout, `L` the one-way latency between nodes. A value that a node accepts at a random
 //! moment waits for the next flush of a period, for a time that is uniform on `0..W`. So the quantile `q` of
 //! one wait is `q·W`.
 //!
-//! Stable latencies are seen by reads, and Maelstrom hands a node its messages one after the other. A read
-//! that arrives while a flush is on its way to the node waits until the flush has arrived, and sees it. That
-//! hides up to one `L`, so every intercept is a range.
+//! Stable latencies are observed through reads, and Maelstrom delivers a node's messages in order. A read
+//! that arrives while a flush is in flight to the node waits for the flush, and sees its values. This hides
+//! up to one `L`, so every intercept is a range.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -17,7 +17,8 @@ use node::{StrategyKind, TreeGrid};
 use super::Cluster;
 use crate::record::Quantile;
 
-/// A theoretical line. Where the protocol or the measurement leaves room, its parameters are ranges.
+/// A predicted line. Slope and intercept are ranges, since they depend on timer phases and on when reads
+/// happen.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LatencyModel {
     /// The slope k in `latency = k · timeout + b`.
@@ -27,8 +28,8 @@ pub struct LatencyModel {
 }
 
 impl LatencyModel {
-    /// The line of `quantile` over batch timeouts up to `longest_timeout`. `None` if latency is not linear
-    /// there, and for `auto`, which chooses its own timeout.
+    /// Predicts the line of `quantile` for batch timeouts up to `longest_timeout`. Returns `None` if latency
+    /// is not linear in that range, and for `auto`, which chooses its own timeout.
     pub fn of(
         strategy: StrategyKind,
         cluster: &Cluster,
@@ -42,15 +43,15 @@ impl LatencyModel {
             StrategyKind::Hub => {
                 Some(LatencyModel { slope: share..=share, intercept_ms: latency_ms..=2.0 * latency_ms })
             }
-            // The first value of a window waits all of it. Once a window holds so many others that this
-            // quantile is one of those, its share of the window shrinks as the window grows.
+            // The first value in a window waits for the whole window. Once later values are so common that
+            // the quantile falls among them, the wait grows more slowly than the window.
             StrategyKind::Direct => {
                 let wait = cluster.one_hop_wait(longest_timeout, share);
                 (wait == 1.0).then_some(LatencyModel { slope: wait..=wait, intercept_ms: 0.0..=latency_ms })
             }
-            // A wait before each hop. With tickers at random phases each wait is uniform, and half a period
-            // on average. With tickers in step all but the first are whole periods, which include the hops'
-            // own latencies.
+            // A value waits before each hop. If timers have random phases, each wait is uniform and averages
+            // half a period. If timers are in step, every wait but the first is a whole period, which
+            // includes the hop's latency.
             StrategyKind::Tree => {
                 let hops = tree_hops(cluster.node_count);
                 let in_step = hops - 1.0 + share;
@@ -62,7 +63,7 @@ impl LatencyModel {
     }
 }
 
-/// The fraction of values at or below a quantile.
+/// Returns a quantile as a fraction, such as 0.95 for p95.
 fn share(quantile: Quantile) -> f64 {
     match quantile {
         Quantile::P50 => 0.50,
@@ -72,31 +73,34 @@ fn share(quantile: Quantile) -> f64 {
     }
 }
 
-/// The longest path in the published tree: to the leader, and from there to the deepest node. 5 for 25 nodes.
+/// Returns the longest path in the tutorial's tree: one hop to the leader, then down to the deepest node.
+/// This is 5 for 25 nodes.
 fn tree_hops(nodes: usize) -> f64 {
     let grid = TreeGrid::new(u32::try_from(nodes).unwrap_or(u32::MAX));
     f64::from(1 + grid.depth())
 }
 
 impl Cluster {
-    /// The share of the window that the quantile `q` of values waits. The origin sends to all others at the
-    /// end of a window that the first pending value opens. The first value of a window waits all of it, the
-    /// others a uniform part. With `λ` values per second at a node, `1 / (1 + λ·W)` of all values are first
-    /// ones. So up to `W = q / (1 − q) / λ` the share is 1; for the median that is `n/b`, with `b` broadcasts
-    /// per second at `n` nodes.
+    /// Returns the `q`-quantile of a value's wait, as a fraction of `window`, for the one-hop protocol.
+    ///
+    /// The first pending value opens a window and waits for all of it; later values wait a uniform fraction.
+    /// With `λ` values per second at a node, `1 / (1 + λ·W)` of all values open a window. So the result is 1
+    /// up to `W = q / (1 − q) / λ`. For the median that is `n/b`, with `b` broadcasts per second over `n`
+    /// nodes.
     pub fn one_hop_wait(&self, window: Duration, q: f64) -> f64 {
         let values_per_second = self.broadcast_rate() / self.node_count as f64;
         let others = 1.0 - 1.0 / (1.0 + values_per_second * window.as_secs_f64());
         if others <= q { 1.0 } else { q / others }
     }
 
-    /// The median time until every node has a value. Its origin sends to all others at the end of a window
-    /// that the first pending value opens.
+    /// Returns the median time until every node has a value, if the origin sends to all other nodes at the
+    /// end of a window that its first pending value opens.
     pub fn one_hop_median(&self, window: Duration) -> Duration {
         self.latency + window.mul_f64(self.one_hop_wait(window, share(Quantile::P50)))
     }
 
-    /// The median time until every node has a value that waits for one period of a hub.
+    /// Returns the median time until every node has a value, if values pass through a hub that flushes every
+    /// `period`.
     pub fn two_hops_median(&self, period: Duration) -> Duration {
         2 * self.latency + period / 2
     }
@@ -144,7 +148,7 @@ mod tests {
     #[test]
     fn medians_are_those_of_the_waits() {
         assert_eq!(C.one_hop_median(ms(200)), ms(300));
-        // λ·W = 4: one value in five waits all of it, half of all less than 0.5 / 0.8 of it.
+        // λ·W = 4: one value in five waits the whole window, and the median wait is 0.5 / 0.8 of the window.
         assert_eq!(C.one_hop_median(ms(2000)), ms(1350));
         assert_eq!(C.two_hops_median(ms(400)), ms(400));
     }

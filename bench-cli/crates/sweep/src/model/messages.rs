@@ -1,5 +1,5 @@
-//! The message model: how few messages between nodes an operation costs if every value must reach every node
-//! in time.
+//! Predicts the messages between nodes per operation that are needed to deliver every value within a
+//! deadline.
 //!
 //! `D` is the longest time from a broadcast's acceptance until every node has the value, `L` the one-way
 //! latency.
@@ -14,10 +14,10 @@
 //! The formulas are in [`node::cost_model`]. This module evaluates them for Maelstrom's clients, which take
 //! turns.
 //!
-//! **The model is not a lower bound of measurements.** Maelstrom hands a node its messages one after the
-//! other. Requests that arrive while a message is in flight to the node wait for it, and then arrive all at
-//! once. They form batches that cost no window of the node. The model leaves that out. With windows up to
-//! about `L` a node can cost far fewer messages than the model says, with longer ones hardly any fewer.
+//! **The model is not a lower bound on measurements.** Maelstrom delivers a node's messages in order.
+//! Requests that arrive while a message is in flight to the node wait for that message, and then arrive
+//! together. The node thus gets batches without waiting, which the model ignores. With windows up to about
+//! `L`, a node can send far fewer messages than predicted; with longer windows, hardly any fewer.
 
 use std::time::Duration;
 
@@ -26,22 +26,22 @@ use node::{StrategyKind, cost_model};
 use super::Cluster;
 
 impl Cluster {
-    /// Messages per operation if every origin sends to all others, at the end of a window that its first
-    /// pending value opens. A window of zero is the unbatched protocol.
+    /// Returns the messages per operation if each origin sends to all other nodes, at the end of a window
+    /// that its first pending value opens. A window of zero is the unbatched protocol.
     pub fn one_hop(&self, window: Duration) -> f64 {
         cost_model::one_hop(self, window) / self.rate
     }
 
-    /// Messages per operation through a hub (the first node), with leaves and hub on one common period.
+    /// Returns the messages per operation through a hub (the first node), if leaves and hub share one period.
     pub fn two_hops_on_a_period(&self, period: Duration) -> f64 {
         cost_model::two_hops_on_a_period(self, period) / self.rate
     }
 
-    /// Messages per operation through a hub if first pending values open the windows, with the best split of
-    /// `window` between leaf and hub.
+    /// Returns the messages per operation through a hub if each node's first pending value opens its window,
+    /// using the best split of `window` between leaf and hub.
     pub fn two_hops_on_first_values(&self, window: Duration) -> f64 {
-        // The cost has several minima, as the leaf's window takes in one turn more. A fine grid finds the
-        // lowest.
+        // The cost has a local minimum for each client turn that fits in the leaf's window, so use a grid
+        // search.
         const STEPS: u32 = 200;
         let cost = |step: u32| {
             let at_leaf = window.mul_f64(f64::from(step) / f64::from(STEPS));
@@ -50,7 +50,7 @@ impl Cluster {
         (0..=STEPS).map(cost).fold(f64::INFINITY, f64::min)
     }
 
-    /// Messages per operation through a hub, in the better way for this window.
+    /// Returns the messages per operation through a hub, using the cheaper of the two schemes.
     pub fn two_hops(&self, window: Duration) -> f64 {
         self.two_hops_on_a_period(window).min(self.two_hops_on_first_values(window))
     }
@@ -66,8 +66,8 @@ pub struct MessageModel {
 }
 
 impl MessageModel {
-    /// The model of a strategy. `None` for `tree`, which has none, and for `auto`, which has no fixed number
-    /// of hops.
+    /// Returns the model of a strategy. `tree` has none, and neither does `auto`, whose number of hops
+    /// varies.
     pub fn of(strategy: StrategyKind, cluster: Cluster) -> Option<MessageModel> {
         let (name, cost): (_, fn(&Cluster, Duration) -> f64) = match strategy {
             StrategyKind::Direct => ("one hop, windows opened by first values", Cluster::one_hop),
@@ -77,7 +77,7 @@ impl MessageModel {
         Some(MessageModel { cluster, name, cost })
     }
 
-    /// Messages per operation with this batch timeout.
+    /// Predicts the messages per operation at `batch_timeout`.
     pub fn msgs_per_op(&self, batch_timeout: Duration) -> f64 {
         (self.cost)(&self.cluster, batch_timeout)
     }

@@ -1,4 +1,4 @@
-//! What theory predicts for a cluster under Maelstrom's workload: messages per operation, and latencies.
+//! Theoretical predictions of messages per operation and latency under Maelstrom's broadcast workload.
 //!
 //! The formulas for messages are the node's own ([`node::cost_model`]), and so is the geometry of its tree
 //! ([`node::TreeGrid`]). This module adds what the formulas need to know about Maelstrom: its clients take

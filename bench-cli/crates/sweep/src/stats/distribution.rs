@@ -2,24 +2,24 @@
 
 use statrs::distribution::{ContinuousCDF as _, FisherSnedecor, Normal, StudentsT};
 
-/// The value that the standard normal distribution stays below with `probability`.
+/// Returns the inverse CDF of the standard normal distribution.
 pub fn normal_quantile(probability: f64) -> f64 {
     Normal::standard().inverse_cdf(probability)
 }
 
-/// The value that Student's t with `degrees_of_freedom` degrees of freedom (above 0) stays below with
-/// `probability`.
+/// Returns the inverse CDF of Student's t distribution. `degrees_of_freedom` must be positive.
 pub fn t_quantile(probability: f64, degrees_of_freedom: f64) -> f64 {
     students_t(degrees_of_freedom).inverse_cdf(probability)
 }
 
-/// The probability that Student's t with `degrees_of_freedom` degrees of freedom (above 0) is at least as far
-/// from 0 as `t`.
+/// Returns the two-sided p-value of `t` under Student's t distribution. `degrees_of_freedom` must be
+/// positive.
 pub fn t_two_sided(t: f64, degrees_of_freedom: f64) -> f64 {
     2.0 * students_t(degrees_of_freedom).sf(t.abs())
 }
 
-/// The probability that F with these degrees of freedom (both above 0) is at least `f`.
+/// Returns the upper tail probability of `f` under the F distribution. Both degrees of freedom must be
+/// positive.
 pub fn f_tail(f: f64, (between, within): (f64, f64)) -> f64 {
     FisherSnedecor::new(between, within).expect("degrees of freedom are above 0").sf(f)
 }
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_and_tails_are_r_s() {
+    fn quantiles_and_tails_match_r() {
         // qnorm(0.025)
         assert!((normal_quantile(0.025) + 1.95996398454005).abs() < 1e-9);
         // qt(0.975, 4); 2 * pt(-3, 5); pf(4, 3, 7, lower.tail = FALSE)

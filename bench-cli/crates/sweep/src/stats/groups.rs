@@ -1,6 +1,6 @@
-//! Samples grouped by their x: what repetitions say about noise.
+//! Groups samples by x, to estimate noise from repetitions.
 
-/// Samples of y at some values of x, smallest x first.
+/// Samples grouped by x, in ascending order of x.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Groups(Vec<Group>);
 
@@ -9,30 +9,29 @@ pub struct Groups(Vec<Group>);
 pub struct Group {
     /// The value on the horizontal axis.
     pub x: f64,
-    /// What was measured there, in the order of the samples.
+    /// The values measured at `x`, in input order.
     pub ys: Vec<f64>,
 }
 
 impl Group {
-    /// The mean of the samples.
     pub fn mean(&self) -> f64 {
         self.ys.iter().sum::<f64>() / self.ys.len() as f64
     }
 
-    /// The sum of squared distances from the mean.
+    /// Returns the sum of squared deviations from the mean.
     pub fn squares(&self) -> f64 {
         let mean = self.mean();
         self.ys.iter().map(|y| (y - mean).powi(2)).sum()
     }
 
-    /// The standard deviation of one sample; `None` without repetitions.
+    /// Returns the sample standard deviation, or `None` with fewer than two values.
     pub fn deviation(&self) -> Option<f64> {
         (self.ys.len() > 1).then(|| (self.squares() / (self.ys.len() - 1) as f64).sqrt())
     }
 }
 
 impl Groups {
-    /// Groups pairs of x and y.
+    /// Groups `(x, y)` pairs by x.
     pub fn of(points: &[(f64, f64)]) -> Groups {
         let mut sorted = points.to_vec();
         sorted.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -40,39 +39,37 @@ impl Groups {
         Groups(groups.map(|group| Group { x: group[0].0, ys: group.iter().map(|p| p.1).collect() }).collect())
     }
 
-    /// The groups, smallest x first.
+    /// Returns the groups in ascending order of x.
     pub fn as_slice(&self) -> &[Group] {
         &self.0
     }
 
-    /// The group at `x` and the next one on either side.
+    /// Returns the group at `x` and its neighbour on each side.
     pub fn around(&self, x: f64) -> Groups {
-        let place = self.0.partition_point(|group| group.x < x);
-        let end = (place + 2).min(self.0.len());
-        Groups(self.0[place.saturating_sub(1).min(end)..end].to_vec())
+        let index = self.0.partition_point(|group| group.x < x);
+        let end = (index + 2).min(self.0.len());
+        Groups(self.0[index.saturating_sub(1).min(end)..end].to_vec())
     }
 
-    /// The group at this place without the others.
-    pub fn alone(&self, place: usize) -> Groups {
-        Groups(vec![self.0[place].clone()])
+    /// Returns only the group at `index`.
+    pub fn alone(&self, index: usize) -> Groups {
+        Groups(vec![self.0[index].clone()])
     }
 
-    /// How many samples there are beyond the first of each group: the degrees of freedom of
-    /// [`Groups::relative_noise`].
+    /// Returns the within-group degrees of freedom: the number of samples minus the number of groups.
     pub fn degrees_of_freedom(&self) -> usize {
         self.0.iter().map(|group| group.ys.len() - 1).sum()
     }
 
-    /// The sum of squares within groups ("pure error").
+    /// Returns the sum of squares within groups.
     pub fn pure_error(&self) -> f64 {
         self.0.iter().map(Group::squares).sum()
     }
 
-    /// The standard deviation of one sample relative to its group's mean, pooled over all groups; `None`
-    /// without repetitions. Groups with a mean of 0 say nothing about it.
+    /// Returns the pooled coefficient of variation (standard deviation / mean), or `None` without
+    /// repetitions. Ignores groups whose mean is 0.
     ///
-    /// Relative, because what is measured here (a latency, a number of messages) scatters in proportion to
-    /// its size.
+    /// The noise is relative because latencies and message counts vary in proportion to their size.
     pub fn relative_noise(&self) -> Option<f64> {
         let sized = || self.0.iter().filter(|group| group.mean() != 0.0);
         let squares: f64 = sized().map(|group| group.squares() / group.mean().powi(2)).sum();

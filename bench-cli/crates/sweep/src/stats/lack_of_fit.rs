@@ -1,8 +1,8 @@
-//! Whether a line fits: the lack-of-fit test, and the range of x for which it does.
+//! The lack-of-fit F test for a line, and a search for the range of x over which a line fits.
 //!
-//! Repetitions at the same x show how much runs scatter by themselves ("pure error"). If the groups' means
-//! are farther from the line than that scatter explains, y is not a linear function of x. Draper & Smith,
-//! *Applied Regression Analysis*, 3rd edition, section 2.1.
+//! Repetitions at the same x measure the noise ("pure error"). If the group means are farther from the line
+//! than noise explains, y is not a linear function of x. Draper & Smith, *Applied Regression Analysis*, 3rd
+//! edition, section 2.1.
 
 use std::ops::RangeInclusive;
 
@@ -12,28 +12,27 @@ use super::distribution::f_tail;
 use super::groups::Groups;
 use super::least_squares::Line;
 
-/// Below this probability a line does not fit. Not 0.05: a sweep tests many lines.
+/// The p-value below which a line is rejected. Stricter than 0.05 because a sweep tests many lines.
 pub const SIGNIFICANCE: f64 = 0.01;
-/// A line whose means are all within this fraction of it fits for every practical purpose, even if many
-/// repetitions show a significant bend.
+/// A line is accepted if every group mean is within this fraction of it, even if the bend is significant.
 pub const NEGLIGIBLE: f64 = 0.05;
 
-/// The outcome of the test.
+/// The result of a lack-of-fit test.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct LackOfFit {
-    /// The ratio of the means' scatter about the line to the samples' scatter about their means.
+    /// The F statistic: the mean square for lack of fit, divided by the mean square for pure error.
     pub f: f64,
-    /// The probability of such a ratio, or a larger one, if the line were right.
+    /// The p-value: the probability of an F at least this large if y is linear in x.
     pub p: f64,
-    /// The degrees of freedom of both.
+    /// The degrees of freedom of the numerator and the denominator of `f`.
     pub degrees_of_freedom: (usize, usize),
-    /// The largest distance of a mean from the line, as a fraction of the line's height there.
+    /// The largest distance of a group mean from the line, relative to the line's value at that x.
     pub largest_deviation: f64,
 }
 
 impl LackOfFit {
-    /// Tests `line`, which was fitted to `points`. `None` if they cannot say: fewer than three different x,
-    /// no repetition, or repetitions that are all equal.
+    /// Tests `line`, which was fitted to `points`. Returns `None` if there are fewer than three distinct x,
+    /// or no repetitions that differ.
     pub fn test(points: &[(f64, f64)], line: &Line) -> Option<LackOfFit> {
         let groups = Groups::of(points);
         let (count, pure_error) = (groups.as_slice().len(), groups.pure_error());
@@ -55,24 +54,23 @@ impl LackOfFit {
         })
     }
 
-    /// Whether the line fits: the test does not reject it, or what it finds is too small to matter.
+    /// Returns whether the line fits: the deviation is either not significant or negligible.
     pub fn accepts(&self) -> bool {
         self.p >= SIGNIFICANCE || self.largest_deviation <= NEGLIGIBLE
     }
 }
 
-/// With more different x than this, some at even distances stand for all: the number of ranges grows with the
-/// square.
-const MOST_XS: usize = 40;
+/// The maximum number of distinct x that [`longest_fit`] uses, since the number of ranges is quadratic.
+/// Larger inputs are thinned out evenly.
+const MAX_XS: usize = 40;
 
-/// The contiguous range with the most different x, and at least three of them, for which a line of its own
-/// fits, and that line; of several with as many x, the widest. `None` if there is none or repetitions are
-/// missing.
+/// Finds the range with the most distinct x (at least three) over which a line fits, and returns the range
+/// and its line. Ties go to the widest range. Returns `None` if there is no such range, or there are no
+/// repetitions.
 pub fn longest_fit(points: &[(f64, f64)]) -> Option<(RangeInclusive<f64>, Line)> {
     let groups = Groups::of(points);
     let groups = groups.as_slice();
-    let xs: Vec<f64> =
-        evenly_spaced(groups.len(), MOST_XS).into_iter().map(|place| groups[place].x).collect();
+    let xs: Vec<f64> = evenly_spaced(groups.len(), MAX_XS).into_iter().map(|index| groups[index].x).collect();
     let is_used = |p: &&(f64, f64)| xs.binary_search_by(|x| x.total_cmp(&p.0)).is_ok();
     let points: Vec<(f64, f64)> = points.iter().filter(is_used).copied().collect();
     let fits = |first: usize, last: usize| {

@@ -8,10 +8,10 @@ use super::distribution::t_quantile;
 /// The confidence level of every interval and band.
 pub const CONFIDENCE: f64 = 0.95;
 
-/// Why points have no line with intervals.
+/// The reason why a line cannot be fitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FitError {
-    /// Two points are always on a line, so nothing says how well it fits.
+    /// There are fewer than three points, which leaves no degree of freedom to estimate the error.
     #[error("a fit needs at least 3 usable runs; there are {0}")]
     TooFew(usize),
     /// Every point has the same x.
@@ -22,7 +22,7 @@ pub enum FitError {
     OneY,
 }
 
-/// The line `y = slope·x + intercept` that fits points best, and how certain it is.
+/// The least-squares line `y = slope·x + intercept`, with its standard errors.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Line {
     /// Change of y for each unit of x.
@@ -44,10 +44,10 @@ pub struct Line {
 }
 
 impl Line {
-    /// Fits `points`, pairs of x and y.
+    /// Fits a line to `(x, y)` pairs.
     ///
     /// # Errors
-    /// If there are too few points, or they do not differ in x, or not in y.
+    /// If there are fewer than three points, or all x or all y are equal.
     pub fn fit(points: &[(f64, f64)]) -> Result<Line, FitError> {
         if points.len() < 3 {
             return Err(FitError::TooFew(points.len()));
@@ -82,28 +82,28 @@ impl Line {
         })
     }
 
-    /// y on the line at `x`.
+    /// Evaluates the line at `x`.
     pub fn at(&self, x: f64) -> f64 {
         self.intercept + self.slope * x
     }
 
-    /// Half the width of the slope's [`CONFIDENCE`] interval.
+    /// Returns the half-width of the slope's [`CONFIDENCE`] interval.
     pub fn slope_margin(&self) -> f64 {
         self.t() * self.slope_error
     }
 
-    /// Half the width of the intercept's [`CONFIDENCE`] interval.
+    /// Returns the half-width of the intercept's [`CONFIDENCE`] interval.
     pub fn intercept_margin(&self) -> f64 {
         self.t() * self.intercept_error
     }
 
-    /// Half the height at `x` of the [`CONFIDENCE`] band for the mean of y.
+    /// Returns the half-width of the [`CONFIDENCE`] band for the mean of y at `x`.
     pub fn band_margin(&self, x: f64) -> f64 {
         let spread = 1.0 / self.count as f64 + (x - self.mean_x).powi(2) / self.sum_xx;
         self.t() * self.residual_deviation * spread.sqrt()
     }
 
-    /// The two-sided quantile of Student's t with the fit's degrees of freedom.
+    /// Returns the two-sided critical value of Student's t for the fit's degrees of freedom.
     fn t(&self) -> f64 {
         t_quantile(0.5 + CONFIDENCE / 2.0, self.count as f64 - 2.0)
     }
@@ -182,7 +182,7 @@ mod tests {
 
     /// R: `f <- lm(y ~ x)`, `confint(f)` and `predict(f, data.frame(x = 300), interval = "confidence")`
     #[test]
-    fn intervals_and_bands_are_r_s() {
+    fn intervals_and_bands_match_r() {
         let line = Line::fit(&crate::stats::lack_of_fit::tests::SWEEP).unwrap();
         close(line.slope, 0.9968017593465288);
         close(line.r_squared, 0.9990285680646916);

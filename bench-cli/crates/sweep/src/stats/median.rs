@@ -1,25 +1,23 @@
-//! The one definition of a median over repetitions.
+//! The median and range of repeated measurements.
 
 /// Median, minimum and maximum of some values.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Spread {
-    /// The middle value; of an even number, the mean of the two in the middle.
+    /// The middle value, or the mean of the two middle values if the count is even.
     pub median: f64,
-    /// The smallest.
     pub min: f64,
-    /// The largest.
     pub max: f64,
 }
 
 impl Spread {
-    /// The spread of `values`, or `None` if there are none.
+    /// Computes the median and range of `values`. Returns `None` if there are no values.
     pub fn of(values: impl IntoIterator<Item = f64>) -> Option<Spread> {
         let mut values: Vec<f64> = values.into_iter().collect();
         if values.is_empty() {
             return None;
         }
         let (middle, is_odd) = (values.len() / 2, values.len() % 2 == 1);
-        // There may be a million values, which need not be sorted for this.
+        // There may be a million values, so select in linear time instead of sorting.
         let (below, &mut upper, above) = values.select_nth_unstable_by(middle, f64::total_cmp);
         let smallest = |of: &[f64]| of.iter().copied().min_by(f64::total_cmp).unwrap_or(upper);
         let largest = |of: &[f64]| of.iter().copied().max_by(f64::total_cmp).unwrap_or(upper);

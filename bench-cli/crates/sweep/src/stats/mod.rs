@@ -1,4 +1,4 @@
-//! Least squares, intervals, tests and quantiles. Nothing here knows of runs.
+//! General statistics: least squares, confidence intervals, significance tests and quantiles.
 
 pub mod distribution;
 pub mod groups;

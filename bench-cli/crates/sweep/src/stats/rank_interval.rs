@@ -1,20 +1,20 @@
-//! The confidence interval of a ratio of two samples, without assuming how either is distributed.
+//! A distribution-free confidence interval for the ratio between two samples.
 //!
-//! The interval contains the ratios of each value of one sample to each value of the other, without a few of
-//! the smallest and largest. The rank-sum test of Mann and Whitney gives their number: a factor between the
-//! two samples that is in the interval is one that this test would not reject. (E. L. Lehmann,
-//! *Nonparametrics: Statistical Methods Based on Ranks* (1975), section 2.6, on logarithms.)
+//! The interval spans all pairwise ratios between the samples, except for a few of the smallest and largest.
+//! The Mann–Whitney test determines how many to drop: the interval contains exactly the factors that this
+//! test would not reject. (E. L. Lehmann, *Nonparametrics: Statistical Methods Based on Ranks* (1975),
+//! section 2.6, applied to logarithms.)
 
 use super::distribution::normal_quantile;
 
 /// The probability that the interval holds the true factor.
 pub const CONFIDENCE: f64 = 0.95;
-/// From this many pairs on, the normal approximation replaces the exact distribution, whose cost grows with
-/// their square: cutting off half a rank more or less does not matter then.
-const MANY_PAIRS: usize = 2_500;
+/// Above this many pairs, the normal approximation replaces the exact distribution, which takes quadratic
+/// time. An error of half a rank no longer matters at this size.
+const MAX_EXACT_PAIRS: usize = 2_500;
 
-/// The interval for the factor by which `numerators` exceed `denominators`, all of them positive; `None` if
-/// there are too few of them for this confidence.
+/// Returns the confidence interval for the ratio of `numerators` to `denominators`, which must all be
+/// positive. Returns `None` if the samples are too small to reach [`CONFIDENCE`].
 pub fn ratio_interval(numerators: &[f64], denominators: &[f64]) -> Option<(f64, f64)> {
     let pairs = numerators.iter().flat_map(|n| denominators.iter().map(move |d| n / d));
     let mut ratios: Vec<f64> = pairs.collect();
@@ -23,10 +23,11 @@ pub fn ratio_interval(numerators: &[f64], denominators: &[f64]) -> Option<(f64, 
     Some((ratios[rank - 1], ratios[ratios.len() - rank]))
 }
 
-/// Which of the smallest ratios the interval begins with, counted from 1.
+/// Returns the 1-based rank of the pairwise ratio at the interval's lower end, for samples of sizes `n` and
+/// `m`.
 fn rank(n: usize, m: usize) -> Option<usize> {
     let tail = (1.0 - CONFIDENCE) / 2.0;
-    let rejected = if n * m > MANY_PAIRS {
+    let rejected = if n * m > MAX_EXACT_PAIRS {
         let (pairs, all) = ((n * m) as f64, (n + m + 1) as f64);
         (pairs / 2.0 + normal_quantile(tail) * (pairs * all / 12.0).sqrt()) as usize
     } else {
@@ -40,13 +41,13 @@ fn rank(n: usize, m: usize) -> Option<usize> {
     (rejected > 0).then_some(rejected)
 }
 
-/// The distribution of Mann and Whitney's U for samples of `n` and `m` from the same distribution. U is the
-/// number of pairs in which the first value is the larger one: the probability of each number from 0 to `n ·
-/// m`.
+/// Returns the null distribution of the Mann–Whitney U for samples of sizes `n` and `m`, indexed by U from 0
+/// to `n · m`. U counts the pairs in which the first sample's value is larger.
 ///
-/// The largest value of all is one of the `n` with probability n/(n + m), and then wins all its `m` pairs.
+/// The recurrence: the largest value is in the first sample with probability n/(n + m), and then wins `m`
+/// pairs.
 fn rank_sums(n: usize, m: usize) -> Vec<f64> {
-    // `of[j]` is the distribution for samples of i and j.
+    // `of[j]` is the distribution for samples of sizes i and j.
     let mut of: Vec<Vec<f64>> = vec![vec![1.0]; m + 1];
     for i in 1..=n {
         for j in 1..=m {
@@ -71,7 +72,7 @@ mod tests {
     /// Hollander and Wolfe, *Nonparametric Statistical Methods* (1973), p. 69; the interval is that of R's
     /// `exp(wilcox.test(log(x), log(y), conf.int = TRUE)$conf.int)`.
     #[test]
-    fn the_interval_is_r_s() {
+    fn the_interval_matches_r() {
         let x = [0.80, 0.83, 1.89, 1.04, 1.45, 1.38, 1.91, 1.64, 0.73, 1.46];
         let y = [1.15, 0.88, 0.90, 0.74, 1.21];
         let interval = |x, y| ratio_interval(x, y).unwrap();
@@ -81,8 +82,8 @@ mod tests {
         assert!((low - 0.7217391).abs() < 1e-7 && (high - 2.1477273).abs() < 1e-7, "{low} {high}");
     }
 
-    /// One more than the critical value of U in printed tables (two-sided, 5 %), for large samples R's
-    /// `qwilcox(0.025, n, m)`, which may differ by the one rank of the approximation.
+    /// The rank is one more than the critical U in printed tables (two-sided, 5 %). For large samples, the
+    /// reference is R's `qwilcox(0.025, n, m)`, which the approximation may miss by one.
     #[test]
     fn ranks_are_the_tables_critical_values() {
         for ((n, m), critical) in [

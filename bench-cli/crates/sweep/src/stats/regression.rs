@@ -1,32 +1,32 @@
-//! Least squares with several columns: what groups of columns explain.
+//! Weighted multiple linear regression on subsets of the columns of a design matrix.
 //!
-//! The normal equations are solved by Gauss–Jordan elimination. A column that the ones before it determine is
-//! left out, so that its coefficient is 0 (J. H. Goodnight, "A Tutorial on the SWEEP Operator", *The American
-//! Statistician* 33 (1979), 149–158).
+//! The normal equations are solved by Gauss–Jordan elimination. A column that depends linearly on earlier
+//! ones is skipped, and gets the coefficient 0 (J. H. Goodnight, "A Tutorial on the SWEEP Operator", *The
+//! American Statistician* 33 (1979), 149–158).
 
-/// A column that the ones before it determine up to this fraction of its squares adds nothing to them.
+/// A column counts as linearly dependent if elimination leaves at most this fraction of its sum of squares.
 const TOLERANCE: f64 = 1e-9;
 
-/// The normal equations of weighted rows.
+/// The normal equations XᵀWX·b = XᵀWy of a weighted least-squares problem.
 #[derive(Clone, Debug)]
 pub struct NormalEquations {
     products: Vec<Vec<f64>>,
     right: Vec<f64>,
 }
 
-/// What some columns explain.
+/// The result of a regression on a subset of the columns.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Explained {
-    /// The sum of squares, about 0.
+    /// The explained sum of squares, measured from 0 and not from the mean.
     pub squares: f64,
-    /// How many of the columns are independent.
+    /// The number of linearly independent columns.
     pub rank: usize,
-    /// A coefficient for each column; 0 for those that others determine.
+    /// One coefficient per column; 0 for linearly dependent columns.
     pub coefficients: Vec<f64>,
 }
 
 impl NormalEquations {
-    /// Those of rows, each with its weight and its y. All rows have as many columns.
+    /// Builds the equations from `(row, weight, y)` triples. All rows must have the same length.
     pub fn of(rows: impl IntoIterator<Item = (Vec<f64>, f64, f64)>) -> NormalEquations {
         let (mut products, mut right) = (Vec::new(), Vec::new());
         for (row, weight, y) in rows {
@@ -42,7 +42,7 @@ impl NormalEquations {
         NormalEquations { products, right }
     }
 
-    /// What these columns explain together.
+    /// Regresses y on the columns with the given indices.
     pub fn explained(&self, columns: &[usize]) -> Explained {
         let count = columns.len();
         let row = |&i: &usize| {
@@ -60,7 +60,7 @@ impl NormalEquations {
             pivots.push(pivot);
             rows[pivot].iter_mut().for_each(|cell| *cell /= value);
             let own = rows[pivot].clone();
-            for (_, row) in rows.iter_mut().enumerate().filter(|(place, _)| *place != pivot) {
+            for (_, row) in rows.iter_mut().enumerate().filter(|(index, _)| *index != pivot) {
                 let factor = row[pivot];
                 row.iter_mut().zip(&own).for_each(|(cell, own)| *cell -= factor * own);
             }

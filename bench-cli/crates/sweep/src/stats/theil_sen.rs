@@ -7,11 +7,10 @@
 use super::least_squares::Line;
 use super::median::Spread;
 
-/// With more points than this, every second (third, …) one is left out: the number of pairs grows with the
-/// square.
-const MOST_POINTS: usize = 1500;
+/// Larger inputs are thinned out to at most this many points, since the number of pairs is quadratic.
+const MAX_POINTS: usize = 1500;
 
-/// A line that outliers do not move.
+/// A fitted line that is robust to outliers.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TheilSen {
     /// Change of y for each unit of x.
@@ -21,13 +20,13 @@ pub struct TheilSen {
 }
 
 impl TheilSen {
-    /// The line through `points`, or `None` if they do not differ in x.
+    /// Fits a line to `(x, y)` pairs. Returns `None` if there are fewer than two distinct x.
     pub fn fit(points: &[(f64, f64)]) -> Option<TheilSen> {
         let points: Vec<(f64, f64)> =
-            points.iter().copied().step_by(points.len().div_ceil(MOST_POINTS).max(1)).collect();
+            points.iter().copied().step_by(points.len().div_ceil(MAX_POINTS).max(1)).collect();
         let mut slopes = Vec::with_capacity(points.len() * points.len() / 2);
-        for (place, a) in points.iter().enumerate() {
-            let others = points[..place].iter().filter(|b| a.0 != b.0);
+        for (index, a) in points.iter().enumerate() {
+            let others = points[..index].iter().filter(|b| a.0 != b.0);
             slopes.extend(others.map(|b| (a.1 - b.1) / (a.0 - b.0)));
         }
         let slope = Spread::of(slopes)?.median;
@@ -35,7 +34,7 @@ impl TheilSen {
         Some(TheilSen { slope, intercept })
     }
 
-    /// Whether this line is outside the least-squares line's 95 % intervals, in slope or intercept.
+    /// Returns whether the slope or the intercept is outside the 95 % confidence interval of `line`.
     pub fn disagrees_with(&self, line: &Line) -> bool {
         (self.slope - line.slope).abs() > line.slope_margin()
             || (self.intercept - line.intercept).abs() > line.intercept_margin()
@@ -50,7 +49,7 @@ mod tests {
     /// R: `o <- outer(y, y, "-") / outer(x, x, "-"); k <- median(o[lower.tri(o) & outer(x, x, "-") != 0])`,
     /// `median(y - k * x)`
     #[test]
-    fn the_line_is_r_s() {
+    fn the_line_matches_r() {
         let robust = TheilSen::fit(&SWEEP).unwrap();
         assert!((robust.slope - 0.9986666666666667).abs() < 1e-12, "{robust:?}");
         assert!((robust.intercept - 202.1).abs() < 1e-9, "{robust:?}");

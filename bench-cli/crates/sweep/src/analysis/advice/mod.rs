@@ -1,4 +1,4 @@
-//! Which batch timeouts meet limits, which are best, and what to measure next.
+//! Finds the batch timeouts that meet the limits, recommends the best, and suggests what to measure next.
 
 pub mod describe;
 mod next_sweep;
@@ -12,57 +12,55 @@ use super::series::Series;
 use crate::spec::{Limits, Parameter};
 use next_sweep::next_sweep;
 
-/// The figures of which a recommended configuration has the least, and what it is best for in words.
+/// The metrics that a recommendation can minimise, each with its label.
 const AIMS: [(Metric, &str); 2] = [(Metric::MsgsPerOp, "fewest messages"), (Metric::Max, "lowest latency")];
 
 /// A configuration that a sweep recommends.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BestConfiguration {
-    /// The limits that it meets.
+    /// The limits that the configuration meets.
     pub limits: Limits,
-    /// What it is best for.
+    /// What the configuration is best at: "fewest messages" or "lowest latency".
     pub aim: &'static str,
-    /// The configuration, and what a further run should measure.
+    /// The configuration and its predicted metrics.
     pub assessed: Assessed,
 }
 
 /// Which configurations of a sweep meet limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Advice {
-    /// The limits.
     pub limits: Limits,
     /// Every timeout (or value on another horizontal axis) of every series, with its verdict.
     pub assessed: Vec<Assessed>,
-    /// What to measure next: of the series with the fewest messages, since the lowest latency is at the
-    /// shortest timeouts anyway; of all series while nothing reliably meets the limits. Empty if no further
-    /// run would help.
+    /// Suggested follow-up sweeps. If any configuration passes, only the series with the fewest messages gets
+    /// one, since latency is lowest at the shortest timeouts anyway. Empty if more runs would not help.
     pub next: Vec<NextSweep>,
 }
 
 impl Advice {
-    /// Finds the verdict on every timeout of every series, and what to measure next.
+    /// Assesses every timeout of every series, and suggests follow-up sweeps.
     pub fn on(series: &[Series<'_>], limits: Limits) -> Advice {
         let assessed: Vec<Assessed> = series.iter().flat_map(|series| assess(series, &limits)).collect();
         let mut advice = Advice { limits, assessed, next: Vec::new() };
-        // For other parameters it is not known in which direction figures grow.
+        // Suggestions rely on knowing how metrics change along the axis, which holds only for timeouts.
         if series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
             return advice;
         }
         let best = advice.best(Metric::MsgsPerOp).map(|best| best.series.clone());
-        let of_series = advice.assessed.chunk_by(|a, b| a.series == b.series);
-        let worth_it =
-            of_series.filter(|assessed| best.as_ref().is_none_or(|best| *best == assessed[0].series));
-        advice.next = worth_it.filter_map(|own| next_sweep(own, &limits)).collect();
+        let by_series = advice.assessed.chunk_by(|a, b| a.series == b.series);
+        let promising =
+            by_series.filter(|assessed| best.as_ref().is_none_or(|best| *best == assessed[0].series));
+        advice.next = promising.filter_map(|own| next_sweep(own, &limits)).collect();
         advice
     }
 
-    /// The timeouts that reliably meet the limits.
+    /// Returns the configurations that reliably meet the limits.
     pub fn meeting(&self) -> impl Iterator<Item = &Assessed> {
         self.assessed.iter().filter(|assessed| assessed.verdict == Verdict::Pass)
     }
 
-    /// The recommendations: the configurations that reliably meet the limits with the fewest messages, and
-    /// with the lowest latency. Empty if none reliably meets them.
+    /// Returns two passing configurations: the one with the fewest messages and the one with the lowest
+    /// maximum latency. Empty if none passes.
     pub fn recommended(&self) -> Vec<BestConfiguration> {
         let best = |(figure, aim)| {
             Some(BestConfiguration { limits: self.limits, aim, assessed: self.best(figure)?.clone() })
@@ -70,7 +68,7 @@ impl Advice {
         AIMS.into_iter().filter_map(best).collect()
     }
 
-    /// Of the timeouts that reliably meet the limits, the one with the least `figure`.
+    /// Returns the passing configuration with the lowest mean of `figure`.
     pub fn best(&self, figure: Metric) -> Option<&Assessed> {
         let value =
             |assessed: &&Assessed| assessed.figure(figure).map_or(f64::INFINITY, |predicted| predicted.mean);
@@ -87,7 +85,7 @@ mod tests {
     use crate::examples::{example, late, with_max};
     use crate::record::{RunRecord, Status};
 
-    /// Repetitions that scatter by about 2 %.
+    /// Returns three runs per timeout, with about 2 % noise.
     fn records(timeouts: &[u64]) -> Vec<RunRecord> {
         let run = |timeout: u64, (repetition, percent): (u32, u64)| {
             with_max(timeout, repetition, (200 + timeout) * percent / 100)
@@ -105,9 +103,9 @@ mod tests {
     }
 
     #[test]
-    fn the_bound_of_a_further_run_decides() {
+    fn the_prediction_bound_decides() {
         let advice = advice(&records(&[100, 300, 380, 800]));
-        // 3d: max < 600 ms. At 380 the mean is 580 and each run is below 600, but a further one need not be.
+        // 3d: max < 600 ms. At 380 ms all runs are below the limit, but the prediction interval is not.
         assert_eq!(
             verdicts(&advice),
             [(100, Verdict::Pass), (300, Verdict::Pass), (380, Verdict::Unclear), (800, Verdict::Fail)]
@@ -140,7 +138,7 @@ mod tests {
         assert_eq!(next(&own(&[700, 800], below(300))), [50, 100, 150, 200, 250]);
         // No timeout of 2 s keeps the latency below 2 s.
         assert_eq!(next(&own(&[400, 1600], below(2000))), [1700, 1800, 1900]);
-        // Without a limit on latency longer is better without end.
+        // Without a latency limit, a longer timeout is always better, so there is nothing to suggest.
         let messages = Limits { msgs_per_op: Some(9.0), ..Limits::default() };
         assert!(next(&own(&[200, 400], messages)).is_empty());
     }
@@ -211,7 +209,7 @@ mod tests {
 
     #[test]
     fn nineteen_runs_below_the_limits_are_a_proof() {
-        // All are close below the limit of 600 ms.
+        // Every run is just below the limit of 600 ms.
         let max = |run: u32| 540 + 50 * u64::from(run % 2);
         let verdict = |runs: u32| {
             let runs: Vec<RunRecord> = (1..=runs).map(|run| with_max(200, run, max(run))).collect();
@@ -222,17 +220,17 @@ mod tests {
 
     #[test]
     fn a_timeout_fails_if_every_run_reached_a_limit() {
-        // The lower bound of a further run is below 600 ms, so the bounds alone say nothing.
-        let restless = |lowest: u64| {
+        // The lower prediction bound is below 600 ms, so the interval alone is inconclusive.
+        let noisy = |lowest: u64| {
             let runs = [(1, lowest), (2, 700), (3, 900)].map(|(run, max)| with_max(350, run, max));
             verdicts(&advice(&runs))[0].1
         };
-        assert_eq!(restless(600), Verdict::Fail);
-        assert_eq!(restless(599), Verdict::Unclear);
+        assert_eq!(noisy(600), Verdict::Fail);
+        assert_eq!(noisy(599), Verdict::Unclear);
     }
 
     #[test]
-    fn a_restless_timeout_is_not_calmed_by_its_neighbours() {
+    fn pooling_does_not_hide_a_noisy_timeout() {
         let max = |timeout, repetition| match (timeout, repetition) {
             (200, 1) => 380,
             (200, _) => 420,
@@ -244,7 +242,7 @@ mod tests {
             .map(|(timeout, repetition)| with_max(timeout, repetition, max(timeout, repetition)))
             .collect();
         let margin =
-            |place: usize| advice(&records).assessed[place].figure(Metric::Max).unwrap().margin.unwrap();
+            |index: usize| advice(&records).assessed[index].figure(Metric::Max).unwrap().margin.unwrap();
         // R: sd(c(380, 420, 420)) * qt(1 - 0.05/3, 6) * sqrt(1 + 1/3)
         assert!((margin(1) - 73.26).abs() < 0.05, "{}", margin(1));
         assert!(margin(0) < margin(1));

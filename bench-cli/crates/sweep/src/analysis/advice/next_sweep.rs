@@ -1,4 +1,4 @@
-//! What to measure next to know better which timeouts meet limits.
+//! Suggests the batch timeouts to measure next.
 
 use bench_test::spacing::round_down;
 
@@ -6,10 +6,10 @@ use super::verdict::{Assessed, Verdict};
 use crate::analysis::metric::Metric;
 use crate::spec::Limits;
 
-/// Runs that would make an unclear verdict clear, or find a better timeout.
+/// A suggested follow-up sweep, to resolve an unclear verdict or find a better timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NextSweep {
-    /// The series.
+    /// The name of the series to extend.
     pub series: String,
     /// The batch timeouts in milliseconds.
     pub timeouts_ms: Vec<u64>,
@@ -17,19 +17,19 @@ pub struct NextSweep {
     pub repetitions: usize,
 }
 
-/// Neighbours that differ by less than this fraction need no further timeout between them.
-const FINE: f64 = 0.06;
-/// Runs at each timeout.
+/// Adjacent timeouts that differ by less than this fraction need no measurement between them.
+const MIN_RELATIVE_GAP: f64 = 0.06;
+/// The number of runs to suggest for each timeout.
 const REPETITIONS: usize = 5;
 
-/// Whether a gap between timeouts is too wide to leave unmeasured.
+/// Returns whether the gap between two timeouts is too wide to leave unmeasured.
 fn is_wide(low: u64, high: u64) -> bool {
-    high.saturating_sub(low) as f64 > FINE * high as f64
+    high.saturating_sub(low) as f64 > MIN_RELATIVE_GAP * high as f64
 }
 
-/// What to measure next: the timeouts whose verdict is unclear, those in a wide gap at an end of the range
-/// that meets the limits, and some beyond the measured ones. Longer timeouts mean fewer messages and
-/// higher latencies, so the best timeouts are at the ends of that range.
+/// Suggests the timeouts with an unclear verdict, timeouts in wide gaps at either end of the passing range,
+/// and some outside the measured range. Longer timeouts mean fewer messages and higher latencies, so the best
+/// timeouts are at the ends of the passing range.
 pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextSweep> {
     let unclear = assessed.iter().filter(|assessed| assessed.verdict == Verdict::Unclear);
     let mut timeouts: Vec<u64> = unclear.map(|assessed| assessed.timeout_ms()).collect();
@@ -47,10 +47,10 @@ pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextS
     (!timeouts.is_empty()).then_some(NextSweep { series, timeouts_ms: timeouts, repetitions: REPETITIONS })
 }
 
-/// Timeouts beyond the longest one if that meets the limits. None if no latency is limited: then longer is
-/// always better.
-fn longer(own: &[Assessed], limits: &Limits) -> Vec<u64> {
-    let longest = own.last().filter(|last| last.verdict == Verdict::Pass).map(|last| last.timeout_ms());
+/// Suggests longer timeouts if the longest measured one passes. Suggests none without a latency limit, since
+/// longer is then always better.
+fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
+    let longest = assessed.last().filter(|last| last.verdict == Verdict::Pass).map(|last| last.timeout_ms());
     match longest.zip(limits.timeout_bound_ms()) {
         Some((longest @ 1.., bound)) if 2 * longest < bound => {
             vec![longest + longest / 4, longest + longest / 2, 2 * longest]
@@ -60,18 +60,18 @@ fn longer(own: &[Assessed], limits: &Limits) -> Vec<u64> {
     }
 }
 
-/// Timeouts below the shortest one if that is too slow.
-fn shorter(own: &[Assessed], limits: &Limits) -> Vec<u64> {
+/// Suggests shorter timeouts if even the shortest measured one misses a latency limit.
+fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     let is_slow = |shortest: &&Assessed| {
         let mut latencies = limits.figures().into_iter().filter(|(figure, _)| *figure != Metric::MsgsPerOp);
         latencies
             .any(|(figure, limit)| shortest.figure(figure).is_some_and(|predicted| predicted.mean >= limit))
     };
-    let shortest = own.first().filter(is_slow).map_or(0, Assessed::timeout_ms);
+    let shortest = assessed.first().filter(is_slow).map_or(0, Assessed::timeout_ms);
     between(0, shortest.min(limits.timeout_bound_ms().unwrap_or(shortest)))
 }
 
-/// Round timeouts inside a gap, about three.
+/// Returns about three round numbers strictly between `low` and `high`.
 pub(super) fn between(low: u64, high: u64) -> Vec<u64> {
     let step = round_down(((high - low) as f64 / 4.0).max(1.0)).round() as u64;
     let first = low / step * step + step;

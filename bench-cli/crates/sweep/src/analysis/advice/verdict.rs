@@ -1,24 +1,24 @@
-//! Whether a batch timeout reliably meets limits.
+//! Decides whether a batch timeout reliably meets the limits.
 //!
 //! "Reliably" means that one further run at that timeout would stay below every limit with 95 % confidence:
 //! its upper prediction bound, mean · (1 + t · s · √(1 + 1/r)), is below the limit.
 //!
-//! - s is the scatter of repetitions relative to their mean. Of fewer than 10 runs it is the scatter of this
-//!   timeout, or the one pooled over this timeout and its neighbours on either side, whichever is larger.
-//!   Three runs alone would say little, a strategy may scatter differently far away, and quiet neighbours do
-//!   not prove that this timeout is quiet. s is never less than the scatter of rounding.
+//! - s is the relative standard deviation of the repetitions. With fewer than 10 runs, s is the larger of
+//!   this timeout's own value and the value pooled with its two neighbours: three runs are a poor estimate,
+//!   distant timeouts may have a different variance, and quiet neighbours do not prove that this timeout is
+//!   quiet. s is never less than the rounding error.
 //! - r is the number of runs at this timeout.
 //! - t is one-sided Student's t at 0.05 divided by the number of limits (Bonferroni), so that all limits
 //!   together are met with 95 % confidence.
 //!
-//! Likewise a timeout reliably misses limits if some lower bound is at or above its limit. It also fails if a
-//! run failed, or if every run reached a limit: more runs of those would not help.
+//! Likewise, a timeout reliably misses the limits if a lower prediction bound reaches its limit. A timeout
+//! also fails if any run failed or every run reached a limit, since more runs would not help.
 //!
-//! On a busy machine latencies read too high. So runs that it disturbed do not count, unless all of them at a
-//! timeout meet the limits nevertheless, or miss them by more than that explains. One run alone never passes.
+//! A busy machine inflates latencies. Late runs are therefore ignored, unless all late runs at a timeout meet
+//! the limits anyway, or all runs miss them by more than the lateness explains. A single run never passes.
 //!
-//! The bounds assume scatter that is about normal, which a figure with rare outliers does not have. So a
-//! timeout with any run at or above a limit never passes, and one with [`PROOF`] runs below all limits does.
+//! The bounds assume roughly normal noise, which is false for a metric with rare outliers. So a timeout never
+//! passes if any run reached a limit, and always passes with [`PROOF`] runs that are all below the limits.
 
 use std::time::Duration;
 
@@ -35,11 +35,11 @@ use crate::stats::least_squares::CONFIDENCE;
 /// Whether a configuration meets limits. Tables, advice, report and summary all show this verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Verdict {
-    /// A further run would meet them, with 95 % confidence.
+    /// Another run would meet the limits, with 95 % confidence.
     Pass,
-    /// The runs so far cannot tell.
+    /// The runs so far are inconclusive.
     Unclear,
-    /// A further run would not meet them, every run reached a limit, or a run has failed.
+    /// Another run would miss the limits, every run reached a limit, or a run failed.
     Fail,
 }
 
@@ -52,79 +52,79 @@ pub struct Assessed {
     pub series: String,
     /// The value on the series' horizontal axis.
     pub x: f64,
-    /// The value in words, such as `100 ms`.
+    /// `x` formatted with its unit, such as `100 ms`.
     pub label: String,
-    /// How many runs there were.
+    /// The number of runs, including failed ones.
     pub runs: usize,
-    /// The verdict.
     pub verdict: Verdict,
-    /// Each figure's mean over ok runs and half the width of its prediction interval, in the order of
-    /// [`Metric::ALL`]; no width without repetitions.
+    /// The prediction for each metric, in the order of [`Metric::ALL`]. `None` if no ok run has the metric.
     pub figures: [Option<Predicted>; Metric::ALL.len()],
 }
 
-/// What a further run should measure.
+/// The prediction interval of a metric for one more run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Predicted {
     /// The mean of the runs so far.
     pub mean: f64,
-    /// A further run stays within mean ± this; `None` if neither this timeout nor a neighbour was repeated.
+    /// The half-width of the interval; `None` if neither this timeout nor a neighbour was repeated.
     pub margin: Option<f64>,
 }
 
 impl Assessed {
-    /// The series and the value, for people.
+    /// Returns a display name such as `hub at 100 ms`.
     pub fn configuration(&self) -> String {
         format!("{} at {}", self.series, self.label)
     }
 
-    /// The batch timeout in milliseconds, of a series over batch timeouts.
+    /// Returns `x` as a batch timeout in milliseconds. Meaningless if the axis is another parameter.
     pub fn timeout_ms(&self) -> u64 {
         self.x as u64
     }
 
-    /// The runs of this configuration among others.
+    /// Finds the runs of this configuration in `series`.
     pub fn runs<'a>(&self, series: &[Series<'a>]) -> Vec<&'a RunRecord> {
         let own = series.iter().filter(|series| series.name == self.series);
         own.flat_map(|series| series.at(self.x)).collect()
     }
 
-    /// A figure's prediction.
+    /// Returns the prediction for one metric.
     pub fn figure(&self, figure: Metric) -> Option<Predicted> {
         self.figures[figure as usize]
     }
 }
 
-/// So many runs tell by themselves how much they scatter.
-const ENOUGH: usize = 10;
+/// With at least this many runs, a timeout's variance is estimated without its neighbours.
+const MIN_UNPOOLED_RUNS: usize = 10;
 
-/// So many runs below every limit prove by themselves that one more is below them with 95 % confidence: that
-/// just the last of 20 is not has a probability of at most 1 in 20, whatever the figures' distribution is.
+/// The number of runs below every limit that proves, with 95 % confidence, that the next run is below them
+/// too. For any distribution, the probability that only the last of 20 runs misses a limit is at most 1 in
+/// 20.
 pub const PROOF: usize = 19;
 
-/// Whether a run says something about its node. One that a busy machine disturbed does not.
+/// Returns whether a run counts towards a verdict. Runs in which a busy machine delivered messages late do
+/// not.
 pub fn is_evidence(record: &RunRecord) -> bool {
     record.measured.late != Some(true)
 }
 
-/// Whether a run misses limits, by more than late messages explain if there were any.
-fn are_missed_anyway(limits: &Limits, record: &RunRecord) -> bool {
-    /// A value reaches all nodes in fewer messages, one after another.
-    const MESSAGES: u32 = 20;
+/// Returns whether a run exceeds a limit even after allowing for late message delivery.
+fn misses_despite_lateness(limits: &Limits, record: &RunRecord) -> bool {
+    /// An upper bound on the number of hops that a value needs to reach every node.
+    const MAX_HOPS: u32 = 20;
     let slack = match record.measured.timer_p99 {
         _ if is_evidence(record) => Duration::ZERO,
-        Some(late) => late * MESSAGES,
+        Some(late) => late * MAX_HOPS,
         None => Duration::MAX,
     };
     let later = |limit: Option<Duration>| limit.map(|limit| limit.saturating_add(slack));
     Limits { median: later(limits.median), max: later(limits.max), ..*limits }.are_exceeded_by(record)
 }
 
-/// The verdict on every value on a series' horizontal axis.
+/// Assesses each value on the horizontal axis of a series.
 pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
     let evidence = series.records.chunk_by(|a, b| series.x(a) == series.x(b)).flat_map(|here| {
         let all = here.iter().all(|record| is_evidence(record) || limits.are_met_by(record))
-            || here.iter().all(|record| are_missed_anyway(limits, record));
+            || here.iter().all(|record| misses_despite_lateness(limits, record));
         here.iter().copied().filter(move |record| all || is_evidence(record))
     });
     let evidence = Series { records: evidence.collect(), ..series.clone() };
@@ -148,7 +148,7 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
                     Verdict::Pass
                 }
                 Verdict::Pass if exceeding > 0 || here.len() == 1 => Verdict::Unclear,
-                of_figures => of_figures,
+                from_bounds => from_bounds,
             };
             let Point { x, label, runs, .. } = point;
             Assessed { series: series.name.clone(), x, label, runs, verdict, figures }
@@ -156,13 +156,13 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
         .collect()
 }
 
-/// What one more run at `timeout` should measure, from the runs there and at its neighbours. Figures that are
-/// written in steps (`resolution`) scatter by at least their rounding, even if all repetitions happen to be
+/// Computes the prediction interval at `timeout` from the runs at that timeout and its neighbours. A metric
+/// that is rounded to `resolution` has at least the rounding error as noise, even if all repetitions are
 /// equal.
 fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<Predicted> {
-    let place = nearby.as_slice().iter().position(|group| group.x == timeout)?;
-    let here = &nearby.as_slice()[place];
-    let nearby = if here.ys.len() < ENOUGH { nearby } else { &nearby.alone(place) };
+    let index = nearby.as_slice().iter().position(|group| group.x == timeout)?;
+    let here = &nearby.as_slice()[index];
+    let nearby = if here.ys.len() < MIN_UNPOOLED_RUNS { nearby } else { &nearby.alone(index) };
     let (mean, count) = (here.mean(), here.ys.len() as f64);
     let margin = nearby.relative_noise().map(|pooled| {
         let own = here.deviation().unwrap_or(0.0);
@@ -173,7 +173,7 @@ fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<
 }
 
 fn verdict(figures: &[Option<Predicted>], limits: &Limits) -> Verdict {
-    let of_limit = |(figure, limit): (Metric, f64)| match figures[figure as usize] {
+    let limit_verdict = |(figure, limit): (Metric, f64)| match figures[figure as usize] {
         None => Verdict::Unclear,
         Some(Predicted { mean, margin: None }) if mean >= limit => Verdict::Fail,
         Some(Predicted { margin: None, .. }) => Verdict::Unclear,
@@ -181,5 +181,5 @@ fn verdict(figures: &[Option<Predicted>], limits: &Limits) -> Verdict {
         Some(Predicted { mean, margin: Some(margin) }) if mean - margin >= limit => Verdict::Fail,
         Some(_) => Verdict::Unclear,
     };
-    limits.figures().into_iter().map(of_limit).max().unwrap_or(Verdict::Pass)
+    limits.figures().into_iter().map(limit_verdict).max().unwrap_or(Verdict::Pass)
 }

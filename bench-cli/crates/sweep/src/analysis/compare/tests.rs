@@ -27,7 +27,7 @@ fn difference(p: f64) -> Difference {
 
 /// R: `t.test(after, before)`
 #[test]
-fn welch_is_r_s() {
+fn welch_matches_r() {
     let before = Group { x: 1.0, ys: vec![812.0, 830.0, 799.0, 805.0, 820.0] };
     let after = Group { x: 1.0, ys: vec![893.0, 911.0, 902.0, 880.0, 915.0] };
     let (relative, margin, p) = welch(&Pair { before, after }, Metric::Max);
@@ -38,16 +38,16 @@ fn welch_is_r_s() {
 
 /// R: `p.adjust(c(0.01, 0.02, 0.03, 0.04, 0.005), "holm")`
 #[test]
-fn the_correction_is_r_s() {
+fn holm_matches_r() {
     let mut differences = [0.01, 0.02, 0.03, 0.04, 0.005].map(difference);
-    correct(differences.iter_mut());
+    holm_correct(differences.iter_mut());
     let expected = [0.04, 0.06, 0.06, 0.06, 0.025];
     for (difference, expected) in differences.iter().zip(expected) {
         assert!((difference.p.unwrap() - expected).abs() < 1e-12, "{difference:?}");
     }
 }
 
-/// Three runs at six timeouts; `scale` slows them down, `seed` draws their noise of about 2 %.
+/// Returns three runs at each of six timeouts, with latencies multiplied by `scale` and about 2 % noise.
 fn sweep(scale: f64, seed: u64) -> Vec<RunRecord> {
     let mut draws = ChaCha8Rng::seed_from_u64(seed);
     // The sum of three uniform draws is near enough to normal.
@@ -78,7 +78,7 @@ fn regressions(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
 }
 
 #[test]
-fn two_sweeps_of_the_same_are_silent() {
+fn identical_sweeps_rarely_differ() {
     let alarmed = |seed: &u64| !regressions(&sweep(1.0, 2 * seed), &sweep(1.0, 2 * seed + 1)).is_empty();
     let alarms = (0..300).filter(alarmed).count();
     assert!(alarms <= 6, "{alarms} of 300");
@@ -92,16 +92,15 @@ fn a_slowdown_of_a_tenth_is_found_in_every_latency() {
             let overall = |one: &&Difference| (one.x, one.figure) == (None, figure);
             let change = found.iter().find(overall).map(|one| (one.relative, one.margin));
             let Some((relative, Some(margin))) = change else { panic!("seed {seed}: {found:?}") };
-            // The interval of 95 % misses now and then, but not by much.
+            // A 95 % interval sometimes misses the true value, so allow twice the margin.
             assert!((relative - 0.1).abs() < 2.0 * margin, "seed {seed}: {relative} ± {margin}");
         }
     }
 }
 
-/// The first hour's example: nobody should be told that 42 % more is noise, because 24 other tests were
-/// made.
+/// A 42 % slowdown must not be dismissed as noise because of the correction for exploratory tests.
 #[test]
-fn looking_around_does_not_weaken_the_answer() {
+fn exploratory_tests_do_not_weaken_primary_ones() {
     let (before, after) = (sweep(1.0, 1), sweep(1.42, 2));
     let found = differences(&before, &after);
     let primary: Vec<&Difference> = found.iter().filter(|one| one.is_primary()).collect();
@@ -118,14 +117,14 @@ fn looking_around_does_not_weaken_the_answer() {
 }
 
 #[test]
-fn limits_and_the_threshold_are_the_question() {
+fn options_select_metrics_and_threshold() {
     let limits = [Limits { max: Some(Duration::from_secs(1)), ..Limits::default() }];
     assert_eq!(CompareOptions::of_limits(&limits, 0.05).figures, [Metric::Max]);
     assert_eq!(CompareOptions::of_limits(&[], NEGLIGIBLE), CompareOptions::default());
     let (before, after) = (sweep(1.0, 1), sweep(1.1, 2));
     let with = |threshold| {
-        let question = CompareOptions { threshold, ..CompareOptions::default() };
-        let found = compare(&question, &Series::group(&before), &[Series::group(&after)]).remove(0);
+        let options = CompareOptions { threshold, ..CompareOptions::default() };
+        let found = compare(&options, &Series::group(&before), &[Series::group(&after)]).remove(0);
         found.iter().filter(|one| one.is_regression()).count()
     };
     assert!(with(NEGLIGIBLE) > 0);

@@ -1,4 +1,4 @@
-//! One random run: how it is drawn, made smaller, and repeated by hand.
+//! Generates random soak cases, shrinks them, and formats the command that reproduces them.
 
 use std::time::Duration;
 
@@ -13,23 +13,22 @@ use node::StrategyKind;
 
 use crate::engine::in_process::{SimulatedRun, Simulation, Storage};
 
-/// A run to be checked.
+/// Everything needed to reproduce one simulated run of the bundled node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Case {
     /// Network, workload and faults.
     pub settings: Settings,
     /// Strategy and batch timeout of every node.
     pub config: node::Config,
-    /// What a killed node still has.
+    /// Where nodes keep their values, which determines what survives a kill.
     pub storage: Storage,
-    /// The run's seed.
     pub seed: u64,
-    /// The messages between nodes that it may take; `None` for what the protocol should need.
+    /// The maximum number of messages between nodes; `None` to derive it from the strategy and settings.
     pub budget: Option<u64>,
 }
 
 impl Case {
-    /// The case of this number.
+    /// Generates a random case, using `number` as the seed.
     pub fn draw(number: u64, strategies: &[StrategyKind]) -> Case {
         let mut rng = RngStream::new(number, Purpose::Soak);
         let strategy = strategies[rng.index(strategies.len())];
@@ -63,7 +62,7 @@ impl Case {
         Case { settings, config, storage: Storage::Log, seed: number, budget: None }
     }
 
-    /// Executes the run, and keeps its messages if `with_journal` says so.
+    /// Executes the run. If `with_journal` is set, also records every message.
     ///
     /// # Errors
     /// If a node does not answer during set-up.
@@ -74,13 +73,13 @@ impl Case {
         Ok(simulation.finish(&self.settings))
     }
 
-    /// The run before it begins.
+    /// Sets up the simulation without starting it.
     pub(super) fn simulation(&self) -> Simulation {
         Simulation::new(&self.settings, self.config, self.seed).with_storage(self.storage)
     }
 
-    /// Cases with one thing less, the largest steps first.
-    pub(super) fn simpler(&self) -> Vec<Case> {
+    /// Returns variants of this case with one setting simplified, biggest simplification first.
+    pub(super) fn shrink_candidates(&self) -> Vec<Case> {
         let mut cases = Vec::new();
         let mut with = |change: &dyn Fn(&mut Case)| {
             let mut case = self.clone();
@@ -97,7 +96,7 @@ impl Case {
         with(&|case| case.settings.noise = Noise::Idle);
         with(&|case| case.settings.latency.distribution = LatencyDistribution::Constant);
         with(&|case| case.settings.node_count = case.settings.node_count.div_ceil(2));
-        // One node less, but at least two: a single node sends no messages.
+        // Remove one node, but keep at least two: a single node sends no messages.
         with(&|case| case.settings.node_count -= usize::from(case.settings.node_count > 2));
         with(&|case| case.settings.concurrency = Concurrency::PerNode(1));
         with(&|case| case.settings.time_limit = Duration::from_secs(1));
@@ -106,7 +105,7 @@ impl Case {
         cases
     }
 
-    /// The command that repeats and checks it.
+    /// Returns the shell command that reruns and checks this case.
     pub fn command(&self) -> String {
         let Case { settings, config, seed, .. } = self;
         let words = [

@@ -1,8 +1,8 @@
-//! The soak: simulated runs with random settings and faults, searched for one that fails. That is then
-//! reduced to a smaller one that fails in the same way. Nothing here prints or knows the command line.
+//! Soak-tests the bundled node: runs simulations with random settings and faults, and shrinks a failing case
+//! to a smaller one that fails in the same way.
 //!
-//! [`program`] searches runs of any program. The rest is for this repository's node, whose state is known: it
-//! also finds traffic that never ends, and blown message budgets. A [`Case`] is derived from one number and
+//! [`bench_test::search`] does this for any program. This module can inspect the bundled node's state, so it
+//! also detects endless traffic and exceeded message budgets. A [`Case`] is generated from one number and
 //! checked by [`Case::check`].
 
 mod case;
@@ -17,11 +17,11 @@ use node::StrategyKind;
 pub use case::Case;
 pub use verdict::{CaseFailure, Passed};
 
-/// How many reductions are tried at most before a failing case is reported as it is.
-const REDUCTIONS: usize = 300;
+/// The maximum number of candidates to try while shrinking a failing case.
+const MAX_SHRINK_ATTEMPTS: usize = 300;
 
-/// Checks the cases numbered `numbers`, several at a time, and hands their results on in that order. Ends
-/// early if `take` returns false.
+/// Checks the cases with the given numbers on `jobs` threads, and passes the results to `take` in order.
+/// Stops early if `take` returns false.
 pub fn run(
     numbers: Range<u64>,
     jobs: usize,
@@ -36,12 +36,13 @@ pub fn run(
     in_parallel(jobs, numbers, check, |(case, verdict)| take(case, verdict));
 }
 
-/// A smaller case that fails in the same way, or the case itself if no smaller one does.
+/// Shrinks a failing case to a smaller one with the same kind of failure. Returns the original if there is
+/// none.
 pub fn reduce(case: &Case, failure: &CaseFailure) -> (Case, CaseFailure) {
-    let mut left = REDUCTIONS;
+    let mut left = MAX_SHRINK_ATTEMPTS;
     shrink::reduce(
         (case.clone(), failure.clone()),
-        |(case, _)| case.simpler(),
+        |(case, _)| case.shrink_candidates(),
         |candidate, (_, failure)| {
             left = left.checked_sub(1)?;
             let is_alike =
@@ -75,7 +76,7 @@ mod tests {
         assert_eq!(passed, 100);
     }
 
-    /// A value that only one node has is missed by the others' final reads, whichever comes last.
+    /// A value that only one node has must be reported as late, whichever node's final read comes last.
     #[test]
     fn values_that_come_after_the_final_reads_are_late() {
         let config = node::Config { strategy: StrategyKind::Direct, batch_timeout: Duration::from_secs(30) };
@@ -93,14 +94,14 @@ mod tests {
         }
     }
 
-    /// The first failure among cases in which nodes are killed and keep their values in this way.
+    /// Returns the first failure among random cases that kill nodes, using the given storage.
     fn first_failure(storage: Storage, strategies: &[StrategyKind]) -> Option<(Case, CaseFailure)> {
         let cases = (0..400).map(|number| Case { storage, ..Case::draw(number, strategies) });
         let mut killed = cases.filter(|case| case.settings.nemesis.faults.contains(Fault::Kill));
         killed.find_map(|case| case.check().err().map(|failure| (case, failure)))
     }
 
-    /// The hardest cases: the hub dies or stops, and so do all nodes at once.
+    /// Covers the hardest cases: the hub is killed or paused, or all nodes are killed at once.
     #[test]
     fn a_dead_hub_and_a_dead_cluster_lose_nothing() {
         let counts = |history: &History, function: Function, value: &str| {
@@ -136,8 +137,8 @@ mod tests {
         }
     }
 
-    /// In the direct plan of `auto`, a leaf may die after it has acknowledged a value whose message to
-    /// another leaf was lost. The hub has the value and owes it to nobody.
+    /// In the direct plan of `auto`, a leaf may die after acknowledging a value whose message to another leaf
+    /// was lost. The hub has the value, but would not normally forward it.
     #[test]
     fn auto_loses_nothing_in_its_direct_plan() {
         let target = node::Target::Latency(Duration::from_millis(250));
@@ -164,7 +165,7 @@ mod tests {
         }
     }
 
-    /// As every published node does, the tutorial's among them.
+    /// Every published node loses values in this way, including the tutorial's.
     #[test]
     fn nodes_without_a_log_lose_what_they_acknowledged() {
         for strategy in StrategyKind::ALL {
@@ -180,23 +181,23 @@ mod tests {
     fn reductions_come_to_an_end() {
         for number in 0..200 {
             let mut case = Case::draw(number, &StrategyKind::ALL);
-            for _ in 0..REDUCTIONS {
-                let candidates = case.simpler();
+            for _ in 0..MAX_SHRINK_ATTEMPTS {
+                let candidates = case.shrink_candidates();
                 let is_smaller = |other: &Case| other.settings.node_count <= case.settings.node_count;
                 assert!(candidates.iter().all(is_smaller), "{case:?}");
-                // The last one, so that the first ones' turn comes when nothing else is left.
+                // Take the last candidate, so that the earlier ones are tried once nothing else can shrink.
                 match candidates.into_iter().next_back() {
                     Some(smaller) => case = smaller,
                     None => break,
                 }
             }
-            assert_eq!(case.simpler(), [], "case {number}");
+            assert_eq!(case.shrink_candidates(), [], "case {number}");
         }
     }
 
     #[test]
     fn a_failing_case_is_reduced_to_one_that_fails_alike() {
-        // A cluster that may say nothing blows its budget with the first value.
+        // With a budget of 0 messages, the first broadcast exceeds the budget.
         let large = |case: &Case| case.settings.node_count > 8 && case.settings.message_faults.any();
         let case = (0..).map(|number| Case::draw(number, &[StrategyKind::Hub])).find(large);
         let case = Case { budget: Some(0), ..case.unwrap() };

@@ -1,4 +1,4 @@
-//! Checking a case.
+//! Runs a soak case and checks the result.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -11,14 +11,14 @@ use rustc_hash::FxHashSet;
 use super::Case;
 use crate::engine::in_process::Simulation;
 
-/// How long after the last final read, in simulated time, nodes may keep sending: acknowledgements wait some
-/// seconds before they are sent alone, and what is lost is sent again a few times.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// How long nodes may keep sending after the last final read, in simulated time. Standalone acknowledgements
+/// are delayed by several seconds, and lost messages are retransmitted a few times.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A case that passed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Passed {
-    /// Messages between nodes for each operation, until every node fell silent; 0 without operations.
+    /// Messages between nodes per operation, counted until every node fell silent.
     pub msgs_per_op: f64,
     /// How long after the last final read, in simulated time, the last node fell silent.
     pub silent_after: Duration,
@@ -27,24 +27,24 @@ pub struct Passed {
 /// What was wrong with a case.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum CaseFailure {
-    /// A node did not even start.
+    /// A node did not answer during set-up.
     #[error("the nodes did not start: {0}")]
     SetUp(String),
-    /// Some node never got some values, or the checker saw values vanish.
+    /// A node still lacks some values after all traffic has ended.
     #[error("{} {} lost permanently, the first on node n{node}", count(*missing, "value"), were(*missing))]
     Lost {
         /// How many values are missing, over all nodes.
         missing: usize,
-        /// The first node that misses some.
+        /// The index of the first node that lacks a value.
         node: usize,
     },
-    /// The final reads, 10 s after all faults had ended, did not see everything.
+    /// The final reads, 10 s after all faults had ended, missed some values.
     #[error(
         "{} {} still missing from final reads, 10 s after all faults had ended",
         count(*values, "value"), were(*values)
     )]
     Late {
-        /// How many values at least one of them missed.
+        /// The number of values that at least one final read missed.
         values: usize,
     },
     /// Nodes keep sending although nothing is left to send.
@@ -53,27 +53,24 @@ pub enum CaseFailure {
         count(*nodes, "node"), if *nodes == 1 { "keeps" } else { "keep" }
     )]
     NeverSilent {
-        /// How many are not at rest.
+        /// The number of nodes that are not idle.
         nodes: usize,
     },
-    /// More messages than the protocol should ever need.
+    /// The nodes sent more messages than the protocol should ever need.
     #[error("{} between nodes; {budget} should be enough", count(*messages as usize, "message"))]
     OverBudget {
         /// Number of messages between nodes.
         messages: u64,
-        /// The most that should be needed.
+        /// The maximum number of messages allowed.
         budget: u64,
     },
-    /// The code panicked.
+    /// The node or the simulator panicked, with this message.
     #[error("the code panicked: {0}")]
     Panicked(String),
 }
 
 impl Case {
-    /// Runs and checks the case.
-    ///
-    /// # Errors
-    /// If anything is wrong with it.
+    /// Runs and checks the case. A panic is caught and returned as [`CaseFailure::Panicked`].
     pub fn check(&self) -> Result<Passed, CaseFailure> {
         catch_unwind(AssertUnwindSafe(|| self.run_and_check())).unwrap_or_else(|panic| {
             let message = panic.downcast_ref::<String>().cloned();
@@ -86,15 +83,15 @@ impl Case {
         let mut simulation = self.simulation();
         simulation.run_to_end().map_err(|error| CaseFailure::SetUp(error.to_string()))?;
         let ended = simulation.now();
-        if !simulation.settle(PATIENCE) {
+        if !simulation.settle(SETTLE_TIMEOUT) {
             let nodes = simulation.nodes().filter(|node| !node.is_idle()).count();
             return Err(CaseFailure::NeverSilent { nodes });
         }
         let silent_after = simulation.now().saturating_since(ended);
-        everyone_has_everything(&simulation)?;
+        ensure_converged(&simulation)?;
         let messages = simulation.message_counts().servers.sent;
         let finished = simulation.finish(&self.settings);
-        // Messages that get lost for ever and ever may delay a value beyond any bound; partitions end.
+        // Random message loss can delay a value without bound, so only check runs without loss.
         if self.settings.message_faults.loss == 0.0 {
             // The checker calls a value lost only if the read that was invoked last is among those that
             // missed it.
@@ -106,7 +103,7 @@ impl Case {
         let set = finished.report.workload.set.as_ref();
         let operations = finished.report.stats.all().count();
         let broadcasts = set.map_or(0, |set| set.attempts as u64);
-        let needed = || self.needed(broadcasts, ended.as_nanos() / 1_000_000_000);
+        let needed = || self.message_bound(broadcasts, ended.as_nanos() / 1_000_000_000);
         let budget = self.budget.unwrap_or_else(needed);
         if messages > budget {
             return Err(CaseFailure::OverBudget { messages, budget });
@@ -114,16 +111,16 @@ impl Case {
         Ok(Passed { msgs_per_op: messages as f64 / (operations.max(1)) as f64, silent_after })
     }
 
-    /// A generous upper bound of the messages between nodes: each value on its own to everyone (batching only
-    /// saves), the acknowledgements of each strategy, and under faults some probes per second on every link.
-    fn needed(&self, broadcasts: u64, seconds: u64) -> u64 {
+    /// Returns a generous upper bound on messages between nodes: every value sent unbatched to every node,
+    /// plus the strategy's acknowledgements, plus a few probes per second and link under faults.
+    fn message_bound(&self, broadcasts: u64, seconds: u64) -> u64 {
         let nodes = self.settings.node_count as u64;
         let links = nodes * nodes.saturating_sub(1);
         let faultless = match self.config.strategy {
             // Every batch is acknowledged, and a value can reach a node from its parent and from its origin.
             StrategyKind::Tree => 4 * broadcasts * nodes,
-            // One message up and one down, an answer for the origin, and one acknowledgement a link at the
-            // end.
+            // Per value: one message to the hub, one to each leaf, and a reply to the origin. Per link: one
+            // final acknowledgement.
             _ => broadcasts * (nodes + 2) * 21 / 20 + links + 4 * nodes,
         };
         let faults = !self.settings.nemesis.faults.is_empty() || self.settings.message_faults.any();
@@ -132,9 +129,9 @@ impl Case {
     }
 }
 
-fn everyone_has_everything(simulation: &Simulation) -> Result<(), CaseFailure> {
+fn ensure_converged(simulation: &Simulation) -> Result<(), CaseFailure> {
     let on_nodes = simulation.nodes().flat_map(|node| node.values().as_slice()).cloned();
-    // A value may be gone from all nodes.
+    // Include the values that clients saw, since a value may have vanished from every node.
     let all: FxHashSet<Value> = on_nodes.chain(simulation.known_to_clients()).collect();
     let missing = |node: &node::Node| all.len() - node.values().len();
     let total: usize = simulation.nodes().map(missing).sum();

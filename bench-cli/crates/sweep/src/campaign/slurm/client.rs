@@ -1,5 +1,4 @@
-//! The programs of Slurm that a sweep calls: `sbatch`, `squeue` and `scancel`. A cluster without accounting
-//! has these, too.
+//! Wrappers for `sbatch`, `squeue` and `scancel`, which work even on clusters without accounting.
 
 use std::env;
 use std::ffi::OsStr;
@@ -10,26 +9,26 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, ensure};
 
-/// A program of Slurm refuses what it was asked to do, in its own words.
+/// An error reported by a Slurm command.
 #[derive(Debug, thiserror::Error)]
 #[error("{program} refuses: {words}")]
 pub struct SlurmError {
     program: &'static str,
-    /// The words, in one line.
+    /// Slurm's error message, joined into one line.
     pub words: String,
 }
 
-/// A task of an array, or a job without an array.
+/// One task of a job array, or a plain job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Task {
-    /// The number of its job; all tasks of an array share it.
+    /// The job ID, which all tasks of an array share.
     pub job: u32,
-    /// Where it has come to, by Slurm's word for it.
+    /// The state that `squeue` reports, such as `RUNNING`.
     pub state: String,
 }
 
-/// The states of tasks that have ended. Others run, or wait: held, suspended, requeued, being configured.
-const OVER: [&str; 12] = [
+/// The terminal task states. In any other state, a task is running or waiting.
+const TERMINAL_STATES: [&str; 12] = [
     "COMPLETED",
     "CANCELLED",
     "REVOKED",
@@ -44,44 +43,44 @@ const OVER: [&str; 12] = [
     "RECONFIG_FAIL",
 ];
 
-/// The program that submits.
 const SBATCH: &str = "sbatch";
 
-/// What `squeue` is to print of a task, in the order in which [`Task::parse`] reads it.
+/// The output format for `squeue`, in the order that [`Task::parse`] expects.
 const FIELDS: &str = "ArrayJobID:|,JobID:|,State:|";
 
 impl Task {
     fn parse(line: &str) -> Option<Task> {
         let mut fields = line.split('|').map(str::trim);
-        // For a job that is not an array, some versions of Slurm print no array number, and others its own.
+        // For a plain job, some Slurm versions print no array ID, and others print the job's own ID.
         let [array, own] = [fields.next()?, fields.next()?].map(|field| field.parse::<u32>().ok());
         Some(Task { job: array.filter(|&array| array != 0).or(own)?, state: fields.next()?.to_owned() })
     }
 
-    /// Whether it has ended.
+    /// Returns whether the task has ended, successfully or not.
     pub fn is_over(&self) -> bool {
-        OVER.contains(&self.state.as_str())
+        TERMINAL_STATES.contains(&self.state.as_str())
     }
 }
 
 /// A job that Slurm has accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Submitted {
-    /// Its number.
+    /// The job ID.
     pub job: u32,
-    /// The cluster that it is on, if Slurm names it: the user's choice by `--clusters`, or a federation's.
+    /// The cluster, if `sbatch` printed one, as it does with `--clusters` or in a federation.
     pub cluster: Option<String>,
 }
 
-/// Submits a batch script. It starts after the job `after` has ended in whichever way, on the same cluster.
+/// Submits a batch script. If `after` is given, the new job runs on the same cluster, and starts once `after`
+/// has ended with any status.
 ///
 /// # Errors
-/// If there is no `sbatch`, or it refuses the script.
+/// If `sbatch` is missing or rejects the script.
 pub fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result<Submitted> {
     let mut sbatch = Command::new(SBATCH);
     sbatch.arg("--parsable");
     if let Some(Submitted { job, cluster }) = after {
-        sbatch.args(on(cluster.as_deref())).arg(format!("--dependency=afterany:{job}"));
+        sbatch.args(cluster_option(cluster.as_deref())).arg(format!("--dependency=afterany:{job}"));
     }
     let said = output(SBATCH, sbatch.arg(script))?;
     let (job, cluster) = said.trim().split_once(';').unwrap_or((said.trim(), ""));
@@ -90,33 +89,30 @@ pub fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result<Submit
     Ok(Submitted { job: job.parse().map_err(refused)?, cluster })
 }
 
-/// The option that chooses a cluster, if it is not the one of this machine.
-pub(super) fn on(cluster: Option<&str>) -> Option<String> {
+/// Returns the `--clusters` option, or `None` for the local cluster.
+pub(super) fn cluster_option(cluster: Option<&str>) -> Option<String> {
     cluster.map(|cluster| format!("--clusters={cluster}"))
 }
 
-/// Looks for `sbatch`, and submits nothing.
-///
-/// # Errors
-/// If it is not there, or cannot be started.
+/// Checks that `sbatch` can be started, without submitting anything.
 pub fn find_sbatch() -> anyhow::Result<()> {
     match output(SBATCH, Command::new(SBATCH).arg("--version")) {
-        // Whether it accepts a script is seen when it gets one.
+        // A nonzero exit status still shows that `sbatch` exists.
         Err(error) if !error.is::<SlurmError>() => Err(error),
         _ => Ok(()),
     }
 }
 
-/// The tasks of these jobs on a cluster. Slurm forgets a job some minutes after its end.
+/// Lists the tasks of `jobs`. Slurm forgets a job a few minutes after it ends.
 ///
 /// # Errors
-/// If there is no `squeue`, or the controller does not answer it.
+/// If `squeue` is missing or cannot reach the controller.
 pub fn tasks(jobs: &[u32], cluster: Option<&str>) -> anyhow::Result<Vec<Task>> {
     const PROGRAM: &str = "squeue";
     let jobs = jobs.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
     let mut squeue = Command::new(PROGRAM);
     squeue.args(["--states=all", "--array", "--noheader", "--Format", FIELDS, "--jobs", &jobs]);
-    squeue.args(on(cluster));
+    squeue.args(cluster_option(cluster));
     match output(PROGRAM, &mut squeue) {
         Ok(said) => Ok(said.lines().filter_map(Task::parse).collect()),
         Err(error) if error.to_string().contains("Invalid job id") => Ok(Vec::new()),
@@ -124,26 +120,28 @@ pub fn tasks(jobs: &[u32], cluster: Option<&str>) -> anyhow::Result<Vec<Task>> {
     }
 }
 
-/// Cancels a job that nobody would know of.
+/// Cancels a job. A failure is only logged.
 pub fn cancel(Submitted { job, cluster }: &Submitted) {
     const PROGRAM: &str = "scancel";
     let mut scancel = Command::new(PROGRAM);
-    if let Err(error) = output(PROGRAM, scancel.args(on(cluster.as_deref())).arg(job.to_string())) {
-        log::warn!("job {job} is left: {error}");
+    if let Err(error) = output(PROGRAM, scancel.args(cluster_option(cluster.as_deref())).arg(job.to_string()))
+    {
+        log::warn!("cannot cancel job {job}: {error}");
     }
 }
 
-/// The beginnings of variables with which users change what Slurm's programs do.
-const DEFAULTS: [&[u8]; 4] = [b"SBATCH_", b"SQUEUE_", b"SCANCEL_", b"SLURM_CLUSTERS"];
+/// Prefixes of the environment variables that change the behaviour of Slurm commands.
+const ENV_PREFIXES: [&[u8]; 4] = [b"SBATCH_", b"SQUEUE_", b"SCANCEL_", b"SLURM_CLUSTERS"];
 
-/// What a program prints. The user's defaults do not apply to it: they could hide jobs, or choose others.
+/// Runs a Slurm command and returns its standard output. Removes the user's Slurm environment variables,
+/// which could hide jobs or select others.
 fn output(program: &'static str, command: &mut Command) -> anyhow::Result<String> {
     for (name, _) in env::vars_os() {
-        if DEFAULTS.iter().any(|beginning| name.as_bytes().starts_with(beginning)) {
+        if ENV_PREFIXES.iter().any(|beginning| name.as_bytes().starts_with(beginning)) {
             command.env_remove(name);
         }
     }
-    // In a group of its own, so that the Ctrl-C that detaches does not end it.
+    // Use a new process group, so that the Ctrl-C that detaches from the sweep does not kill the command.
     let output = command.stdin(Stdio::null()).process_group(0).output().with_context(|| {
         format!(
             "{program} is not on PATH; run this on a machine from which jobs are submitted, or divide the sweep by hand \
@@ -156,7 +154,7 @@ fn output(program: &'static str, command: &mut Command) -> anyhow::Result<String
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Text without line ends and without the program's name in front of each line.
+/// Joins Slurm's error lines with semicolons, dropping prefixes such as `sbatch: error: `.
 fn one_line(text: &str) -> String {
     let said = text.lines().map(|line| line.rsplit_once(" error: ").map_or(line, |(_, said)| said).trim());
     said.collect::<Vec<_>>().join("; ")

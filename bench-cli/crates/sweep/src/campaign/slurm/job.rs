@@ -1,4 +1,4 @@
-//! `slurm/job.toml` in the folder of a sweep: which jobs execute it.
+//! The file `slurm/job.toml`, which records the Slurm jobs that execute a sweep.
 
 use std::path::{Path, PathBuf};
 
@@ -7,84 +7,75 @@ use serde::{Deserialize, Serialize};
 use super::client::{self, Task};
 use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
 
-/// The jobs of a sweep.
+/// The Slurm jobs submitted for a sweep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SlurmJobs {
     /// The number of shards that the sweep is divided into.
     pub shards: u32,
-    /// The array; task I executes shard I.
+    /// The ID of the job array. Task I executes shard I.
     pub array: u32,
-    /// The job that merges the shards.
+    /// The ID of the job that merges the shards.
     pub merge: u32,
-    /// The cluster that they are on, unless it is the one of this machine.
+    /// The cluster that runs the jobs; `None` for the local cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<String>,
 }
 
 impl SlurmJobs {
-    /// The jobs of the sweep in `folder`, if it ever had any.
-    ///
-    /// # Errors
-    /// If their file cannot be read.
+    /// Reads the jobs of the sweep in `folder`. Returns `None` if none were ever submitted.
     pub fn read(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
         read_toml(&SlurmPaths(folder).jobs())
     }
 
-    /// Writes them.
-    ///
-    /// # Errors
-    /// If they cannot be written.
+    /// Writes `slurm/job.toml` in `folder`.
     pub(super) fn write(&self, folder: &Path) -> anyhow::Result<()> {
         replace_file(&SlurmPaths(folder).jobs(), &toml::to_string(self)?)
     }
 
-    /// Their tasks, those that have ended some time ago excepted.
-    ///
-    /// # Errors
-    /// If Slurm does not say.
+    /// Asks `squeue` for the tasks of both jobs. Tasks that ended a while ago are not listed.
     pub(super) fn tasks(&self) -> anyhow::Result<Vec<Task>> {
         client::tasks(&[self.array, self.merge], self.cluster.as_deref())
     }
 
-    /// Their numbers.
+    /// Returns both job IDs, separated by a space.
     pub fn shown(&self) -> String {
         format!("{} {}", self.array, self.merge)
     }
 
-    /// The command that cancels them.
+    /// Returns the `scancel` command that cancels both jobs.
     pub fn cancelling(&self) -> String {
-        let cluster = client::on(self.cluster.as_deref()).map(|option| format!("{option} "));
+        let cluster = client::cluster_option(self.cluster.as_deref()).map(|option| format!("{option} "));
         format!("scancel {}{}", cluster.unwrap_or_default(), self.shown())
     }
 }
 
-/// Where things are in the folder of a sweep.
+/// The paths of the Slurm files in a sweep's folder.
 #[derive(Clone, Copy, Debug)]
 pub struct SlurmPaths<'a>(pub &'a Path);
 
 impl SlurmPaths<'_> {
-    /// The folder of what belongs to Slurm.
+    /// Returns the subfolder that holds all Slurm files.
     pub fn slurm(self) -> PathBuf {
         self.0.join("slurm")
     }
 
-    /// The file with the numbers of the submitted jobs.
+    /// Returns the path of the file with the submitted job IDs.
     pub fn jobs(self) -> PathBuf {
         self.slurm().join("job.toml")
     }
 
-    /// The script of the array.
+    /// Returns the path of the batch script that executes the shards.
     pub fn array_script(self) -> PathBuf {
         self.slurm().join("shards.sh")
     }
 
-    /// The script of the merge.
+    /// Returns the path of the batch script that merges the shards.
     pub fn merge_script(self) -> PathBuf {
         self.slurm().join("merge.sh")
     }
 
-    /// The files that a sweep has there.
+    /// Lists the Slurm files of a sweep: the job file, both scripts, and any logs.
     pub fn of_slurm(self) -> Vec<PathBuf> {
         let is_log = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "log");
         let logs = files_in(&self.slurm()).into_iter().filter(is_log);

@@ -1,13 +1,13 @@
-//! A sweep on a Slurm cluster: an array of jobs executes its shards, another job merges them.
+//! Runs a sweep on a Slurm cluster: a job array executes the shards, and another job merges them.
 //!
 //! | module | what it does |
 //! |---|---|
 //! | [`client`] | calls `sbatch`, `squeue` and `scancel` |
-//! | [`script`] | the batch scripts |
-//! | [`job`] | which jobs execute a sweep, and where its files are |
-//! | `rows` | the rows of all shards, as they come |
+//! | [`script`] | generates the batch scripts |
+//! | [`job`] | records the submitted job IDs, and locates the Slurm files |
+//! | `rows` | polls the shards for new records |
 //!
-//! The jobs need nothing of the process that submitted them: it may detach, and attach again.
+//! The jobs do not depend on the process that submitted them, which may detach and reattach.
 
 pub mod client;
 pub mod job;
@@ -36,41 +36,43 @@ use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
 use crate::supervise::stop::Stop;
 
-/// How long rows are not looked for after the last look, and how much longer for each shard.
-const ROWS_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_millis(20));
-/// The same for the queue, whose controller serves all users of the cluster.
-const QUEUE_PAUSE: (Duration, Duration) = (Duration::from_secs(4), Duration::from_millis(20));
+/// The interval between polls of the shards' CSVs: a base, and an increment per shard.
+const ROWS_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_millis(20));
+/// The interval between `squeue` calls: a base, and an increment per shard. It is long because all users of
+/// the cluster share the controller.
+const QUEUE_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(4), Duration::from_millis(20));
 
-/// The jobs that are executing the sweep in `folder` now.
+/// Returns the jobs of the sweep in `folder`, if any of their tasks is still queued or running.
 ///
 /// # Errors
-/// If Slurm does not say.
+/// If the job file cannot be read, or `squeue` fails.
 pub fn active_jobs(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
     let Some(jobs) = SlurmJobs::read(folder)? else { return Ok(None) };
     let tasks = jobs.tasks()?;
     Ok(tasks.iter().any(|task| !task.is_over()).then_some(jobs))
 }
 
-/// A sweep on a cluster, of which rows may be there.
+/// A sweep on a Slurm cluster, possibly already partly executed.
 #[derive(Debug)]
 pub struct ClusterSweep<'a> {
     folder: &'a Path,
     spec: &'a SweepSpec,
-    /// How many shards it has.
+    /// The number of shards.
     pub shards: u32,
     rows: ShardRows,
-    /// How many rows the shards have.
+    /// The number of records seen so far, over all shards.
     pub known: usize,
-    /// The shards with runs that are still to be executed, and how many those are.
+    /// Each unfinished shard, with its number of pending runs.
     pub remaining: Vec<(Shard, usize)>,
 }
 
 impl<'a> ClusterSweep<'a> {
-    /// Looks at what is in `folder`, which is absolute. Of a sweep that is to be replaced, no row counts.
+    /// Determines the pending runs of the sweep in `folder`, which must be absolute. With
+    /// [`Existing::Replace`], existing records are ignored.
     ///
     /// # Errors
-    /// If the sweep there is kept, and was made otherwise or has another number of shards; or there are more
-    /// shards than runs.
+    /// If there are more shards than runs, or the sweep to resume is unsharded or has a different shard
+    /// count.
     pub fn open(
         folder: &'a Path,
         spec: &'a SweepSpec,
@@ -87,7 +89,7 @@ impl<'a> ClusterSweep<'a> {
         let records = match existing {
             Existing::Replace => Vec::new(),
             Existing::Resume | Existing::RetryFailed => {
-                refuse_others(folder, shards)?;
+                ensure_shard_count(folder, shards)?;
                 rows.new_rows()
             }
         };
@@ -102,10 +104,11 @@ impl<'a> ClusterSweep<'a> {
         Ok(ClusterSweep { folder, spec, shards, rows, known: records.len(), remaining })
     }
 
-    /// Submits what remains: an array, and a job that merges after it.
+    /// Submits a job array for the unfinished shards, and a merge job that runs after the array.
     ///
     /// # Errors
-    /// If Slurm refuses, or a file cannot be written. No job is left then.
+    /// If Slurm rejects a script, or a file cannot be written. Jobs that were already submitted are
+    /// cancelled.
     pub fn submit(&self, scripts: &Scripts) -> anyhow::Result<SlurmJobs> {
         let layout = SlurmPaths(self.folder);
         fs::create_dir_all(layout.slurm())
@@ -123,12 +126,13 @@ impl<'a> ClusterSweep<'a> {
         Ok(jobs)
     }
 
-    /// The numbers of the shards that are to be executed.
+    /// Returns the numbers of the unfinished shards.
     pub fn numbers(&self) -> Vec<u32> {
         self.remaining.iter().map(|(shard, _)| shard.index()).collect()
     }
 
-    /// Follows the jobs until they are over or the user has seen enough. Returns whether they are over.
+    /// Reports progress to `observer` until the jobs end or a stop is requested. Returns whether the jobs
+    /// ended.
     ///
     /// # Errors
     /// If the observer fails.
@@ -178,16 +182,16 @@ impl<'a> ClusterSweep<'a> {
                         answered = false;
                     }
                 }
-                queue_at = Instant::now() + QUEUE_PAUSE.0 + QUEUE_PAUSE.1 * self.shards;
+                queue_at = Instant::now() + QUEUE_POLL_INTERVAL.0 + QUEUE_POLL_INTERVAL.1 * self.shards;
             }
-            // A task has written its rows before it ends.
+            // Tasks write their records before they end, so one last poll finds them all.
             if now >= rows_at || is_over {
                 for record in self.rows.new_rows() {
                     observer.on(Event::Started(self.known, &names.run(&record.run)))?;
                     observer.on(Event::Completed(self.known, &record))?;
                     self.known += 1;
                 }
-                rows_at = now + ROWS_PAUSE.0 + ROWS_PAUSE.1 * self.shards;
+                rows_at = now + ROWS_POLL_INTERVAL.0 + ROWS_POLL_INTERVAL.1 * self.shards;
             }
             std::thread::sleep(Duration::from_millis(100));
         }
@@ -196,15 +200,15 @@ impl<'a> ClusterSweep<'a> {
     }
 }
 
-/// How many tasks are in each state.
+/// Summarises task states, such as `2 pending, 3 running`.
 fn count_states<'a>(tasks: impl Iterator<Item = &'a Task>) -> String {
     let mut counts = BTreeMap::new();
     tasks.for_each(|task| *counts.entry(task.state.to_lowercase()).or_insert(0) += 1);
     counts.iter().map(|(state, count)| format!("{count} {state}")).collect::<Vec<_>>().join(", ")
 }
 
-/// Refuses a folder with a sweep that was not divided into so many shards.
-fn refuse_others(folder: &Path, shards: u32) -> anyhow::Result<()> {
+/// Fails if `folder` holds a sweep that is unsharded or has a different shard count.
+fn ensure_shard_count(folder: &Path, shards: u32) -> anyhow::Result<()> {
     if folder.join(CSV_FILE).exists() && Origin::read(folder)?.is_none_or(|there| there.is_whole) {
         bail!("{} has a sweep that was not made in shards; give another --out or --name", folder.display());
     }
@@ -219,7 +223,7 @@ fn refuse_others(folder: &Path, shards: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Slurm's refusal of a script, with what helps.
+/// Adds a suggested fix to an error from `sbatch`.
 fn explain(error: anyhow::Error, layout: &SlurmPaths<'_>) -> anyhow::Error {
     let remedy = match error.downcast_ref::<SlurmError>() {
         None => return error,

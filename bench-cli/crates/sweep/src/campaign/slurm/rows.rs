@@ -1,4 +1,4 @@
-//! The rows of all shards, as they come.
+//! Polls the shards' CSV files for new records.
 
 use std::collections::HashSet;
 use std::fs::File;
@@ -10,23 +10,24 @@ use crate::record::{RunRecord, csv_file};
 use crate::spec::RunSpec;
 use crate::spec::shard::Shard;
 
-/// Reads a shard's file only if its length has changed.
+/// A poller for the shards' CSV files. Rereads a file only if its length has changed.
 #[derive(Debug)]
 pub(super) struct ShardRows {
     files: Vec<(PathBuf, u64)>,
-    /// A run that is repeated since it failed has another number of attempts.
+    /// The runs returned so far. The attempt count distinguishes a retry from the failed run that it
+    /// replaces.
     seen: HashSet<(RunSpec, u32)>,
 }
 
 impl ShardRows {
-    /// Those of a sweep in `folder` with so many shards; none is read yet.
+    /// Creates a poller for the sweep in `folder`, without reading anything yet.
     pub(super) fn new(folder: &Path, shards: u32) -> ShardRows {
         let csv = |shard| shard_folder(folder, shard).join(CSV_FILE);
         ShardRows { files: Shard::all(shards).map(|shard| (csv(shard), 0)).collect(), seen: HashSet::new() }
     }
 
-    /// The rows that have come since the last call. A file that cannot be read is one that a shard is just
-    /// writing, or that [`merge`](crate::campaign::merge) will complain about.
+    /// Returns the records added since the last call. Skips unreadable files: either a shard is still writing
+    /// them, or [`merge`](crate::campaign::merge) will report the error.
     pub(super) fn new_rows(&mut self) -> Vec<RunRecord> {
         let mut new = Vec::new();
         for (csv, length) in &mut self.files {
@@ -41,8 +42,8 @@ impl ShardRows {
     }
 }
 
-/// The length of a file now. NFS remembers for a while that there was none, and how long it was. It asks its
-/// server again when a folder is listed, or a file is opened.
+/// Returns the current length of a file. NFS caches lengths and missing files, so this lists the folder and
+/// opens the file, both of which revalidate the cache.
 fn length_of(csv: &Path) -> Option<u64> {
     if !csv.exists() {
         files_in(csv.parent()?);

@@ -1,4 +1,4 @@
-//! The batch scripts of a sweep.
+//! Generates the Slurm batch scripts of a sweep.
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -8,12 +8,12 @@ use bench_test::options::shell;
 use super::SlurmPaths;
 use crate::spec::file::SPEC_FILE;
 
-/// What the scripts of a sweep say.
+/// The inputs for generating a sweep's batch scripts.
 #[derive(Clone, Debug)]
 pub struct Scripts {
-    /// The folder of the whole sweep, absolute.
+    /// The absolute path of the sweep's folder.
     pub folder: PathBuf,
-    /// The directory that relative paths in the description start from.
+    /// The directory against which relative paths in the spec are resolved.
     pub working_directory: PathBuf,
     /// The absolute path of bench-cli.
     pub program: PathBuf,
@@ -21,14 +21,14 @@ pub struct Scripts {
     pub shards: u32,
     /// Options of `sbatch` for both jobs, each with its value.
     pub options: Vec<Vec<String>>,
-    /// Flags of `sweep` in addition to its description and its shard.
+    /// Flags for `bench-cli sweep`, in addition to `--spec`, `--out` and `--shard`.
     pub sweep_flags: Vec<String>,
     /// Flags for `bench-cli merge`.
     pub merge_flags: Vec<String>,
 }
 
 impl Scripts {
-    /// The script of an array that executes the shards of these numbers.
+    /// Returns the script of a job array that executes the shards with the given numbers.
     pub fn array(&self, numbers: &[u32]) -> String {
         let mut text = self.head(
             "Each task executes one shard. A task that Slurm starts again resumes its shard where it stopped.",
@@ -50,7 +50,7 @@ impl Scripts {
         text
     }
 
-    /// The script that merges the shards.
+    /// Returns the script that merges the shards.
     pub fn merge(&self) -> String {
         let mut text = self.head("Merges the shards after all tasks have ended.", "merge", "merge.log", None);
         let words = [vec!["merge".to_owned(), self.folder.display().to_string()], self.merge_flags.clone()];
@@ -58,12 +58,12 @@ impl Scripts {
         text
     }
 
-    /// The options of a job. Where two of them contradict each other, the last one counts, which is the
-    /// user's.
+    /// Returns the shebang and `#SBATCH` lines of a script. The user's options come last, so that they take
+    /// precedence.
     fn head(&self, purpose: &str, job: &str, log: &str, more: Option<&str>) -> String {
         let name = self.folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let mut text = format!("#!/bin/bash\n# Written by bench-cli sweep --on slurm. {purpose}\n");
-        // Slurm replaces %a and the like.
+        // Escape `%`, since Slurm expands patterns such as `%a` in the log path.
         let logs = SlurmPaths(&self.folder).slurm().display().to_string().replace('%', "%%");
         let own = [
             format!("--job-name={job}-{name}"),
@@ -79,7 +79,7 @@ impl Scripts {
     }
 }
 
-/// Numbers in ascending order as `--array` takes them: `1-3,7`.
+/// Formats ascending numbers for `--array`, such as `1-3,7`.
 pub fn ranges(numbers: &[u32]) -> String {
     let runs = numbers.chunk_by(|a, b| a + 1 == *b);
     let shown = runs.map(|run| match run {
@@ -90,7 +90,8 @@ pub fn ranges(numbers: &[u32]) -> String {
     shown.collect::<Vec<_>>().join(",")
 }
 
-/// The options that a user's variables choose for all jobs; many clusters need an account, for example.
+/// Converts environment variables such as `SBATCH_ACCOUNT` into `sbatch` options. `variable` looks up a
+/// variable.
 pub fn defaults(variable: impl Fn(&str) -> Option<String>) -> Vec<Vec<String>> {
     const OPTIONS: [(&str, &str); 8] = [
         ("SLURM_CLUSTERS", "clusters"),
@@ -108,7 +109,8 @@ pub fn defaults(variable: impl Fn(&str) -> Option<String>) -> Vec<Vec<String>> {
     chosen.map(|(option, value)| vec![format!("--{option}={value}")]).collect()
 }
 
-/// The options in the words of `--sbatch`: each begins with a hyphen, and may be followed by its value.
+/// Splits the value of `--sbatch` into options. Each is a word that starts with a hyphen, followed by its
+/// values.
 ///
 /// # Errors
 /// If the quotes are not closed, the first word is not an option, or an option is one that the sweep sets.
@@ -126,7 +128,7 @@ pub fn options(text: &str) -> Result<Vec<Vec<String>>, String> {
             }
         }
     }
-    // A value may follow a letter at once, and sbatch takes beginnings of long names.
+    // sbatch accepts values attached to short options (`-a1-4`), and abbreviated long options (`--chd`).
     let is_own = |word: &str, (long, short): &(&str, &str)| match word.starts_with("--") {
         true => long.starts_with(word.split('=').next().unwrap_or(word)),
         false => word.starts_with(short),

@@ -1,4 +1,4 @@
-//! What is looked at before the first run: a fault that would make every run fail.
+//! Preflight checks, which find problems that would make every run fail.
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
@@ -13,12 +13,12 @@ use crate::preflight;
 use crate::preflight::{Finding, Severity, machine, maelstrom, tools};
 use crate::spec::{Node, Parameter, RunSpec, SweepSpec};
 
-/// Faults that would make every run fail.
+/// Problems that would make every run fail.
 #[derive(Debug, thiserror::Error)]
 #[error("every run would fail:\n{}\n{others}--skip-preflight starts the runs anyway", shown(.faults))]
 pub struct PreflightError {
     faults: Vec<Finding>,
-    /// What works without them.
+    /// A hint about an engine that avoids the problems, or `""`.
     others: &'static str,
 }
 
@@ -26,10 +26,8 @@ fn shown(findings: &[Finding]) -> String {
     findings.iter().map(Finding::to_string).collect::<Vec<_>>().join("\n")
 }
 
-/// Refuses what an engine cannot do.
-///
-/// # Errors
-/// If the sweep needs it.
+/// Fails with a [`UsageError`] if a setting would have no effect, or the engine cannot run the node as
+/// specified.
 pub fn ensure_runnable(spec: &SweepSpec) -> anyhow::Result<()> {
     spec.refuse_idle_settings().map_err(|error| UsageError::caused_by(&error))?;
     if spec.engine != EngineKind::Simulated || spec.node != Node::Bundled {
@@ -45,7 +43,7 @@ pub fn ensure_runnable(spec: &SweepSpec) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A note on a parameter whose list has durations next to words.
+/// Returns a note if a `--param` list mixes durations with words, which makes every value a word.
 fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
     let duration = values.iter().find(|choice| {
         let is_duration = parse_duration(&choice.text, DefaultUnit::Milliseconds).is_ok();
@@ -60,10 +58,10 @@ fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
     })
 }
 
-/// Looks at what would make every run fail, before the first one starts. Returns what is only good to know.
+/// Runs the preflight checks, and returns the findings that are only informational.
 ///
 /// # Errors
-/// If something would make every run fail.
+/// Returns [`PreflightError`] if a problem would make every run fail.
 pub(super) async fn check(
     spec: &SweepSpec,
     runs: &[RunSpec],
@@ -86,7 +84,7 @@ pub(super) async fn check(
         let faults = Faults::of(runs.iter().flat_map(|run| run.settings.nemesis.faults.kinds()));
         findings.extend(maelstrom::lacks(&launcher, faults));
         if findings[own..].iter().any(Finding::is_fault) {
-            others = "--engine embedded needs neither Maelstrom nor what it calls; ";
+            others = "--engine embedded needs neither Maelstrom nor its dependencies; ";
         }
         findings.push(machine::disk(&options.directory, kept));
     }

@@ -1,4 +1,4 @@
-//! A sweep's folder: its description, its records, and a directory for each run.
+//! The layout of a sweep's folder: its spec, its records, and a directory for each run.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -18,49 +18,46 @@ use crate::spec::SweepSpec;
 use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::shard::Shard;
 
-/// The file of a shard's folder that says which shard it is.
+/// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
-/// The file of a sweep's folder that holds its records.
+/// The file that holds a sweep's records.
 pub const CSV_FILE: &str = "sweep.csv";
-/// The folder of a sweep's folder in which each run has its own.
+/// The subfolder that holds one directory per run.
 pub const RUNS_FOLDER: &str = "runs";
 
-/// The folder of a sweep's folder in which each shard has its own.
+/// The subfolder that holds one directory per shard.
 pub const SHARDS_FOLDER: &str = "shards";
 
-/// The folder in a sweep's folder that has the copy of the user's node while the sweep is running.
+/// The subfolder that holds a copy of the user's node while the sweep is running.
 pub const COPY_FOLDER: &str = "node-copy";
 
-/// The CSV of a sweep that is given by its folder, or by the CSV itself.
+/// Returns the path of a sweep's CSV, given either the sweep's folder or the CSV itself.
 pub fn csv_of(path: &Path) -> PathBuf {
     if path.is_dir() { path.join(CSV_FILE) } else { path.to_owned() }
 }
 
-/// The folder of a shard of the sweep in `folder`.
+/// Returns the folder for one shard of the sweep in `folder`.
 pub fn shard_folder(folder: &Path, shard: Shard) -> PathBuf {
     folder.join(SHARDS_FOLDER).join(shard.folder_name())
 }
 
-/// A sweep that was made before.
+/// A sweep that was read from disk.
 #[derive(Clone, Debug)]
 pub struct StoredSweep {
-    /// Its records' file.
+    /// The path of the CSV.
     pub csv: PathBuf,
-    /// Its records, in the order in which the runs ended.
+    /// The records, in the order in which the runs ended.
     pub records: Vec<RunRecord>,
-    /// Its description. A folder of an earlier version has none, and neither has a CSV by itself.
+    /// The contents of `sweep.toml`; `None` for a standalone CSV, or a folder written by an early version.
     pub spec: Option<SweepSpec>,
-    /// The number of a last line that was cut off in the writing; it is not among the records.
+    /// The number of the CSV's last line, if that line is truncated and was ignored.
     pub torn_line: Option<usize>,
     /// How many lines of `latencies.csv` cannot be read.
     pub unread_latencies: usize,
 }
 
 impl StoredSweep {
-    /// Reads a sweep, given by its folder or by its CSV.
-    ///
-    /// # Errors
-    /// If the CSV or the description cannot be read.
+    /// Reads a sweep, including its latency distributions. `path` is the sweep's folder or its CSV.
     pub fn read(path: &Path) -> anyhow::Result<StoredSweep> {
         let mut recorded = StoredSweep::rows(path)?;
         let folder = recorded.csv.parent().unwrap_or(Path::new("."));
@@ -68,10 +65,7 @@ impl StoredSweep {
         Ok(recorded)
     }
 
-    /// The same without the distributions of latencies, which are twice as long as the CSV.
-    ///
-    /// # Errors
-    /// As [`StoredSweep::read`].
+    /// Like [`StoredSweep::read`], but skips the latency distributions, which are twice the size of the CSV.
     pub fn rows(path: &Path) -> anyhow::Result<StoredSweep> {
         let csv = csv_of(path);
         ensure!(
@@ -81,7 +75,7 @@ impl StoredSweep {
         );
         ensure!(csv.exists(), "{} has no {CSV_FILE}; name the folder of a sweep", path.display());
         let Rows { mut records, torn_line, .. } = csv_file::read(&csv)?;
-        // A folder has one sweep.csv, but may hold other CSVs, of which sweep.toml says nothing.
+        // `sweep.toml` describes only `sweep.csv`, not other CSVs in the same folder.
         let spec = match csv.file_name() {
             Some(name) if name == CSV_FILE => spec_in(csv.parent().unwrap_or(Path::new(".")))?,
             _ => None,
@@ -92,7 +86,7 @@ impl StoredSweep {
         Ok(StoredSweep { csv, records, spec, torn_line, unread_latencies: 0 })
     }
 
-    /// What is odd about its file, in sentences.
+    /// Returns warnings about a truncated last line, duplicate rows and unreadable latencies.
     pub fn warnings(&self) -> Vec<String> {
         let csv = self.csv.display();
         let torn = self.torn_line.map(|line| {
@@ -101,7 +95,7 @@ impl StoredSweep {
             )
         });
         let mut seen = HashSet::new();
-        // Real Maelstrom takes no seed, so equal settings may have been measured twice.
+        // Real Maelstrom takes no seed, so only the start time tells its runs apart.
         let key = |record: &'_ RunRecord| {
             (record.run.clone(), record.measured.started_at.filter(|_| record.run.seed.is_none()))
         };
@@ -122,21 +116,21 @@ impl StoredSweep {
     }
 }
 
-/// Refuses to replace a sweep in `folder` if files are in the way that no sweep wrote. `parts` are what will
-/// be removed whole: folders with sweeps of their own, such as shards.
+/// Checks that replacing the sweep in `folder` would destroy only files that a sweep wrote. `parts` are
+/// subfolders with their own sweeps, such as shards, that will be removed entirely.
 ///
 /// # Errors
-/// If there are some; the message names them.
+/// If there are foreign files. The message names up to five.
 pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result<()> {
-    let mut others = others_files(folder);
+    let mut others = foreign_files(folder);
     for part in parts {
         if ![CSV_FILE, SPEC_FILE, ORIGIN_FILE].iter().any(|name| part.join(name).is_file()) {
             others.push(part.clone());
             continue;
         }
-        others.extend(others_files(part));
+        others.extend(foreign_files(part));
         let is_other = |file: &PathBuf| {
-            // A file that is being replaced has a second form.
+            // `replace_file` may have left a temporary `.new` file.
             let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let name = name.strip_suffix(".new").unwrap_or(&name);
             let own =
@@ -157,13 +151,13 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
     Ok(())
 }
 
-/// What is in a folder; nothing if it does not exist.
+/// Lists the entries of a folder. Empty if the folder is missing or unreadable.
 pub fn files_in(folder: &Path) -> Vec<PathBuf> {
     fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }
 
-/// What is in the way of a sweep in `folder`, although no sweep wrote it.
-fn others_files(folder: &Path) -> Vec<PathBuf> {
+/// Lists the files that replacing the sweep in `folder` would destroy, but that no sweep wrote.
+fn foreign_files(folder: &Path) -> Vec<PathBuf> {
     let mut others: Vec<PathBuf> = Vec::new();
     for run in files_in(&folder.join(RUNS_FOLDER)) {
         match fs::metadata(run.join(LOG_FILE)).and_then(|log| log.modified()) {
@@ -179,7 +173,8 @@ fn others_files(folder: &Path) -> Vec<PathBuf> {
     others
 }
 
-/// Whether a file in the folder of a run that ended then was added later. The node may write there, too.
+/// Returns whether a file was added to a run's directory after the run `ended`. Older files may be the node's
+/// own.
 fn is_added(file: &Path, ended: SystemTime) -> bool {
     const SLACK: Duration = Duration::from_secs(60);
     let is_known = file
@@ -188,8 +183,8 @@ fn is_added(file: &Path, ended: SystemTime) -> bool {
     !is_known && file.symlink_metadata().and_then(|file| file.modified()).is_ok_and(|at| at > ended + SLACK)
 }
 
-/// Gives the records the distributions of their latencies that are in the folder, as far as they are. Returns
-/// how many lines cannot be read.
+/// Attaches the distributions in the folder's `latencies.csv` to the ok records. Returns the number of
+/// unreadable lines.
 pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usize {
     let (mut found, unread) = distribution::read(folder);
     for record in records.iter_mut().filter(|record| record.is_ok()) {
@@ -198,38 +193,32 @@ pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usi
     unread
 }
 
-/// Calls the records what their sweep's description does: the CSV has no labels.
+/// Copies labels from the spec to the records, since the CSV does not store them.
 pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
     for record in records {
         record.run.label = spec.label_of(record.run.strategy);
     }
 }
 
-/// The engine of the runs that are in a sweep's folder already.
+/// Returns the engine of the runs already recorded in `folder`, if there are any.
 pub fn engine_in(folder: &Path) -> Option<EngineKind> {
     let rows = csv_file::read(&folder.join(CSV_FILE)).ok()?;
     rows.records.first().map(|record| record.run.engine)
 }
 
-/// The description in a sweep's folder. `None` if there is none.
-///
-/// # Errors
-/// If it cannot be read.
+/// Reads the `sweep.toml` in `folder`. Returns `None` if the file does not exist.
 pub fn spec_in(folder: &Path) -> anyhow::Result<Option<SweepSpec>> {
     let path = folder.join(SPEC_FILE);
     if !path.exists() {
         return Ok(None);
     }
-    // A written description is complete, so it takes nothing from these two.
+    // A stored spec is complete, so the default engine and seed are never used.
     let spec = SpecFile::read(&path)?.resolve(EngineKind::Embedded, 0);
     spec.map(Some).with_context(|| format!("{} does not describe a sweep", path.display()))
 }
 
-/// Writes a sweep's description. A crash leaves either the old or the new one. `is_whole` says whether the
-/// runs are all of the grid, or were chosen among them.
-///
-/// # Errors
-/// If it cannot be written.
+/// Writes `sweep.toml` atomically. `is_whole` selects the header comment: true if the sweep runs the whole
+/// grid, false if `tune` chooses runs from it.
 pub(crate) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole: bool) -> anyhow::Result<()> {
     let path = folder.join(SPEC_FILE);
     let heading = if is_whole {
@@ -241,17 +230,14 @@ pub(crate) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole: bool) -> any
             .to_owned()
     };
     let text = format!("{heading}\n{}", SpecFile::from(spec).to_toml()?);
-    // A full disk takes no second copy, and a resumed sweep needs none.
+    // Skip an unchanged file: a full disk would have no room for the temporary copy.
     if fs::read_to_string(&path).is_ok_and(|there| there == text) {
         return Ok(());
     }
     replace_file(&path, &text)
 }
 
-/// What a TOML file holds, if there is one.
-///
-/// # Errors
-/// If it cannot be read.
+/// Reads a TOML file. Returns `None` if the file does not exist.
 pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
     let text = match text::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -261,11 +247,7 @@ pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Opti
     read.map(Some).with_context(|| format!("{} cannot be read", path.display()))
 }
 
-/// Writes a file so that a crash, or somebody who reads it meanwhile, finds either the old one or the new
-/// one.
-///
-/// # Errors
-/// If it cannot be written.
+/// Replaces a file atomically, by writing a temporary file and renaming it.
 pub fn replace_file(path: &Path, text: &str) -> anyhow::Result<()> {
     let mut fresh = path.as_os_str().to_owned();
     fresh.push(".new");

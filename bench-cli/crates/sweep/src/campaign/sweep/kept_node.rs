@@ -1,8 +1,8 @@
-//! The user's node as it was when its sweep began, whatever becomes of its file meanwhile.
+//! Pins a sweep to one build of the user's node, even if the node is rebuilt while the sweep is running.
 //!
-//! Runs of two builds are not one sweep. As long as the file stays as it is, runs start it, so that a program
-//! may look at its name and its folder. If it changes, they start a copy from the sweep's folder. Scripts are
-//! not copied, because they look for other files next to them: their sweep ends instead.
+//! While the file is unchanged, runs start the original, since a program may depend on its own path. Once the
+//! file changes, runs start a copy from the sweep's folder. Scripts are not copied, because they load files
+//! next to themselves; a changed script ends the sweep instead.
 
 use std::collections::HashMap;
 use std::fs::{File, Metadata};
@@ -19,35 +19,35 @@ use bench_test::process::program::on_path;
 use super::folder::COPY_FOLDER;
 use super::origin::digest;
 
-/// The user's node. All clones share it, since a search is many sweeps.
+/// The build of the user's node that a sweep began with. Clones share state, since `tune` runs many sweeps.
 #[derive(Clone, Debug, Default)]
 pub struct KeptNode(Arc<Mutex<Option<Kept>>>);
 
 #[derive(Debug)]
 struct Kept {
     program: PathBuf,
-    /// What the program runs, if it is an interpreter.
+    /// The script that `program` runs, if `program` is an interpreter.
     script: Option<PathBuf>,
     /// The digest of the build with which the sweep began.
     build: String,
-    /// The files when they last were that build.
+    /// The stamp of the files when their digest last matched `build`.
     seen: Option<Stamp>,
     copy: Option<PathBuf>,
-    /// Whether the file is another build now, so that runs start the copy.
+    /// Whether the file has changed, so that runs must start the copy.
     is_replaced: bool,
-    /// Whether the user has been told so.
-    is_told: bool,
-    /// The files when each run began that has not ended.
+    /// Whether the user has been warned about the switch to the copy.
+    has_warned: bool,
+    /// The stamp of the files at the start of each active run, by run index.
     began: HashMap<usize, Stamp>,
 }
 
-/// The state of some files. It differs after each change to a file or to its name.
+/// The device, inode, length, mtime and ctime of some files. Changes whenever a file is modified or replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Stamp(Vec<[i64; 7]>);
 
 impl Stamp {
-    /// `None` if one of the files does not exist.
-    fn of(files: &[&Path]) -> Option<Stamp> {
+    /// Returns `None` if any of the files does not exist.
+    fn read(files: &[&Path]) -> Option<Stamp> {
         let of = |file: Metadata| {
             let (device, number, length) = (file.dev() as i64, file.ino() as i64, file.len() as i64);
             let (modified, changed) = (file.mtime(), file.ctime());
@@ -57,14 +57,14 @@ impl Stamp {
     }
 }
 
-/// How the names of interpreters begin.
+/// Prefixes of the file names of known interpreters.
 const INTERPRETERS: [&str; 14] = [
     "python", "pypy", "java", "node", "ruby", "perl", "php", "sh", "bash", "dotnet", "deno", "bun", "lua",
     "elixir",
 ];
 
-/// The file that the program of a node runs, if it is an interpreter on `PATH`. Nodes run in another folder,
-/// so the file's path is absolute.
+/// Returns the script that a node runs, if its program is an interpreter on `PATH`. Only absolute arguments
+/// are considered, since nodes run in another directory.
 pub(super) fn script(node: &NodeCommand) -> Option<PathBuf> {
     let name = node.bin.file_name()?.to_str()?;
     let is_interpreter = INTERPRETERS.iter().any(|own| name.starts_with(own));
@@ -76,8 +76,8 @@ pub(super) fn script(node: &NodeCommand) -> Option<PathBuf> {
 #[derive(Debug)]
 pub(super) struct Current {
     pub program: PathBuf,
-    /// Whether this is the first run that starts a copy.
-    pub is_news: bool,
+    /// Whether this is the first run to start the copy, so that the user should be warned.
+    pub is_first_copy: bool,
 }
 
 impl KeptNode {
@@ -85,8 +85,8 @@ impl KeptNode {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Keeps the node as it is now, unless an earlier sweep of the same search has kept it. Its copy is in
-    /// `folder`.
+    /// Records the node's current build, and copies the program into `folder` if it is a native executable.
+    /// Does nothing if the same program is already kept.
     ///
     /// # Errors
     /// If the program cannot be read.
@@ -95,8 +95,8 @@ impl KeptNode {
         if kept.as_ref().is_none_or(|kept| kept.program != node.bin) {
             let (program, script) = (node.bin.clone(), script(node));
             let files = files(&program, script.as_deref());
-            let (seen, build) = (Stamp::of(&files), digest(&files)?);
-            // Without a copy, a sweep works as long as nobody builds the node again.
+            let (seen, build) = (Stamp::read(&files), digest(&files)?);
+            // A failed copy is not fatal: the sweep works as long as the node is not rebuilt.
             let copy = if script.is_some() { Ok(None) } else { copy(&program, &folder.join(COPY_FOLDER)) }
                 .inspect_err(|error| log::warn!("cannot copy {}: {error}", program.display()));
             *kept = Some(Kept {
@@ -106,30 +106,31 @@ impl KeptNode {
                 seen,
                 copy: copy.unwrap_or_default(),
                 is_replaced: false,
-                is_told: false,
+                has_warned: false,
                 began: HashMap::new(),
             });
         }
         Ok(())
     }
 
-    /// What to start in place of `program`. With the number of a `run`, it remembers that the run begins.
+    /// Returns the program to start: `program` if it is unchanged, or else the copy. If `run` is given,
+    /// records the run's start for [`KeptNode::was_one_build`].
     ///
     /// # Errors
     /// If the program has changed, and there is no copy.
     pub(super) fn current(&self, program: &Path, run: Option<usize>) -> anyhow::Result<Current> {
         let mut kept = self.lock();
         let Some(kept) = kept.as_mut().filter(|kept| kept.program == program) else {
-            return Ok(Current { program: program.to_owned(), is_news: false });
+            return Ok(Current { program: program.to_owned(), is_first_copy: false });
         };
         if !kept.is_replaced && kept.is_same() {
             kept.began.extend(run.zip(kept.seen.clone()));
-            return Ok(Current { program: program.to_owned(), is_news: false });
+            return Ok(Current { program: program.to_owned(), is_first_copy: false });
         }
         kept.is_replaced = true;
-        let is_news = run.is_some() && !std::mem::replace(&mut kept.is_told, run.is_some());
+        let is_first_copy = run.is_some() && !std::mem::replace(&mut kept.has_warned, run.is_some());
         match &kept.copy {
-            Some(copy) => Ok(Current { program: copy.clone(), is_news }),
+            Some(copy) => Ok(Current { program: copy.clone(), is_first_copy }),
             None => bail!(
                 "{} was changed or removed while its sweep was running; runs of two builds are not one sweep\n\
                  Finished runs are saved. Restore the program to resume the sweep, or give --force to start over",
@@ -138,13 +139,13 @@ impl KeptNode {
         }
     }
 
-    /// Whether all nodes of a run that has ended were of one build. If it is not `ok`, the file must not even
-    /// have been away for a moment.
+    /// Returns whether all nodes of a finished run came from one build. For a failed run, the file must not
+    /// have been touched at all, since its brief absence may have caused the failure.
     pub(super) fn was_one_build(&self, run: usize, is_ok: bool) -> bool {
         let mut kept = self.lock();
         let Some(kept) = kept.as_mut() else { return true };
         let Some(began) = kept.began.remove(&run) else { return true };
-        Stamp::of(&kept.files()) == Some(began) || is_ok && kept.is_same()
+        Stamp::read(&kept.files()) == Some(began) || is_ok && kept.is_same()
     }
 }
 
@@ -153,9 +154,9 @@ impl Kept {
         files(&self.program, self.script.as_deref())
     }
 
-    /// Whether the node is still the build with which the sweep began.
+    /// Returns whether the node is still the build that the sweep began with.
     fn is_same(&mut self) -> bool {
-        let now = Stamp::of(&self.files());
+        let now = Stamp::read(&self.files());
         if now.is_none() || now != self.seen {
             if !digest(&self.files()).is_ok_and(|build| build == self.build) {
                 return false;
@@ -166,7 +167,7 @@ impl Kept {
     }
 }
 
-/// The files that make up a node.
+/// Returns the program, followed by its script if there is one.
 fn files<'a>(program: &'a Path, script: Option<&'a Path>) -> Vec<&'a Path> {
     std::iter::once(program).chain(script).collect()
 }
@@ -179,9 +180,9 @@ impl Drop for Kept {
     }
 }
 
-/// Copies a program with its name into `folder`, which is made. `None` if it is not a native executable.
+/// Recreates `folder` and copies `program` into it. Returns `None` if the program is not a native executable.
 fn copy(program: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
-    // One that was killed has left its own.
+    // A sweep that was killed may have left its copy behind.
     if folder.exists() {
         fs::remove_dir_all(folder)?;
     }
@@ -193,7 +194,7 @@ fn copy(program: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
     fs::create_dir(&folder)?;
     let copy = folder.join(name);
     fs::copy(program, &copy).map(|_| Some(copy)).inspect_err(|_| {
-        // A part of it would take the place of results.
+        // Remove a partial copy, to leave disk space for results.
         let _ = fs::remove_dir_all(&folder);
     })
 }
@@ -202,12 +203,12 @@ fn copy(program: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
 mod tests {
     use super::*;
 
-    /// A node's file in a folder that must outlive it.
+    /// Writes a node program into a temporary directory. Returns the directory and the program's path.
     fn node(text: &[u8]) -> (tempfile::TempDir, PathBuf) {
-        let place = tempfile::tempdir().unwrap();
-        let program = place.path().join("node");
+        let dir = tempfile::tempdir().unwrap();
+        let program = dir.path().join("node");
         fs::write(&program, text).unwrap();
-        (place, program)
+        (dir, program)
     }
 
     fn command(program: &Path, args: &[&Path]) -> NodeCommand {
@@ -217,23 +218,23 @@ mod tests {
 
     #[test]
     fn what_an_interpreter_runs_is_the_node() {
-        let (place, main) = node(b"first");
+        let (dir, main) = node(b"first");
         let shell = on_path("sh").unwrap();
         let kept = KeptNode::default();
-        kept.keep(&command(&shell, &[Path::new("-x"), &main]), place.path()).unwrap();
-        assert!(kept.current(&shell, None).is_ok() && !place.path().join(COPY_FOLDER).exists());
+        kept.keep(&command(&shell, &[Path::new("-x"), &main]), dir.path()).unwrap();
+        assert!(kept.current(&shell, None).is_ok() && !dir.path().join(COPY_FOLDER).exists());
         fs::write(&main, b"second").unwrap();
         let error = kept.current(&shell, None).unwrap_err().to_string();
         assert!(error.starts_with(&format!("{} was changed", main.display())), "{error}");
-        // The files that other programs are given are theirs.
+        // A file argument counts as a script only if the program is an interpreter.
         assert_eq!(script(&command(&main, &[&shell])), None);
     }
 
     #[test]
     fn a_program_that_is_built_again_is_replaced_by_its_copy() {
-        let (place, program) = node(b"\x7fELF first");
+        let (dir, program) = node(b"\x7fELF first");
         let kept = KeptNode::default();
-        kept.keep(&command(&program, &[]), place.path()).unwrap();
+        kept.keep(&command(&program, &[]), dir.path()).unwrap();
         let current = |run| kept.current(&program, run).unwrap();
         assert_eq!(current(Some(0)).program, program);
         assert!(kept.was_one_build(0, false));
@@ -242,31 +243,31 @@ mod tests {
         fs::write(&program, b"\x7fELF second").unwrap();
         assert!(!kept.was_one_build(1, true), "its last nodes may be of the second build");
         let copy = current(Some(3));
-        assert!(copy.is_news && fs::read(&copy.program).unwrap() == b"\x7fELF first");
+        assert!(copy.is_first_copy && fs::read(&copy.program).unwrap() == b"\x7fELF first");
         assert_eq!(copy.program.file_name(), program.file_name());
         assert!(!kept.was_one_build(2, true) && kept.was_one_build(3, false));
-        // Another sweep of the same search.
-        kept.keep(&command(&program, &[]), &place.path().join("check-1")).unwrap();
-        assert!(!current(None).is_news);
+        // A later sweep of the same search still uses the first build.
+        kept.keep(&command(&program, &[]), &dir.path().join("check-1")).unwrap();
+        assert!(!current(None).is_first_copy);
         fs::remove_file(&program).unwrap();
         assert_eq!(current(None).program, copy.program);
         drop(kept);
-        assert!(!place.path().join(COPY_FOLDER).exists());
+        assert!(!dir.path().join(COPY_FOLDER).exists());
     }
 
     #[test]
     fn a_script_that_changes_ends_its_sweep_and_one_that_is_written_again_does_not() {
-        let (place, program) = node(b"#!/bin/sh\n");
+        let (dir, program) = node(b"#!/bin/sh\n");
         let kept = KeptNode::default();
-        kept.keep(&command(&program, &[]), place.path()).unwrap();
-        assert!(!place.path().join(COPY_FOLDER).exists());
+        kept.keep(&command(&program, &[]), dir.path()).unwrap();
+        assert!(!dir.path().join(COPY_FOLDER).exists());
         kept.current(&program, Some(0)).unwrap();
         kept.current(&program, Some(1)).unwrap();
         fs::remove_file(&program).unwrap();
         fs::write(&program, b"#!/bin/sh\n").unwrap();
         assert!(kept.was_one_build(0, true));
         assert!(!kept.was_one_build(1, false), "it may have failed for lack of the file");
-        assert!(!kept.current(&program, None).unwrap().is_news);
+        assert!(!kept.current(&program, None).unwrap().is_first_copy);
         fs::write(&program, b"#!/bin/bash\n").unwrap();
         let error = kept.current(&program, None).unwrap_err().to_string();
         assert!(error.contains("was changed or removed while its sweep was running"), "{error}");

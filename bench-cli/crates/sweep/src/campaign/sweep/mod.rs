@@ -1,5 +1,4 @@
-//! A sweep: every run of a [`SweepSpec`] executed by one engine, each record on disk before the next run
-//! starts.
+//! Executes every run of a [`SweepSpec`] on one engine. Each record is saved before the next run starts.
 //!
 //! ```text
 //! SweepSpec ── runs ──► RunSpec … ── scheduler ──► Engine ──► Outcome ──► RunRecord ──► a line of sweep.csv
@@ -28,12 +27,12 @@ pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
-pub use self::prepared::left;
+pub use self::prepared::pending_runs;
 use self::prepared::{Prepared, Work};
 use self::recorder::Recorder;
 use self::resume::Remaining;
 pub use self::resume::ended_runs;
-pub(super) use self::resume::{differences, recorded, refuse_other_records, refuse_rebuilt};
+pub(super) use self::resume::{differences, ensure_not_rebuilt, ensure_records_match, recorded};
 use self::scheduler::{Job, Schedule};
 pub use self::scheduler::{Jobs, Pace};
 use crate::engine::{Engine, Execute as _, Phase};
@@ -49,52 +48,49 @@ pub struct Plan<'a> {
     pub directory: &'a Path,
     /// How many runs to execute.
     pub runs: usize,
-    /// How many runs an earlier sweep has executed.
+    /// How many runs are already done, if the sweep is being resumed.
     pub done: usize,
     /// How many runs execute in parallel.
     pub jobs: Jobs,
-    /// About how long one run takes.
+    /// The estimated duration of one run.
     pub expected: Duration,
     /// Whether an earlier sweep in the same folder was removed.
     pub replaced: bool,
 }
 
 impl Plan<'_> {
-    /// About how long all runs take.
+    /// Estimates the total duration of the pending runs.
     pub fn duration(&self) -> Duration {
         self.jobs.duration(self.runs, self.expected)
     }
 }
 
-/// What happens in a sweep. Runs are known by their place among those that are to be done.
+/// A progress event of a sweep. Runs are identified by their index in the list of pending runs.
 #[derive(Debug)]
 pub enum Event<'a> {
-    /// Something that is good to know, such as what the checks before the first run found.
+    /// An informational message, such as a note from the preflight checks.
     Noted(&'a str),
-    /// Something may be wrong.
+    /// A warning for the user.
     Warned(&'a str),
-    /// The sweep is ready to start. It does not if the observer fails.
+    /// The sweep is ready to start. The observer can prevent the start by returning an error.
     Planned(&'a Plan<'a>),
-    /// A run begins.
+    /// The run with this index and name has started.
     Started(usize, &'a str),
     /// A run has entered a phase.
     Entered(usize, Phase),
-    /// From now on so many runs execute in parallel.
+    /// The number of parallel runs has changed, for the given reason.
     Paced(NonZeroUsize, Pace),
     /// A run has ended, and its record is on disk.
     Completed(usize, &'a RunRecord),
-    /// A run has no record: it was stopped on request, or starts again later.
+    /// A run has ended without a record, because it was stopped or will be retried.
     Abandoned(usize),
-    /// No further run begins or ends.
+    /// The sweep is over. No more runs will start or end.
     Ended,
 }
 
-/// Follows a sweep.
+/// Receives the progress events of a sweep.
 pub trait Observer {
-    /// Something has happened.
-    ///
-    /// # Errors
-    /// If the sweep should end.
+    /// Handles an event. Returning an error aborts the sweep.
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()>;
 }
 
@@ -105,63 +101,59 @@ impl Observer for () {
     }
 }
 
-/// A sweep that has ended.
+/// The result of a finished or stopped sweep.
 #[derive(Clone, Debug)]
 pub struct SweepResult {
-    /// Its description, as it is in its folder.
+    /// The spec, as stored in the sweep's folder.
     pub spec: SweepSpec,
-    /// The records in its CSV, those of earlier runs included.
+    /// All records in the CSV, including those from before the sweep was resumed.
     pub records: Vec<RunRecord>,
     /// How many runs were asked for.
     pub planned: usize,
-    /// Whether it was stopped before all were done.
+    /// Whether the sweep was stopped early.
     pub stopped: bool,
 }
 
-/// The sweep in a directory is another one; replacing it helps.
+/// The error for a directory that holds an incompatible sweep. Replacing that sweep resolves the error.
 #[derive(Debug, thiserror::Error)]
 #[error("{} cannot be resumed", .0.display())]
 pub struct CannotResume(pub PathBuf);
 
-/// The version of bench-cli, which `sweep.csv` has for each run.
+/// The version of bench-cli, recorded in each row of `sweep.csv`.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The most runs of a sweep. A larger one is a typing error, and would not fit into memory.
-const MOST_RUNS: usize = 1_000_000;
+/// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
+const MAX_RUNS: usize = 1_000_000;
 
-/// Checks that a sweep can be executed, before other work that takes long.
+/// Checks that a sweep can be executed, without starting anything.
 ///
 /// # Errors
-/// If it has far too many runs, or something that it needs does not exist.
+/// If the sweep has too many runs, its settings are invalid, or a required program is missing.
 pub fn validate(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
-    if spec.run_count() > MOST_RUNS {
-        bail!(
-            "the sweep has more than {MOST_RUNS} runs; give fewer values, or --sample to choose among them"
-        );
+    if spec.run_count() > MAX_RUNS {
+        bail!("the sweep has more than {MAX_RUNS} runs; give fewer values, or --sample to choose among them");
     }
     validate_chosen(spec, options)
 }
 
-/// The same for a sweep of which only some runs are chosen.
-///
-/// # Errors
-/// If something that it needs does not exist.
+/// Like [`validate`], but without the limit on the number of runs, for use with [`run_chosen`].
 pub fn validate_chosen(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     checks::ensure_runnable(spec)?;
     Engine::new(spec.engine, &options.programs)?;
     options.programs.node_command(&spec.first_run()?).map(drop)
 }
 
-/// About how long one of these runs takes on average.
+/// Estimates the average duration of one of `runs`.
 pub fn expected_duration(engine: &Engine, runs: &[RunSpec]) -> Duration {
     let all: Duration = runs.iter().map(|run| engine.expected_duration(run)).sum();
     all.checked_div(u32::try_from(runs.len()).unwrap_or(u32::MAX)).unwrap_or_default()
 }
 
-/// The commands that a sweep would execute for some of its runs; `None` for those without a process.
+/// Returns the name and command line of each of `runs`. The command line is `None` if the run starts no
+/// process.
 ///
 /// # Errors
-/// If something that it needs does not exist.
+/// If [`validate`] fails.
 pub fn commands(
     spec: &SweepSpec,
     runs: &[RunSpec],
@@ -173,10 +165,10 @@ pub fn commands(
     Ok(list_jobs(spec, runs.to_vec(), options)?.into_iter().map(command).collect())
 }
 
-/// The description of the sweep in `directory`, extended by `spec`.
+/// Returns the spec that results from extending the sweep in `directory` with `spec`.
 ///
 /// # Errors
-/// If the sweep there is another one ([`CannotResume`]).
+/// Returns [`CannotResume`] if the existing sweep is incompatible.
 pub fn extended(spec: &SweepSpec, directory: &Path) -> anyhow::Result<SweepSpec> {
     match folder::spec_in(directory)? {
         Some(there) => resume::extended(&there, spec).with_context(|| CannotResume(directory.to_owned())),
@@ -187,17 +179,14 @@ pub fn extended(spec: &SweepSpec, directory: &Path) -> anyhow::Result<SweepSpec>
 /// Executes the runs of a sweep that have not been executed yet.
 ///
 /// # Errors
-/// If something that it needs does not exist, what is in the directory is of another sweep
-/// ([`CannotResume`]), or results cannot be written. The records that were written before are safe.
+/// If a required program is missing, the directory holds an incompatible sweep ([`CannotResume`]), or results
+/// cannot be written. Records that were already written are kept.
 pub fn run(spec: &SweepSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<SweepResult> {
     run_chosen(spec, None, options, observer)
 }
 
-/// The same for runs that were `chosen` from the sweep's grid, if any were, each with its repetition and
-/// seed. The description in the folder names all values among which they were chosen.
-///
-/// # Errors
-/// As [`run`].
+/// Like [`run`], but if `chosen` is given, executes only those runs, with their own repetition numbers and
+/// seeds. The stored spec still lists the whole grid.
 pub fn run_chosen(
     spec: &SweepSpec,
     chosen: Option<Vec<RunSpec>>,
@@ -215,20 +204,20 @@ pub fn run_chosen(
         }
     };
     let engine = Arc::new(Engine::new(spec.engine, &options.programs)?);
-    // One thread, which lives as long as the process: the system ties child processes to their thread. Those
-    // of simulated runs are as few as the runs at a time, so that each finds its memory in the caches.
+    // Use a single long-lived thread, since the OS ties child processes to the thread that spawned them.
+    // Limit the blocking threads to one per parallel run, so that simulated runs find warm CPU caches.
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .max_blocking_threads(options.jobs_of(&engine, &spec.node).most.get())
         .build()?;
     let cpu_before = children_cpu();
-    // Checked first, so that no sweep is removed that cannot be replaced.
+    // Run the checks first, so that a sweep that cannot start does not remove an existing one.
     if options.preflight {
         for note in runtime.block_on(checks::check(spec, &planned, &engine, options))? {
             observer.on(Event::Noted(&note.to_string()))?;
         }
     }
-    // Of the embedded runner, the checks start nothing but one node.
+    // On the embedded engine, the checks start exactly one node, so this is the CPU cost of one start.
     let start_cost = children_cpu() - cpu_before;
     let prepared = Prepared::open(spec, chosen, options)?;
     runtime.block_on(prepared.run(engine, start_cost, options, observer))
@@ -278,9 +267,9 @@ impl Prepared {
     }
 }
 
-/// The runs with all that is needed to execute them.
+/// Turns each run into a [`Job`] by adding its node command, name and directory.
 fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow::Result<Vec<Job>> {
-    // Names come from the whole sweep, so they do not depend on the runs that are left.
+    // Derive names from the whole sweep, so that they do not depend on which runs are pending.
     let names = Names::among(&spec.outline()?);
     let job = |run: RunSpec| {
         Ok(Job {

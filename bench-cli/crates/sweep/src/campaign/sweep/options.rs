@@ -1,4 +1,4 @@
-//! How a sweep is executed.
+//! Options that control how a sweep is executed.
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -20,29 +20,27 @@ use crate::supervise::stop::StopSignal;
 /// What to do with an earlier sweep in the same folder.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Existing {
-    /// Resume it: runs that have ended are not repeated.
+    /// Resume the earlier sweep, skipping its finished runs.
     #[default]
     Resume,
-    /// Resume it, and repeat its failed runs.
+    /// Resume the earlier sweep, and repeat its failed runs.
     RetryFailed,
     /// Remove the earlier sweep.
     Replace,
 }
 
-/// The runs whose files to keep.
+/// Which runs keep their logs and other files.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Keep {
-    /// Those of every run.
     #[default]
     All,
-    /// Those of runs that are not ok, to see why.
+    /// Only runs that are not ok.
     Failed,
-    /// Those of no run.
     None,
 }
 
 impl Keep {
-    /// Whether the files of a run that ended so stay.
+    /// Returns whether to keep the files of a run that ended with `status`.
     pub(super) fn keeps(self, status: Status) -> bool {
         match self {
             Keep::All => true,
@@ -52,36 +50,37 @@ impl Keep {
     }
 }
 
-/// How a sweep is executed.
+/// Options that control how a sweep is executed, as opposed to what it measures.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The output folder.
     pub directory: PathBuf,
     /// The part of the sweep to execute; `None` for all runs.
     pub shard: Option<Shard>,
-    /// What to do with an earlier sweep in that folder.
+    /// What to do with an earlier sweep in `directory`.
     pub existing: Existing,
     /// How many runs execute in parallel; `None` for the engine's default.
     pub jobs: Option<NonZeroUsize>,
     /// How long a run may take; `None` to derive it from its settings.
     pub deadline: Option<Duration>,
-    /// The runs whose files to keep.
+    /// Which runs keep their logs and other files.
     pub keep: Keep,
-    /// Whether to look for faults that would make every run fail before the first one starts.
+    /// Whether to check, before the first run, for problems that would make every run fail.
     pub preflight: bool,
     /// The paths of the programs to start.
     pub programs: Programs,
-    /// The request to stop.
+    /// The signal by which the user stops the sweep.
     pub stop: StopSignal,
-    /// What earlier sweeps in real time with these options found out, if there were any.
+    /// The parallelism that earlier real-time sweeps with these options settled on.
     pub measured_jobs: MeasuredJobs,
-    /// The user's node as the first sweep with these options found it.
+    /// The build of the user's node that the first sweep with these options began with.
     pub kept_node: KeptNode,
     /// The time after which no run starts, if there is one.
     pub latest_start: Option<Instant>,
 }
 
-/// How many runs of a node can execute in parallel. All clones share it, since a search is many sweeps.
+/// The measured number of runs that can execute in parallel. Clones share state, since `tune` runs many
+/// sweeps.
 #[derive(Clone, Debug, Default)]
 pub struct MeasuredJobs(Arc<Mutex<Option<Jobs>>>);
 
@@ -96,10 +95,10 @@ impl MeasuredJobs {
 }
 
 impl Options {
-    /// A sweep into `directory`, resumed if it is there, with everything else as it is by default.
+    /// Creates default options that write to `directory`, resuming any sweep that is already there.
     ///
     /// # Errors
-    /// If the path of this program is not known.
+    /// If the path of the current executable cannot be determined.
     pub fn new(directory: impl Into<PathBuf>) -> anyhow::Result<Options> {
         Ok(Options {
             directory: directory.into(),
@@ -117,7 +116,8 @@ impl Options {
         })
     }
 
-    /// How many runs of a sweep execute in parallel. What a user's node costs is not known before it ran.
+    /// Returns how many runs to execute in parallel. For a user's node on the embedded engine, the number
+    /// stays open until a first run has measured the node's CPU cost.
     pub fn jobs_of(&self, engine: &Engine, node: &Node) -> Jobs {
         let measured = self.measured_jobs.get().filter(|_| engine.kind() != EngineKind::Simulated);
         measured.unwrap_or_else(|| {

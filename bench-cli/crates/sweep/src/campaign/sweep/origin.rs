@@ -1,5 +1,5 @@
-//! `origin.toml`: which build of the programs made the runs of a folder, and which shard they are. A shard's
-//! folder has one, and so have what shards are merged into and a sweep of the user's node.
+//! The file `origin.toml`, which records the build and shard that produced a folder's runs. It is written for
+//! shards, merged sweeps, and sweeps of a user's node.
 
 use std::fs;
 use std::hash::Hasher as _;
@@ -12,29 +12,28 @@ use siphasher::sip::SipHasher13;
 use super::folder::{ORIGIN_FILE, read_toml, replace_file};
 use crate::spec::shard::Shard;
 
-/// Where the runs of a folder come from.
+/// The build and shard that produced a folder's runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Origin {
-    /// A digest of the programs that made them: bench-cli and the node. Whoever rebuilds one of them has
-    /// another.
+    /// A digest of the programs that produced the runs: bench-cli and the node, or only the node if
+    /// `is_whole`.
     pub build: String,
-    /// A digest of the user's node alone, which stays the same if bench-cli is upgraded. Earlier versions
-    /// did not write it.
+    /// A digest of the user's node alone, which survives upgrades of bench-cli. Earlier versions omitted it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// A digest of the script that the user's node is, if its program is an interpreter.
+    /// A digest of the node's script, if the node's program is an interpreter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub script: Option<String>,
-    /// Which shard it is; none if it is all of a sweep.
+    /// The shard that the folder holds; `None` for an unsharded or merged sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard: Option<Shard>,
-    /// Whether its runs were never divided into shards.
+    /// Whether the sweep was never divided into shards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_whole: bool,
 }
 
-/// A digest of these programs. Folders keep it, so it must stay the same with every version of Rust.
+/// Hashes the contents of `programs`. Digests are stored, so the hash must be stable across Rust versions.
 pub(super) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
     let mut digest = SipHasher13::new();
     for program in programs {
@@ -45,21 +44,15 @@ pub(super) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
 }
 
 impl Origin {
-    /// Of a whole sweep of the user's node.
-    ///
-    /// # Errors
-    /// If the node cannot be read.
+    /// Creates the origin of an unsharded sweep of the user's node, by hashing the node and its script.
     pub fn of_node(node: &Path, script: Option<&Path>) -> anyhow::Result<Origin> {
         let build = digest(&[node])?;
         let script = script.map(|script| digest(&[script])).transpose()?;
         Ok(Origin { node: Some(build.clone()), script, build, shard: None, is_whole: true })
     }
 
-    /// Of runs that bench-cli makes with this program as a node, if they start one. `users` is the origin of
-    /// a whole sweep, if the node is the user's.
-    ///
-    /// # Errors
-    /// If a program cannot be read.
+    /// Creates the origin of a shard or a merged sweep, by hashing `bench_cli` and `node`. `node` is `None`
+    /// if runs start no process. For a user's node, `users` is the result of [`Origin::of_node`].
     pub fn of(
         bench_cli: &Path,
         node: Option<&Path>,
@@ -71,25 +64,19 @@ impl Origin {
         Ok(Origin { build: digest(&programs)?, node, script, shard, is_whole: false })
     }
 
-    /// The one in a folder, if there is one.
-    ///
-    /// # Errors
-    /// If it cannot be read.
+    /// Reads the `origin.toml` in `folder`. Returns `None` if the file does not exist.
     pub fn read(folder: &Path) -> anyhow::Result<Option<Origin>> {
         read_toml(&folder.join(ORIGIN_FILE))
     }
 
-    /// Writes it into a folder.
-    ///
-    /// # Errors
-    /// If it cannot be written.
+    /// Writes `origin.toml` in `folder`, atomically.
     pub fn write(&self, folder: &Path) -> anyhow::Result<()> {
         replace_file(&folder.join(ORIGIN_FILE), &toml::to_string(self)?)
     }
 
-    /// Whether the same build of the user's node made both; `None` if they do not say.
+    /// Returns whether both origins have the same build of the user's node, or `None` if that is unknown.
     pub(crate) fn has_same_node(&self, other: &Origin) -> Option<bool> {
-        // Earlier versions did not look at scripts.
+        // Earlier versions did not hash scripts, so compare them only if both origins have one.
         if self.script.as_ref().zip(other.script.as_ref()).is_some_and(|(own, other)| own != other) {
             return Some(false);
         }
@@ -99,17 +86,15 @@ impl Origin {
         Some(self.node.as_ref()? == other.node.as_ref()?)
     }
 
-    /// Refuses to add runs of `now` to those that a folder has of this origin.
-    ///
-    /// # Errors
-    /// If they are of another shard, or of another build of the user's node.
-    pub(super) fn refuse_other(&self, now: &Origin) -> anyhow::Result<()> {
+    /// Fails if `now` has a different shard or a different build of the user's node, so that its runs must
+    /// not be added to this folder.
+    pub(super) fn ensure_compatible(&self, now: &Origin) -> anyhow::Result<()> {
         let shown = |shard: Option<Shard>| match shard {
-            Some(shard) => format!("the shard {shard}"),
-            None => "all of a sweep".to_owned(),
+            Some(shard) => format!("shard {shard}"),
+            None => "a whole sweep".to_owned(),
         };
         if self.shard != now.shard {
-            bail!("its runs are {} there, {} now; give another --out", shown(self.shard), shown(now.shard));
+            bail!("the folder holds {}, not {}; give another --out", shown(self.shard), shown(now.shard));
         }
         if self.has_same_node(now) == Some(false) {
             bail!(

@@ -1,4 +1,4 @@
-//! The folder of a sweep before its first run: what is left to do there, and its files.
+//! Prepares a sweep's folder before the first run: opens its files, and determines the pending runs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,30 +23,30 @@ pub(super) struct Prepared {
     pub csv: CsvFile,
     pub latencies: Option<LatencyFile>,
     pub records: Vec<RunRecord>,
-    /// What the user should know of the folder.
+    /// Warnings about the state of the folder, to show before the first run.
     pub warnings: Vec<String>,
 }
 
-/// What is left to do of a sweep.
+/// The part of a sweep that remains to be executed.
 pub(super) struct Work {
-    /// Its description, with what was measured before.
+    /// The spec, extended to cover the runs already in the folder.
     pub spec: SweepSpec,
     pub remaining: Remaining,
     /// How many runs were asked for.
     pub planned: usize,
-    /// Where the runs come from, if the folder is to say so from now on.
+    /// The origin to write to `origin.toml`, if the file needs writing.
     origin: Option<Origin>,
     /// A warning that earlier runs were made by another version.
     upgraded: Option<String>,
 }
 
-/// The runs that a sweep would execute in its folder, where nothing is written. `None` if the folder has no
-/// sweep to resume, so that all runs are to be done.
+/// Returns the runs that resuming the sweep would execute, without writing anything. Returns `None` if there
+/// is no sweep to resume, in which case all runs are pending.
 ///
 /// # Errors
-/// If it cannot be executed there: another sweep is there ([`CannotResume`]), or files that no sweep wrote.
-pub fn left(spec: &SweepSpec, options: &Options) -> anyhow::Result<Option<Vec<RunSpec>>> {
-    refuse_files(options)?;
+/// If the folder holds an incompatible sweep ([`CannotResume`]), or files that no sweep wrote.
+pub fn pending_runs(spec: &SweepSpec, options: &Options) -> anyhow::Result<Option<Vec<RunSpec>>> {
+    ensure_usable_folder(options)?;
     let path = options.directory.join(CSV_FILE);
     if options.existing == Existing::Replace
         || !path.exists() && folder::spec_in(&options.directory)?.is_none()
@@ -54,11 +54,11 @@ pub fn left(spec: &SweepSpec, options: &Options) -> anyhow::Result<Option<Vec<Ru
         return Ok(None);
     }
     let rows = if path.exists() { csv_file::read_to_extend(&path)? } else { Rows::default() };
-    Work::left(spec, None, &rows.records, options).map(|work| Some(work.remaining.runs))
+    Work::new(spec, None, &rows.records, options).map(|work| Some(work.remaining.runs))
 }
 
-/// Refuses a folder with files that the sweep could neither use nor replace.
-fn refuse_files(options: &Options) -> anyhow::Result<()> {
+/// Fails if the output folder has files that the sweep can neither resume from nor safely replace.
+fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
     let Options { directory, existing, .. } = options;
     let whole = std::path::absolute(directory).context("--out")?;
     if let Some(file) = whole.ancestors().find(|place| place.exists()).filter(|place| !place.is_dir()) {
@@ -89,8 +89,9 @@ fn refuse_files(options: &Options) -> anyhow::Result<()> {
 }
 
 impl Work {
-    /// What is left after the runs with these records. If runs were `chosen`, they are all that is wanted.
-    fn left(
+    /// Determines the pending runs, given the existing `records`. If `chosen` is given, it replaces the
+    /// grid's runs.
+    fn new(
         spec: &SweepSpec,
         chosen: Option<Vec<RunSpec>>,
         records: &[RunRecord],
@@ -103,23 +104,23 @@ impl Work {
             let mut spec = match &before {
                 Some(before) => resume::extended(before, spec)?,
                 None => {
-                    resume::refuse_other_records(records, spec)?;
+                    resume::ensure_records_match(records, spec)?;
                     spec.clone()
                 }
             };
             let mut plan = chosen.map_or_else(|| spec.runs_of(options.shard), Ok)?;
-            // The grid of a shard decides which runs it has.
+            // A shard's grid determines which runs it owns, so widen only the grid of an unsharded sweep.
             if let Some(before) = before.filter(|_| options.shard.is_none()) {
                 spec = resume::covering(&before, spec);
                 plan.iter_mut().for_each(|run| run.label = spec.label_of(run.strategy));
             }
             let retry = *existing == Existing::RetryFailed;
-            // Before the sweep was extended, some of these runs were another shard's.
+            // Extending a sweep reassigns runs to shards, so another shard may already have executed some.
             let of_siblings = recorded_by_siblings(&spec, options);
             let elsewhere = resume::ended_runs(&of_siblings, retry);
             plan.retain(|run| !elsewhere.contains_key(&run.identity()));
             let node = options.programs.node_command(&spec.first_run()?)?;
-            // In a search that began with an earlier build.
+            // Use the kept copy if the node was rebuilt during this search.
             let program = options.kept_node.current(&node.bin, None)?.program;
             let script = kept_node::script(&node);
             let users = match spec.node {
@@ -131,7 +132,7 @@ impl Work {
             match (&users, &there) {
                 (Some(now), Some(there)) if there.has_same_node(now) == Some(true) => {}
                 (Some(_), _) => {
-                    resume::refuse_rebuilt(script.as_deref().unwrap_or(&program), records, retry)?;
+                    resume::ensure_not_rebuilt(script.as_deref().unwrap_or(&program), records, retry)?;
                 }
                 (None, _) => upgraded = resume::upgraded(&program, records, retry)?,
             }
@@ -145,7 +146,7 @@ impl Work {
 }
 
 impl Prepared {
-    /// Makes the sweep's directory and its files, or resumes those that are there.
+    /// Creates the sweep's directory and files, or opens the existing ones to resume.
     pub fn open(
         spec: &SweepSpec,
         chosen: Option<Vec<RunSpec>>,
@@ -153,7 +154,7 @@ impl Prepared {
     ) -> anyhow::Result<Prepared> {
         let Options { directory, existing, .. } = options;
         let replace = *existing == Existing::Replace;
-        refuse_files(options)?;
+        ensure_usable_folder(options)?;
         fs::create_dir_all(directory).with_context(|| {
             format!("cannot make the folder {}; choose another --out", directory.display())
         })?;
@@ -162,10 +163,9 @@ impl Prepared {
         let is_new = !path.exists();
         let (csv, Rows { mut records, torn_line, .. }) =
             CsvFile::open(&path, parameters.clone(), replace, spec.engine.leaves_files(&spec.node))?;
-        let torn = torn_line.map(|line| {
-            format!("line {line} of {} was cut off in the writing; that run is repeated", path.display())
-        });
-        // This process has locked the folder, so nodes that still run here are left over.
+        let torn = torn_line
+            .map(|line| format!("line {line} of {} was cut off; that run is repeated", path.display()));
+        // This process holds the folder's lock, so any nodes still running in it are orphans.
         let left_over = orphans::end(directory);
         let mut warnings: Vec<String> = torn.into_iter().chain(left_over).collect();
         if replace && runs.exists() {
@@ -179,10 +179,10 @@ impl Prepared {
             Node::Bundled => Ok(()),
         };
         let is_whole = chosen.is_none();
-        let work = kept.and_then(|()| Work::left(spec, chosen, &records, options));
+        let work = kept.and_then(|()| Work::new(spec, chosen, &records, options));
         let work = work.inspect_err(|_| {
             if is_new {
-                // The folder is left as it was.
+                // Remove the CSV that was just created.
                 let _ = fs::remove_file(&path);
             }
         })?;
@@ -199,40 +199,40 @@ impl Prepared {
     }
 }
 
-/// Where the runs come from that are made now with the program `node`, if the folder is to say so: that of a
-/// shard or of the user's node, and one that says so already.
+/// Returns the origin to write to `origin.toml`, or `None` to leave the file alone. Shards, merged sweeps and
+/// new sweeps of a user's node get one. `stored` is the folder's current origin.
 ///
 /// # Errors
-/// If the folder is not `empty`, and its runs are of another shard or another build of the user's node.
+/// If the folder is not `empty`, and its runs belong to another shard or another build of the user's node.
 fn origin(
     options: &Options,
     (node, users): (Option<&Path>, Option<Origin>),
-    there: Option<Origin>,
+    stored: Option<Origin>,
     empty: bool,
 ) -> anyhow::Result<Option<Origin>> {
-    if options.shard.is_none() && there.as_ref().is_none_or(|there| there.is_whole) {
+    if options.shard.is_none() && stored.as_ref().is_none_or(|stored| stored.is_whole) {
         return Ok(users.filter(|_| empty));
     }
     let now = Origin::of(&options.programs.bench_cli, node, users, options.shard)?;
     if options.existing != Existing::Replace {
-        refuse_other_siblings(options, &now)?;
+        ensure_siblings_match(options, &now)?;
     }
-    match there {
-        Some(there) if !empty => there.refuse_other(&now)?,
-        None if !empty => bail!("its runs are not those of a shard; give another --out"),
+    match stored {
+        Some(stored) if !empty => stored.ensure_compatible(&now)?,
+        None if !empty => bail!("the folder holds a sweep that is not a shard; give another --out"),
         _ => {}
     }
     Ok(Some(now))
 }
 
-/// The folders of the other shards, as far as they are on this machine.
+/// Returns the folders of the other shards that are visible on this machine.
 fn siblings(Options { directory, shard, .. }: &Options) -> impl Iterator<Item = PathBuf> {
     let all = directory.parent().filter(|_| shard.is_some()).map(folder::files_in).unwrap_or_default();
     all.into_iter().filter(|other| other.file_name() != directory.file_name())
 }
 
-/// What other shards of this sweep have measured. One that cannot be read, such as one that has just begun,
-/// has nothing.
+/// Returns the records of this sweep's other shards. Skips unreadable shards, such as one that has just
+/// started.
 fn recorded_by_siblings(spec: &SweepSpec, options: &Options) -> Vec<RunRecord> {
     if options.existing == Existing::Replace {
         return Vec::new();
@@ -245,10 +245,10 @@ fn recorded_by_siblings(spec: &SweepSpec, options: &Options) -> Vec<RunRecord> {
     records.flat_map(|rows| rows.records).collect()
 }
 
-/// Refuses a shard of another build of the user's node than its siblings. Else only the merge would, after
-/// all of them have run.
-fn refuse_other_siblings(options: &Options, now: &Origin) -> anyhow::Result<()> {
-    // They agree with each other.
+/// Fails if the other shards use a different build of the user's node. Otherwise only the merge would notice,
+/// after all shards have run.
+fn ensure_siblings_match(options: &Options, now: &Origin) -> anyhow::Result<()> {
+    // The other shards have passed this check, so one of them is enough to compare with.
     let other = siblings(options).filter_map(|other| Some((Origin::read(&other).ok()??, other))).next();
     if let Some((_, other)) = other.filter(|(there, _)| there.has_same_node(now) == Some(false)) {
         bail!(

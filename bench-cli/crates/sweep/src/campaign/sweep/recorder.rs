@@ -1,4 +1,4 @@
-//! Keeps the records of a sweep as its runs end.
+//! Saves the record of each run as soon as the run ends.
 
 use std::fs;
 use std::path::Path;
@@ -24,7 +24,7 @@ pub(super) struct Recorder<'a, O> {
     pub latencies: Option<LatencyFile>,
     pub csv: &'a mut CsvFile,
     pub options: &'a Options,
-    /// How often each run was tried before this sweep.
+    /// The number of attempts at each run before the sweep was resumed, by run index.
     pub tried: Vec<u32>,
     pub records: Vec<RunRecord>,
     pub observer: &'a mut O,
@@ -37,7 +37,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
 
     fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand> {
         let current = self.options.kept_node.current(&job.node.bin, Some(index))?;
-        if current.is_news {
+        if current.is_first_copy {
             self.observer.on(Event::Warned(&format!(
                 "warning: {} was changed or removed; the sweep continues with a copy of the program with which it began",
                 job.node.bin.display()
@@ -64,14 +64,14 @@ impl<O: Observer> Events for Recorder<'_, O> {
             explain(&job.directory, &job.name, &record)
                 .unwrap_or_else(|error| log::warn!("run {} has no explanation: {error:#}", job.name));
         }
-        // Once for a sweep; its summary counts all such runs.
+        // Warn only once per sweep. The summary counts all runs that fell back.
         if let Some(reason) = &completed.finished.fallback
             && !self.records.iter().any(RunRecord::fell_back)
         {
             let name = &job.name;
             self.observer.on(Event::Warned(&format!("warning: {name} ran in real time, since {reason}")))?;
         }
-        // Only a plot needs it, so the sweep continues without it.
+        // Only plots need the distributions, so a write error is not fatal.
         if let Some(file) = &mut self.latencies
             && let Err(error) = file.append(std::slice::from_ref(&record))
         {
@@ -80,7 +80,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
         if self.tried[index] == 0 {
             self.csv.append(&record)?;
         } else {
-            // The record of the earlier failure stays until this one replaces it.
+            // This is a retry: replace the record of the earlier failure.
             let identity = record.run.identity();
             self.records.retain(|other| other.run.identity() != identity);
         }
@@ -97,7 +97,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
 }
 
 impl<O> Recorder<'_, O> {
-    /// The measurements of a run.
+    /// Builds the measured part of a run's record.
     fn measured(&self, job: &Job, completed: &Completed) -> Measured {
         let EngineResult { outcome, timer_p99, distribution, fallback, .. } = &completed.finished;
         Measured {
@@ -119,11 +119,8 @@ impl<O> Recorder<'_, O> {
     }
 }
 
-/// Writes the page that explains the failed run `name` in `directory`, if it has none. `bench-cli test`
-/// writes it itself, but Maelstrom does not.
-///
-/// # Errors
-/// If the run's history cannot be read, or the page not be written.
+/// Writes the HTML page that explains a failed run, unless the page exists. The embedded runner writes its
+/// own page, but Maelstrom does not.
 fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<()> {
     let store = directory.join(STORE_FOLDER).join("latest");
     let page = store.join(EXPLANATION_FILE);
@@ -141,7 +138,7 @@ fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<(
     fs::write(&page, shown.html()).with_context(|| format!("cannot write {}", page.display()))
 }
 
-/// The name of this machine in its cluster: Slurm's name of the node, else the host name.
+/// Returns Slurm's name for this machine, or else the host name.
 fn host() -> String {
     let slurm = std::env::var("SLURMD_NODENAME").ok().filter(|name| !name.is_empty());
     slurm.unwrap_or_else(|| rustix::system::uname().nodename().to_string_lossy().into_owned())

@@ -1,7 +1,7 @@
-//! Resuming a sweep: which of its runs are still to be done.
+//! Decides whether a stored sweep can be resumed, and which of its runs are pending.
 //!
-//! `sweep.toml` says what was measured, `sweep.csv` which runs have ended. A sweep can be extended, too: more
-//! repetitions or values of parameters are runs that are missing.
+//! `sweep.toml` records what was planned, and `sweep.csv` which runs have ended. Extending a sweep works in
+//! the same way: additional repetitions or parameter values are simply pending runs.
 
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -15,40 +15,40 @@ use crate::record::RunRecord;
 use crate::record::columns::to_the_second;
 use crate::spec::{Parameter, RunSpec, SweepSpec};
 
-/// What to do about a folder that has another sweep.
-const OTHER_SWEEP: &str = "Give the same settings to resume it, another --out or --name for a sweep of its own, or \
-                           --force to replace it";
+/// The advice for a folder that holds an incompatible sweep.
+const INCOMPATIBLE_ADVICE: &str = "Give the same settings to resume it, another --out or --name for a \
+    sweep of its own, or --force to replace it";
 
-/// What is left of a sweep.
+/// The pending runs of a sweep.
 #[derive(Debug)]
 pub(super) struct Remaining {
-    /// The runs to be done, in the plan's order.
+    /// The runs to execute, in plan order.
     pub runs: Vec<RunSpec>,
-    /// How often each of them was tried before.
+    /// The number of earlier attempts at each of `runs`.
     pub tried: Vec<u32>,
-    /// The runs of the plan that are done.
+    /// The number of planned runs that are already done.
     pub done: usize,
 }
 
-/// The runs that have a record, with it.
+/// Indexes records by the identity of their run.
 pub(crate) fn recorded(records: &[RunRecord]) -> HashMap<RunSpec, &RunRecord> {
     records.iter().map(|record| (record.run.identity(), record)).collect()
 }
 
-/// Whether a run is not to be executed again when its sweep is resumed. Failed ones are if `retry_failed`
-/// says so, and always those that the node did not break.
-fn stays(record: &RunRecord, retry_failed: bool) -> bool {
+/// Returns whether resuming skips this run. A run in which the node failed is repeated only if `retry_failed`
+/// is set. A run that failed for another reason is always repeated.
+fn is_final(record: &RunRecord, retry_failed: bool) -> bool {
     record.is_ok() || record.is_result() && !retry_failed
 }
 
-/// The runs that are not to be executed again, with their records.
+/// Returns the runs that resuming skips, with their records.
 pub fn ended_runs(records: &[RunRecord], retry_failed: bool) -> HashMap<RunSpec, &RunRecord> {
     let mut ended = recorded(records);
-    ended.retain(|_, record| stays(record, retry_failed));
+    ended.retain(|_, record| is_final(record, retry_failed));
     ended
 }
 
-/// The runs of `plan` that are still to be executed.
+/// Returns the runs of `plan` that still need to be executed.
 pub(super) fn remaining(plan: Vec<RunSpec>, records: &[RunRecord], retry_failed: bool) -> Remaining {
     let (there, done) = (recorded(records), ended_runs(records, retry_failed));
     let planned = plan.len();
@@ -57,17 +57,14 @@ pub(super) fn remaining(plan: Vec<RunSpec>, records: &[RunRecord], retry_failed:
     Remaining { tried: runs.iter().map(tried).collect(), done: planned - runs.len(), runs }
 }
 
-/// Refuses records of another sweep than `wanted`, in a folder without a description.
-///
-/// # Errors
-/// If they are of another one; the message names what differs.
-pub(crate) fn refuse_other_records(records: &[RunRecord], wanted: &SweepSpec) -> anyhow::Result<()> {
+/// Fails if `records` belong to a different sweep than `wanted`. Used for folders without a `sweep.toml`.
+pub(crate) fn ensure_records_match(records: &[RunRecord], wanted: &SweepSpec) -> anyhow::Result<()> {
     let runs = || records.iter().map(|record| &record.run);
     let Some(first) = runs().next() else { return Ok(()) };
     let mut there = SweepSpec { engine: first.engine, node: first.node.clone(), ..wanted.clone() };
     there.grid = there.grid.among(&runs().collect::<Vec<_>>());
-    refuse_other_settings(&there, wanted)?;
-    // Other timeouts, strategies or repetitions are no other sweep, but other arguments are.
+    ensure_extends(&there, wanted)?;
+    // Timeouts, strategies and repetitions may differ, but the node's arguments must match.
     let mut all = wanted.clone();
     all.grid.include(&there.grid);
     all.grid.repetitions =
@@ -76,33 +73,34 @@ pub(crate) fn refuse_other_records(records: &[RunRecord], wanted: &SweepSpec) ->
     let known: HashSet<RunSpec> = all.runs()?.iter().map(RunSpec::identity).collect();
     if let Some(other) = runs().find(|run| !known.contains(&run.identity())) {
         let args = other.args_shown();
-        bail!("a run there had the arguments {args:?}, which the node does not get now; {OTHER_SWEEP}");
+        bail!("a stored run used different node arguments, {args:?}; {INCOMPATIBLE_ADVICE}");
     }
     Ok(())
 }
 
-/// The description of a sweep that resumes `existing` and measures what `wanted` asks for.
+/// Returns the spec for resuming `existing` with the values of `wanted`.
 ///
 /// # Errors
-/// If `wanted` is another sweep; the message names what differs.
+/// If the two specs are incompatible. The message lists the differences.
 pub(super) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<SweepSpec> {
-    refuse_other_settings(existing, wanted)?;
+    ensure_extends(existing, wanted)?;
     let mut spec = wanted.clone();
     for (parameter, values) in &mut spec.grid.axes {
         for choice in values {
-            // The node is given the text, and `1500ms` should not be another run than `1.5s`.
+            // Keep the stored spelling: the node receives the text, and `1500ms` must be the same run as
+            // `1.5s`.
             if let Some(same) = existing.grid.values(parameter).iter().find(|same| *same == choice) {
                 choice.text.clone_from(&same.text);
             }
         }
     }
-    // An axis does not change a run.
+    // The plot axis does not affect runs, so it may change.
     spec.axis = spec.axis.or(existing.axis.clone());
     Ok(spec)
 }
 
-/// The description of a folder in which `now` follows `before`. It has the values of both and the most
-/// repetitions, so that it repeats all runs there. A sample would become another one, so it stays as it is.
+/// Widens `now` to include the values and repetitions of `before`, so that the spec covers every run in the
+/// folder. A sampled grid is left alone, since widening it would change the sample.
 pub(super) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
     if before.grid.sample.or(now.grid.sample).is_none() {
         now.grid.include(&before.grid);
@@ -111,18 +109,19 @@ pub(super) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
     now
 }
 
-/// Refuses another sweep. What is no longer asked for of a sweep that may be extended stays where it is.
-fn refuse_other_settings(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
+/// Fails, listing the differences, if `wanted` is not a valid extension of `existing`.
+fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
     let differing = differences(existing, wanted, true);
     let line = |(name, there, now): &(&str, String, String)| format!("  {name}: {there} there, {now} now\n");
     let lines: String = differing.iter().map(line).collect();
-    ensure!(lines.is_empty(), "it was measured with other settings:\n{lines}{OTHER_SWEEP}");
+    ensure!(lines.is_empty(), "it was measured with other settings:\n{lines}{INCOMPATIBLE_ADVICE}");
     Ok(())
 }
 
-/// What makes two sweeps different ones: each name with its values in the first and in the second. If the
-/// second `may_extend` the first, the values that were measured must be among those that are wanted; of batch
-/// timeouts, strategies and repetitions fewer may be wanted, too.
+/// Lists the incompatibilities of two specs, as `(name, stored value, new value)`.
+///
+/// If `may_extend` is set, `now` may add values to a parameter. It may also change the batch timeouts and
+/// repetitions, or drop strategies.
 pub(crate) fn differences<'a>(
     there: &'a SweepSpec,
     now: &'a SweepSpec,
@@ -164,23 +163,19 @@ pub(crate) fn differences<'a>(
     all
 }
 
-/// Refuses records of an older build of `program`, the user's node: the rest would be measured with another
-/// one.
+/// Fails if `program`, the user's node, was modified after the first recorded run started. Resuming would
+/// then mix two builds in one sweep.
 ///
-/// Where [`Origin`](super::origin::Origin) does not know the build, it is told by when its file was last
-/// modified. What a script starts is not looked at, nor are records that are to be measured again since they
-/// failed and `retry_failed` says so.
-///
-/// # Errors
-/// If the program was modified after the first of the runs was started, or cannot be looked at.
-pub(crate) fn refuse_rebuilt(
+/// This is the fallback for folders whose [`Origin`](super::origin::Origin) does not identify the build. It
+/// ignores programs that a script starts, and records that will be repeated anyway.
+pub(crate) fn ensure_not_rebuilt(
     program: &Path,
     records: &[RunRecord],
     retry_failed: bool,
 ) -> anyhow::Result<()> {
     let Some((first, modified)) = modified_since(program, records, retry_failed)? else { return Ok(()) };
     bail!(
-        "{} was modified at {}, after the runs there had begun ({}); runs of two builds are not one sweep\nGive \
+        "{} was modified at {}, after the stored runs began ({}); runs of two builds are not one sweep\nGive \
          another --out or --name to keep what is there, or --force to start over with the program as it is now",
         program.display(),
         to_the_second(modified),
@@ -188,11 +183,8 @@ pub(crate) fn refuse_rebuilt(
     )
 }
 
-/// Warns that bench-cli was upgraded since the first of the records, so that the rest of a sweep of its own
-/// node is measured by another version. Nobody should lose a sweep to that.
-///
-/// # Errors
-/// If the program cannot be looked at.
+/// Returns a warning if bench-cli, and thus the bundled node, was modified after the first recorded run
+/// started. This is not an error, because an upgrade should not cost the user a sweep.
 pub(super) fn upgraded(
     program: &Path,
     records: &[RunRecord],
@@ -202,29 +194,33 @@ pub(super) fn upgraded(
     let (before, now) = (&first.measured.bench_version, VERSION);
     let column = if before == now { "started_at" } else { "bench_version" };
     Ok(Some(format!(
-        "the runs there began at {} with bench-cli {before}, and new ones are made with bench-cli {now} of {}; its node \
-         may behave differently. The column {column} tells them apart, and --force starts over",
+        "the stored runs began at {} with bench-cli {before}, and new ones are made with bench-cli \
+         {now} of {}; its node may behave differently. The column {column} tells them apart, and \
+         --force starts over",
         to_the_second(first.measured.started_at.unwrap_or_default()),
         to_the_second(modified)
     )))
 }
 
-/// The first record and when the program was modified, if that was later.
+/// If `program` was modified after the earliest finished run started, returns that run and the modification
+/// time.
 fn modified_since<'a>(
     program: &Path,
     records: &'a [RunRecord],
     retry_failed: bool,
 ) -> anyhow::Result<Option<(&'a RunRecord, Timestamp)>> {
-    let stays = |record: &&RunRecord| stays(record, retry_failed);
+    let is_final = |record: &&RunRecord| is_final(record, retry_failed);
     let began = |record: &&RunRecord| record.measured.started_at;
-    let Some(first) = records.iter().filter(stays).filter(|record| began(record).is_some()).min_by_key(began)
+    let Some(first) =
+        records.iter().filter(is_final).filter(|record| began(record).is_some()).min_by_key(began)
     else {
         return Ok(None);
     };
     let modified = program.metadata().and_then(|file| file.modified());
-    let modified = modified.with_context(|| format!("cannot look at {}", program.display()))?;
+    let modified =
+        modified.with_context(|| format!("cannot get the modification time of {}", program.display()))?;
     let modified = Timestamp::try_from(modified)?;
-    // Records have whole seconds, rounded down.
+    // Start times are stored rounded down to seconds.
     let is_later = Some(modified.as_second()) > began(&first).map(Timestamp::as_second);
     Ok(is_later.then_some((first, modified)))
 }
@@ -252,7 +248,7 @@ mod tests {
         spec.runs().unwrap().into_iter().map(|run| RunRecord { run, ..example(50, 1) }).collect()
     }
 
-    /// What is left of `spec` once `records` are there.
+    /// Returns the timeout and repetition of each run of `spec` that has no record.
     fn left(spec: &SweepSpec, records: &[RunRecord]) -> Vec<(u64, u32)> {
         let left = remaining(spec.runs().unwrap(), records, false);
         left.runs.iter().map(|run| (run.batch_timeout_ms().unwrap(), run.repetition)).collect()
@@ -289,7 +285,7 @@ mod tests {
         assert_eq!((retry(false).runs.len(), retry(false).done), (0, 2));
         let again = retry(true);
         assert_eq!((again.runs, again.tried, again.done), (vec![all[1].run.clone()], vec![2], 1));
-        // What the machine broke says nothing of the node.
+        // A run that the runner broke is repeated even without `retry_failed`.
         all[1].measured.status = Status::RunnerFailed;
         let resumed = remaining(spec.runs().unwrap(), &all, false);
         assert_eq!((resumed.runs, resumed.tried), (vec![all[1].run.clone()], vec![2]));
@@ -309,13 +305,13 @@ mod tests {
         let modified = |millis: i64, records: &[RunRecord], retry_failed| {
             let time = first + jiff::SignedDuration::from_millis(millis);
             program.as_file().set_modified(SystemTime::try_from(time).unwrap()).unwrap();
-            refuse_rebuilt(program.path(), records, retry_failed).map_err(|error| error.to_string())
+            ensure_not_rebuilt(program.path(), records, retry_failed).map_err(|error| error.to_string())
         };
         // Built in the second in which the first run was started.
         assert_eq!(modified(900, &records, false), Ok(()));
         let error = modified(1000, &records, false).unwrap_err();
         assert!(
-            error.contains("was modified at 2026-01-02T03:04:06Z, after the runs there had begun"),
+            error.contains("was modified at 2026-01-02T03:04:06Z, after the stored runs began"),
             "{error}"
         );
         assert!(error.contains("--force") && error.contains("another --out"), "{error}");

@@ -1,4 +1,4 @@
-//! What a search may cost: a number of runs, or time by the wall clock.
+//! The budget of a search: a number of runs, or wall-clock time.
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -7,12 +7,12 @@ use bench_test::options::durations::{DefaultUnit, parse_duration};
 
 use crate::record::RunRecord;
 
-/// What a search may cost.
+/// A limit on the cost of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Budget {
     /// A number of runs.
     Runs(usize),
-    /// So much time, in which several runs may execute in parallel.
+    /// A wall-clock duration, during which runs may execute in parallel.
     Time(Duration),
 }
 
@@ -30,7 +30,7 @@ impl FromStr for Budget {
 }
 
 impl Budget {
-    /// About how many runs it is enough for.
+    /// Estimates how many runs fit in the budget, if `jobs` run in parallel and one takes `each`.
     pub fn runs(self, jobs: usize, each: Duration) -> usize {
         match self {
             Budget::Runs(runs) => runs,
@@ -39,7 +39,7 @@ impl Budget {
     }
 }
 
-/// How long some runs took in all, counting times in which several executed in parallel once.
+/// Returns the wall-clock time during which at least one of the runs was executing.
 pub(super) fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Duration {
     let began = |record: &RunRecord| {
         let at = record.measured.started_at?.as_millisecond();

@@ -1,13 +1,13 @@
-//! Finds the best configuration within limits: a race among configurations, then a check of the winner by
-//! fresh runs.
+//! Finds the best configuration within limits. Configurations race against each other, and the winner is then
+//! checked with fresh runs.
 //!
 //! ```text
 //! SweepSpec ─► Space ─► Race ── next runs ──► sweep::run_chosen ──► DIR/sweep.csv ──► Race …
 //!                        └──── winner ──► sweep::run ──► DIR/check-1 ──► confirmed, or back to the race
 //! ```
 //!
-//! What to run next depends on the records alone. So the same command resumes a search that was interrupted:
-//! it asks for the same runs again, and those that are on disk are not repeated.
+//! The next runs depend only on the records so far. Repeating the command therefore resumes an interrupted
+//! search: it requests the same runs, and skips those that are already on disk.
 
 mod budget;
 mod race;
@@ -37,17 +37,17 @@ use crate::engine::Engine;
 use crate::record::{RunRecord, csv_file};
 use crate::spec::{Limits, Node, RunSpec, SweepSpec};
 
-/// What is to be tuned.
+/// The input to a search.
 #[derive(Clone, Debug)]
 pub struct TuneSpec {
-    /// Node, engine of the check, and the values to choose from. Each configuration is checked by as many
-    /// runs as its repetitions say.
+    /// The node, and the parameter values to choose from. The engine and repetitions apply to the final
+    /// check.
     pub sweep: SweepSpec,
-    /// What runs must stay below.
+    /// The limits that a configuration must meet.
     pub limits: Limits,
-    /// The figure to minimise within the limits.
+    /// The metric to minimise within the limits.
     pub minimize: Metric,
-    /// What the runs may cost, those of checks included; `None` for as much as it takes.
+    /// The budget for all runs, including checks; `None` for no limit.
     pub budget: Option<Budget>,
 }
 
@@ -58,61 +58,61 @@ pub enum Ending {
     Settled,
     /// The budget is used up.
     Budget,
-    /// The user stopped it.
+    /// The user stopped the search.
     Interrupted,
 }
 
-/// What a search found.
+/// The result of a search.
 #[derive(Clone, Debug)]
 pub struct TuneResult {
-    /// The configuration that its own runs confirm; `None` if there is none.
+    /// The best configuration that passed its check, if any did.
     pub recommended: Option<Recommendation>,
-    /// Why the search ended.
     pub ending: Ending,
     /// How many configurations were tried.
     pub tried: usize,
-    /// The search as a sweep: all values that it tried, and all of its runs.
+    /// The search as a sweep, with every value tried and every run of the race.
     pub searched: SweepResult,
-    /// Runs of checks.
+    /// The total number of runs spent on checks.
     pub checks: usize,
 }
 
 /// A configuration that meets the limits.
 #[derive(Clone, Debug)]
 pub struct Recommendation {
-    /// The configuration, by the runs that decided.
+    /// The configuration, with the predictions from the runs that confirmed it.
     pub configuration: Assessed,
-    /// The sweep of this configuration alone.
+    /// A sweep that runs only this configuration.
     pub sweep: SweepSpec,
 }
 
-/// What a search is about to do.
+/// The size and estimated cost of a search, computed before it starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Outlook {
-    /// What executes the runs of the search.
+    /// The engine for the race, which may differ from the engine for checks.
     pub engine: EngineKind,
-    /// The most configurations to run first.
+    /// The target number of configurations in the first round.
     most: usize,
-    /// The configurations that are run first.
+    /// The actual number of configurations in the first round.
     pub first: usize,
-    /// About how long those take.
+    /// The estimated duration of the first round.
     pub duration: Duration,
-    /// The configurations that the values make, none between them.
+    /// The number of configurations in the user's grid, not counting interpolated values.
     pub grid: usize,
     /// How many runs execute in parallel.
     pub jobs: usize,
-    /// About how long one run takes.
+    /// The estimated duration of one run.
     pub each: Duration,
 }
 
-/// Runs of a check before all others.
-const FIRST_OF_CHECK: u32 = 4;
-/// Checks that are kept back from a budget, of which they take at most half: the first may fail.
-const CHECKS_KEPT: usize = 2;
-/// Configurations to check before giving up.
-const CHECKS: usize = 4;
+/// The number of runs in the first batch of a check.
+const FIRST_CHECK_RUNS: u32 = 4;
+/// The number of checks to reserve budget for, since the first may fail. At most half of the budget is
+/// reserved.
+const RESERVED_CHECKS: usize = 2;
+/// The maximum number of configurations to check before giving up.
+const MAX_CHECKS: usize = 4;
 
-/// Runs of a check, unless somebody says how many. In real time four cost enough.
+/// Returns the default number of runs per check. Runs in real time are slow, so they get only four.
 pub const fn check_runs(engine: EngineKind) -> u32 {
     match engine {
         EngineKind::Simulated => PROOF as u32,
@@ -120,13 +120,13 @@ pub const fn check_runs(engine: EngineKind) -> u32 {
     }
 }
 
-// The largest part of a budget for the first look at everything.
-const FIRST_LOOK: f64 = 0.33;
-/// Configurations of the first look without a budget, unless words alone make more.
+/// The maximum fraction of the budget to spend on the first round.
+const FIRST_ROUND_SHARE: f64 = 0.33;
+/// The target size of the first round if there is no budget. Non-numeric parameters can force a larger round.
 const FIRST_CONFIGURATIONS: usize = 120;
 
 impl TuneSpec {
-    /// The sweep to search: simulated if the node can be.
+    /// Returns the sweep for the race. It uses the simulated engine if the bundled node can run in process.
     fn search(&self) -> SweepSpec {
         let mut search = self.sweep.clone();
         if search.node == Node::Bundled && search.args.is_empty() && search.env.is_empty() {
@@ -136,10 +136,10 @@ impl TuneSpec {
         search
     }
 
-    /// What a search would do.
+    /// Estimates the size and duration of the search, without running anything.
     ///
     /// # Errors
-    /// If something that it needs does not exist, or the budget is too small for a search ([`UsageError`]).
+    /// If a required program is missing, or the budget is too small for a search ([`UsageError`]).
     pub fn outlook(&self, options: &Options) -> anyhow::Result<Outlook> {
         sweep::validate_chosen(&self.sweep, options)?;
         let search = self.search();
@@ -161,11 +161,11 @@ impl TuneSpec {
                 count(check, "run"),
             ))
         );
-        // What a user's node costs is not known yet; it may need a core.
+        // The CPU cost of a user's node is not known yet, so assume one core per run.
         let likely = parallel.now.map_or(jobs.min(cores().get()), NonZeroUsize::get);
-        let first_look = |budget: Budget| (FIRST_LOOK * budget.runs(likely, each) as f64) as usize;
+        let first_look = |budget: Budget| (FIRST_ROUND_SHARE * budget.runs(likely, each) as f64) as usize;
         let most = self.budget.map_or(FIRST_CONFIGURATIONS, first_look).max(1);
-        let first = Space::of(&search).coarse(most).len();
+        let first = Space::new(&search).coarse(most).len();
         Ok(Outlook {
             engine: search.engine,
             most,
@@ -178,23 +178,23 @@ impl TuneSpec {
     }
 }
 
-/// Tunes. If the options replace an earlier search, its checks are removed, too.
+/// Runs the search. Replacing an earlier search also removes its checks.
 ///
 /// # Errors
-/// If a run cannot be executed, or what is in the folder is of another search.
+/// If a run cannot be executed, or the folder holds a different search.
 pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<TuneResult> {
-    // What would fail after the search had better fail before.
+    // Validate first, so that problems with the final check surface before the race.
     let outlook = spec.outlook(options)?;
     // In simulated time repetitions cost next to nothing.
     let most = if outlook.engine.leaves_files(&spec.sweep.node) { 8 } else { 20 };
-    let race = Race::new(Space::of(&spec.search()), spec.limits, spec.minimize, most);
+    let race = Race::new(Space::new(&spec.search()), spec.limits, spec.minimize, most);
     let mut search = Tuner { spec, options: options.clone(), outlook, race, checks: Vec::new(), ends: None };
     if let Some(Budget::Time(time)) = spec.budget {
         search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()?));
     }
     let mut ending = search.race(observer)?;
     let mut recommended = None;
-    while ending != Ending::Interrupted && search.checks.len() < CHECKS {
+    while ending != Ending::Interrupted && search.checks.len() < MAX_CHECKS {
         let Some(leader) = search.race.leader() else { break };
         if search.unspent(0) == 0 {
             ending = Ending::Budget;
@@ -230,7 +230,7 @@ struct Tuner<'a> {
     race: Race,
     /// The runs of each check.
     checks: Vec<Vec<RunRecord>>,
-    /// When a budget of time is used up.
+    /// The instant at which a time budget runs out.
     ends: Option<Instant>,
 }
 
@@ -238,13 +238,13 @@ struct Tuner<'a> {
 enum Check {
     Confirmed(Box<Recommendation>),
     Refuted,
-    /// The budget was used up before it was decided.
+    /// The budget ran out before the check reached a verdict.
     Unfinished,
     Interrupted,
 }
 
 impl Tuner<'_> {
-    /// Runs what the race asks for, until it settles.
+    /// Executes rounds of the race until it settles, the budget runs out, or the user stops it.
     fn race(&mut self, observer: &mut impl Observer) -> anyhow::Result<Ending> {
         loop {
             let is_first = self.race.candidates.is_empty();
@@ -256,7 +256,7 @@ impl Tuner<'_> {
             if runs.is_empty() {
                 return Ok(Ending::Settled);
             }
-            let left = self.unspent(CHECKS_KEPT);
+            let left = self.unspent(RESERVED_CHECKS);
             if left == 0 {
                 return Ok(Ending::Budget);
             }
@@ -265,7 +265,7 @@ impl Tuner<'_> {
                 return Ok(Ending::Interrupted);
             }
             if is_first {
-                // Early enough to save the rest of the search.
+                // Warn now, while the user can still avoid wasting the rest of the search.
                 let records: Vec<RunRecord> = self.race.records().cloned().collect();
                 for warning in Series::group(&records).iter().filter_map(Warning::flat) {
                     observer.on(Event::Warned(&format!("warning: {warning}")))?;
@@ -274,7 +274,7 @@ impl Tuner<'_> {
         }
     }
 
-    /// The runs that a step of the race takes.
+    /// Expands the next round of the race into runs, entering any new candidates.
     fn runs_of(&mut self, next: Next, observer: &mut impl Observer) -> anyhow::Result<Vec<RunSpec>> {
         let wanted: Vec<(usize, u32)> = match next {
             Next::Settled => Vec::new(),
@@ -282,7 +282,7 @@ impl Tuner<'_> {
                 let entered = self.race.enter(points)?;
                 let points = count(entered.len(), "configuration");
                 observer.on(Event::Noted(&format!("search: try {points} once")))?;
-                entered.into_iter().map(|place| (place, 1)).collect()
+                entered.into_iter().map(|index| (index, 1)).collect()
             }
             Next::Repeat(wanted) => {
                 let points = count(wanted.len(), "configuration");
@@ -291,8 +291,8 @@ impl Tuner<'_> {
             }
         };
         let mut runs = Vec::new();
-        for (place, most) in wanted {
-            let one = &self.race.candidates[place];
+        for (index, most) in wanted {
+            let one = &self.race.candidates[index];
             for repetition in one.records.len() as u32 + 1..=most {
                 runs.push(self.race.space.run(&one.point, repetition)?);
             }
@@ -300,10 +300,10 @@ impl Tuner<'_> {
         Ok(runs)
     }
 
-    /// How many more runs the budget is enough for, if `checks` checks are to follow, for which at most
-    /// half of it is kept. None of these runs starts too late.
+    /// Returns how many more runs the budget allows, after reserving up to half of it for `checks` checks.
+    /// With a time budget, also sets the latest time at which a run may start.
     fn unspent(&mut self, checks: usize) -> usize {
-        // Time that is kept for checks would be lost as long as there is nothing to check.
+        // Reserve no time for checks while there is no leader to check.
         let is_idle = self.ends.is_some() && self.race.leader().is_none();
         let kept = if is_idle { 0 } else { checks * self.spec.sweep.grid.repetitions as usize };
         let spent = || self.race.records().chain(self.checks.iter().flatten());
@@ -323,7 +323,7 @@ impl Tuner<'_> {
         }
     }
 
-    /// How long earlier processes searched in the same folder, if this one resumes.
+    /// Returns the time that earlier invocations spent on this search, or zero if it is not being resumed.
     fn spent_before(&self) -> anyhow::Result<Duration> {
         if !self.resumes() {
             return Ok(Duration::ZERO);
@@ -337,7 +337,8 @@ impl Tuner<'_> {
         Ok(busy_time(records.iter()))
     }
 
-    /// Executes runs of the search, those that are not on disk. Says whether all were done.
+    /// Executes those of `runs` that are not on disk, and passes all their records to the race. Returns false
+    /// if the user stopped the search.
     fn measure(&mut self, runs: Vec<RunSpec>, observer: &mut impl Observer) -> anyhow::Result<bool> {
         let wanted: Vec<RunSpec> = runs.iter().map(RunSpec::identity).collect();
         let earlier = if self.resumes() { Vec::new() } else { self.earlier_checks()? };
@@ -345,7 +346,7 @@ impl Tuner<'_> {
             folder::ensure_owned_by_sweep(&self.options.directory, &earlier)?;
         }
         let ended = sweep::run_chosen(&self.tried()?, Some(runs), &self.options, observer)?;
-        // The first sweep in the folder has looked at the node, and replaced an earlier search.
+        // Only the first sweep needs to run the preflight checks and replace an earlier search.
         self.options.preflight = false;
         if !self.resumes() {
             self.options.existing = Existing::Resume;
@@ -361,7 +362,7 @@ impl Tuner<'_> {
         Ok(true)
     }
 
-    /// The sweep over all values that were given or tried, in an earlier search into the same folder, too.
+    /// Returns a spec with every value that was given or tried, including those from before a resume.
     fn tried(&self) -> anyhow::Result<SweepSpec> {
         let points = self.race.candidates.iter().map(|one| &one.point);
         let mut tried = self.race.space.sweep_of(points, 1);
@@ -374,12 +375,12 @@ impl Tuner<'_> {
         Ok(tried)
     }
 
-    /// Whether the records in the folder are of this search.
+    /// Returns whether the records in the folder are kept, as opposed to replaced.
     fn resumes(&self) -> bool {
         self.options.existing != Existing::Replace
     }
 
-    /// The folders of the checks of an earlier search.
+    /// Lists the existing `check-N` folders.
     fn earlier_checks(&self) -> anyhow::Result<Vec<PathBuf>> {
         let mut checks = Vec::new();
         for directory in (1..).map(|number| self.numbered_check(number)) {
@@ -395,7 +396,7 @@ impl Tuner<'_> {
         self.options.directory.join(format!("check-{number}"))
     }
 
-    /// Runs the leader on the engine asked for, with seeds of their own.
+    /// Checks the leader by running it with fresh seeds on the engine that the user asked for.
     fn check(&mut self, leader: usize, observer: &mut impl Observer) -> anyhow::Result<Check> {
         let candidate = self.race.candidates[leader].clone();
         let Some(found) = &candidate.assessed else { return Ok(Check::Refuted) };
@@ -403,16 +404,16 @@ impl Tuner<'_> {
         let mut sweep =
             self.race.space.sweep_of(std::iter::once(&candidate.point), self.spec.sweep.grid.repetitions);
         sweep.engine = self.spec.sweep.engine;
-        // Another seed than the search and earlier checks had, so that the runs are fresh.
+        // Use seeds that differ from those of the race and of earlier checks.
         let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
         sweep.seed = sweep.seed.wrapping_sub(earlier);
         let options = Options { directory: self.check_folder(&sweep)?, ..self.options.clone() };
         let keep = |records: &[RunRecord]| {
             records.iter().all(|record| !is_evidence(record) || self.spec.limits.are_met_by(record))
         };
-        // A configuration that does not keep the limits shows it in few runs.
+        // Start with a few runs and keep doubling, since a bad configuration usually fails early.
         let all = sweep.grid.repetitions;
-        sweep.grid.repetitions = all.min(FIRST_OF_CHECK);
+        sweep.grid.repetitions = all.min(FIRST_CHECK_RUNS);
         let mut ended = sweep::run(&sweep, &options, observer)?;
         while sweep.grid.repetitions < all && !ended.stopped && keep(&ended.records) {
             sweep.grid.repetitions = all.min(2 * sweep.grid.repetitions);
@@ -425,8 +426,8 @@ impl Tuner<'_> {
         for warning in Warning::timing(&Series::group(&ended.records)) {
             observer.on(Event::Warned(&format!("warning: {warning}")))?;
         }
-        let is_elsewhere = sweep.engine != self.outlook.engine;
-        let assessed = self.assess(&ended.records, is_elsewhere);
+        let is_other_engine = sweep.engine != self.outlook.engine;
+        let assessed = self.assess(&ended.records, is_other_engine);
         let evidence = ended.records.iter().filter(|record| is_evidence(record)).count();
         let is_proof = evidence >= PROOF && keep(&ended.records);
         let missed = self.missed_by(&ended.records);
@@ -447,7 +448,8 @@ impl Tuner<'_> {
         Ok(Check::Refuted)
     }
 
-    /// The fraction by which the worst of some runs is over a limit: 0 if none is, infinite if one failed.
+    /// Returns the largest fraction by which a run exceeds a limit: 0 if none does, and infinite if a run
+    /// failed.
     fn missed_by(&self, records: &[RunRecord]) -> f64 {
         let over = |record: &RunRecord| {
             let ratio = |(figure, limit): (Metric, f64)| {
@@ -459,11 +461,10 @@ impl Tuner<'_> {
         records.iter().filter(|record| is_evidence(record)).map(over).fold(0.0, f64::max)
     }
 
-    /// The verdict on a checked configuration: by the runs of the check alone if they are of another engine,
-    /// else by all runs.
-    fn assess(&self, checked: &[RunRecord], is_elsewhere: bool) -> Option<Assessed> {
-        let searched = self.race.records().filter(|_| !is_elsewhere).cloned();
-        // Repetitions of the search have other numbers, so that no two runs are the same.
+    /// Assesses a checked configuration. Includes the runs of the race, unless the check used another engine.
+    fn assess(&self, checked: &[RunRecord], is_other_engine: bool) -> Option<Assessed> {
+        let searched = self.race.records().filter(|_| !is_other_engine).cloned();
+        // The race and the check use different seeds, so no run is counted twice.
         let records: Vec<RunRecord> = searched.chain(checked.iter().cloned()).collect();
         let run = &checked.first()?.run;
         Series::group(&records).into_iter().find_map(|series| {
@@ -474,7 +475,7 @@ impl Tuner<'_> {
         })
     }
 
-    /// The folder of a check: the first that is free, or has runs of the same check.
+    /// Returns the first `check-N` folder that is unused or already holds this check.
     fn check_folder(&self, sweep: &SweepSpec) -> anyhow::Result<PathBuf> {
         let mut number = 1;
         loop {
@@ -489,7 +490,7 @@ impl Tuner<'_> {
         }
     }
 
-    /// The search as a sweep that has ended.
+    /// Loads the runs of the race as a [`SweepResult`].
     fn ended(&self, ending: Ending) -> anyhow::Result<SweepResult> {
         let stopped = ending == Ending::Interrupted;
         let spec = self.tried()?;

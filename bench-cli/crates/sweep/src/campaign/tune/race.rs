@@ -1,4 +1,4 @@
-//! Which configurations to measure next: a race among candidates, and a search around those that lead.
+//! Chooses the configurations to measure next, by racing candidates and searching around the leader.
 //!
 //! Each candidate is measured once. The better half of those that are still unclear is measured again, and so
 //! on (successive halving: Jamieson and Talwalkar, "Non-stochastic best arm identification", AISTATS 2016).
@@ -10,14 +10,14 @@
 //!   them. The test is a one-sided t with the noise pooled over all candidates, at 5 % divided by their
 //!   number (Bonferroni). It replaces Hoeffding's bound, which needs a known range of values.
 //!
-//! After some repetitions the search halves the gaps of numeric parameters in which configurations start to
-//! miss the limits, as long as a gap may contain a better configuration. When there is no such gap, it tries
-//! the leader's neighbours along every other parameter (pattern search: Audet and Dennis, "Mesh adaptive
-//! direct search", SIAM J. Optim. 2006). Last it proves the leader by more repetitions. It ends when no
-//! neighbour is better.
+//! After a few repetitions, the search bisects the gaps along numeric parameters in which configurations
+//! start to miss the limits, as long as a gap may contain a better configuration. It then tries the leader's
+//! neighbours along every parameter (pattern search: Audet and Dennis, "Mesh adaptive direct search", SIAM J.
+//! Optim. 2006). Finally, it confirms the leader with more repetitions. The search ends when no neighbour is
+//! better.
 //!
-//! This is own code, since the crates for optimisation know no limits that hold with a confidence, and
-//! nothing of repetitions.
+//! Existing optimisation crates support neither repetitions nor constraints that must hold with a given
+//! confidence.
 
 use std::collections::HashMap;
 
@@ -32,59 +32,59 @@ use crate::stats::distribution::t_quantile;
 use crate::stats::groups::Groups;
 use crate::stats::least_squares::CONFIDENCE;
 
-/// Differences between configurations, and between their figures, that are too small to look for, as a
-/// fraction.
-const FINE: f64 = 0.01;
-/// Gaps that are halved at the same time.
-const GAPS: usize = 4;
-/// Candidates that are measured again at least, if so many are unclear.
-const FIELD: usize = 4;
-/// A candidate that a check did not confirm takes those with it whose numbers differ by less, as a fraction:
-/// by as much as the check missed the limits, within these bounds.
-const STEPS: (f64, f64) = (0.003, 0.04);
+/// The smallest relative difference, in a parameter or a metric, that is worth searching for.
+const MIN_DIFFERENCE: f64 = 0.01;
+/// The maximum number of gaps to bisect in one round.
+const MAX_GAPS: usize = 4;
+/// The minimum number of candidates to repeat in one round, if that many are still undecided.
+const MIN_REPEATED: usize = 4;
+/// The bounds on the relative distance within which a refuted candidate also eliminates its neighbours.
+const REFUTE_RADIUS: (f64, f64) = (0.003, 0.04);
 
 /// A configuration with its runs.
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub point: Configuration,
     pub records: Vec<RunRecord>,
-    /// The verdict and predictions, from its runs and those of its neighbours.
+    /// The verdict and predictions, based on the runs of this candidate and its neighbours.
     pub assessed: Option<Assessed>,
-    /// Whether runs of its own did not confirm it.
+    /// Whether this candidate, or one very close to it, failed a check.
     pub is_refuted: bool,
 }
 
 impl Candidate {
-    /// The runs that a busy machine did not disturb.
+    /// Returns the runs that a busy machine did not disturb.
     fn evidence(&self) -> impl Iterator<Item = &RunRecord> {
         self.records.iter().filter(|record| is_evidence(record))
     }
 }
 
-/// What the search asks for.
+/// The next round of a race.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Next {
-    /// More runs of these candidates, so that each has as many as it says.
+    /// Repeat existing candidates. Each pair is a candidate's index and the total number of runs it should
+    /// have.
     Repeat(Vec<(usize, u32)>),
     /// Run each of these new candidates once.
     Try(Vec<Configuration>),
-    /// Nothing: no further run would find a better configuration.
+    /// Stop, since no further run would find a better configuration.
     Settled,
 }
 
-/// The candidates, their runs, and what to run next.
+/// The state of a race: the candidates and their runs so far.
 pub(super) struct Race {
     pub space: Space,
     limits: Limits,
     figure: Metric,
-    /// Runs of a candidate at most. One that is unclear then is left so: it is chance whether a run meets.
+    /// The maximum number of runs per candidate. A candidate that is still unclear then is too close to a
+    /// limit.
     most: u32,
     pub candidates: Vec<Candidate>,
-    places: HashMap<RunSpec, usize>,
+    indices: HashMap<RunSpec, usize>,
     noise: Option<RunScatter>,
 }
 
-/// The scatter of one run of the minimised figure relative to its mean, over all candidates.
+/// The relative standard deviation of the minimised metric, pooled over all candidates.
 #[derive(Clone, Copy, Debug)]
 struct RunScatter {
     relative: f64,
@@ -93,19 +93,19 @@ struct RunScatter {
 
 impl Race {
     pub(super) fn new(space: Space, limits: Limits, figure: Metric, most: u32) -> Race {
-        let (candidates, places) = (Vec::new(), HashMap::new());
-        Race { space, limits, figure, most, candidates, places, noise: None }
+        let (candidates, indices) = (Vec::new(), HashMap::new());
+        Race { space, limits, figure, most, candidates, indices, noise: None }
     }
 
-    /// Enters points that are not candidates yet.
+    /// Adds the points that are not yet candidates, and returns their indices.
     ///
     /// # Errors
-    /// If the node's arguments cannot be made for one.
+    /// If the node's arguments cannot be built for a point.
     pub(super) fn enter(&mut self, points: Vec<Configuration>) -> anyhow::Result<Vec<usize>> {
         let mut entered = Vec::new();
         for point in points {
             let run = self.space.run(&point, 1)?;
-            if self.places.insert(run.identity(), self.candidates.len()).is_none() {
+            if self.indices.insert(run.identity(), self.candidates.len()).is_none() {
                 entered.push(self.candidates.len());
                 self.candidates.push(Candidate {
                     point,
@@ -118,99 +118,102 @@ impl Race {
         Ok(entered)
     }
 
-    /// Takes runs of candidates, and finds the verdicts again.
+    /// Adds records to their candidates, and updates the verdicts and the noise estimate.
     pub(super) fn take(&mut self, records: impl IntoIterator<Item = RunRecord>) {
         for record in records {
-            if let Some(&place) = self.places.get(&first_of(&record.run)) {
-                self.candidates[place].records.push(record);
+            if let Some(&index) = self.indices.get(&configuration_key(&record.run)) {
+                self.candidates[index].records.push(record);
             }
         }
-        for (place, assessed) in self.assess() {
-            self.candidates[place].assessed = Some(assessed);
+        for (index, assessed) in self.assess() {
+            self.candidates[index].assessed = Some(assessed);
         }
-        let value = |(place, one): (usize, &Candidate)| {
+        let value = |(index, one): (usize, &Candidate)| {
             let figures = one.evidence().filter_map(|record| self.figure.of(record));
-            figures.map(|figure| (place as f64, figure)).collect::<Vec<_>>()
+            figures.map(|figure| (index as f64, figure)).collect::<Vec<_>>()
         };
         let groups = Groups::of(&self.candidates.iter().enumerate().flat_map(value).collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
         self.noise = groups.relative_noise().map(|relative| RunScatter { relative, degrees_of_freedom });
     }
 
-    /// The verdicts on all candidates.
+    /// Assesses every candidate that has runs. Returns each assessment with its candidate's index.
     fn assess(&self) -> Vec<(usize, Assessed)> {
         let records: Vec<RunRecord> = self.records().cloned().collect();
         let mut all = Vec::new();
         for series in Series::group(&records) {
             for assessed in Advice::on(std::slice::from_ref(&series), self.limits).assessed {
-                let place = series.at(assessed.x).next().and_then(|one| self.places.get(&first_of(&one.run)));
-                all.extend(place.map(|&place| (place, assessed)));
+                let index = series
+                    .at(assessed.x)
+                    .next()
+                    .and_then(|one| self.indices.get(&configuration_key(&one.run)));
+                all.extend(index.map(|&index| (index, assessed)));
             }
         }
         all
     }
 
-    /// Every run.
+    /// Returns the runs of all candidates.
     pub(super) fn records(&self) -> impl Iterator<Item = &RunRecord> {
         self.candidates.iter().flat_map(|one| &one.records)
     }
 
-    /// The mean of a candidate's figure.
-    fn mean(&self, place: usize) -> Option<f64> {
-        Some(self.candidates[place].assessed.as_ref()?.figure(self.figure)?.mean)
+    /// Returns a candidate's mean of the minimised metric.
+    fn mean(&self, index: usize) -> Option<f64> {
+        Some(self.candidates[index].assessed.as_ref()?.figure(self.figure)?.mean)
     }
 
-    /// The mean of the figure to minimise; infinite if no run has it.
-    fn score(&self, place: usize) -> f64 {
-        self.mean(place).unwrap_or(f64::INFINITY)
+    /// Returns a candidate's mean of the minimised metric, or infinity if it has none.
+    fn score(&self, index: usize) -> f64 {
+        self.mean(index).unwrap_or(f64::INFINITY)
     }
 
-    /// Whether a candidate can no longer meet the limits reliably.
-    fn is_out(&self, place: usize) -> bool {
-        let one = &self.candidates[place];
+    /// Returns whether a candidate can no longer meet the limits reliably.
+    fn is_out(&self, index: usize) -> bool {
+        let one = &self.candidates[index];
         one.is_refuted
             || one.assessed.as_ref().is_some_and(|assessed| assessed.verdict == Verdict::Fail)
             || one.evidence().any(|record| !self.limits.are_met_by(record))
     }
 
-    /// Whether a candidate reliably meets the limits. One run proves nothing, whatever its neighbours do.
-    fn meets(&self, place: usize) -> bool {
-        let one = &self.candidates[place];
+    /// Returns whether a candidate reliably meets the limits. This takes at least two runs of its own.
+    fn meets(&self, index: usize) -> bool {
+        let one = &self.candidates[index];
         let meets = one.assessed.as_ref().is_some_and(|assessed| assessed.verdict == Verdict::Pass);
-        meets && one.records.len() > 1 && !self.is_out(place)
+        meets && one.records.len() > 1 && !self.is_out(index)
     }
 
-    /// Candidates by their mean, best first.
+    /// Returns the indices of the candidates that match `wanted`, best mean first.
     fn ranked(&self, wanted: impl Fn(usize) -> bool) -> Vec<usize> {
-        let mut ranked: Vec<usize> = (0..self.candidates.len()).filter(|&place| wanted(place)).collect();
+        let mut ranked: Vec<usize> = (0..self.candidates.len()).filter(|&index| wanted(index)).collect();
         ranked.sort_by(|&a, &b| self.score(a).total_cmp(&self.score(b)));
         ranked
     }
 
-    /// The best candidate that reliably meets the limits.
+    /// Returns the index of the best candidate that reliably meets the limits.
     pub(super) fn leader(&self) -> Option<usize> {
-        self.ranked(|place| self.meets(place)).first().copied()
+        self.ranked(|index| self.meets(index)).first().copied()
     }
 
-    /// Whether a candidate is significantly worse than another.
-    fn is_worse(&self, place: usize, leader: usize) -> bool {
-        let (Some(noise), Some(own), Some(best)) = (self.noise, self.mean(place), self.mean(leader)) else {
+    /// Returns whether the candidate at `index` is significantly worse than `leader`.
+    fn is_worse(&self, index: usize, leader: usize) -> bool {
+        let (Some(noise), Some(own), Some(best)) = (self.noise, self.mean(index), self.mean(leader)) else {
             return false;
         };
-        let runs = |place: usize| self.candidates[place].records.len() as f64;
+        let runs = |index: usize| self.candidates[index].records.len() as f64;
         let [own, best] = [own, best].map(|mean| self.figure.above_zero(mean));
-        // All repetitions being equal does not mean that there is no noise below the rounding.
+        // The noise is at least the rounding error, even if all repetitions are equal.
         let resolution = self.figure.resolution() / best / 12_f64.sqrt();
-        let error = noise.relative.max(resolution) * (1.0 / runs(place) + 1.0 / runs(leader)).sqrt();
+        let error = noise.relative.max(resolution) * (1.0 / runs(index) + 1.0 / runs(leader)).sqrt();
         let tail = (1.0 - CONFIDENCE) / self.candidates.len() as f64;
         (own - best) / best > t_quantile(1.0 - tail, noise.degrees_of_freedom) * error
     }
 
-    /// Takes a candidate out that runs of its own did not confirm, and those that differ from it by little:
-    /// by less than the fraction by which those runs missed the limits, which is infinite if one failed.
-    pub(super) fn refute(&mut self, place: usize, missed: f64) {
-        let point = self.candidates[place].point.clone();
-        let step = missed.clamp(STEPS.0, STEPS.1);
+    /// Eliminates a candidate that failed its check, along with nearby candidates. `missed` is the fraction
+    /// by which the check exceeded the limits, and sets the relative distance that counts as nearby.
+    pub(super) fn refute(&mut self, index: usize, missed: f64) {
+        let point = self.candidates[index].point.clone();
+        let step = missed.clamp(REFUTE_RADIUS.0, REFUTE_RADIUS.1);
         for one in &mut self.candidates {
             let near = |(a, b): (&Choice, &Choice)| match (a.value.size(), b.value.size()) {
                 (Some(a), Some(b)) => a == b || (a - b).abs() < step * b.abs(),
@@ -220,13 +223,13 @@ impl Race {
         }
     }
 
-    /// What to measure next: little at first, since there may be better candidates that nobody has tried.
+    /// Chooses the next round. Repetitions stay low until there are no promising new candidates to try.
     pub(super) fn next(&self) -> Next {
         let early = self.repeats(self.most.div_ceil(4), 2);
         if !early.is_empty() {
             return Next::Repeat(early);
         }
-        let mut points = self.halved();
+        let mut points = self.midpoints();
         if points.is_empty()
             && let Some(leader) = self.leader()
         {
@@ -236,31 +239,32 @@ impl Race {
         if !points.is_empty() {
             return Next::Try(points);
         }
-        // Of many configurations whose figures are nearly the same, the one that seems best was lucky.
+        // Among many similar candidates, the apparent best is usually just lucky, so confirm it with more
+        // runs.
         let late = self.repeats(self.most, self.most);
         if late.is_empty() { Next::Settled } else { Next::Repeat(late) }
     }
 
-    /// The candidates that are to be measured again, with the runs that each is to have: those that are
-    /// unclear, up to `unclear` runs, and the leader, up to `leading`.
+    /// Chooses the candidates to repeat, each with its new total of runs. Unclear candidates get up to
+    /// `unclear` runs, and passing ones up to `leading`.
     fn repeats(&self, unclear: u32, leading: u32) -> Vec<(usize, u32)> {
         let leader = self.leader();
-        let runs = |place: usize| self.candidates[place].records.len() as u32;
-        let most = |place: usize| if self.meets(place) { leading } else { unclear };
-        let may_win = |place: usize| {
+        let runs = |index: usize| self.candidates[index].records.len() as u32;
+        let most = |index: usize| if self.meets(index) { leading } else { unclear };
+        let may_win = |index: usize| {
             leader.is_none_or(|leader| {
-                let is_better = self.score(place) < self.score(leader) * (1.0 - FINE);
-                place == leader || is_better && !self.is_worse(place, leader)
+                let is_better = self.score(index) < self.score(leader) * (1.0 - MIN_DIFFERENCE);
+                index == leader || is_better && !self.is_worse(index, leader)
             })
         };
-        let open = self.ranked(|place| !self.is_out(place) && runs(place) < most(place) && may_win(place));
-        let field = open.len().div_ceil(2).max(FIELD.min(open.len()));
-        let more = |place: usize| (2 * runs(place)).clamp(1, most(place));
-        open[..field].iter().map(|&place| (place, more(place))).collect()
+        let open = self.ranked(|index| !self.is_out(index) && runs(index) < most(index) && may_win(index));
+        let field = open.len().div_ceil(2).max(MIN_REPEATED.min(open.len()));
+        let more = |index: usize| (2 * runs(index)).clamp(1, most(index));
+        open[..field].iter().map(|&index| (index, more(index))).collect()
     }
 
-    /// Points that halve gaps between candidates next to each other, the most promising first.
-    fn halved(&self) -> Vec<Configuration> {
+    /// Returns the midpoints of the most promising gaps between adjacent candidates, best first.
+    fn midpoints(&self) -> Vec<Configuration> {
         let leader = self.leader();
         let mut gaps: Vec<(f64, Configuration)> = Vec::new();
         for axis in self.space.numeric() {
@@ -268,7 +272,7 @@ impl Race {
                 for pair in line.windows(2) {
                     let (low, high) = (pair[0], pair[1]);
                     let promise = self.promise((low, high), &line, leader);
-                    let wide = self.gap(axis, low, high) > self.finest();
+                    let wide = self.gap(axis, low, high) > self.min_gap();
                     if let Some(promise) = promise.filter(|_| wide)
                         && let Some(point) = self.space.between(
                             axis,
@@ -283,73 +287,74 @@ impl Race {
         }
         gaps.sort_by(|a, b| a.0.total_cmp(&b.0));
         let mut points = self.new_points(gaps.into_iter().map(|(_, point)| point).collect());
-        points.truncate(GAPS);
+        points.truncate(MAX_GAPS);
         points
     }
 
-    /// The smallest difference worth a look, as a fraction. Figures follow a parameter about in proportion,
-    /// and the most runs that a candidate gets would not tell smaller differences from noise.
-    fn finest(&self) -> f64 {
-        /// One-sided, at 95 %.
-        const SIGNIFICANT: f64 = 1.645;
+    /// Returns the smallest relative gap worth bisecting. Metrics are roughly proportional to parameters, so
+    /// a smaller gap would be lost in noise even with the maximum number of runs.
+    fn min_gap(&self) -> f64 {
+        /// The one-sided 95 % quantile of the normal distribution.
+        const Z_95: f64 = 1.645;
         let error = self.noise.map_or(0.0, |noise| noise.relative * (2.0 / f64::from(self.most)).sqrt());
-        FINE.max(SIGNIFICANT * error)
+        MIN_DIFFERENCE.max(Z_95 * error)
     }
 
-    /// The difference of two candidates' numbers as a fraction of the larger one.
+    /// Returns the distance between two candidates along `axis`, as a fraction of the larger value.
     fn gap(&self, axis: usize, low: usize, high: usize) -> f64 {
-        let value = |place: usize| self.candidates[place].point[axis].value.size().unwrap_or_default();
+        let value = |index: usize| self.candidates[index].point[axis].value.size().unwrap_or_default();
         (value(high) - value(low)) / value(low).abs().max(value(high).abs())
     }
 
-    /// The candidates in lines along an axis: those of a line differ in nothing else.
+    /// Groups the candidates that differ only along `axis`, and sorts each group by that axis.
     fn lines(&self, axis: usize) -> Vec<Vec<usize>> {
         let same = |a: &Configuration, b: &Configuration| {
             a.iter().zip(b).enumerate().all(|(at, (a, b))| at == axis || a == b)
         };
         let mut lines: Vec<Vec<usize>> = Vec::new();
-        for place in 0..self.candidates.len() {
-            let point = &self.candidates[place].point;
+        for index in 0..self.candidates.len() {
+            let point = &self.candidates[index].point;
             match lines.iter_mut().find(|line| same(&self.candidates[line[0]].point, point)) {
-                Some(line) => line.push(place),
-                None => lines.push(vec![place]),
+                Some(line) => line.push(index),
+                None => lines.push(vec![index]),
             }
         }
-        let value = |place: &usize| self.candidates[*place].point[axis].value.size().unwrap_or_default();
+        let value = |index: &usize| self.candidates[*index].point[axis].value.size().unwrap_or_default();
         lines.iter_mut().for_each(|line| line.sort_by(|a, b| value(a).total_cmp(&value(b))));
         lines
     }
 
-    /// The least figure that a configuration between two neighbours may have and still meet the limits, if
-    /// that makes the gap worth a look. Between neighbours figures are taken to lie between theirs.
+    /// Scores the gap between two adjacent candidates (lower is better), or returns `None` if it is not worth
+    /// bisecting. The score is the best mean that a passing configuration in the gap could have, assuming
+    /// that metrics lie between those at the two ends.
     fn promise(&self, (low, high): (usize, usize), line: &[usize], leader: Option<usize>) -> Option<f64> {
         let Some(leader) = leader else {
-            // Nothing meets the limits yet: look where they are missed by least.
-            let least = |place: usize| self.excess(place);
+            // Nothing meets the limits yet, so search next to the candidate that comes closest.
+            let least = |index: usize| self.excess(index);
             let nearest = line.iter().copied().min_by(|&a, &b| least(a).total_cmp(&least(b)))?;
             let excess = least(nearest);
             return ([low, high].contains(&nearest) && excess.is_finite()).then_some(excess);
         };
         let (of_low, of_high) = (self.score(low), self.score(high));
         let better = of_low.min(of_high);
-        let bar = self.score(leader) * (1.0 - FINE);
-        // The limits begin to be missed in between.
+        let bar = self.score(leader) * (1.0 - MIN_DIFFERENCE);
+        // The gap contains the boundary between passing and failing.
         let differ = |is: fn(&Race, usize) -> bool| is(self, low) != is(self, high);
         if (differ(Race::is_out) || differ(Race::meets)) && better < bar {
             return Some(better);
         }
-        // Both neighbours of the leader are worse: the best is on one of its sides.
-        let place = line.iter().position(|&place| place == leader)?;
-        let is_inside = place > 0 && place + 1 < line.len();
-        let worse = |place: usize| self.score(place) > self.score(leader) * (1.0 + 3.0 * FINE);
-        let is_hollow = is_inside && worse(line[place - 1]) && worse(line[place + 1]);
-        (is_hollow && [low, high].contains(&leader)).then_some(self.score(leader))
+        // If both neighbours of the leader are worse, the optimum is in one of the two adjacent gaps.
+        let index = line.iter().position(|&index| index == leader)?;
+        let is_inside = index > 0 && index + 1 < line.len();
+        let worse = |index: usize| self.score(index) > self.score(leader) * (1.0 + 3.0 * MIN_DIFFERENCE);
+        let is_local_minimum = is_inside && worse(line[index - 1]) && worse(line[index + 1]);
+        (is_local_minimum && [low, high].contains(&leader)).then_some(self.score(leader))
     }
 
-    /// By how much a candidate misses the limits: the largest ratio of a figure and its limit. Infinite for
-    /// failed runs.
-    fn excess(&self, place: usize) -> f64 {
-        let Some(assessed) = &self.candidates[place].assessed else { return f64::INFINITY };
+    /// Returns the largest ratio of a candidate's mean metric to its limit, or infinity if a metric is
+    /// missing.
+    fn excess(&self, index: usize) -> f64 {
+        let Some(assessed) = &self.candidates[index].assessed else { return f64::INFINITY };
         let ratio = |(figure, limit): (Metric, f64)| {
             assessed.figure(figure).map_or(f64::INFINITY, |predicted| predicted.mean / limit)
         };
@@ -367,8 +372,8 @@ impl Race {
     }
 }
 
-/// The first run of the configuration that a run measures, without its seed.
-fn first_of(run: &RunSpec) -> RunSpec {
+/// Returns a key for the configuration of `run`: its first repetition, without a seed.
+fn configuration_key(run: &RunSpec) -> RunSpec {
     RunSpec { repetition: 1, ..run.identity() }
 }
 
@@ -383,12 +388,12 @@ mod tests {
     use crate::examples::example;
     use crate::spec::SweepSpec;
 
-    /// Races strategies and timeouts whose figures are known, but for 2 % of noise. Returns the race and its
-    /// runs.
+    /// Runs a race on synthetic `(messages, max latency)` metrics with 2 % noise. Returns the race and its
+    /// run count.
     fn race(limits: Limits, figures: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
         let timeouts = [0, 100, 200, 400, 800, 1600].map(Duration::from_millis);
         let sweep = SweepSpec::bundled(EngineKind::Simulated, &StrategyKind::ALL, &timeouts);
-        let mut race = Race::new(Space::of(&sweep), limits, Metric::MsgsPerOp, 20);
+        let mut race = Race::new(Space::new(&sweep), limits, Metric::MsgsPerOp, 20);
         let mut next = Next::Try(race.space.coarse(100));
         loop {
             let wanted: Vec<(usize, u32)> = match next {
@@ -399,8 +404,8 @@ mod tests {
                 Next::Try(points) => race.enter(points).unwrap().into_iter().map(|one| (one, 1)).collect(),
                 Next::Repeat(wanted) => wanted,
             };
-            for (place, most) in wanted {
-                let one = race.candidates[place].clone();
+            for (index, most) in wanted {
+                let one = race.candidates[index].clone();
                 let measure = |repetition| {
                     let run = race.space.run(&one.point, repetition).unwrap();
                     let timeout = run.batch_timeout_ms().unwrap() as f64;
@@ -440,7 +445,7 @@ mod tests {
         let (race, runs) = race(below(600), hub_and_others);
         let (strategy, timeout) = leader(&race);
         assert_eq!(strategy, StrategyKind::Hub);
-        // One more run of 488 ms stays below 600 ms.
+        // 488 ms is the longest timeout at which every run stays below 600 ms.
         assert!((460..=488).contains(&timeout), "{timeout}");
         assert!(runs < 100, "{runs}");
     }
@@ -452,16 +457,16 @@ mod tests {
         assert!((450..=670).contains(&timeout), "{timeout}");
     }
 
-    /// Runs that scatter by a tenth do not tell 306 from 312 ms.
+    /// With 10 % noise, runs cannot distinguish timeouts such as 306 and 312 ms.
     #[test]
     fn no_steps_are_finer_than_the_noise() {
         let tried = |noise: f64| {
             let (mut race, _) = race(below(600), hub_and_others);
             race.most = 8;
             race.noise = Some(RunScatter { relative: noise, degrees_of_freedom: 20.0 });
-            race.finest()
+            race.min_gap()
         };
-        assert_eq!(tried(0.001), FINE);
+        assert_eq!(tried(0.001), MIN_DIFFERENCE);
         assert!((0.08..0.09).contains(&tried(0.1)), "{}", tried(0.1));
     }
 

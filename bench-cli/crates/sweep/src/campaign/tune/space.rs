@@ -1,4 +1,4 @@
-//! The configurations to choose from: a value for each parameter that has several.
+//! The search space: one dimension for each parameter that has several values.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,16 +13,16 @@ use crate::spec::{Parameter, RunSpec, SweepSpec};
 /// A configuration: a value for each axis of a [`Space`], in the axes' order.
 pub(super) type Configuration = Vec<Choice>;
 
-/// The most values of a numeric parameter that the search begins with.
-const COARSE: usize = 5;
-/// The most configurations to begin with that are all combinations of words and ends.
-const LARGEST: usize = 4096;
+/// The maximum number of values per numeric parameter in the first round.
+const MAX_COARSE_VALUES: usize = 5;
+/// If even the coarsest grid has more configurations than this, the first round uses a sample.
+const MAX_COARSE_GRID: usize = 4096;
 
 /// A parameter that has several values.
 #[derive(Clone, Debug)]
 struct Dimension {
     parameter: Parameter,
-    /// As the user gave them; numbers and durations by size.
+    /// The values that the user gave, sorted if they are numeric.
     values: Vec<Choice>,
     /// Whether all values are numbers, or all are durations.
     is_numeric: bool,
@@ -47,16 +47,16 @@ impl Dimension {
         Dimension { parameter, values, is_numeric }
     }
 
-    /// The values to begin with: words all, numbers coarsely, with both ends.
+    /// Returns the values for the first round: up to `most` evenly spaced ones if numeric, or else all.
     fn coarse(&self, most: usize) -> Vec<&Choice> {
         if !self.is_numeric {
             return self.values.iter().collect();
         }
-        evenly_spaced(self.values.len(), most).into_iter().map(|place| &self.values[place]).collect()
+        evenly_spaced(self.values.len(), most).into_iter().map(|index| &self.values[index]).collect()
     }
 
-    /// A value between two: the middle one of those that were given, else half way, if the parameter is the
-    /// node's own. Whole numbers stay whole. `None` if there is none.
+    /// Returns a value strictly between `low` and `high`, if there is one. Prefers the middle of the user's
+    /// values. Otherwise interpolates, but only for node parameters, and keeps integers integral.
     fn between(&self, low: &Choice, high: &Choice) -> Option<Choice> {
         let inside = |one: &&Choice| one.value > low.value && one.value < high.value;
         let given: Vec<&Choice> = self.values.iter().filter(inside).collect();
@@ -83,49 +83,49 @@ impl Dimension {
     }
 }
 
-/// A number to three digits.
+/// Rounds to three significant digits.
 fn rounded(value: f64) -> f64 {
     format!("{value:.2e}").parse().unwrap_or(value)
 }
 
 impl Space {
-    /// The space of a sweep's grid: its parameters that have several values.
-    pub(super) fn of(sweep: &SweepSpec) -> Space {
+    /// Creates a space from the parameters of `sweep` that have several values.
+    pub(super) fn new(sweep: &SweepSpec) -> Space {
         let several = sweep.grid.axes.iter().filter(|(_, values)| values.len() > 1);
         let axes =
             several.map(|(parameter, values)| Dimension::new(parameter.clone(), values.clone())).collect();
         Space { sweep: sweep.clone(), axes }
     }
 
-    /// The numbers of the numeric axes.
+    /// Returns the indices of the numeric axes.
     pub(super) fn numeric(&self) -> impl Iterator<Item = usize> + '_ {
         (0..self.axes.len()).filter(|&axis| self.axes[axis].is_numeric)
     }
 
-    /// The configurations to begin with: every word, and numbers as coarsely as it takes to have `most` of
-    /// them. Where both ends of each number make more, they are all taken, or a sample if they are more
-    /// than [`LARGEST`].
+    /// Returns the first round: every non-numeric value, combined with as many numeric values as fit in
+    /// `most` configurations. The two ends of each numeric axis are always included, unless that gives more
+    /// than [`MAX_COARSE_GRID`] configurations, in which case a sample is taken.
     pub(super) fn coarse(&self, most: usize) -> Vec<Configuration> {
         let lengths = |values: usize| -> Vec<usize> {
             self.axes.iter().map(|axis| axis.coarse(values).len()).collect()
         };
         let size = |values: usize| lengths(values).into_iter().fold(1, usize::saturating_mul);
-        let fitting = (2..=COARSE).rev().find(|&values| size(values) <= most);
+        let fitting = (2..=MAX_COARSE_VALUES).rev().find(|&values| size(values) <= most);
         let values = fitting.unwrap_or(2);
-        let places = match fitting {
-            None if size(2) > LARGEST => sample(&lengths(2), most.max(1), self.sweep.seed),
+        let indices = match fitting {
+            None if size(2) > MAX_COARSE_GRID => sample(&lengths(2), most.max(1), self.sweep.seed),
             _ => (0..size(values)).collect(),
         };
         let axes: Vec<Vec<&Choice>> = self.axes.iter().map(|axis| axis.coarse(values)).collect();
         let lengths = lengths(values);
-        let point = |place: usize| -> Configuration {
-            let along = coordinates(&lengths, place);
-            axes.iter().zip(along).map(|(values, place)| values[place].clone()).collect()
+        let point = |index: usize| -> Configuration {
+            let along = coordinates(&lengths, index);
+            axes.iter().zip(along).map(|(values, index)| values[index].clone()).collect()
         };
-        places.into_iter().map(point).collect()
+        indices.into_iter().map(point).collect()
     }
 
-    /// The point in the middle between two that differ along one axis.
+    /// Returns the midpoint of two configurations that differ only along `axis`.
     pub(super) fn between(
         &self,
         axis: usize,
@@ -137,8 +137,8 @@ impl Space {
         Some(point)
     }
 
-    /// The points that differ from `point` along one axis by one step: another word, or the next number to
-    /// either side of those that were given or tried.
+    /// Returns the neighbours of `point`, which differ from it along one axis. On a numeric axis, these are
+    /// the nearest given or tried values on either side; on other axes, all other values.
     pub(super) fn around<'a>(
         &self,
         point: &Configuration,
@@ -146,10 +146,10 @@ impl Space {
     ) -> Vec<Configuration> {
         let tried: Vec<&Configuration> = tried.collect();
         let mut around = Vec::new();
-        for (place, axis) in self.axes.iter().enumerate() {
-            let known = axis.values.iter().chain(tried.iter().map(|point| &point[place]));
-            let others: Vec<&Choice> = known.filter(|one| **one != point[place]).collect();
-            let own = &point[place].value;
+        for (index, axis) in self.axes.iter().enumerate() {
+            let known = axis.values.iter().chain(tried.iter().map(|point| &point[index]));
+            let others: Vec<&Choice> = known.filter(|one| **one != point[index]).collect();
+            let own = &point[index].value;
             let steps: Vec<&Choice> = if axis.is_numeric {
                 let below = others.iter().filter(|one| one.value < *own).max_by(|a, b| a.value.cmp(&b.value));
                 let above = others.iter().filter(|one| one.value > *own).min_by(|a, b| a.value.cmp(&b.value));
@@ -159,7 +159,7 @@ impl Space {
             };
             for step in steps {
                 let mut other = point.clone();
-                other[place] = step.clone();
+                other[index] = step.clone();
                 if !around.contains(&other) {
                     around.push(other);
                 }
@@ -168,7 +168,7 @@ impl Space {
         around
     }
 
-    /// The sweep of some points' values, each point measured `repetitions` times.
+    /// Builds a sweep over the values that occur in `points`.
     pub(super) fn sweep_of<'a>(
         &self,
         points: impl Iterator<Item = &'a Configuration>,
@@ -177,9 +177,9 @@ impl Space {
         let points: Vec<&Configuration> = points.collect();
         let mut sweep = self.sweep.clone();
         sweep.grid.repetitions = repetitions;
-        for (place, axis) in self.axes.iter().enumerate() {
+        for (index, axis) in self.axes.iter().enumerate() {
             let mut seen = BTreeSet::new();
-            let values = points.iter().map(|point| point[place].clone());
+            let values = points.iter().map(|point| point[index].clone());
             let mut values: Vec<Choice> = values.filter(|one| seen.insert(one.value.clone())).collect();
             if axis.is_numeric {
                 values.sort_by(|a, b| a.value.cmp(&b.value));
@@ -189,10 +189,10 @@ impl Space {
         sweep
     }
 
-    /// A repetition of a point on the engine of the space, with a seed of its own.
+    /// Builds the run for one repetition of `point`, with a seed derived from both.
     ///
     /// # Errors
-    /// If the node's arguments cannot be made.
+    /// If the node's arguments cannot be built.
     pub(super) fn run(&self, point: &Configuration, repetition: u32) -> anyhow::Result<RunSpec> {
         let sweep = self.sweep_of(std::iter::once(point), 1);
         let run = RunSpec { repetition, ..sweep.first_run()?.identity() };

@@ -22,7 +22,7 @@ pub(crate) const SWEEP: [(f64, f64); 18] = [
     (800.0, 985.0),
 ];
 
-/// The same with its last timeout off the line.
+/// Returns `SWEEP` with its last timeout moved off the line.
 fn bent() -> Vec<(f64, f64)> {
     SWEEP.into_iter().map(|(x, y)| if x == 800.0 { (x, y + 300.0) } else { (x, y) }).collect()
 }
@@ -33,7 +33,7 @@ fn close(actual: f64, expected: f64, digits: f64) {
 
 /// R: `anova(lm(y ~ x), lm(y ~ factor(x)))`
 #[test]
-fn the_test_is_r_s() {
+fn the_test_matches_r() {
     let test = LackOfFit::test(&SWEEP, &Line::fit(&SWEEP).unwrap()).unwrap();
     close(test.f, 0.13380629430804516, 1e-9);
     close(test.p, 0.9668267050029707, 1e-9);
@@ -55,7 +55,7 @@ fn a_bend_ends_the_range_in_which_the_line_fits() {
 
 #[test]
 fn a_bend_too_small_to_matter_is_none() {
-    // Hundredths of noise make a bend of 0.3 % certain.
+    // With noise of only 0.01, even a bend of 0.3 % is significant.
     let points: Vec<(f64, f64)> = (1..=4)
         .flat_map(|x| [-0.01, 0.01].map(|noise| (f64::from(x), f64::from(x) * 100.0 + noise)))
         .map(|(x, y)| if x == 4.0 { (x, y + 2.0) } else { (x, y) })

@@ -1,33 +1,34 @@
-//! How many runs execute in parallel.
+//! Decides how many runs execute in parallel.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-/// Why another number of runs executes in parallel.
+/// The reason why the number of parallel runs changed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Pace {
     /// The first run used this many cores.
     Cost(f64),
-    /// So many runs are repeated, since others may have disturbed them.
+    /// This many runs are being repeated, because parallel runs may have disturbed them.
     Repeated(usize),
 }
 
 /// How many runs execute in parallel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Jobs {
-    /// At most so many.
+    /// The upper limit.
     pub most: NonZeroUsize,
-    /// So many for the moment. `None` if nobody knows what the nodes need: then the first run is alone.
+    /// The current number. `None` while the nodes' CPU cost is unknown, in which case the first run executes
+    /// alone.
     pub now: Option<NonZeroUsize>,
 }
 
 impl Jobs {
-    /// Always this number.
+    /// Creates a number of parallel runs that does not adapt to the nodes' CPU cost.
     pub const fn fixed(jobs: NonZeroUsize) -> Jobs {
         Jobs { most: jobs, now: Some(jobs) }
     }
 
-    /// About how long `runs` runs take if one takes `each`.
+    /// Estimates the total duration of `runs` runs that take `each` apiece.
     pub fn duration(&self, runs: usize, each: Duration) -> Duration {
         let alone = usize::from(self.now.is_none() && runs > 0);
         let jobs = self.now.unwrap_or(self.most).get();
@@ -35,12 +36,12 @@ impl Jobs {
     }
 }
 
-/// How much of the machine runs may take on average. Nodes work in bursts, and one that finds all cores busy
-/// is late.
-const SHARE: f64 = 0.5;
+/// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
+/// cores are busy.
+const MAX_CPU_SHARE: f64 = 0.5;
 
-/// How many runs may execute in parallel on `available` cores if each uses this many.
+/// Returns how many runs fit on `available` cores if each run uses `cores`, clamped to `1..=most`.
 pub(super) fn affordable(cores: f64, available: f64, most: NonZeroUsize) -> NonZeroUsize {
-    let jobs = (SHARE * available / cores).min(most.get() as f64).max(1.0);
+    let jobs = (MAX_CPU_SHARE * available / cores).min(most.get() as f64).max(1.0);
     NonZeroUsize::new(jobs as usize).unwrap_or(NonZeroUsize::MIN)
 }

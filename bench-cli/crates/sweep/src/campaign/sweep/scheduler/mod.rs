@@ -1,6 +1,7 @@
-//! Executes runs in parallel, and hands each result on before it starts the next run.
+//! Executes runs in parallel, and delivers each result before starting the next run.
 //!
-//! It knows no file format and no terminal: [`Events`] does what is to be done with results.
+//! The scheduler knows nothing about file formats or the terminal. An [`Events`] implementation handles the
+//! results.
 
 mod jobs;
 
@@ -28,81 +29,75 @@ use crate::spec::RunSpec;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::{Stop, StopSignal};
 
-/// How often a run is tried that something other than its node breaks. What a node did is a result, and is
-/// never tried again in the hope of a better one. A run that others may have disturbed is tried twice.
+/// The maximum number of attempts at a run that fails for reasons other than its node. A failure of the node
+/// is a result, and is never retried. A run that parallel runs may have disturbed gets two attempts.
 const MAX_ATTEMPTS: u32 = 3;
 
-/// A run that ended, and when it ran.
+/// The result and timing of a finished run.
 #[derive(Clone, Debug)]
 pub(super) struct Completed {
-    /// What the engine gave back.
     pub finished: EngineResult,
-    /// The wall-clock time of its start.
+    /// The wall-clock time at which the last attempt started.
     pub started_at: jiff::Timestamp,
-    /// How long it took.
+    /// The duration of the last attempt.
     pub duration: Duration,
-    /// How often it was tried.
+    /// The number of attempts, including the last.
     pub attempts: u32,
-    /// Whether the machine was too busy to deliver its messages in time.
+    /// Whether the machine was too busy to deliver the run's messages on time.
     pub is_late: bool,
 }
 
 /// A run that is to be executed.
 #[derive(Clone, Debug)]
 pub(super) struct Job {
-    /// The run.
     pub run: RunSpec,
-    /// What to start as a node.
+    /// The command that starts a node.
     pub node: NodeCommand,
-    /// Its name, unique in the sweep.
+    /// The run's name, unique within the sweep.
     pub name: String,
-    /// Its directory, empty when it starts.
+    /// The run's directory, which is emptied before each attempt.
     pub directory: PathBuf,
 }
 
-/// What is to be done as jobs go. Jobs are named by their place in the list.
+/// Callbacks from the scheduler. Jobs are identified by their index in the job list.
 pub(super) trait Events {
-    /// Anything but the end of a run has happened.
-    ///
-    /// # Errors
-    /// If the sweep should end.
+    /// Handles any event other than a completed run. Returning an error aborts the sweep.
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()>;
 
-    /// The node to start for a run that begins.
+    /// Returns the node command for a run that is about to start.
     ///
     /// # Errors
-    /// If it is not the node any more with which the sweep began; the sweep ends then.
+    /// If the node has changed since the sweep began. This aborts the sweep.
     fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand>;
 
-    /// Whether all nodes of a run that has ended were of one build. If not, the run is repeated.
+    /// Returns whether all nodes of a finished run came from one build. If not, the run is repeated.
     fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool;
 
-    /// The run has ended. The next one starts when this returns.
+    /// Handles a finished run. No new run starts until this returns.
     ///
     /// # Errors
-    /// If its result cannot be kept; the sweep ends then.
+    /// If the result cannot be saved. This aborts the sweep.
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()>;
 }
 
-/// How runs are executed.
+/// The parallelism and time limits for executing runs.
 #[derive(Clone, Debug)]
 pub(super) struct Schedule {
     /// How many runs execute in parallel at first.
     pub jobs: Jobs,
-    /// The processor time that one node takes to start, which does not count as the cost of a run.
+    /// The CPU time needed to start one node, which is subtracted from the measured cost of a run.
     pub start_cost: Duration,
-    /// When a run is given up; `None` to derive it from its settings.
+    /// The time after which a run is killed; `None` to derive it from the run's settings.
     pub deadline: Option<Duration>,
     /// The time after which no run starts, if there is one.
     pub latest_start: Option<Instant>,
 }
 
-/// Executes `jobs` in order. Runs that may come out differently follow when all others have ended, with a
-/// quarter as many in parallel. Returns when all have ended, or when those that ran have stopped after
-/// `stop`: how many could execute in parallel.
+/// Executes `jobs` in order, until all have ended or `stop` is signalled. Retries are deferred to a later
+/// pass, with a quarter of the parallelism. Returns the parallelism that the first pass settled on.
 ///
 /// # Errors
-/// If a run's directory cannot be made or its result not be kept. Runs that are still going are killed.
+/// If a run's directory cannot be created, or its result cannot be saved. Active runs are then killed.
 pub(super) async fn execute<E: Execute>(
     engine: &Arc<E>,
     jobs: &[Job],
@@ -136,13 +131,13 @@ pub(super) async fn execute<E: Execute>(
             ended = scheduler.tasks.join_next_with_id() => match ended {
                 Some(ended) => scheduler.ended(ended, jobs, events)?,
                 None if scheduler.again.is_empty() || !scheduler.has_room() => return Ok(scheduler.jobs),
-                None => scheduler.start_over(events)?,
+                None => scheduler.start_next_pass(events)?,
             }
         }
     }
 }
 
-/// The runs that are going.
+/// The queued and active runs of one call to [`execute`].
 struct Scheduler<'a, E> {
     engine: Arc<E>,
     schedule: &'a Schedule,
@@ -151,19 +146,19 @@ struct Scheduler<'a, E> {
     tasks: JoinSet<Result<EngineResult, Interrupted>>,
     running: HashMap<Id, Started>,
     jobs: Jobs,
-    /// How often all runs have ended, and some were repeated.
+    /// The number of the current pass: 0 for first attempts, and higher for retries.
     pass: u32,
     queue: VecDeque<usize>,
     /// Runs to repeat in the next pass.
     again: VecDeque<usize>,
     /// How often each run was started.
     attempts: Vec<u32>,
-    /// What children had used before a run that is alone.
+    /// The CPU time of child processes before the run whose cost is being measured.
     cpu_before: Duration,
 }
 
 impl<E: Execute> Scheduler<'_, E> {
-    /// How many runs may execute in parallel for the moment.
+    /// Returns the current limit on parallel runs. Each retry pass divides the limit by four.
     fn limit(&self) -> NonZeroUsize {
         let jobs = self.jobs.now.map_or(1, NonZeroUsize::get);
         NonZeroUsize::new(jobs >> (2 * self.pass)).unwrap_or(NonZeroUsize::MIN)
@@ -175,8 +170,8 @@ impl<E: Execute> Scheduler<'_, E> {
             && self.schedule.latest_start.is_none_or(|latest| Instant::now() <= latest)
     }
 
-    /// Queues the runs that are to be repeated.
-    fn start_over(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
+    /// Starts a new pass over the runs that need repeating.
+    fn start_next_pass(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
         self.queue = std::mem::take(&mut self.again);
         let before = self.limit();
         self.pass += 1;
@@ -209,7 +204,7 @@ impl<E: Execute> Scheduler<'_, E> {
     ) -> anyhow::Result<()> {
         let (id, ended) = match ended {
             Ok(ended) => ended,
-            // A defect of this program should cost one run, not the night's sweep.
+            // A panic in bench-cli should cost one run, not an overnight sweep.
             Err(error) => {
                 let reason = format!("bench-cli itself failed: {error}");
                 (error.id(), Ok(Outcome::failed(Status::Crashed, reason).into()))
@@ -231,16 +226,16 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         let is_late = finished.timer_p99.is_some_and(|late| is_late(late, job.run.settings.latency.mean));
         let is_mixed = !events.is_of_one_build(started.index, status == Status::Ok);
-        // Runs that execute in parallel disturb each other.
-        let may_be_better =
+        // Parallel runs may have delayed this one, so retry it once with less parallelism.
+        let was_disturbed =
             attempts == 1 && self.limit() > NonZeroUsize::MIN && (is_late || finished.is_slow_start);
-        if may_be_better || (finished.outcome.is_transient() || is_mixed) && attempts < MAX_ATTEMPTS {
+        if was_disturbed || (finished.outcome.is_transient() || is_mixed) && attempts < MAX_ATTEMPTS {
             log::warn!("run {} starts again after attempt {attempts}: {reason}", job.name);
             self.again.push_back(started.index);
             return events.on(Event::Abandoned(started.index));
         }
         if self.jobs.now.is_none() {
-            // A run that ended early, or was repeated, says nothing about the cost of others.
+            // A run that ended early or was retried does not show the typical CPU cost.
             let was_whole =
                 matches!(status, Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues);
             if was_whole && attempts == 1 {
@@ -272,7 +267,7 @@ struct Started {
     clock: Instant,
 }
 
-/// Makes the run's directory, empty, and its request.
+/// Creates an empty directory for the run if it needs one, and builds the request for the engine.
 fn prepare(
     job: &Job,
     node: NodeCommand,
@@ -287,13 +282,13 @@ fn prepare(
     Ok(RunRequest {
         run: run.clone(),
         node,
-        // It becomes a working directory, in which a relative path would mean something else.
+        // The run changes its working directory, so a relative path would be wrong.
         directory: std::path::absolute(directory)?,
         deadline: schedule.deadline.unwrap_or_else(|| engine.default_deadline(run)),
     })
 }
 
-/// An older store in a run's directory could be taken for the run's own.
+/// Creates or empties a directory, so that a stale store is not mistaken for the new run's.
 fn make_empty(directory: &Path) -> io::Result<()> {
     match fs::remove_dir_all(directory) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

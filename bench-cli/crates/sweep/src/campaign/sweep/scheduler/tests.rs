@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use super::*;
 use crate::spec::SweepSpec;
 
-/// Takes as many (simulated) milliseconds for a run as its batch timeout says.
+/// A fake engine. A run's batch timeout sets its duration, and certain values trigger failures.
 #[derive(Default)]
 struct Mock {
     running: Mutex<(usize, usize)>,
@@ -53,7 +53,7 @@ impl Execute for Mock {
             .into());
         }
         if ms % 10 == 9 {
-            // As on a machine that takes two runs at a time.
+            // Simulate a machine that is late with more than two runs at a time.
             tokio::time::sleep(Duration::from_millis(ms)).await;
             let mut running = self.running.lock().unwrap();
             let late = Duration::from_millis(if running.0 > 2 || ms == 89 { 50 } else { 0 });
@@ -78,7 +78,7 @@ struct Log {
     attempts: Vec<u32>,
     late: usize,
     fail_at: Option<usize>,
-    /// The run during which the node is built again.
+    /// The index of the run during which the node is rebuilt.
     mixed: Option<usize>,
     stop_at: Option<(usize, watch::Sender<Stop>)>,
 }
@@ -124,7 +124,7 @@ impl Events for Log {
     }
 }
 
-/// A job for each timeout, with its directory in `folder`.
+/// Creates a job for each timeout, with its directory in `folder`.
 fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
     let spec = |&ms| {
         let timeouts = [Duration::from_millis(ms)];
@@ -204,7 +204,7 @@ async fn runs_that_others_may_have_disturbed_are_repeated_once_after_all_with_a_
     let repeated = log.lines.iter().position(|line| line == "2 at a time").unwrap();
     let firsts = log.lines[..repeated].iter().filter(|line| line.starts_with("start")).count();
     assert_eq!(firsts, 12);
-    // One at a time cannot disturb each other.
+    // A late run is not retried if it ran alone.
     let alone = bench(&[89], 1, Log::default()).await.log;
     assert_eq!((alone.late, alone.attempts), (1, vec![1]));
 }
