@@ -1,11 +1,14 @@
 //! The budget of a search: a number of runs, or wall-clock time.
 
+use std::num::NonZeroUsize;
 use std::str::FromStr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bench_test::options::durations::{DefaultUnit, parse_duration};
 
-use crate::record::RunRecord;
+use super::Tuner;
+use crate::campaign::sweep::CSV_FILE;
+use crate::record::{RunRecord, csv_file};
 
 /// A limit on the cost of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +43,7 @@ impl Budget {
 }
 
 /// Returns the wall-clock time during which at least one of the runs was executing.
-pub(super) fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Duration {
+fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Duration {
     let began = |record: &RunRecord| {
         let at = record.measured.started_at?.as_millisecond();
         Some((at, at + i64::try_from(record.measured.duration.as_millis()).ok()?))
@@ -52,6 +55,45 @@ pub(super) fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Dur
         busy = (busy.0 + (end - begin.max(busy.1)).max(0), busy.1.max(end));
     }
     Duration::from_millis(busy.0 as u64)
+}
+
+impl Tuner<'_> {
+    /// Returns how many more runs the budget allows, after reserving up to half of it for `checks` checks.
+    /// With a time budget, also sets the latest time at which a run may start.
+    pub(super) fn unspent(&mut self, checks: usize) -> usize {
+        // Reserve no time for checks while there is no leader to check.
+        let is_idle = self.ends.is_some() && self.race.leader().is_none();
+        let kept = if is_idle { 0 } else { checks * self.spec.sweep.grid.repetitions as usize };
+        let spent = || self.race.records().chain(self.checks.iter().flatten());
+        match (self.spec.budget, self.ends) {
+            (Some(Budget::Runs(runs)), _) => runs.saturating_sub(spent().count() + kept.min(runs / 2)),
+            (Some(Budget::Time(time)), Some(ends)) => {
+                let measured: Duration = spent().map(|record| record.measured.duration).sum();
+                let each = measured.checked_div(spent().count() as u32).unwrap_or(self.outlook.each);
+                let jobs = self.options.measured_jobs.get();
+                let jobs = jobs.and_then(|jobs| jobs.now).map_or(self.outlook.jobs, NonZeroUsize::get);
+                let kept = each.saturating_mul(kept.div_ceil(jobs) as u32).min(time / 2);
+                let left = ends.saturating_duration_since(Instant::now()).saturating_sub(kept);
+                self.options.latest_start = Some(Instant::now() + left.saturating_sub(each));
+                if left < each { 0 } else { Budget::Time(left).runs(jobs, each).max(1) }
+            }
+            _ => usize::MAX,
+        }
+    }
+
+    /// Returns the time that earlier invocations spent on this search, or zero if it is not being resumed.
+    pub(super) fn spent_before(&self) -> anyhow::Result<Duration> {
+        if !self.resumes() {
+            return Ok(Duration::ZERO);
+        }
+        let mut records = Vec::new();
+        for folder in [vec![self.options.directory.clone()], self.earlier_checks()?].concat() {
+            if folder.join(CSV_FILE).exists() {
+                records.extend(csv_file::read_to_extend(&folder.join(CSV_FILE))?.records);
+            }
+        }
+        Ok(busy_time(records.iter()))
+    }
 }
 
 #[cfg(test)]

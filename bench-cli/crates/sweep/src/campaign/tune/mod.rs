@@ -8,34 +8,41 @@
 //!
 //! The next runs depend only on the records so far. Repeating the command therefore resumes an interrupted
 //! search: it requests the same runs, and skips those that are already on disk.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | `space` | defines the configurations to choose from |
+//! | `race` | decides what to measure next |
+//! | `rounds` | executes the runs that the race asks for |
+//! | `check` | confirms or refutes the leader |
+//! | `budget` | tracks the runs or time that remain |
 
 mod budget;
+mod check;
 mod race;
+mod rounds;
 mod space;
 
-use std::fs;
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use bench_harness::plural::count;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
 use bench_test::parallel::cores;
 
 pub use self::budget::Budget;
-use self::budget::busy_time;
-use self::race::{Next, Race};
+use self::check::Check;
+use self::race::Race;
 use self::space::Space;
 use super::sweep;
-use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, StoredSweep, SweepResult, folder};
-use crate::analysis::advice::describe::describe;
-use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
-use crate::analysis::{Advice, Metric, Series, Warning};
+use super::sweep::{Existing, Observer, Options, SweepResult};
+use crate::analysis::Metric;
+use crate::analysis::advice::{Assessed, PROOF};
 use crate::engine::Engine;
-use crate::record::{RunRecord, csv_file};
-use crate::spec::{Limits, Node, RunSpec, SweepSpec};
+use crate::record::RunRecord;
+use crate::spec::{Limits, Node, SweepSpec};
 
 /// The input to a search.
 #[derive(Clone, Debug)]
@@ -104,11 +111,6 @@ pub struct Outlook {
     pub each: Duration,
 }
 
-/// The number of runs in the first batch of a check.
-const FIRST_CHECK_RUNS: u32 = 4;
-/// The number of checks to reserve budget for, since the first may fail. At most half of the budget is
-/// reserved.
-const RESERVED_CHECKS: usize = 2;
 /// The maximum number of configurations to check before giving up.
 const MAX_CHECKS: usize = 4;
 
@@ -234,270 +236,9 @@ struct Tuner<'a> {
     ends: Option<Instant>,
 }
 
-/// How a check ended.
-enum Check {
-    Confirmed(Box<Recommendation>),
-    Refuted,
-    /// The budget ran out before the check reached a verdict.
-    Unfinished,
-    Interrupted,
-}
-
 impl Tuner<'_> {
-    /// Executes rounds of the race until it settles, the budget runs out, or the user stops it.
-    fn race(&mut self, observer: &mut impl Observer) -> anyhow::Result<Ending> {
-        loop {
-            let is_first = self.race.candidates.is_empty();
-            let next = match is_first {
-                true => Next::Try(self.race.space.coarse(self.outlook.most)),
-                false => self.race.next(),
-            };
-            let mut runs = self.runs_of(next, observer)?;
-            if runs.is_empty() {
-                return Ok(Ending::Settled);
-            }
-            let left = self.unspent(RESERVED_CHECKS);
-            if left == 0 {
-                return Ok(Ending::Budget);
-            }
-            runs.truncate(left);
-            if !self.measure(runs, observer)? {
-                return Ok(Ending::Interrupted);
-            }
-            if is_first {
-                // Warn now, while the user can still avoid wasting the rest of the search.
-                let records: Vec<RunRecord> = self.race.records().cloned().collect();
-                for warning in Series::group(&records).iter().filter_map(Warning::flat) {
-                    observer.on(Event::Warned(&format!("warning: {warning}")))?;
-                }
-            }
-        }
-    }
-
-    /// Expands the next round of the race into runs, entering any new candidates.
-    fn runs_of(&mut self, next: Next, observer: &mut impl Observer) -> anyhow::Result<Vec<RunSpec>> {
-        let wanted: Vec<(usize, u32)> = match next {
-            Next::Settled => Vec::new(),
-            Next::Try(points) => {
-                let entered = self.race.enter(points)?;
-                let points = count(entered.len(), "configuration");
-                observer.on(Event::Noted(&format!("search: try {points} once")))?;
-                entered.into_iter().map(|index| (index, 1)).collect()
-            }
-            Next::Repeat(wanted) => {
-                let points = count(wanted.len(), "configuration");
-                observer.on(Event::Noted(&format!("race: repeat {points} that may be best")))?;
-                wanted
-            }
-        };
-        let mut runs = Vec::new();
-        for (index, most) in wanted {
-            let one = &self.race.candidates[index];
-            for repetition in one.records.len() as u32 + 1..=most {
-                runs.push(self.race.space.run(&one.point, repetition)?);
-            }
-        }
-        Ok(runs)
-    }
-
-    /// Returns how many more runs the budget allows, after reserving up to half of it for `checks` checks.
-    /// With a time budget, also sets the latest time at which a run may start.
-    fn unspent(&mut self, checks: usize) -> usize {
-        // Reserve no time for checks while there is no leader to check.
-        let is_idle = self.ends.is_some() && self.race.leader().is_none();
-        let kept = if is_idle { 0 } else { checks * self.spec.sweep.grid.repetitions as usize };
-        let spent = || self.race.records().chain(self.checks.iter().flatten());
-        match (self.spec.budget, self.ends) {
-            (Some(Budget::Runs(runs)), _) => runs.saturating_sub(spent().count() + kept.min(runs / 2)),
-            (Some(Budget::Time(time)), Some(ends)) => {
-                let measured: Duration = spent().map(|record| record.measured.duration).sum();
-                let each = measured.checked_div(spent().count() as u32).unwrap_or(self.outlook.each);
-                let jobs = self.options.measured_jobs.get();
-                let jobs = jobs.and_then(|jobs| jobs.now).map_or(self.outlook.jobs, NonZeroUsize::get);
-                let kept = each.saturating_mul(kept.div_ceil(jobs) as u32).min(time / 2);
-                let left = ends.saturating_duration_since(Instant::now()).saturating_sub(kept);
-                self.options.latest_start = Some(Instant::now() + left.saturating_sub(each));
-                if left < each { 0 } else { Budget::Time(left).runs(jobs, each).max(1) }
-            }
-            _ => usize::MAX,
-        }
-    }
-
-    /// Returns the time that earlier invocations spent on this search, or zero if it is not being resumed.
-    fn spent_before(&self) -> anyhow::Result<Duration> {
-        if !self.resumes() {
-            return Ok(Duration::ZERO);
-        }
-        let mut records = Vec::new();
-        for folder in [vec![self.options.directory.clone()], self.earlier_checks()?].concat() {
-            if folder.join(CSV_FILE).exists() {
-                records.extend(csv_file::read_to_extend(&folder.join(CSV_FILE))?.records);
-            }
-        }
-        Ok(busy_time(records.iter()))
-    }
-
-    /// Executes those of `runs` that are not on disk, and passes all their records to the race. Returns false
-    /// if the user stopped the search.
-    fn measure(&mut self, runs: Vec<RunSpec>, observer: &mut impl Observer) -> anyhow::Result<bool> {
-        let wanted: Vec<RunSpec> = runs.iter().map(RunSpec::identity).collect();
-        let earlier = if self.resumes() { Vec::new() } else { self.earlier_checks()? };
-        if !self.resumes() {
-            folder::ensure_owned_by_sweep(&self.options.directory, &earlier)?;
-        }
-        let ended = sweep::run_chosen(&self.tried()?, Some(runs), &self.options, observer)?;
-        // Only the first sweep needs to run the preflight checks and replace an earlier search.
-        self.options.preflight = false;
-        if !self.resumes() {
-            self.options.existing = Existing::Resume;
-            for check in earlier {
-                fs::remove_dir_all(&check).with_context(|| format!("cannot remove {}", check.display()))?;
-            }
-        }
-        if ended.stopped {
-            return Ok(false);
-        }
-        let of_race = |record: &RunRecord| wanted.contains(&record.run.identity());
-        self.race.take(ended.records.into_iter().filter(of_race));
-        Ok(true)
-    }
-
-    /// Returns a spec with every value that was given or tried, including those from before a resume.
-    fn tried(&self) -> anyhow::Result<SweepSpec> {
-        let points = self.race.candidates.iter().map(|one| &one.point);
-        let mut tried = self.race.space.sweep_of(points, 1);
-        tried.grid.include(&self.spec.sweep.grid);
-        if self.resumes()
-            && let Some(there) = folder::spec_in(&self.options.directory)?
-        {
-            tried.grid.include(&there.grid);
-        }
-        Ok(tried)
-    }
-
     /// Returns whether the records in the folder are kept, as opposed to replaced.
     fn resumes(&self) -> bool {
         self.options.existing != Existing::Replace
-    }
-
-    /// Lists the existing `check-N` folders.
-    fn earlier_checks(&self) -> anyhow::Result<Vec<PathBuf>> {
-        let mut checks = Vec::new();
-        for directory in (1..).map(|number| self.numbered_check(number)) {
-            if folder::spec_in(&directory)?.is_none() {
-                break;
-            }
-            checks.push(directory);
-        }
-        Ok(checks)
-    }
-
-    fn numbered_check(&self, number: u32) -> PathBuf {
-        self.options.directory.join(format!("check-{number}"))
-    }
-
-    /// Checks the leader by running it with fresh seeds on the engine that the user asked for.
-    fn check(&mut self, leader: usize, observer: &mut impl Observer) -> anyhow::Result<Check> {
-        let candidate = self.race.candidates[leader].clone();
-        let Some(found) = &candidate.assessed else { return Ok(Check::Refuted) };
-        observer.on(Event::Noted(&format!("check: {}", describe(found))))?;
-        let mut sweep =
-            self.race.space.sweep_of(std::iter::once(&candidate.point), self.spec.sweep.grid.repetitions);
-        sweep.engine = self.spec.sweep.engine;
-        // Use seeds that differ from those of the race and of earlier checks.
-        let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
-        sweep.seed = sweep.seed.wrapping_sub(earlier);
-        let options = Options { directory: self.check_folder(&sweep)?, ..self.options.clone() };
-        let keep = |records: &[RunRecord]| {
-            records.iter().all(|record| !is_evidence(record) || self.spec.limits.are_met_by(record))
-        };
-        // Start with a few runs and keep doubling, since a bad configuration usually fails early.
-        let all = sweep.grid.repetitions;
-        sweep.grid.repetitions = all.min(FIRST_CHECK_RUNS);
-        let mut ended = sweep::run(&sweep, &options, observer)?;
-        while sweep.grid.repetitions < all && !ended.stopped && keep(&ended.records) {
-            sweep.grid.repetitions = all.min(2 * sweep.grid.repetitions);
-            ended = sweep::run(&sweep, &options, observer)?;
-        }
-        if ended.stopped {
-            return Ok(Check::Interrupted);
-        }
-        let is_cut = ended.records.len() < sweep.grid.repetitions as usize;
-        for warning in Warning::timing(&Series::group(&ended.records)) {
-            observer.on(Event::Warned(&format!("warning: {warning}")))?;
-        }
-        let is_other_engine = sweep.engine != self.outlook.engine;
-        let assessed = self.assess(&ended.records, is_other_engine);
-        let evidence = ended.records.iter().filter(|record| is_evidence(record)).count();
-        let is_proof = evidence >= PROOF && keep(&ended.records);
-        let missed = self.missed_by(&ended.records);
-        let is_undecided = is_cut && keep(&ended.records);
-        self.checks.push(ended.records);
-        let Some(assessed) = assessed else {
-            return Ok(if is_undecided { Check::Unfinished } else { Check::Refuted });
-        };
-        if assessed.verdict == Verdict::Pass || is_proof {
-            sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
-            return Ok(Check::Confirmed(Box::new(Recommendation { configuration: assessed, sweep })));
-        }
-        if is_undecided {
-            return Ok(Check::Unfinished);
-        }
-        observer.on(Event::Noted(&format!("the check does not confirm {}", describe(&assessed))))?;
-        self.race.refute(leader, missed);
-        Ok(Check::Refuted)
-    }
-
-    /// Returns the largest fraction by which a run exceeds a limit: 0 if none does, and infinite if a run
-    /// failed.
-    fn missed_by(&self, records: &[RunRecord]) -> f64 {
-        let over = |record: &RunRecord| {
-            let ratio = |(figure, limit): (Metric, f64)| {
-                figure.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0)
-            };
-            let failed = if record.is_ok() { 0.0 } else { f64::INFINITY };
-            self.spec.limits.figures().into_iter().map(ratio).fold(failed, f64::max)
-        };
-        records.iter().filter(|record| is_evidence(record)).map(over).fold(0.0, f64::max)
-    }
-
-    /// Assesses a checked configuration. Includes the runs of the race, unless the check used another engine.
-    fn assess(&self, checked: &[RunRecord], is_other_engine: bool) -> Option<Assessed> {
-        let searched = self.race.records().filter(|_| !is_other_engine).cloned();
-        // The race and the check use different seeds, so no run is counted twice.
-        let records: Vec<RunRecord> = searched.chain(checked.iter().cloned()).collect();
-        let run = &checked.first()?.run;
-        Series::group(&records).into_iter().find_map(|series| {
-            let is_own = |record: &&RunRecord| record.run == *run;
-            let x = series.records.iter().copied().find(is_own).and_then(|own| series.x(own))?;
-            let assessed = Advice::on(std::slice::from_ref(&series), self.spec.limits).assessed;
-            assessed.into_iter().find(|one| one.x == x)
-        })
-    }
-
-    /// Returns the first `check-N` folder that is unused or already holds this check.
-    fn check_folder(&self, sweep: &SweepSpec) -> anyhow::Result<PathBuf> {
-        let mut number = 1;
-        loop {
-            let directory = self.numbered_check(number);
-            let Some(mut there) = folder::spec_in(&directory)? else { return Ok(directory) };
-            (there.grid.repetitions, there.limits) = (sweep.grid.repetitions, sweep.limits.clone());
-            there.axis.clone_from(&sweep.axis);
-            if there == *sweep {
-                return Ok(directory);
-            }
-            number += 1;
-        }
-    }
-
-    /// Loads the runs of the race as a [`SweepResult`].
-    fn ended(&self, ending: Ending) -> anyhow::Result<SweepResult> {
-        let stopped = ending == Ending::Interrupted;
-        let spec = self.tried()?;
-        let records = match self.resumes() && self.options.directory.join(CSV_FILE).exists() {
-            true => StoredSweep::read(&self.options.directory)?.records,
-            false => Vec::new(),
-        };
-        Ok(SweepResult { planned: records.len(), spec, records, stopped })
     }
 }

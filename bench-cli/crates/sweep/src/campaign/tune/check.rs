@@ -1,0 +1,135 @@
+//! Checks the leader of a race with fresh runs, each check in its own `check-N` folder.
+
+use std::path::PathBuf;
+
+use super::{Recommendation, Tuner};
+use crate::analysis::advice::describe::describe;
+use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
+use crate::analysis::{Advice, Metric, Series, Warning};
+use crate::campaign::sweep::{self, Event, Observer, Options, folder};
+use crate::record::RunRecord;
+use crate::spec::SweepSpec;
+
+/// The number of runs in the first batch of a check.
+const FIRST_CHECK_RUNS: u32 = 4;
+
+/// How a check ended.
+pub(super) enum Check {
+    Confirmed(Box<Recommendation>),
+    Refuted,
+    /// The budget ran out before the check reached a verdict.
+    Unfinished,
+    Interrupted,
+}
+
+impl Tuner<'_> {
+    /// Checks the leader by running it with fresh seeds on the engine that the user asked for.
+    pub(super) fn check(&mut self, leader: usize, observer: &mut impl Observer) -> anyhow::Result<Check> {
+        let candidate = self.race.candidates[leader].clone();
+        let Some(found) = &candidate.assessed else { return Ok(Check::Refuted) };
+        observer.on(Event::Noted(&format!("check: {}", describe(found))))?;
+        let mut sweep =
+            self.race.space.sweep_of(std::iter::once(&candidate.point), self.spec.sweep.grid.repetitions);
+        sweep.engine = self.spec.sweep.engine;
+        // Use seeds that differ from those of the race and of earlier checks.
+        let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
+        sweep.seed = sweep.seed.wrapping_sub(earlier);
+        let options = Options { directory: self.check_folder(&sweep)?, ..self.options.clone() };
+        let keep = |records: &[RunRecord]| {
+            records.iter().all(|record| !is_evidence(record) || self.spec.limits.are_met_by(record))
+        };
+        // Start with a few runs and keep doubling, since a bad configuration usually fails early.
+        let all = sweep.grid.repetitions;
+        sweep.grid.repetitions = all.min(FIRST_CHECK_RUNS);
+        let mut ended = sweep::run(&sweep, &options, observer)?;
+        while sweep.grid.repetitions < all && !ended.stopped && keep(&ended.records) {
+            sweep.grid.repetitions = all.min(2 * sweep.grid.repetitions);
+            ended = sweep::run(&sweep, &options, observer)?;
+        }
+        if ended.stopped {
+            return Ok(Check::Interrupted);
+        }
+        let is_cut = ended.records.len() < sweep.grid.repetitions as usize;
+        for warning in Warning::timing(&Series::group(&ended.records)) {
+            observer.on(Event::Warned(&format!("warning: {warning}")))?;
+        }
+        let is_other_engine = sweep.engine != self.outlook.engine;
+        let assessed = self.assess(&ended.records, is_other_engine);
+        let evidence = ended.records.iter().filter(|record| is_evidence(record)).count();
+        let is_proof = evidence >= PROOF && keep(&ended.records);
+        let missed = self.missed_by(&ended.records);
+        let is_undecided = is_cut && keep(&ended.records);
+        self.checks.push(ended.records);
+        let Some(assessed) = assessed else {
+            return Ok(if is_undecided { Check::Unfinished } else { Check::Refuted });
+        };
+        if assessed.verdict == Verdict::Pass || is_proof {
+            sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
+            return Ok(Check::Confirmed(Box::new(Recommendation { configuration: assessed, sweep })));
+        }
+        if is_undecided {
+            return Ok(Check::Unfinished);
+        }
+        observer.on(Event::Noted(&format!("the check does not confirm {}", describe(&assessed))))?;
+        self.race.refute(leader, missed);
+        Ok(Check::Refuted)
+    }
+
+    /// Returns the largest fraction by which a run exceeds a limit: 0 if none does, and infinite if a run
+    /// failed.
+    fn missed_by(&self, records: &[RunRecord]) -> f64 {
+        let over = |record: &RunRecord| {
+            let ratio = |(figure, limit): (Metric, f64)| {
+                figure.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0)
+            };
+            let failed = if record.is_ok() { 0.0 } else { f64::INFINITY };
+            self.spec.limits.figures().into_iter().map(ratio).fold(failed, f64::max)
+        };
+        records.iter().filter(|record| is_evidence(record)).map(over).fold(0.0, f64::max)
+    }
+
+    /// Assesses a checked configuration. Includes the runs of the race, unless the check used another engine.
+    fn assess(&self, checked: &[RunRecord], is_other_engine: bool) -> Option<Assessed> {
+        let searched = self.race.records().filter(|_| !is_other_engine).cloned();
+        // The race and the check use different seeds, so no run is counted twice.
+        let records: Vec<RunRecord> = searched.chain(checked.iter().cloned()).collect();
+        let run = &checked.first()?.run;
+        Series::group(&records).into_iter().find_map(|series| {
+            let is_own = |record: &&RunRecord| record.run == *run;
+            let x = series.records.iter().copied().find(is_own).and_then(|own| series.x(own))?;
+            let assessed = Advice::on(std::slice::from_ref(&series), self.spec.limits).assessed;
+            assessed.into_iter().find(|one| one.x == x)
+        })
+    }
+
+    /// Returns the first `check-N` folder that is unused or already holds this check.
+    fn check_folder(&self, sweep: &SweepSpec) -> anyhow::Result<PathBuf> {
+        let mut number = 1;
+        loop {
+            let directory = self.numbered_check(number);
+            let Some(mut there) = folder::spec_in(&directory)? else { return Ok(directory) };
+            (there.grid.repetitions, there.limits) = (sweep.grid.repetitions, sweep.limits.clone());
+            there.axis.clone_from(&sweep.axis);
+            if there == *sweep {
+                return Ok(directory);
+            }
+            number += 1;
+        }
+    }
+
+    /// Lists the existing `check-N` folders.
+    pub(super) fn earlier_checks(&self) -> anyhow::Result<Vec<PathBuf>> {
+        let mut checks = Vec::new();
+        for directory in (1..).map(|number| self.numbered_check(number)) {
+            if folder::spec_in(&directory)?.is_none() {
+                break;
+            }
+            checks.push(directory);
+        }
+        Ok(checks)
+    }
+
+    fn numbered_check(&self, number: u32) -> PathBuf {
+        self.options.directory.join(format!("check-{number}"))
+    }
+}
