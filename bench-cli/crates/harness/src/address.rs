@@ -1,29 +1,26 @@
-//! Who sends and receives messages.
+//! The senders and receivers of messages: nodes, clients and services.
 
 use std::fmt;
 
 use crate::named;
 
-/// A node, by its place in the list of nodes.
+/// A node, identified by its index in the list of nodes.
 pub use node::PeerId as NodeId;
 
-/// A client, by the number in its name: `c7` is 7.
+/// A client, identified by the number in its name: `c7` is 7.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u32);
 
-/// Who sends or receives a message.
+/// The sender or receiver of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Address {
-    /// A node.
     Node(NodeId),
-    /// A client.
     Client(ClientId),
-    /// A service.
     Service(Service),
 }
 
 impl fmt::Display for Address {
-    /// The name that the driver of this repository's node gives: `n0`, `c7`, `lin-kv`.
+    /// Writes Maelstrom's name for the address: `n0`, `c7`, `lin-kv`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Address::Node(NodeId(node)) => write!(f, "n{node}"),
@@ -33,7 +30,7 @@ impl fmt::Display for Address {
     }
 }
 
-/// A service.
+/// A service that Maelstrom provides to nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Service {
     /// A linearizable key-value store.
@@ -42,7 +39,7 @@ pub enum Service {
     SeqKv,
     /// An eventually consistent key-value store, in which the last write wins: updates may be lost.
     LwwKv,
-    /// A source of ascending timestamps.
+    /// A linearizable timestamp oracle: each timestamp is greater than the previous one.
     LinTso,
 }
 

@@ -2,44 +2,45 @@
 
 use crate::named;
 
-/// What an operation does. In the order of names, as results list them; the nemesis's functions come last.
+/// The function of an operation: Jepsen's `:f`. Client functions are in alphabetical order, as in
+/// `results.edn`, and the nemesis's functions come last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Function {
-    /// Adds an element or a number.
+    /// Adds an element to a set, or a number to a counter.
     Add,
-    /// Chooses the logs to poll.
+    /// Assigns a Kafka client the keys to poll.
     Assign,
     /// Broadcasts a value.
     Broadcast,
-    /// Changes a value if it is the expected one.
+    /// Compare-and-set: replaces a register's value if it equals the expected value.
     Cas,
-    /// Crashes its client.
+    /// Crashes a Kafka client, which discards its assigned keys.
     Crash,
-    /// Asks for the same text again.
+    /// Asks a node to return the text of the request.
     Echo,
-    /// Asks for an id.
+    /// Asks a node for a unique ID.
     Generate,
-    /// Asks for the next messages.
+    /// Fetches the next messages of the assigned Kafka logs.
     Poll,
-    /// Asks for what the nodes hold.
+    /// Reads a set, a counter or a register.
     Read,
-    /// Adds a message to a log.
+    /// Appends a message to a Kafka log.
     Send,
     /// Performs a transaction.
     Txn,
-    /// Sets a value.
+    /// Writes a register.
     Write,
-    /// The nemesis cuts links.
+    /// The nemesis partitions the network.
     StartPartition,
     /// The nemesis heals the network.
     StopPartition,
     /// The nemesis kills nodes.
     Kill,
-    /// The nemesis starts the nodes that do not run.
+    /// The nemesis restarts killed nodes.
     Start,
-    /// The nemesis stops nodes.
+    /// The nemesis pauses nodes.
     Pause,
-    /// The nemesis resumes stopped nodes.
+    /// The nemesis resumes paused nodes.
     Resume,
 }
 

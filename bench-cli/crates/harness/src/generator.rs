@@ -1,10 +1,10 @@
-//! The generator of operations and faults: the next one, its time, and the end of the main phase.
+//! Schedules the operations and faults of a run's main phase, and decides when the phase ends.
 //!
-//! The intervals between clients' operations, and between the nemesis's, are uniform from zero to twice their
-//! mean. Each is counted from the actual dispatch of the previous operation, which is a little late
-//! ([`crate::network::delays::DISPATCH_LATENESS`]). So the real rate is about 3 % below a configured 100
-//! op/s, and 9 % below 1,000 op/s. The first operation or fault starts the time limit. The phase ends when
-//! the next possible one would be at or after the limit.
+//! The intervals between client operations, and between nemesis operations, are uniform from zero to twice
+//! their mean. A client interval starts at the actual dispatch of the previous operation, which is slightly
+//! late ([`crate::network::delays::DISPATCH_LATENESS`]). The real rate is therefore about 3 % below a
+//! configured 100 op/s, and 9 % below 1,000 op/s. The first operation or fault starts the time limit. The
+//! phase ends when the next one would fall at or after the limit.
 
 use std::cmp::Ordering;
 use std::time::Duration;
@@ -17,32 +17,32 @@ use crate::network::delays::{DISPATCH_LATENESS, dispatch_lateness_share};
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::{Fault, Settings};
 
-/// The next thing to do.
+/// What [`Generator::step`] tells the run to do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Due {
     /// A free client performs the workload's next operation.
     Operate,
-    /// The nemesis cuts links.
+    /// The nemesis partitions the network.
     StartPartition(PartitionKind),
     /// The nemesis heals the network.
     StopPartition,
     /// The nemesis kills nodes.
     Kill(Targets),
-    /// The nemesis starts all nodes that do not run.
+    /// The nemesis restarts all killed nodes.
     Start,
-    /// The nemesis stops nodes.
+    /// The nemesis pauses nodes.
     Pause(Targets),
-    /// The nemesis resumes all stopped nodes.
+    /// The nemesis resumes all paused nodes.
     Resume,
-    /// Nothing before this time.
+    /// Nothing is due before this time.
     Wait(Time),
-    /// Nothing before a client or the nemesis is free.
+    /// Nothing can happen until a client or the nemesis becomes free.
     Blocked,
     /// The main phase is over.
     Exhausted,
 }
 
-/// The generator of a run's main phase.
+/// Schedules the operations and faults of a run's main phase.
 #[derive(Debug)]
 pub struct Generator {
     clients: Stagger,
@@ -50,52 +50,52 @@ pub struct Generator {
     processes: Stagger,
     time_limit: Duration,
     cutoff: Option<Time>,
-    /// The random numbers for operations and their times.
+    /// The random stream for client operations and their times.
     pub(super) rng: RngStream,
-    /// Those for partitions.
+    /// The random stream for partitions.
     pub(super) nemesis_rng: RngStream,
-    /// Those for processes that are killed or stopped.
+    /// The random stream for kills and pauses.
     pub(super) process_rng: RngStream,
     dispatch_rng: RngStream,
     lateness_share: f64,
-    /// All clients were busy, so that the next operation waits for one of them and not for its time. The
-    /// first operation has no time to wait for.
+    /// Whether the next operation has had to wait for a free client. If so, the interval after it starts at
+    /// its dispatch instead of its scheduled time. Initially true, since the first operation has no scheduled
+    /// time.
     blocked: bool,
     partitioned: bool,
-    /// How many operations clients may still perform.
+    /// The number of operations that clients may still invoke. `None` if there is no limit.
     operations_left: Option<u64>,
-    /// The kinds of fault that processes suffer, each with whether its end comes next.
+    /// The enabled process faults (kill, pause), each with whether it is currently active.
     process_faults: Vec<(Fault, bool)>,
 }
 
-/// A sequence of points in time.
+/// A schedule with uniformly random intervals, like Jepsen's `stagger` generator.
 #[derive(Debug)]
 struct Stagger {
     /// The longest interval, in nanoseconds.
-    widest: u64,
-    /// [`Time::NEVER`] if there is none.
+    max_nanos: u64,
+    /// The next scheduled time, or [`Time::NEVER`].
     next: Time,
 }
 
 impl Stagger {
-    /// No points at all.
-    const NONE: Stagger = Stagger { widest: 0, next: Time::NEVER };
+    /// A schedule that never fires.
+    const NONE: Stagger = Stagger { max_nanos: 0, next: Time::NEVER };
 
-    /// Points that follow each other after `mean_seconds` on average. The first is at once.
+    /// Creates a schedule with a mean interval of `mean_seconds`. The first event is due immediately.
     fn new(mean_seconds: f64) -> Stagger {
         /// 73 years, so that no interval reaches [`Time::NEVER`].
-        const WIDEST: u64 = u64::MAX / 8;
-        Stagger { widest: ((2.0 * mean_seconds * 1e9) as u64).min(WIDEST), next: Time::ZERO }
+        const MAX_NANOS: u64 = u64::MAX / 8;
+        Stagger { max_nanos: ((2.0 * mean_seconds * 1e9) as u64).min(MAX_NANOS), next: Time::ZERO }
     }
 
-    /// Sets the next point, counted from `from`.
+    /// Schedules the next event a random interval after `from`.
     fn advance(&mut self, from: Time, rng: &mut RngStream) {
-        self.next = Time::from_nanos(from.as_nanos() + rng.below(self.widest));
+        self.next = Time::from_nanos(from.as_nanos() + rng.below(self.max_nanos));
     }
 }
 
 impl Generator {
-    /// The generator for these settings and this seed.
     pub fn new(settings: &Settings, seed: u64) -> Generator {
         let interval = settings.nemesis.interval.as_secs_f64();
         let faults = settings.nemesis.faults;
@@ -120,26 +120,27 @@ impl Generator {
         }
     }
 
-    /// Ends the clients' operations after so many, if the time limit does not.
-    pub fn limit_operations(&mut self, most: u64) {
-        self.operations_left = Some(most);
-        if most == 0 {
+    /// Stops generating client operations after `max` more, unless the time limit comes first.
+    pub fn limit_operations(&mut self, max: u64) {
+        self.operations_left = Some(max);
+        if max == 0 {
             self.clients = Stagger::NONE;
         }
     }
 
-    /// Starts the time limit if nothing has, which is necessary if there are no operations (a rate of zero).
-    /// Returns its end.
+    /// Starts the time limit at `now` unless it is already running, and returns its deadline. A run with a
+    /// rate of zero must call this, since it has no first operation to start the limit.
     pub fn start_limit(&mut self, now: Time) -> Time {
         *self.cutoff.get_or_insert_with(|| now + self.time_limit)
     }
 
-    /// Whether clients have anything to do before the final reads.
+    /// Returns whether further client operations are scheduled, regardless of the time limit.
     pub fn has_operations(&self) -> bool {
         self.clients.next != Time::NEVER
     }
 
-    /// The next step. A step that is due now counts as done: the caller must do it.
+    /// Returns the next step. The generator treats a returned operation or fault as done, so the caller must
+    /// perform it.
     pub fn step(&mut self, now: Time, client_is_free: bool, nemesis_is_free: bool) -> Due {
         self.blocked |= !client_is_free;
         let client = if client_is_free { self.clients.next.max(now) } else { Time::NEVER };
@@ -152,12 +153,12 @@ impl Generator {
         }
         let is_nemesis = match nemesis.cmp(&client) {
             Ordering::Less => true,
-            // One of the two at random.
+            // Break the tie at random.
             Ordering::Equal => self.rng.below(2) == 1,
             Ordering::Greater => false,
         };
         if at >= self.start_limit(at) {
-            // Whoever is busy now may have something to do before the limit.
+            // A busy client or nemesis may still have a step that is due before the limit.
             return if client_is_free && nemesis_is_free { Due::Exhausted } else { Due::Blocked };
         }
         if at > now {
@@ -171,8 +172,8 @@ impl Generator {
     }
 
     fn take_operation(&mut self, now: Time) -> Due {
-        // The driver's own lateness is not part of the model. Unless the operation had to wait for a client,
-        // the next interval is counted from this operation's planned time.
+        // Leave the driver's own lateness out of the model: start the next interval at this operation's
+        // scheduled time, unless the operation had to wait for a free client.
         let from = if self.blocked { now } else { self.clients.next };
         let late = DISPATCH_LATENESS.nanos(&mut self.dispatch_rng) as f64 * self.lateness_share;
         self.clients.advance(Time::from_nanos(from.as_nanos() + late as u64), &mut self.rng);
@@ -193,7 +194,7 @@ impl Generator {
         }
     }
 
-    /// One of the kinds at random; each begins and ends in turn.
+    /// Picks a process fault at random, and starts it or, if it is active, ends it.
     fn take_process_fault(&mut self, now: Time) -> Due {
         self.processes.advance(now, &mut self.process_rng);
         let kind = self.process_rng.index(self.process_faults.len());
@@ -218,7 +219,7 @@ mod tests {
         Duration::from_secs(s)
     }
 
-    /// All steps, each with its time, if a client is always free.
+    /// Returns all steps with their times, assuming that a client and the nemesis are always free.
     fn steps(settings: &Settings, start: Time) -> Vec<(Time, Due)> {
         let mut generator = Generator::new(settings, 9);
         let (mut now, mut all) = (start, Vec::new());
@@ -236,7 +237,7 @@ mod tests {
         let start = Time::from_nanos(123);
         let steps = steps(&Settings::default(), start);
         assert_eq!(steps[0].0, start, "the first operation does not wait");
-        // 2,000 less what late dispatch costs.
+        // 2,000 operations, less those lost to late dispatch.
         assert!((1870..2010).contains(&steps.len()), "{}", steps.len());
         let last = steps.last().expect("there are steps").0;
         assert!(last < start + seconds(20) && last > start + seconds(19));
@@ -279,7 +280,7 @@ mod tests {
         assert_eq!(generator.step(Time::ZERO, false, true), Due::Blocked);
         let later = Time::from_nanos(5_000_000_000);
         assert_eq!(generator.step(later, true, true), Due::Operate);
-        // The limit runs from the first operation, not from the first question.
+        // The time limit starts at the first operation, not at the first call of `step`.
         assert_eq!(generator.start_limit(later), later + seconds(20));
     }
 

@@ -1,4 +1,4 @@
-//! JSON as Maelstrom reads it from nodes.
+//! Parses the nodes' JSON as Maelstrom does, and converts between JSON and EDN.
 //!
 //! Maelstrom takes the first value of a line and ignores the rest. Strings may contain control characters,
 //! and whole numbers have any size. Numbers keep the digits that the node wrote.
@@ -7,39 +7,39 @@ use serde_json::{Map, Value};
 
 use crate::edn;
 
-/// A JSON object.
 pub type Object = Map<String, Value>;
 
-/// Text that does not begin with a JSON value.
+/// The error for text that does not begin with a JSON value.
 #[derive(Debug, thiserror::Error)]
 pub enum NotJson {
-    /// Arrays and objects within each other, deeper than Maelstrom's reader takes them.
-    #[error("arrays and objects nest deeper than {DEEPEST} levels")]
+    /// Arrays and objects nest deeper than Maelstrom's parser allows.
+    #[error("arrays and objects nest deeper than {MAX_DEPTH} levels")]
     TooDeep,
-    /// Any other problem.
+    /// A syntax error.
     #[error("{0}")]
     Syntax(serde_json::Error),
 }
 
-/// How deep arrays and objects may nest.
-const DEEPEST: usize = 1_000;
+/// The maximum nesting depth of arrays and objects, as in Maelstrom's parser.
+const MAX_DEPTH: usize = 1_000;
 
-/// Whether arrays and objects may nest too deep. Texts with few brackets do not.
+/// Returns whether `text` has enough opening brackets to exceed the nesting limit. This is a quick test
+/// without false negatives.
 pub fn may_be_too_deep(text: &str) -> bool {
-    text.len() > DEEPEST && memchr::memchr2_iter(b'[', b'{', text.as_bytes()).count() > DEEPEST
+    text.len() > MAX_DEPTH && memchr::memchr2_iter(b'[', b'{', text.as_bytes()).count() > MAX_DEPTH
 }
 
-/// Reads the value that the text begins with. Whatever follows it is ignored.
+/// Parses the first JSON value in `text` and ignores the rest.
 ///
 /// # Errors
 /// If the text does not begin with a value.
 pub fn first_value(text: &str) -> Result<Value, NotJson> {
-    if may_be_too_deep(text) && depth(text) > DEEPEST {
+    if may_be_too_deep(text) && depth(text) > MAX_DEPTH {
         return Err(NotJson::TooDeep);
     }
     let first = |text: &str| {
         let mut reader = serde_json::Deserializer::from_str(text);
-        // Its own limit is 127 levels.
+        // `serde_json` would stop at 127 levels.
         reader.disable_recursion_limit();
         reader.into_iter().next()
     };
@@ -47,7 +47,7 @@ pub fn first_value(text: &str) -> Result<Value, NotJson> {
     read.unwrap_or_else(|| serde_json::from_str(text)).map_err(NotJson::Syntax)
 }
 
-/// How deep the arrays and objects nest of the value that the text begins with.
+/// Returns the nesting depth of the first array or object in `text`.
 fn depth(text: &str) -> usize {
     let (mut depth, mut deepest, mut is_string, mut is_escape) = (0_usize, 0, false, false);
     for byte in text.bytes() {
@@ -66,7 +66,7 @@ fn depth(text: &str) -> usize {
     deepest
 }
 
-/// The text with the control characters in its strings escaped.
+/// Escapes control characters inside string literals, which Maelstrom accepts and `serde_json` rejects.
 fn escaped(text: &str) -> String {
     let (mut escaped, mut is_string, mut is_escape) = (String::with_capacity(text.len()), false, false);
     for character in text.chars() {
@@ -81,12 +81,12 @@ fn escaped(text: &str) -> String {
     escaped
 }
 
-/// The text as a JSON string.
+/// Formats `text` as a JSON string literal.
 pub fn quoted(text: &str) -> String {
     Value::from(text).to_string()
 }
 
-/// The value as EDN. Keys of objects stay strings.
+/// Converts JSON to EDN. Object keys stay strings.
 pub fn to_edn(value: &Value) -> edn::Value {
     match value {
         Value::Null => edn::Value::Nil,
@@ -105,7 +105,7 @@ pub fn to_edn(value: &Value) -> edn::Value {
     }
 }
 
-/// A value of EDN as JSON, as far as JSON has it. Keywords become strings.
+/// Converts EDN to JSON. Keywords become strings, and forms that JSON lacks become their EDN text.
 pub fn from_edn(value: &edn::Value) -> Value {
     match value {
         edn::Value::Nil => Value::Null,
@@ -128,8 +128,8 @@ pub fn from_edn(value: &edn::Value) -> Value {
     }
 }
 
-/// An object as EDN with keywords for keys, as Maelstrom shows messages. Keys that EDN has no keyword for
-/// stay strings.
+/// Converts an object to an EDN map with keyword keys, as Maelstrom prints messages. Keys that are not valid
+/// keywords stay strings.
 pub fn record(fields: &Object) -> edn::Value {
     let is_name = |key: &str| {
         let is_fit = |c: char| c.is_alphanumeric() || "-_?!*+.".contains(c);
@@ -142,12 +142,13 @@ pub fn record(fields: &Object) -> edn::Value {
     edn::Value::Map(fields.iter().map(|(name, value)| (key(name), to_edn(value))).collect())
 }
 
-/// Whether a number is written without a decimal point and an exponent.
+/// Returns whether a number is written without a decimal point or an exponent.
 pub fn is_whole(number: &serde_json::Number) -> bool {
     number.as_str().bytes().all(|byte| byte == b'-' || byte.is_ascii_digit())
 }
 
-/// The value in the one form that all equal values have. Keys are sorted already.
+/// Normalizes floats so that equal values serialize identically: `1.00` becomes `1.0`. Object keys are
+/// already sorted.
 pub fn canonical(value: Value) -> Value {
     match value {
         Value::Array(items) => items.into_iter().map(canonical).collect(),
@@ -211,18 +212,18 @@ mod tests {
         }
     }
 
-    /// Each step on the way of a reply goes through all levels.
+    /// Parsing, converting and printing all recurse, so each must cope with the maximum depth.
     #[test]
     fn values_may_nest_as_deep_as_in_maelstrom() {
         let check = || {
-            let deep = "{\"a\":".repeat(DEEPEST - 1) + "{}" + &"}".repeat(DEEPEST - 1);
+            let deep = "{\"a\":".repeat(MAX_DEPTH - 1) + "{}" + &"}".repeat(MAX_DEPTH - 1);
             let value = first_value(&format!("{deep}[[{deep}]]")).unwrap();
             assert_eq!(value.to_string(), deep);
             let edn = to_edn(&value);
             assert_eq!(crate::edn::parse(&edn.pretty()), Ok(edn.clone()));
             assert_eq!(from_edn(&edn), canonical(value));
         };
-        // Without optimization, this needs more stack than a test has.
+        // An unoptimized build needs more stack than a test thread has.
         std::thread::Builder::new().stack_size(16 << 20).spawn(check).unwrap().join().unwrap();
     }
 

@@ -1,35 +1,36 @@
 //! The nodes' launch times.
 //!
-//! Maelstrom launches all nodes in parallel, each on a thread of its own. The threads compete for the
-//! processors, which decides when each process begins to run. Free-running tickers keep these differences for
-//! the whole run. A batch that arrives just before its receiver's tick in one launch arrives just after it in
-//! another.
+//! Maelstrom launches all nodes in parallel, one thread each. The threads compete for the processors, so the
+//! processes start at different times. Periodic timers in the nodes keep these offsets for the whole run: a
+//! batch that arrives just before its receiver's tick in one launch arrives just after it in another.
 //!
 //! The launch times are not evenly spread. They also depend on the nodes' order, since the threads start in
 //! that order (except for the first node, which has more to set up). So this module replays whole recorded
 //! launches.
 //!
-//! These are the times of native programs. In simulated time, the runner's `startup` module adds the time
-//! that an interpreter or a virtual machine takes to start.
+//! The recorded times are those of native programs. In simulated time, `bench-test`'s `process::startup` adds
+//! the start-up time of an interpreter or a virtual machine.
 
 use std::time::Duration;
 
 use crate::address::NodeId;
 use crate::rng_streams::{Purpose, RngStream};
 
-/// A line for each launch: the start of nodes `n0` to `n24` after the earliest of them, in units of 0.1 ms.
-/// Recorded in runs of Maelstrom v0.2.4 on a 2-core machine.
+/// One recorded launch per line: the start times of nodes `n0` to `n24` relative to the earliest, in units of
+/// 0.1 ms. Recorded with Maelstrom v0.2.4 on a 2-core machine.
 ///
-/// Read from the runs' journals: a ticker's phase, modulo its period of 100 to 800 ms, is its process's
-/// start. In runs on a quieter machine, Maelstrom's log lines about the launches spread over 28, 57 and 75 ms
-/// in a similar order.
+/// The times come from the runs' journals: the phase of a node's periodic timer (period 100 to 800 ms) gives
+/// the start of its process. On a quieter machine, Maelstrom's log lines about the launches spread over 28,
+/// 57 and 75 ms in a similar order.
 ///
 /// The launch matters: simulated runs at 100 ms with the same launch agree in their median latency within 20
 /// ms. With different launches they differ by up to 150 ms, and so do real runs.
 const RECORDED: &str = include_str!("../data/launches.csv");
 
-/// The launch times, earliest first; the first is zero. Node counts other than the recorded one interpolate
-/// between the recorded times and scale them, because each launch costs the same share of the processors.
+/// Returns each node's launch time, earliest first and starting at zero. The seed selects a recorded launch.
+///
+/// For node counts other than 25, the recorded times are interpolated and scaled, because each launch takes
+/// the same processor time.
 pub fn schedule(nodes: usize, seed: u64) -> Vec<(Duration, NodeId)> {
     let chosen = RngStream::new(seed, Purpose::Launch).index(RECORDED.lines().count());
     let recorded = RECORDED.lines().nth(chosen).unwrap_or_default().split(',');
@@ -44,11 +45,11 @@ pub fn schedule(nodes: usize, seed: u64) -> Vec<(Duration, NodeId)> {
     launches
 }
 
-/// The recorded offset at the node's relative place, interpolated and scaled by the node count.
+/// Interpolates the recorded time at the node's relative position, and scales it by the node count.
 fn offset(recorded: &[usize], node: usize, nodes: usize) -> Duration {
     let steps = (nodes - 1).max(1);
-    let place = node * (recorded.len() - 1);
-    let (index, rest) = (place / steps, place % steps);
+    let position = node * (recorded.len() - 1);
+    let (index, rest) = (position / steps, position % steps);
     let (here, next) = (recorded[index], recorded[(index + 1).min(recorded.len() - 1)]);
     let tenths = (here * (steps - rest) + next * rest) / steps;
     Duration::from_micros((tenths * 100 * nodes / recorded.len()) as u64)

@@ -1,17 +1,25 @@
-//! A run as Maelstrom conducts it, without I/O and without a clock.
+//! A run as Maelstrom conducts it: network, clients, nemesis, services, workloads and checkers.
 //!
-//! [`run::Run`] is the whole run as one state machine. Its driver passes in the nodes' messages and the time,
-//! and takes out the messages that are due at nodes and the next deadline. The runner drives it with child
-//! processes, in real or simulated time. The simulated engine drives it with the bundled node's state
-//! machines. Both get the same network, workload, faults, history and checks from here.
+//! [`run::Run`] is the whole run as one state machine. Its *driver* passes in the time and the nodes'
+//! messages, and polls for deliveries and the next deadline. `bench-test` drives it with child processes, in
+//! real or simulated time. `bench-sweep`'s in-process engine drives it with the bundled node's state
+//! machines. Afterwards, [`verdict::check`] checks the history.
 //!
-//! ```text
-//!  generator ──► run (clients, phases) ──► network ──► the driver's nodes
-//!  partition ─┘        │      ▲            │               │
-//!                      │      │        services            │
-//!                      ▼      └────────────────────────────┘
-//!                  history ──► checker ──► results
-//! ```
+//! The crate performs no I/O and reads no clock. Its `clippy.toml` enforces that.
+//!
+//! # Modules
+//!
+//! A module imports only from the layers listed before its own.
+//!
+//! 1. [`edn`] (Maelstrom's file format), [`named`](mod@named), [`plural`], [`rng_streams`] (seeded
+//!    randomness)
+//! 2. [`address`], [`function`] (Jepsen's `:f`), [`json`]
+//! 3. [`settings`] (the parameters of a run), [`launch`] (the nodes' start times)
+//! 4. [`history`] (invocations and completions), [`network`]
+//! 5. [`payload`] (message bodies), [`nemesis`] (faults), [`checker`] (checkers that workloads share)
+//! 6. [`generator`] (what happens when), [`services`] (`lin-kv` and others), [`results`] (`results.edn`)
+//! 7. [`workload`] (each workload's clients and checker)
+//! 8. [`run`] (the state machine), [`verdict`] (runs all checkers)
 
 pub mod address;
 pub mod checker;

@@ -1,6 +1,6 @@
 //! Enums whose variants have names in flags and files.
 
-/// A value that cannot be read as the setting it was given for.
+/// The error for an invalid setting. It holds the message for the user.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct InvalidSetting(pub String);
@@ -10,10 +10,10 @@ pub struct InvalidSetting(pub String);
 macro_rules! named {
     ($type:ty, $what:literal, $($variant:ident => $name:literal),+ $(,)?) => {
         impl $type {
-            /// Every choice, in the order in which help texts list them.
+            /// All variants, in the order in which help texts list them.
             pub const ALL: &[$type] = &[$(<$type>::$variant),+];
 
-            /// The name that flags, CSV and Maelstrom use.
+            /// Returns the name used in flags, in CSV files and by Maelstrom.
             pub const fn name(self) -> &'static str {
                 match self { $(<$type>::$variant => $name),+ }
             }

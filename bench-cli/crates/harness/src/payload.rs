@@ -1,4 +1,4 @@
-//! The content of messages, as far as the harness needs it.
+//! Message bodies: the interface to a driver's message type, and the validation of replies.
 
 use serde_json::Value as Json;
 
@@ -8,50 +8,51 @@ use crate::history::{Element, OpValue};
 use crate::json;
 use crate::json::Object;
 
-/// The body of a message in an engine's own form: JSON text for real processes, a typed message in simulated
-/// time.
+/// A message body in the driver's own representation: JSON text for child processes, a typed message for
+/// in-process nodes.
 pub trait Payload: Clone {
-    /// The request that assigns a node its name, one of these.
+    /// Builds the `init` request for `node`. `names` lists all nodes.
     fn init(node: NodeId, names: &[String], msg_id: u64) -> Self;
 
-    /// A workload's request.
+    /// Builds a workload's request.
     fn request(call: &Call, msg_id: u64) -> Self;
 
-    /// The `msg_id` of the request that this message replies to, if it is a reply.
+    /// Returns the `msg_id` of the request that this message answers, if it is a reply.
     fn in_reply_to(&self) -> Option<u64>;
 
-    /// The message as a reply.
+    /// Interprets the message as a reply to a client.
     fn reply(self) -> Reply;
 
-    /// The elements of a set that this lists in `field`, if it answers the read `msg_id` in the usual form.
-    /// That is most of the work of a run with long lists, and [`Payload::reply`] takes much longer.
+    /// Returns the set elements in `field` if this is a well-formed reply to the read `msg_id`.
+    ///
+    /// This is an optional fast path. Parsing long lists dominates a run, and [`Payload::reply`] is much
+    /// slower. `None` makes the caller fall back to it.
     fn elements(&self, _msg_id: u64, _field: &str) -> Option<Vec<Element>> {
         None
     }
 
-    /// The fields of the message, for a service.
+    /// Returns the body as a JSON object, for a service to handle.
     fn body(&self) -> Object;
 
-    /// A service's reply.
+    /// Builds a message from the body of a service's reply.
     fn of_service(body: &Json) -> Self;
 }
 
 /// A workload's request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Call {
-    /// Its `type`.
+    /// The request's `type`.
     pub kind: &'static str,
-    /// Its other fields, without `msg_id`.
+    /// The other fields of the body, without `msg_id`.
     pub fields: Object,
 }
 
 impl Call {
-    /// A request without fields.
+    /// Creates a request without further fields.
     pub fn plain(kind: &'static str) -> Call {
         Call::new(kind, [])
     }
 
-    /// A request with these fields.
     pub fn new<const N: usize>(kind: &'static str, fields: [(&str, Json); N]) -> Call {
         Call { kind, fields: fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect() }
     }
@@ -60,21 +61,21 @@ impl Call {
 /// A node's reply.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
-    /// The operation succeeded, and has this value if it is another than that of its invocation. Simulated
-    /// nodes reply like that.
+    /// A success that needs no validation, as in-process nodes report it. Holds the completion's value if
+    /// that differs from the invocation's.
     Done(Option<OpValue>),
-    /// An error message.
+    /// A reply of type `error`.
     Error {
         /// The error's code, if it is a whole number.
         code: Option<i64>,
-        /// Its text as the node sent it.
+        /// The error's `text` field, as the node sent it.
         text: Value,
     },
-    /// Any other body, which may not be what the protocol asks for.
+    /// Any other body. The workload has yet to validate it.
     Body(Object),
 }
 
-/// What a field of a reply must hold.
+/// The JSON type that a field of a reply must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shape {
     /// Any value.
@@ -107,15 +108,16 @@ impl Shape {
     }
 }
 
-/// A reply whose form does not fit its request: the problems, in words.
+/// The error for a reply that does not match its request's schema. It holds a description of the problems.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Malformed(pub String);
 
-/// The fields of a reply to a request of this type. All must be there, and no others but `msg_id`.
+/// Validates a reply to a request of type `request`, and returns the values of the `expected` fields.
 ///
 /// # Errors
-/// If the reply has another type or other fields.
+/// If the reply has the wrong `type`, lacks an expected field, has a field of the wrong shape, or has an
+/// extra field other than `msg_id` and `in_reply_to`.
 pub fn fields<'a, const N: usize>(
     body: &'a Object,
     request: &str,
@@ -149,7 +151,7 @@ pub fn fields<'a, const N: usize>(
     Ok(expected.map(|(key, _)| &body[key]))
 }
 
-/// A value for a message, cut if it is long.
+/// Formats a value as JSON for an error message, truncated to 200 characters.
 pub fn short(value: &impl serde::Serialize) -> String {
     const SHOWN: usize = 200;
     let text = serde_json::to_string(value).unwrap_or_default();
@@ -159,7 +161,7 @@ pub fn short(value: &impl serde::Serialize) -> String {
     }
 }
 
-/// Maelstrom's name for an error code, and whether it means that the request definitely did not happen.
+/// Returns Maelstrom's name for an error code, and whether the error is definite: the request had no effect.
 pub fn error_meaning(code: Option<i64>) -> (&'static str, bool) {
     match code {
         Some(0) => ("timeout", false),

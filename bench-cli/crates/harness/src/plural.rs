@@ -1,16 +1,16 @@
 //! English plurals for messages.
 
-/// A number of things, such as `1 run` or `2 runs`.
+/// Formats a count with its noun: `1 run`, `2 runs`.
 pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-/// `is` or `are`, as the verb of so many things.
+/// Returns `is` for 1, otherwise `are`.
 pub fn are(number: usize) -> &'static str {
     if number == 1 { "is" } else { "are" }
 }
 
-/// `was` or `were`, as the verb of so many things.
+/// Returns `was` for 1, otherwise `were`.
 pub fn were(number: usize) -> &'static str {
     if number == 1 { "was" } else { "were" }
 }

@@ -10,17 +10,17 @@ use crate::history::{Element, History};
 use crate::network::counts::{Count, MessageCounts};
 use crate::{edn, history};
 
-/// Whether a run's store gets plots.
+/// Whether plots are drawn for a stored run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Plots {
     /// `latency-raw.png`, `latency-quantiles.png`, `rate.png` and `timeline.html` are drawn.
     #[default]
     Drawn,
-    /// Plots were not drawn.
+    /// No plots are drawn, and `results.edn` marks them as `:skipped?`.
     Skipped,
 }
 
-/// The whole of `results.edn`.
+/// Builds the contents of `results.edn`.
 pub fn results(history: &History, counts: MessageCounts, report: &Report, plots: Plots) -> Value {
     let plot = || match plots {
         Plots::Drawn => Value::record([("valid?", Value::Bool(true))]),
@@ -41,18 +41,18 @@ pub fn results(history: &History, counts: MessageCounts, report: &Report, plots:
     ])
 }
 
-/// The output of `bench-cli check`: the part that follows from the history alone.
+/// Builds the sections of `results.edn` that follow from the history alone, as `bench-cli check` prints them.
 pub fn from_history(history: &History, report: &Report) -> Value {
-    of_sections(history, report, [("valid?", validity(report.validity()))])
+    history_sections(history, report, [("valid?", validity(report.validity()))])
 }
 
-/// The same for a run that broke in this way.
+/// Like [`from_history`], but for an aborted run: the result is invalid and has `crash` as its `:error`.
 pub fn of_broken_run(history: &History, report: &Report, crash: &str) -> Value {
     let crash = ("error", Value::Str(crash.to_owned()));
-    of_sections(history, report, [crash, ("valid?", Value::Bool(false))])
+    history_sections(history, report, [crash, ("valid?", Value::Bool(false))])
 }
 
-fn of_sections<const N: usize>(
+fn history_sections<const N: usize>(
     history: &History,
     report: &Report,
     rest: [(&'static str, Value); N],
@@ -65,7 +65,7 @@ fn of_sections<const N: usize>(
     Value::record(sections.into_iter().chain(rest))
 }
 
-/// `true`, `false` or `:unknown`.
+/// Converts a verdict to `true`, `false` or `:unknown`.
 pub fn validity(validity: Validity) -> Value {
     match validity {
         Validity::Valid => Value::Bool(true),
@@ -184,18 +184,18 @@ fn worst_stale(history: &History, stale: &Stale) -> Value {
         ("outcome", Value::keyword("stable")),
         ("stable-latency", Value::Int(stale.stable_latency as i64)),
         ("lost-latency", Value::Nil),
-        ("known", addition(history, stale.known)),
-        ("last-absent", stale.last_absent.map_or(Value::Nil, |index| addition(history, index))),
+        ("known", set_event(history, stale.known)),
+        ("last-absent", stale.last_absent.map_or(Value::Nil, |index| set_event(history, index))),
     ])
 }
 
-/// A number that Maelstrom prints as a 32-bit float.
+/// Converts a number so that it prints like Maelstrom's 32-bit floats.
 fn float(value: f32) -> Value {
     Value::Float(edn::shortest(value))
 }
 
-/// An operation, of which the checker of sets says `add` whatever the workload calls it.
-fn addition(history: &History, index: u32) -> Value {
+/// Converts an event as Jepsen's set checker prints it: `:f` is `:add` for everything but a read.
+fn set_event(history: &History, index: u32) -> Value {
     let function = history.event(index).function;
     let function = if function == Function::Read { function } else { Function::Add };
     Value::Tagged("jepsen.history.Op", Box::new(history::file::event(history, index, function.name())))

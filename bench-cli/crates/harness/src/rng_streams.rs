@@ -1,4 +1,4 @@
-//! Random numbers that a seed determines on every platform and with every version of the `rand` crates.
+//! Seeded random numbers that are identical on every platform and with every version of the `rand` crates.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
@@ -23,32 +23,31 @@ pub enum Purpose {
     Overshoot,
     /// The delay from a node's decision to send until its message is on the network.
     Stdout,
-    /// The delays until a node has read a delivered message, and has woken.
+    /// The delays until a node has read a delivered message and starts to handle it.
     Stdin,
-    /// Which processes are killed or stopped, and when.
+    /// Which processes are killed or paused, and when.
     ProcessFaults,
-    /// What the services choose, and the latencies of messages to them.
+    /// The services' random choices, and the latencies of messages to them.
     Services,
 }
 
-/// A stream of random integers.
+/// A reproducible stream of random numbers, determined by a seed and a [`Purpose`].
 #[derive(Clone, Debug)]
 pub struct RngStream(ChaCha8Rng);
 
 impl RngStream {
-    /// The stream of a run's seed for one purpose.
     pub fn new(seed: u64, purpose: Purpose) -> RngStream {
         let mut generator = ChaCha8Rng::seed_from_u64(seed);
         generator.set_stream(purpose as u64);
         RngStream(generator)
     }
 
-    /// 64 uniform bits.
+    /// Draws 64 uniformly random bits.
     pub fn bits(&mut self) -> u64 {
         self.0.next_u64()
     }
 
-    /// Uniform from 0 up to, but not including, `bound`; 0 if `bound` is 0.
+    /// Draws a uniform integer from `0..bound`. Returns 0 if `bound` is 0.
     ///
     /// Lemire, "Fast random integer generation in an interval" (2019): unbiased, and mostly without a
     /// division.
@@ -57,25 +56,26 @@ impl RngStream {
             return 0;
         }
         let mut product = u128::from(self.bits()) * u128::from(bound);
-        // Few products may make some numbers more likely than others. Only those need the division.
+        // Reject the few products that would bias the result. The first comparison usually avoids the
+        // division.
         while (product as u64) < bound && (product as u64) < bound.wrapping_neg() % bound {
             product = u128::from(self.bits()) * u128::from(bound);
         }
         (product >> 64) as u64
     }
 
-    /// True with this probability.
+    /// Returns true with the given probability.
     pub fn chance(&mut self, probability: f64) -> bool {
         // 53 bits: every such fraction is an exact `f64`, so the comparison is the same on every platform.
         ((self.bits() >> 11) as f64) < probability * (1_u64 << 53) as f64
     }
 
-    /// An index into something that has `len` elements.
+    /// Draws a uniform index from `0..len`.
     pub fn index(&mut self, len: usize) -> usize {
         self.below(len as u64) as usize
     }
 
-    /// Puts the items into a random order; all orders are equally likely.
+    /// Shuffles the items with the Fisher–Yates algorithm.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for i in (1..items.len()).rev() {
             items.swap(i, self.index(i + 1));

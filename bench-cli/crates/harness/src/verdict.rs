@@ -4,7 +4,7 @@ use crate::checker::{AvailabilityReport, Exceptions, Report, Stats, counterexamp
 use crate::history::History;
 use crate::settings::Settings;
 
-/// Checks the history of a run with these settings. They demand an availability and consistency models.
+/// Runs all checkers on a history. `settings` supplies the required availability and consistency models.
 pub fn check(history: &History, settings: &Settings) -> Report {
     let stats = Stats::of(history);
     let exceptions = Exceptions::of(history);
@@ -15,7 +15,7 @@ pub fn check(history: &History, settings: &Settings) -> Report {
         workload.stories = vec![cause];
     }
     Report {
-        availability: AvailabilityReport::of(&stats, settings.availability),
+        availability: AvailabilityReport::new(&stats, settings.availability),
         stats,
         exceptions,
         workload,

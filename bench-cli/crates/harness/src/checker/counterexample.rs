@@ -1,4 +1,4 @@
-//! Faults of the nodes, told by the operations that prove them.
+//! Counterexamples: an anomaly, the operations that prove it, and advice for the node's author.
 
 use std::fmt::Display;
 
@@ -10,75 +10,78 @@ use crate::edn::Value;
 use crate::history::{Function, History, Op, OpType, TIMED_OUT};
 use crate::{history, json};
 
-/// The words of each story: a name, the broken promise, and where to look first. Names in braces stand for
-/// what differs from run to run.
-const WORDS: &str = include_str!("../../data/anomaly-texts.txt");
+/// The message templates, separated by blank lines. Each has three lines: its name, a headline and advice.
+/// `{name}` is a placeholder.
+const TEMPLATES: &str = include_str!("../../data/anomaly-texts.txt");
 
-/// The types of anomalies in logs and transactions, a line for each: causes before their effects, and cycles
-/// last.
+/// The anomaly types of the Kafka and transaction workloads, one per line, in the order in which they are
+/// reported: causes before their effects, and cycles last.
 pub const CAUSES_FIRST: &str = include_str!("../../data/anomaly-order.txt");
 
-/// One fault.
+/// An anomaly and the operations that prove it, prepared for display.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Counterexample {
-    /// Its type: Maelstrom's name, such as `lost-write`, if it has one.
+    /// The anomaly type: Maelstrom's name, such as `lost-write`, or else the name of the message template.
     pub kind: String,
-    /// How many more such faults the history has.
+    /// The number of further anomalies of this type in the history.
     pub others: usize,
-    /// The broken promise. It begins with a name for the fault.
+    /// One sentence that states the anomaly. It begins with a title and a colon, as in `Lost value: …`.
     pub headline: String,
-    /// Where to look first.
+    /// Advice on where to look for the bug.
     pub advice: String,
-    /// The operations that prove it.
+    /// The operations that prove the anomaly.
     pub moments: Vec<WitnessOp>,
-    /// What shows it best.
+    /// The diagram that illustrates the anomaly.
     pub picture: Diagram,
-    /// The values that a message about it contains.
+    /// The keys and values involved, used to find the related messages between nodes.
     pub subjects: Vec<Json>,
-    /// The last reads of the nodes that lack the value, if it is one of a set.
+    /// For a value lost from a set: the history index of the last read of each node that lacks the value.
     pub lacking: Vec<u32>,
 }
 
-/// An operation in a story.
+/// An operation that is part of a [`Counterexample`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct WitnessOp {
-    /// The index of its completion, or of its invocation if it has none.
+    /// The history index of the operation's completion, or of its invocation if it never completed.
     pub operation: u32,
-    /// The request, in words.
+    /// A summary of the request, such as `write 3 to 0`.
     pub request: String,
-    /// The reply, in words.
+    /// A summary of the reply, or of the error if the operation did not succeed.
     pub answer: String,
-    /// What is remarkable about it. May be empty.
+    /// A note on the operation's role in the anomaly. May be empty.
     pub remark: String,
 }
 
-/// What shows a fault best.
+/// The kind of diagram that illustrates an anomaly.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Diagram {
-    /// The operations over time.
+    /// The operations on a time axis.
     #[default]
     Timeline,
-    /// A cycle: each operation came before the next one, as its remark says, and the last before the first.
+    /// A dependency cycle. Each operation precedes the next for the reason in its remark, and the last
+    /// precedes the first.
     Cycle,
     /// Rows of values, such as a log with its offsets.
     Rows(Vec<ValueRow>),
 }
 
-/// A row of values.
+/// A labelled row of [`Diagram::Rows`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValueRow {
-    /// Its name.
+    /// The row's label.
     pub name: String,
-    /// The values, and whether each is part of the fault.
+    /// The text of each cell, and whether to highlight the cell as part of the anomaly.
     pub values: Vec<(String, bool)>,
 }
 
 impl Counterexample {
-    /// The story with the words of this name, and what its braces stand for.
+    /// Creates a counterexample from the template `name` in `data/anomaly-texts.txt`. `details` maps the
+    /// template's placeholders to their values.
     pub fn new(name: &str, details: &[(&str, &dyn Display)], moments: Vec<WitnessOp>) -> Counterexample {
-        let words = WORDS.split("\n\n").find_map(|words| words.strip_prefix(name)?.strip_prefix('\n'));
-        let filled = details.iter().fold(words.unwrap_or(name).to_owned(), |words, (name, detail)| {
-            words.replace(&format!("{{{name}}}"), &readable(detail.to_string()))
+        let template =
+            TEMPLATES.split("\n\n").find_map(|template| template.strip_prefix(name)?.strip_prefix('\n'));
+        let filled = details.iter().fold(template.unwrap_or(name).to_owned(), |template, (name, detail)| {
+            template.replace(&format!("{{{name}}}"), &truncated(detail.to_string()))
         });
         let (headline, advice) = filled.trim_end().split_once('\n').unwrap_or((&filled, ""));
         Counterexample {
@@ -90,25 +93,26 @@ impl Counterexample {
         }
     }
 
-    /// The name for the fault.
+    /// Returns the anomaly's title: the headline up to its colon.
     pub fn name(&self) -> &str {
         self.headline.split(':').next().unwrap_or_default()
     }
 
-    /// The nodes that lack a set's value, each with the time at which its last read began.
+    /// Returns the nodes that lack the lost value, each with the invocation time of its last read.
     pub fn lacking_nodes(&self, history: &History) -> impl Iterator<Item = (NodeId, u64)> {
         self.lacking
             .iter()
             .filter_map(|&read| Some((history.node_named(&history.node_at(read))?, history.began(read))))
     }
 
-    /// How many more such faults there are, in words; empty if there is none.
+    /// Returns a sentence such as `3 more of this type.`, or an empty string if there are no further
+    /// anomalies.
     pub fn more(&self) -> String {
         if self.others == 0 { String::new() } else { format!("{} more of this type.", self.others) }
     }
 }
 
-/// One story for each name, in the order of the first ones.
+/// Keeps the first counterexample with each title, and adds the rest to its count of `others`.
 pub fn merged(stories: impl IntoIterator<Item = Counterexample>) -> Vec<Counterexample> {
     let mut merged: Vec<Counterexample> = Vec::new();
     for story in stories {
@@ -121,7 +125,8 @@ pub fn merged(stories: impl IntoIterator<Item = Counterexample>) -> Vec<Countere
 }
 
 impl WitnessOp {
-    /// The operation that ended with this event, or only began with it. `answer` counts if it succeeded.
+    /// Describes the operation at history index `operation`. If the operation did not succeed, its error
+    /// replaces `answer`.
     pub fn new(
         history: &History,
         operation: u32,
@@ -130,26 +135,26 @@ impl WitnessOp {
     ) -> WitnessOp {
         let event = history.event(operation);
         let answer = if event.kind == OpType::Ok { answer.into() } else { problem(event) };
-        let (request, answer) = (readable(request.into()), readable(answer));
+        let (request, answer) = (truncated(request.into()), truncated(answer));
         WitnessOp { operation, request, answer, remark: String::new() }
     }
 
-    /// The same with a remark.
+    /// Sets the remark.
     pub fn remark(self, remark: impl Into<String>) -> WitnessOp {
         WitnessOp { remark: remark.into(), ..self }
     }
 }
 
-/// As much of a text as people read: a node may answer with megabytes.
-fn readable(text: String) -> String {
-    const LONGEST: usize = 1000;
-    match text.char_indices().nth(LONGEST) {
+/// Truncates a text for display. A node may reply with megabytes.
+fn truncated(text: String) -> String {
+    const MAX_CHARS: usize = 1000;
+    match text.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{} …", &text[..end]),
         None => text,
     }
 }
 
-/// What a client got instead of success, in words.
+/// Describes why an operation did not succeed: a timeout, an error reply or a client crash.
 pub fn problem(event: &Op) -> String {
     match event.failure.as_deref().map(|failure| &failure.error) {
         None => "no answer".to_owned(),
@@ -161,7 +166,7 @@ pub fn problem(event: &Op) -> String {
     }
 }
 
-/// The error that a node answered, without Clojure's marks.
+/// Formats an error such as `[:abort "text"]` as `error abort: text`.
 pub fn error_in_words(error: &Value) -> String {
     match error {
         Value::Vector(parts) if parts.len() == 2 => {
@@ -172,7 +177,8 @@ pub fn error_in_words(error: &Value) -> String {
     }
 }
 
-/// A story for each function of which no operation succeeded: the first ones that failed in different ways.
+/// Returns a counterexample for each function that never succeeded. Each shows up to three operations that
+/// failed with different errors.
 pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample> {
     const SHOWN: usize = 3;
     let never = stats.by_function.iter().filter(|(of, outcomes)| *of != Function::Crash && outcomes.ok == 0);
@@ -181,7 +187,7 @@ pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample>
             let mut moments: Vec<WitnessOp> = Vec::new();
             for (index, event) in (0..).zip(history.events()) {
                 let is_end = event.function == *function && event.kind != OpType::Invoke;
-                if is_end && moments.iter().all(|moment| moment.answer != readable(problem(event))) {
+                if is_end && moments.iter().all(|moment| moment.answer != truncated(problem(event))) {
                     let value = json::from_edn(&history::file::value(history, &event.value, SHOWN));
                     let value = if value.is_null() { String::new() } else { format!(" {value}") };
                     moments.push(WitnessOp::new(history, index, format!("{}{value}", function.name()), ""));
@@ -195,10 +201,10 @@ pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample>
         .collect()
 }
 
-/// The story of a number that a node returned as a text.
-pub fn number_as_text(history: &History) -> Option<Counterexample> {
-    /// Such a node does it always, so the last events are enough.
-    const LAST: usize = 200;
+/// Returns a counterexample if a node returned a number as a JSON string, such as `"7"` for `7`.
+pub(crate) fn number_as_text(history: &History) -> Option<Counterexample> {
+    /// A node with this bug shows it in every reply, so it is enough to scan this many events at the end.
+    const SCANNED_EVENTS: usize = 200;
     if !history.workload().has_only_numbers() {
         return None;
     }
@@ -206,7 +212,7 @@ pub fn number_as_text(history: &History) -> Option<Counterexample> {
         let value = history::file::value(history, &event.value, usize::MAX).to_string();
         value.split('"').skip(1).step_by(2).find_map(|text| text.parse().ok())
     };
-    let events = (0..).zip(history.events()).skip(history.events().len().saturating_sub(LAST));
+    let events = (0..).zip(history.events()).skip(history.events().len().saturating_sub(SCANNED_EVENTS));
     let (index, event, value) =
         events.into_iter().find_map(|(index, event)| Some((index, event, number(event)?)))?;
     let moments = vec![WitnessOp::new(history, index, "read", format!("\"{value}\""))];
@@ -217,7 +223,7 @@ pub fn number_as_text(history: &History) -> Option<Counterexample> {
     ))
 }
 
-/// Values in words: `17, 18 and 19`, or the first few of many.
+/// Formats values as an English list: `17, 18 and 19`. A long list ends in `and 12 more`.
 pub fn list(values: impl ExactSizeIterator<Item = impl ToString>) -> String {
     const SHOWN: usize = 5;
     let all = values.len();

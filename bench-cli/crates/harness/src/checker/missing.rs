@@ -1,4 +1,4 @@
-//! Which node lacks which values at the end of a run, in words for the author of the node.
+//! Describes which nodes lack which broadcast values at the end of a run.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,16 +8,15 @@ use rustc_hash::FxHashSet;
 use crate::history::{Element, History, OpType, OpValue, Process};
 use crate::plural::count;
 
-/// How many values, and how many nodes, are named.
+/// The maximum numbers of values and of nodes to list.
 const SHOWN_VALUES: usize = 5;
 const SHOWN_NODES: usize = 2;
 
-/// A sentence on the nodes that lacked values in their final reads: which, how many, and when those were
-/// broadcast. `None` if none lacked any, or there were no final reads.
+/// Describes which values the nodes lacked in their final reads, and when those values were broadcast.
+/// Returns `None` if no node lacked a value, or if there were no final reads.
 ///
-/// A value counts if its broadcast was acknowledged or if it is in some final read. `clients` and `nodes` are
-/// the numbers of both: client `c` asks node `c` modulo `nodes`, under process numbers that are `c` modulo
-/// `clients`.
+/// Only values that were acknowledged or appear in some final read count. `clients` and `nodes` are counts:
+/// process `p` talks to node `p % clients % nodes`.
 pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option<String> {
     let mut seen: BTreeMap<usize, FxHashSet<Element>> = BTreeMap::new();
     for event in history.events().iter().filter(|event| event.is_final && event.kind == OpType::Ok) {
@@ -38,15 +37,15 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
         })
         .filter(|(_, value)| known.contains(value))
         .collect();
-    // Each node with the broadcasts whose values it lacks.
+    // For each node, the indices in `broadcasts` of the values that it lacks.
     let lacked = |own: &FxHashSet<Element>| -> Vec<usize> {
-        (0..broadcasts.len()).filter(|&place| !own.contains(&broadcasts[place].1)).collect()
+        (0..broadcasts.len()).filter(|&position| !own.contains(&broadcasts[position].1)).collect()
     };
     let mut gaps: Vec<(usize, Vec<usize>)> = seen.iter().map(|(node, own)| (*node, lacked(own))).collect();
     gaps.retain(|(_, lacked)| !lacked.is_empty());
     gaps.sort_by_key(|(_, lacked)| Reverse(lacked.len()));
     let shown = gaps.iter().take(SHOWN_NODES).map(|(node, lacked)| {
-        let seconds = |place: usize| format!("{:.1}", broadcasts[place].0 as f64 / 1e9);
+        let seconds = |position: usize| format!("{:.1}", broadcasts[position].0 as f64 / 1e9);
         let (first, last) = (lacked[0], lacked[lacked.len() - 1]);
         let when = match (seconds(first), seconds(last)) {
             (first, last) if first == last => format!("at {first} s"),
@@ -54,7 +53,7 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
             (first, last) => format!("from {first} to {last} s"),
         };
         let values =
-            lacked.iter().take(SHOWN_VALUES).map(|&place| history.edn(broadcasts[place].1).to_string());
+            lacked.iter().take(SHOWN_VALUES).map(|&position| history.edn(broadcasts[position].1).to_string());
         let more = (lacked.len() > SHOWN_VALUES).then(|| "…".to_owned());
         let values = values.chain(more).collect::<Vec<_>>().join(", ");
         let all = count(broadcasts.len(), "value");
@@ -74,7 +73,8 @@ mod tests {
     use super::*;
     use crate::history;
 
-    /// A history in which values 0, 1, … are broadcast a second apart, and each node's final read has some.
+    /// Builds a history in which the values 0, 1, … are broadcast a second apart. `finals` lists the result
+    /// of each process's final read.
     fn history(values: usize, finals: &[&[usize]]) -> History {
         let mut text = String::new();
         let mut index = 0;
@@ -137,7 +137,7 @@ mod tests {
     fn a_crashed_client_asks_the_same_node_under_another_number() {
         let all: Vec<usize> = (0..3).collect();
         let finals: [&[usize]; 4] = [&all, &all, &all, &all[..2]];
-        // Processes 2 and 3 are the clients 0 and 1 again.
+        // Processes 2 and 3 are clients 0 and 1 after a crash.
         let said = missing_values(&history(3, &finals), 2, 2);
         assert_eq!(said, None, "an earlier read had all");
         let finals: [&[usize]; 4] = [&all, &all[..2], &all, &all[..2]];

@@ -1,4 +1,6 @@
-//! The checks of a history, as in Maelstrom's checkers.
+//! The checkers that all workloads share, and the types of their results. They follow Maelstrom's checkers.
+//!
+//! [`crate::verdict::check`] runs them together with the workload's own checker.
 
 pub mod counterexample;
 mod missing;
@@ -19,21 +21,21 @@ use crate::history::{Element, History, LogId, OpType, OpValue, Process, ReadValu
 use crate::network::counts::MessageCounts;
 use crate::settings::Availability;
 
-/// The report of all checkers.
+/// The results of all checkers for one history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Report {
-    /// The outcomes of operations.
+    /// The counts of successful, failed and indeterminate operations.
     pub stats: Stats,
     /// The share of successful operations.
     pub availability: AvailabilityReport,
     /// The operations that crashed their client.
     pub exceptions: Exceptions,
-    /// The workload's own verdict.
+    /// The result of the workload's own checker.
     pub workload: WorkloadResult,
 }
 
 impl Report {
-    /// The worst verdict of all checkers.
+    /// Returns the worst verdict of all checkers.
     pub fn validity(&self) -> Validity {
         self.stats.validity().max(self.availability.validity).max(self.workload.validity)
     }
@@ -42,22 +44,22 @@ impl Report {
 /// The result of a workload's checker.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct WorkloadResult {
-    /// Whether the nodes kept the workload's promise.
+    /// Whether the history satisfies the workload's safety properties.
     pub validity: Validity,
-    /// The fate of a set's elements, in workloads that have a set.
+    /// The result of the `set-full` checker, for `broadcast` and `g-set`.
     pub set: Option<SetFull>,
-    /// What else `:workload` of `results.edn` has.
+    /// Further entries for the `:workload` map in `results.edn`.
     pub details: Vec<(&'static str, Value)>,
-    /// What proves that the nodes broke the promise: one fault of each type, the cause of others first.
+    /// One counterexample for each anomaly type found, causes before their effects.
     pub stories: Vec<Counterexample>,
-    /// What the author of a node should know besides, in sentences without a full stop.
+    /// Further remarks for the node's author, as sentences without a full stop.
     pub notes: Vec<String>,
-    /// A warning of a broken promise that Maelstrom's checker lets pass, so that the verdict does, too.
+    /// A warning about an anomaly that Maelstrom's checker does not detect. It does not affect the verdict.
     pub overlooked: Option<String>,
 }
 
 impl WorkloadResult {
-    /// A result with these details.
+    /// Creates a result without counterexamples or notes.
     pub fn new(
         validity: Validity,
         details: impl IntoIterator<Item = (&'static str, Value)>,
@@ -65,13 +67,14 @@ impl WorkloadResult {
         WorkloadResult { validity, details: details.into_iter().collect(), ..WorkloadResult::default() }
     }
 
-    /// The result for a history that cannot be checked, for this reason.
+    /// Creates the result for a history that cannot be checked. `reason` becomes its `:error` and its only
+    /// note.
     pub fn unknown(reason: &str) -> WorkloadResult {
         let error = ("error", Value::Str(reason.to_owned()));
         WorkloadResult::new(Validity::Unknown, [error]).with(None, [reason.to_owned()])
     }
 
-    /// The same result with these stories and notes.
+    /// Replaces the counterexamples and the notes.
     #[must_use]
     pub fn with(
         self,
@@ -81,10 +84,10 @@ impl WorkloadResult {
         WorkloadResult { stories: stories.into_iter().collect(), notes: notes.into_iter().collect(), ..self }
     }
 
-    /// The result for a history in which clients add elements to a set.
+    /// Checks the history of a set workload (`broadcast` or `g-set`).
     pub fn of_set(history: &History) -> WorkloadResult {
         let set = set_full::check(history);
-        let story = set_counterexample::of(history, &set);
+        let story = set_counterexample::first_lost(history, &set);
         let is_unread = set.validity == Validity::Unknown && set.attempts > 0 && story.is_none();
         let unread = is_unread.then(|| "nobody read the values after they had been added".to_owned());
         let verdict = WorkloadResult::new(set.validity, []).with(story, unread);
@@ -97,35 +100,35 @@ impl WorkloadResult {
 pub struct Outcomes {
     /// Operations that succeeded.
     pub ok: u64,
-    /// Operations that did not happen.
+    /// Operations that definitely did not take effect.
     pub fail: u64,
     /// Operations whose outcome is unknown.
     pub info: u64,
 }
 
 impl Outcomes {
-    /// The number of all operations.
+    /// Returns the total number of completed operations.
     pub const fn count(&self) -> u64 {
         self.ok + self.fail + self.info
     }
 
-    /// Valid if at least one succeeded.
+    /// Returns `Valid` if at least one operation succeeded, otherwise `Invalid`.
     pub const fn validity(&self) -> Validity {
         Validity::of(self.ok > 0)
     }
 }
 
-/// The outcomes of clients' operations.
+/// The outcomes of the clients' operations: Maelstrom's `:stats`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
-    /// The outcomes by function, for functions that were invoked.
+    /// The outcomes of each function that has at least one completed operation.
     pub by_function: Vec<(Function, Outcomes)>,
-    /// Operations that began, with or without an outcome.
+    /// The number of operations invoked, whether or not they completed.
     pub invocations: u64,
 }
 
 impl Stats {
-    /// The outcomes of a history's operations.
+    /// Counts the outcomes of the clients' operations in a history.
     pub fn of(history: &History) -> Stats {
         let mut counts = [[0; OpType::ALL.len()]; Function::ALL.len()];
         for event in history.events().iter().filter(|event| event.process != Process::Nemesis) {
@@ -142,7 +145,7 @@ impl Stats {
         stats
     }
 
-    /// All operations together.
+    /// Sums the outcomes over all functions.
     pub fn all(&self) -> Outcomes {
         self.by_function.iter().fold(Outcomes::default(), |all, (_, one)| Outcomes {
             ok: all.ok + one.ok,
@@ -151,7 +154,7 @@ impl Stats {
         })
     }
 
-    /// Valid if at least one operation of each function succeeded, other than those that crash a client.
+    /// Returns `Valid` if every function succeeded at least once. `crash` is exempt, since it never succeeds.
     pub fn validity(&self) -> Validity {
         let able = self.by_function.iter().filter(|(function, _)| *function != Function::Crash);
         able.map(|(_, outcomes)| outcomes.validity()).max().unwrap_or(Validity::Valid)
@@ -161,14 +164,14 @@ impl Stats {
 /// The share of operations that succeeded.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct AvailabilityReport {
-    /// Whether it meets the demanded availability.
+    /// Whether the share meets `--availability`.
     pub validity: Validity,
-    /// The share, if there were operations.
+    /// Successful operations divided by invocations. `None` if there were no invocations.
     pub ok_fraction: Option<f32>,
 }
 
 impl AvailabilityReport {
-    pub fn of(stats: &Stats, demanded: Option<Availability>) -> AvailabilityReport {
+    pub(crate) fn new(stats: &Stats, demanded: Option<Availability>) -> AvailabilityReport {
         let ok_fraction = ratio(stats.all().ok, stats.invocations);
         let reached = f64::from(ok_fraction.unwrap_or(1.0));
         let holds = match demanded {
@@ -185,12 +188,12 @@ impl AvailabilityReport {
 pub struct Exceptions {
     /// The number of crashed operations.
     pub count: u64,
-    /// The index of the first one's completion.
+    /// The history index of the first crashed operation's completion.
     pub example: Option<u32>,
 }
 
 impl Exceptions {
-    /// Those of a history.
+    /// Counts the operations in a history that ended with an exception.
     pub fn of(history: &History) -> Exceptions {
         let mut exceptions = Exceptions::default();
         for (index, event) in history.events().iter().enumerate() {
@@ -204,9 +207,11 @@ impl Exceptions {
     }
 }
 
-/// The number of values that were acknowledged or in some final read, and that another final read missed.
-/// They had not reached some node by then, whatever the checker's verdict on their stability. A value in no
-/// final read whose broadcast was not acknowledged does not count.
+/// Counts the values that were acknowledged or appear in some final read, but are missing from at least one
+/// final read.
+///
+/// Such values had not reached every node by the end, even if the checker considers them stable. An
+/// unacknowledged value that no final read returned does not count.
 pub fn missed_by_final_reads(history: &History) -> usize {
     let mut anywhere: FxHashSet<Element> = acknowledged(history).collect();
     let mut everywhere: Option<FxHashSet<Element>> = None;
@@ -225,7 +230,7 @@ pub fn missed_by_final_reads(history: &History) -> usize {
     everywhere.map_or(0, |everywhere| anywhere.len() - everywhere.len())
 }
 
-/// The values whose broadcasts were acknowledged.
+/// Returns the values whose broadcasts were acknowledged.
 pub fn acknowledged(history: &History) -> impl Iterator<Item = Element> + '_ {
     history.events().iter().filter_map(|event| match event.value {
         OpValue::Element(element) if event.kind == OpType::Ok => Some(element),
@@ -233,7 +238,7 @@ pub fn acknowledged(history: &History) -> impl Iterator<Item = Element> + '_ {
     })
 }
 
-/// The values that clients know of: those whose broadcasts were acknowledged, and those that a read showed.
+/// Returns the values that were acknowledged or that some read returned. A node may not lose these.
 pub fn known_to_clients(history: &History) -> FxHashSet<Element> {
     let mut longest: FxHashMap<LogId, ReadValue> = FxHashMap::default();
     for event in history.events() {
@@ -246,7 +251,7 @@ pub fn known_to_clients(history: &History) -> FxHashSet<Element> {
     acknowledged(history).chain(shown).collect()
 }
 
-/// How long successful operations took, in nanoseconds. `None` if there were none.
+/// Returns the latency quantiles of successful operations, in nanoseconds, or `None` if none succeeded.
 pub fn operation_latencies(history: &History) -> Option<Quantiles> {
     let events = history.events();
     let succeeded = events.iter().filter(|event| event.kind == OpType::Ok);
@@ -255,13 +260,14 @@ pub fn operation_latencies(history: &History) -> Option<Quantiles> {
     Quantiles::of(&mut latencies)
 }
 
-/// Messages per operation: (all messages, those between nodes). `None` without operations.
+/// Returns messages per operation as `(all messages, messages between servers)`, or `None` if there were no
+/// operations.
 pub fn messages_per_operation(counts: MessageCounts, operations: u64) -> Option<(f32, f32)> {
     let all = ratio(counts.clients.sent + counts.servers.sent, operations)?;
     Some((all, ratio(counts.servers.sent, operations)?))
 }
 
-/// A ratio of counts as a 32-bit float, as in Maelstrom.
+/// Divides two counts with 32-bit precision, as Maelstrom does. Returns `None` if `whole` is zero.
 fn ratio(part: u64, whole: u64) -> Option<f32> {
     (whole > 0).then(|| (part as f64 / whole as f64) as f32)
 }

@@ -1,4 +1,4 @@
-//! The story of a value that nodes of a set have lost.
+//! Builds the counterexample for a value that a set workload lost.
 
 use std::fmt::Display;
 
@@ -10,19 +10,19 @@ use crate::history::{Element, History, OpType, OpValue, Process};
 use crate::json;
 use crate::plural::count;
 
-/// The last read of a node.
+/// A node's last successful read.
 struct LastRead {
     node: String,
     index: u32,
     values: Vec<Element>,
 }
 
-/// The story of the first lost value, if there is one.
-pub(super) fn of(history: &History, set: &SetFull) -> Option<Counterexample> {
+/// Explains the first lost value, if there is one.
+pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexample> {
     if set.validity == Validity::Valid {
         return None;
     }
-    // A node may drop a value that it has neither acknowledged nor shown.
+    // A node may drop a value that was neither acknowledged nor returned by a read.
     let known = super::known_to_clients(history);
     let missing = set.lost.iter().chain(&set.never_read).copied();
     let missing: Vec<Element> = missing.filter(|value| known.contains(value)).collect();
@@ -32,7 +32,7 @@ pub(super) fn of(history: &History, set: &SetFull) -> Option<Counterexample> {
     let (having, lacking): (Vec<&LastRead>, Vec<&LastRead>) =
         reads.iter().partition(|read| read.values.contains(&value));
     if lacking.is_empty() {
-        // No read succeeded, which is another story.
+        // No last read lacks the value. If no read succeeded at all, `never_successful` reports that.
         return None;
     }
     let names = |reads: &[&LastRead]| list(reads.iter().map(|read| &read.node));
@@ -40,7 +40,7 @@ pub(super) fn of(history: &History, set: &SetFull) -> Option<Counterexample> {
     let adds = || events().filter(|(_, event)| event.value == OpValue::Element(value));
     let (index, added) = adds().max_by_key(|(_, event)| event.kind == OpType::Ok)?;
     if lacking.iter().all(|read| history.event(read.index).invocation < index) {
-        // Nobody looked for it afterwards.
+        // Every read that lacks the value began before the value was added.
         return None;
     }
     let origin = history.node_of(added.process);
@@ -73,7 +73,7 @@ pub(super) fn of(history: &History, set: &SetFull) -> Option<Counterexample> {
     })
 }
 
-/// The last read of each node, in the nodes' order.
+/// Returns each node's last successful read, in node order.
 fn last_reads(history: &History) -> Vec<LastRead> {
     let mut reads: Vec<LastRead> = Vec::new();
     for (index, event) in history.events().iter().enumerate().rev() {
@@ -87,12 +87,12 @@ fn last_reads(history: &History) -> Vec<LastRead> {
             reads.push(LastRead { node: node.into_owned(), index, values: values.to_vec() });
         }
     }
-    let place = |read: &LastRead| history.node_named(&read.node);
-    reads.sort_by(|one, other| (place(one), &one.node).cmp(&(place(other), &other.node)));
+    let position = |read: &LastRead| history.node_named(&read.node);
+    reads.sort_by(|one, other| (position(one), &one.node).cmp(&(position(other), &other.node)));
     reads
 }
 
-/// Which node lacks which of the first missing values.
+/// Builds a table of which node lacks which of the first few missing values.
 fn picture(history: &History, missing: &[Element], reads: &[LastRead]) -> Diagram {
     const SHOWN: usize = 8;
     let missing = &missing[..missing.len().min(SHOWN)];

@@ -1,13 +1,17 @@
-//! The fate of each value that clients add to a set: jepsen's `set-full` checker.
+//! Jepsen's `set-full` checker, which classifies each value added to a set as stable, lost or never read.
 //!
-//! A value is *known* from the completion of its broadcast or of the first read that saw it. It is *stable*
-//! if the last read (by invocation) that missed it began before the last one that saw it; the time from known
-//! to just after that miss is its stable latency. It is *lost* if the last read that saw it, if any, began
-//! before one that missed it after it was known. Otherwise it was never read.
+//! A value is *known* once its broadcast, or the first read that saw it, has completed. Reads are ordered by
+//! invocation. A value is:
 //!
-//! Jepsen visits every value at every read. This checker groups reads of one process that extend each other.
-//! Their lists only grow. So a value's place in the list gives the first read that saw it, and the previous
-//! read is the last one that missed it. The last read of a group missed all values that are not in the list.
+//! - *stable* if the last read that saw it began after every read that missed it. Its stable latency runs
+//!   from when it became known until just after the last miss began.
+//! - *lost* if a read missed it after it was known, and no later read saw it.
+//! - *never read* otherwise.
+//!
+//! Jepsen visits every value at every read. This checker instead groups a process's reads into sequences in
+//! which each list extends the previous one. A value's index in the list then gives the first read that saw
+//! it, and the read before that is the last that missed it. The last read of a sequence missed all values
+//! that are not in the list.
 
 #[cfg(test)]
 mod tests;
@@ -20,7 +24,7 @@ use super::validity::Validity;
 use crate::function::Function;
 use crate::history::{Element, History, LogId, OpType, OpValue, Process};
 
-/// The fate of all values.
+/// The result of the `set-full` checker.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SetFull {
     /// Invalid if values were lost, unknown if none is stable.
@@ -37,44 +41,38 @@ pub struct SetFull {
     pub stale: Vec<Element>,
     /// The stale values with the longest latencies, longest first, at most eight.
     pub worst_stale: Vec<Stale>,
-    /// The times from known to stable, in milliseconds. `None` if no value is stable.
+    /// Quantiles of the stable latencies, in milliseconds. `None` if no value is stable.
     pub stable_latencies: Option<Quantiles>,
-    /// How long each stable value took to become stable, in milliseconds, shortest first.
+    /// The stable latency of each stable value, in milliseconds, in ascending order.
     pub sorted_stable_latencies: Vec<u64>,
-    /// The times from known to last seen, of lost values, in milliseconds.
+    /// Quantiles of the time from when a lost value became known until a read last saw it, in milliseconds.
     pub lost_latencies: Option<Quantiles>,
 }
 
 /// A value that a read missed after it was known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stale {
-    /// The value.
     pub element: Element,
-    /// From known to stable, in milliseconds.
+    /// The time from when the value became known until it was stable, in milliseconds.
     pub stable_latency: u64,
-    /// The index of the event that made it known.
+    /// The history index of the completion that made the value known.
     pub known: u32,
-    /// The index of the invocation of the last read that missed it, if any did.
+    /// The history index of the invocation of the last read that missed the value, if any did.
     pub last_absent: Option<u32>,
 }
 
-/// Order statistics of latencies in milliseconds.
+/// Order statistics of latencies, in the unit of the input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quantiles {
-    /// The smallest.
     pub min: u64,
-    /// The median.
     pub median: u64,
-    /// The 95th percentile.
     pub p95: u64,
-    /// The 99th percentile.
     pub p99: u64,
-    /// The largest.
     pub max: u64,
 }
 
 impl Quantiles {
-    /// The quantiles of these values, which this sorts. `None` without values.
+    /// Sorts `values` in place and returns their quantiles, or `None` if `values` is empty.
     pub fn of(values: &mut [u64]) -> Option<Quantiles> {
         values.sort_unstable();
         let at = |point| quantile(values, point);
@@ -82,32 +80,33 @@ impl Quantiles {
     }
 }
 
-/// Quantile p of n sorted values: the element at min(n − 1, ⌊n·p⌋), as in jepsen. `None` without values.
+/// Returns quantile p of n sorted values as Jepsen does: the element at index min(n − 1, ⌊n·p⌋). Returns
+/// `None` if `sorted` is empty.
 pub fn quantile<T: Copy>(sorted: &[T], point: f64) -> Option<T> {
     let last = sorted.len().checked_sub(1)?;
     Some(sorted[last.min((sorted.len() as f64 * point) as usize)])
 }
 
-/// The state of one value. Events are given by their indices.
+/// What the checker has learnt about one value. The `u32` fields refer to events by history index.
 #[derive(Clone, Copy, Debug)]
 struct ValueState {
     element: Element,
-    /// The invocation of its broadcast. Reads that completed before it do not count.
+    /// The invocation of the value's broadcast. Reads that completed earlier are ignored.
     added: u32,
-    /// The event that made it known, or [`NEVER`].
+    /// The completion that made the value known, or [`NEVER`].
     known: u32,
-    /// The invocation of the last read that saw it, and of the last that missed it: indices from 1, or 0
-    /// without such a read.
+    /// The invocations of the last read that saw the value and of the last that missed it. Each is the
+    /// history index plus one, or 0 if there is no such read.
     last_present: u32,
     last_absent: u32,
-    /// The last of the series visited so far whose list has this value, or [`NEVER`].
+    /// The number of the latest [`ReadSequence`] whose list contains the value, or [`NEVER`].
     listed_by: u32,
 }
 
-/// The index of what did not happen: after those of all events.
+/// The index of an event that did not happen. It is greater than all real indices.
 const NEVER: u32 = u32::MAX;
 
-/// Successive reads of one process whose lists extend each other.
+/// Successive reads of one process in which each list extends the previous one.
 struct ReadSequence {
     /// `None` if the node replied without a list.
     log: Option<LogId>,
@@ -127,7 +126,7 @@ impl ReadSequence {
     }
 }
 
-/// Checks the values of a history.
+/// Classifies every value that clients tried to add.
 pub fn check(history: &History) -> SetFull {
     let (mut states, series) = gather(history);
     for (number, series) in (0..).zip(series) {
@@ -138,7 +137,7 @@ pub fn check(history: &History) -> SetFull {
     summarise(history, states.iter())
 }
 
-/// Every value with its broadcast, and every series of reads.
+/// Collects the initial state of every added value, and groups the reads into sequences.
 fn gather(history: &History) -> (FxHashMap<Element, ValueState>, Vec<ReadSequence>) {
     let mut states: FxHashMap<Element, ValueState> = FxHashMap::default();
     let mut series: Vec<ReadSequence> = Vec::new();
@@ -175,7 +174,7 @@ fn gather(history: &History) -> (FxHashMap<Element, ValueState>, Vec<ReadSequenc
     (states, series)
 }
 
-/// Records for every value which reads of a series saw it and which missed it.
+/// Records for every value which reads of a sequence saw it and which missed it.
 fn observe(
     history: &History,
     states: &mut FxHashMap<Element, ValueState>,
@@ -184,12 +183,12 @@ fn observe(
 ) {
     let log = series.log.map_or(&[][..], |log| history.log(log));
     let mut visited = 0;
-    for (place, read) in series.reads.iter().enumerate() {
+    for (position, read) in series.reads.iter().enumerate() {
         let len = read.len as usize;
         for element in &log[visited..len] {
             let Some(state) = states.get_mut(element) else { continue };
             if std::mem::replace(&mut state.listed_by, number) != number {
-                state.observe(series, place);
+                state.observe(series, position);
             }
         }
         visited = len;
@@ -198,15 +197,15 @@ fn observe(
 }
 
 impl ValueState {
-    /// The state when the broadcast of the value begins.
+    /// Creates the state of a value whose broadcast is invoked at history index `index`.
     fn added(element: Element, index: u32) -> ValueState {
         ValueState { element, added: index, known: NEVER, last_present: 0, last_absent: 0, listed_by: NEVER }
     }
 
-    /// A series lists the value from its read at `place` on.
-    fn observe(&mut self, series: &ReadSequence, place: usize) {
-        let (without, with) = series.reads.split_at(place);
-        // A node may list a value before its broadcast.
+    /// Records that the reads of `series` contain the value from the read at `position` on.
+    fn observe(&mut self, series: &ReadSequence, position: usize) {
+        let (without, with) = series.reads.split_at(position);
+        // A node may return a value before its broadcast is invoked. Such reads do not count.
         if let Some(first) = with.iter().find(|read| read.completed > self.added) {
             self.learn(first.completed);
             self.last_present = self.last_present.max(series.last().invoked + 1);
@@ -216,12 +215,12 @@ impl ValueState {
         }
     }
 
-    /// At this index, its broadcast was acknowledged, or a read that saw it completed.
+    /// Marks the value as known at `completed`: the index of its acknowledgement, or of a read that saw it.
     fn learn(&mut self, completed: u32) {
         self.known = self.known.min(completed);
     }
 
-    /// This read does not list it.
+    /// Records that `read` does not contain the value.
     fn miss(&mut self, read: Read) {
         if read.completed > self.added {
             self.last_absent = self.last_absent.max(read.invoked + 1);
@@ -236,7 +235,7 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
     let mut lost_latencies = Vec::new();
     for state in states {
         result.attempts += 1;
-        // From known until just after the later event, in whole milliseconds.
+        // The time from event `known` until just after event `until`, in whole milliseconds.
         let latency = |known: u32, until: Option<u32>| {
             until.map_or(0, |until| (time(until) + 1).saturating_sub(time(known)) / 1_000_000)
         };
@@ -270,7 +269,7 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
     result
 }
 
-/// Up to eight values with the longest latencies, longest first; among equals, the last value first.
+/// Returns up to eight values with the longest latencies, longest first. Ties go to the greater value.
 fn worst(mut stale: Vec<Stale>) -> Vec<Stale> {
     const SHOWN: usize = 8;
     let longest_first = |stale: &Stale| Reverse((stale.stable_latency, stale.element));

@@ -7,7 +7,7 @@ use std::fmt;
 pub enum Validity {
     /// The property holds.
     Valid,
-    /// The history does not decide it.
+    /// The checker could not decide whether the property holds.
     #[default]
     Unknown,
     /// The property does not hold.
@@ -15,12 +15,12 @@ pub enum Validity {
 }
 
 impl Validity {
-    /// Valid if the property holds, else invalid.
+    /// Returns `Valid` if `holds` is true, otherwise `Invalid`.
     pub const fn of(holds: bool) -> Validity {
         if holds { Validity::Valid } else { Validity::Invalid }
     }
 
-    /// The exit status of Maelstrom after a run with this verdict.
+    /// Returns the status with which Maelstrom exits after a run with this verdict.
     pub const fn exit_status(self) -> u8 {
         match self {
             Validity::Valid => 0,
@@ -29,7 +29,8 @@ impl Validity {
         }
     }
 
-    /// The verdict of a Maelstrom run with this exit status. `None` if such a run has no results.
+    /// Returns the verdict for Maelstrom's exit status, or `None` if the status means that the run has no
+    /// results.
     pub fn of_exit_status(status: i32) -> Option<Validity> {
         let all = [Validity::Valid, Validity::Unknown, Validity::Invalid];
         all.into_iter().find(|validity| i32::from(validity.exit_status()) == status)

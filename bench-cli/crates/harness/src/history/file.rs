@@ -1,4 +1,4 @@
-//! `history.edn` and `history.txt`, which have one line for each event.
+//! Reads and writes `history.edn` and `history.txt`, which have one line per event.
 
 use std::io;
 use std::io::Write;
@@ -12,7 +12,7 @@ use crate::edn::Value;
 use crate::function::Function;
 use crate::settings::{InvalidSetting, WorkloadKind};
 
-/// One event as Maelstrom's map, with `function` for its function's name.
+/// Converts the event at `index` to Maelstrom's EDN map, with `function` as its `:f`.
 pub fn event(history: &History, index: u32, function: &'static str) -> Value {
     let event = history.event(index);
     let process = match event.process {
@@ -34,18 +34,19 @@ pub fn event(history: &History, index: u32, function: &'static str) -> Value {
     Value::record(entries.into_iter().chain(is_final).chain(exception).chain(error))
 }
 
-/// One event as Maelstrom's results show it.
+/// Converts the event at `index` to a tagged `jepsen.history.Op`, as it appears in `results.edn`.
 pub fn operation(history: &History, index: u32) -> Value {
     let function = history.event(index).function.name();
     Value::Tagged("jepsen.history.Op", Box::new(event(history, index, function)))
 }
 
-/// What marks a final operation. After the last `assign`, polls begin with the first message.
+/// Returns the EDN key that marks a final operation. Kafka's final `assign` has its own key, which makes
+/// polls restart at the first message.
 fn final_flag(function: Function) -> &'static str {
     if function == Function::Assign { ":seek-to-beginning?" } else { ":final?" }
 }
 
-/// The value of an event, with at most `shown` values of a read.
+/// Converts an operation's value to EDN. A read of a set is truncated to `shown` elements.
 pub fn value(history: &History, value: &OpValue, shown: usize) -> Value {
     match value {
         OpValue::Nil => Value::Nil,
@@ -59,10 +60,7 @@ pub fn value(history: &History, value: &OpValue, shown: usize) -> Value {
     }
 }
 
-/// Writes `history.edn`.
-///
-/// # Errors
-/// Those of the writer.
+/// Writes `history.edn`: one EDN map per event.
 pub fn write_edn(history: &History, out: &mut impl Write) -> io::Result<()> {
     for (index, line) in (0..).zip(history.events()) {
         writeln!(out, "{}", event(history, index, line.function.name()))?;
@@ -71,9 +69,6 @@ pub fn write_edn(history: &History, out: &mut impl Write) -> io::Result<()> {
 }
 
 /// Writes `history.txt`: process, type, function and value, separated by tabs.
-///
-/// # Errors
-/// Those of the writer.
 pub fn write_text(history: &History, out: &mut impl Write) -> io::Result<()> {
     for event in history.events() {
         write_event(history, event, usize::MAX, out)?;
@@ -82,10 +77,8 @@ pub fn write_text(history: &History, out: &mut impl Write) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes one event as in Maelstrom's log, without a newline, and with at most `shown` values of a read.
-///
-/// # Errors
-/// Those of the writer.
+/// Writes one event as in Maelstrom's log, without a newline. A read of a set is truncated to `shown`
+/// elements.
 pub fn write_event(history: &History, event: &Op, shown: usize, out: &mut impl Write) -> io::Result<()> {
     let Op { process, kind, function, .. } = event;
     let colon = if *process == Process::Nemesis { ":" } else { "" };
@@ -104,22 +97,22 @@ pub fn write_event(history: &History, event: &Op, shown: usize, out: &mut impl W
 pub struct HistoryError {
     /// The line, counted from 1.
     pub line: usize,
-    /// The problem.
+    /// A description of the error.
     pub problem: String,
 }
 
-/// Reads `history.edn`. The workload is the one that has such operations.
+/// Parses `history.edn`, inferring the workload from its operations.
 ///
 /// # Errors
-/// If a line is not an event of a workload.
+/// If a line is not a valid event.
 pub fn read_edn(text: &str) -> Result<History, HistoryError> {
     read_edn_of(text, workload_of(text, None).unwrap_or_default())
 }
 
-/// Reads the `history.edn` of a workload.
+/// Parses `history.edn` as a history of `workload`.
 ///
 /// # Errors
-/// If a line is not an event of the workload.
+/// If a line is not a valid event.
 pub fn read_edn_of(text: &str, workload: WorkloadKind) -> Result<History, HistoryError> {
     let (mut history, mut open) = (History::new(workload), FxHashMap::default());
     for (line, text) in (1..).zip(text.lines()).filter(|(_, text)| !text.trim().is_empty()) {
@@ -128,8 +121,10 @@ pub fn read_edn_of(text: &str, workload: WorkloadKind) -> Result<History, Histor
     Ok(history)
 }
 
-/// The workload that has the operations of this history. Several workloads add and read. If no value tells
-/// which one it is, `named` decides. `None` if it can be several. Without any operation, the default.
+/// Infers the workload from the text of `history.edn`.
+///
+/// Several workloads use `add` and `read`. If the values read do not tell them apart, `named` decides, and
+/// without it the result is `None`. A history without operations gets the default workload.
 pub fn workload_of(text: &str, named: Option<WorkloadKind>) -> Option<WorkloadKind> {
     use WorkloadKind::{Broadcast, GCounter, GSet, PnCounter};
     let of_line = |line: &str| {
@@ -137,7 +132,7 @@ pub fn workload_of(text: &str, named: Option<WorkloadKind>) -> Option<WorkloadKi
         let Value::Keyword(function) = event.get(":f")? else { return None };
         WorkloadKind::of_operation(function.parse().ok()?, event.get(":value").unwrap_or(&Value::Nil))
     };
-    // Most lines are reads.
+    // Try other functions first: most lines are reads, and several workloads have those.
     let is_read = |line: &&str| line.contains(":f :read");
     if let Some(workload) = text.lines().filter(|line| !is_read(line)).find_map(of_line) {
         return Some(workload);
@@ -152,12 +147,13 @@ pub fn workload_of(text: &str, named: Option<WorkloadKind>) -> Option<WorkloadKi
     named.or_else(|| (!text.contains(":f :add")).then(WorkloadKind::default))
 }
 
-/// Whether `history.edn` lacks what polls returned. Maelstrom 0.2.3 leaves it out at the end of a run.
+/// Returns whether any successful poll lacks its messages. Maelstrom 0.2.3 omits them from `history.edn` at
+/// the end of a run.
 pub fn lacks_messages(history: &History) -> bool {
     history.events().iter().any(Op::lacks_messages)
 }
 
-/// Adds the messages that `history.edn` lacks from `history.txt`, which has the same events.
+/// Restores the poll results that `history.edn` lacks from `text`, the same run's `history.txt`.
 pub fn add_messages(history: &mut History, text: &str) {
     let lines: Vec<&str> = text.lines().collect();
     if lines.len() != history.events().len() {
@@ -165,7 +161,7 @@ pub fn add_messages(history: &mut History, text: &str) {
     }
     for (index, line) in (0..).zip(lines) {
         let event = history.event(index);
-        // These assign keys by their numbers, where others have their names.
+        // Such a `history.edn` also lists assigned keys as numbers instead of names.
         let is_incomplete = event.lacks_messages() || event.function == Function::Assign;
         let columns: Vec<&str> = line.splitn(4, '\t').collect();
         if let [_, kind, function, value] = columns[..]
@@ -179,7 +175,7 @@ pub fn add_messages(history: &mut History, text: &str) {
     }
 }
 
-/// Adds the event on this line. `open` has the invocation of each process that has not completed.
+/// Parses one line and appends its event. `open` maps each process to the index of its pending invocation.
 fn read_event(history: &mut History, open: &mut FxHashMap<Process, u32>, line: &str) -> Result<(), String> {
     let map = edn::parse(line).map_err(|error| error.to_string())?;
     let (index, written) = (history.next_index(), whole(&map, ":index")?);
@@ -202,7 +198,7 @@ fn read_event(history: &mut History, open: &mut FxHashMap<Process, u32>, line: &
     let value = read_value(history, map, function, process)?;
     match open.remove(&process).filter(|_| kind != OpType::Invoke) {
         Some(invocation) => history.complete(time, invocation, kind, Some(value), failure),
-        // Both events of the nemesis are of the type `info`, and it does one thing at a time.
+        // Both events of a nemesis operation have type `info`, but its operations never overlap.
         None if kind == OpType::Invoke || process == Process::Nemesis => {
             open.insert(process, history.invoke(time, process, Invocation { function, value, is_final }));
         }
@@ -219,7 +215,7 @@ fn read_value(
 ) -> Result<OpValue, String> {
     let Value::Map(entries) = event else { return Err("this is not a map".to_owned()) };
     let value = entries.into_iter().find(|(key, _)| *key == Value::keyword("value"));
-    // Maelstrom 0.2.1 and older versions leave out nil.
+    // Maelstrom 0.2.1 and older omit `:value` if it is nil.
     let value = value.map_or(Value::Nil, |(_, value)| value);
     let is_set = history.workload().is_set() && process != Process::Nemesis;
     Ok(match (function, value) {

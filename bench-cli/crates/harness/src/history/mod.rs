@@ -1,7 +1,8 @@
 //! The history of a run: every invocation and completion of clients and the nemesis, in order.
 //!
-//! Workloads that collect a set list it again in every read. So the history stores elements as numbers, and
-//! reads that extend each other as one log. Values of other workloads are EDN.
+//! In set workloads, every read returns the whole set. To save memory, the history stores elements as
+//! numbers, and reads that extend each other as prefixes of one log. Other workloads' values are stored as
+//! EDN.
 
 pub mod file;
 
@@ -17,43 +18,44 @@ pub use crate::function::Function;
 use crate::settings::WorkloadKind;
 use crate::{json, named};
 
-/// An element of a set: a small whole number as itself, any other value as an index into the history's table.
+/// An element of a set. An integer in `0..2³¹` is stored directly; any other value is interned in the
+/// [`History`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Element(u32);
 
 impl Element {
-    /// Element numbers from here on refer to entries of the history's table.
+    /// Elements from this number on are indices into `History::others`, offset by this number.
     const FIRST_OTHER: u32 = 1 << 31;
 
-    /// The element for a number that a workload generates.
+    /// Creates the element for a number that a workload generated, which must be below 2³¹.
     pub const fn generated(number: u32) -> Element {
         debug_assert!(number < Self::FIRST_OTHER);
         Element(number)
     }
 
-    /// The element for this whole number, if it is small enough.
+    /// Creates the element for an integer, or returns `None` if it is outside `0..2³¹`.
     pub fn from_int(value: i64) -> Option<Element> {
         let is_small = (0..i64::from(Self::FIRST_OTHER)).contains(&value);
         is_small.then_some(Element(value as u32))
     }
 
-    /// Its number: its own if it is a small whole number, otherwise one of the largest.
+    /// Returns the raw representation: the integer itself, or at least 2³¹ for an interned value.
     pub(super) fn number(self) -> usize {
         self.0 as usize
     }
 }
 
-/// The values in a read: the first `len` entries of a log. Reads that extend each other share a log. So a
-/// history's memory grows with the values delivered, not with the values read.
+/// The result of a read of a set: the first `len` entries of a log. Reads that extend each other share a log,
+/// so a history's memory grows with the values delivered, not with the values read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadValue {
-    /// The log of this node.
+    /// The log that holds the elements.
     pub log: LogId,
-    /// The number of its entries in the read.
+    /// The number of elements that the read returned.
     pub len: u32,
 }
 
-/// A log of the history.
+/// Identifies a log in a [`History`]: an append-only list of elements that several reads share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LogId(u32);
 
@@ -66,14 +68,14 @@ pub enum Process {
     Nemesis,
 }
 
-/// The kind of an event.
+/// The type of an event: Jepsen's `:type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OpType {
     /// The start of an operation.
     Invoke,
     /// A successful completion.
     Ok,
-    /// A failure: the operation did not happen.
+    /// A definite failure: the operation did not take effect.
     Fail,
     /// An unknown outcome; also both events of a nemesis operation.
     Info,
@@ -93,7 +95,7 @@ impl fmt::Display for Process {
 /// The value of an operation.
 #[derive(Clone, Debug, PartialEq)]
 pub enum OpValue {
-    /// None: a read without a reply, or whose reply had `null` for a list, which counts as an empty one.
+    /// No value. For a successful read of a set, the reply had `null` for the list, which counts as empty.
     Nil,
     /// An element that is added to a set.
     Element(Element),
@@ -104,7 +106,7 @@ pub enum OpValue {
 }
 
 impl OpValue {
-    /// The value as EDN; nil if it is of a set.
+    /// Returns the EDN value, or nil for the `Element` and `Read` variants.
     pub fn edn(&self) -> &Value {
         if let OpValue::Edn(value) = self { value } else { &Value::Nil }
     }
@@ -116,19 +118,18 @@ impl From<Value> for OpValue {
     }
 }
 
-/// What a client does.
+/// An operation that a client or the nemesis invokes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Invocation {
-    /// The function.
     pub function: Function,
-    /// Its value.
+    /// The argument, such as the value to broadcast.
     pub value: OpValue,
-    /// Whether the history marks it as final.
+    /// Whether the history marks the operation as final, such as a read after the recovery.
     pub is_final: bool,
 }
 
 impl Invocation {
-    /// An operation of the main phase.
+    /// Creates an invocation that is not marked as final.
     pub const fn new(function: Function, value: OpValue) -> Invocation {
         Invocation { function, value, is_final: false }
     }
@@ -137,18 +138,18 @@ impl Invocation {
 /// The reason why an operation did not succeed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OperationError {
-    /// Maelstrom's exception, if the client crashed.
+    /// The event's `:exception` in Maelstrom's format, if the client crashed.
     pub exception: Option<Value>,
-    /// Maelstrom's error.
+    /// The event's `:error` in Maelstrom's format.
     pub error: Value,
 }
 
-/// Maelstrom's error of an operation that got no reply in time.
+/// The error keyword that Maelstrom records when a request times out.
 pub const TIMED_OUT: &str = "net-timeout";
 
 impl OperationError {
-    /// An exception that crashed a client, as Maelstrom records it, without the JVM's stack trace. The
-    /// `message` is for people, and `data` for programs.
+    /// Creates the error for a client crash in the form of Maelstrom's exceptions, without the JVM stack
+    /// trace. `message` and `data` correspond to the arguments of Clojure's `ex-info`.
     pub(super) fn thrown(message: &str, data: Value) -> Box<OperationError> {
         let text = || Value::Str(message.to_owned());
         let class = Value::Symbol("clojure.lang.ExceptionInfo".to_owned());
@@ -162,12 +163,13 @@ impl OperationError {
         self.exception.as_ref()?.at(&[":data", key])
     }
 
-    /// The node's error or the time-out, whether the client recorded it or crashed with it.
+    /// Returns the node's error or the timeout keyword, unwrapping it from the exception if the client
+    /// crashed.
     pub fn cause(&self) -> &Value {
         self.data(":body").unwrap_or(&self.error)
     }
 
-    /// If the reply had a wrong form: the type of its request, and the problems in words.
+    /// Returns the request type and a description of the problems if the reply was malformed.
     pub fn malformed_reply(&self) -> Option<(&str, &str)> {
         match (self.data(":request")?, self.data(":problems")?) {
             (Value::Str(request), Value::Str(problems)) => Some((request, problems)),
@@ -176,20 +178,16 @@ impl OperationError {
     }
 }
 
-/// One line of the history, which jepsen calls an op: the beginning of an operation, or its end.
+/// One event of the history, which Jepsen calls an op: an invocation or a completion.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Op {
-    /// Nanoseconds since operations may begin.
+    /// Nanoseconds since all nodes answered `init`.
     pub time: u64,
-    /// The process.
     pub process: Process,
-    /// The kind of event.
     pub kind: OpType,
-    /// The operation's function.
     pub function: Function,
-    /// The operation's value.
     pub value: OpValue,
-    /// Whether it belongs to a read after the recovery.
+    /// Whether the operation is marked as final, such as a read after the recovery.
     pub is_final: bool,
     /// The reason for a failure or an unknown outcome.
     pub failure: Option<Box<OperationError>>,
@@ -198,12 +196,13 @@ pub struct Op {
 }
 
 impl Op {
-    /// Whether its client got no reply in time.
+    /// Returns whether this is the completion of an operation that timed out.
     pub fn is_time_out(&self) -> bool {
         self.failure.as_ref().is_some_and(|failure| *failure.cause() == Value::keyword(TIMED_OUT))
     }
 
-    /// Whether it is a poll that succeeded, and what it returned is not known.
+    /// Returns whether this is a successful Kafka poll whose result is missing, as in Maelstrom 0.2.3's
+    /// histories.
     pub fn lacks_messages(&self) -> bool {
         let poll = self.value.edn().items().and_then(|items| items.first()?.items());
         (self.function, self.kind) == (Function::Poll, OpType::Ok) && poll.is_some_and(|poll| poll.len() == 1)
@@ -214,45 +213,46 @@ impl Op {
 #[derive(Clone, Debug, Default)]
 pub struct History {
     workload: WorkloadKind,
-    /// The nodes' names, if they are known, and the number of clients.
+    /// The node names (empty if unknown) and the number of clients.
     cluster: (Vec<String>, usize),
     events: Vec<Op>,
     logs: Vec<Vec<Element>>,
-    /// The log that a process's next read may extend.
+    /// The log of each process's latest read, which its next read may extend.
     last_read: FxHashMap<Process, LogId>,
-    /// Values other than small whole numbers, as EDN text.
+    /// The interned elements, as EDN text: all values that do not fit into an [`Element`] directly.
     others: Vec<Box<str>>,
     other_numbers: FxHashMap<Box<str>, u32>,
 }
 
 impl History {
-    /// An empty history of a workload.
+    /// Creates an empty history.
     pub fn new(workload: WorkloadKind) -> History {
         History { workload, ..History::default() }
     }
 
-    /// The workload.
     pub fn workload(&self) -> WorkloadKind {
         self.workload
     }
 
-    /// Names the nodes that so many clients ask in turn: any number if it is not known, since it is mostly a
-    /// multiple of the nodes' number.
+    /// Sets the node names and the number of clients, which map processes to nodes. If the number of clients
+    /// is unknown, pass a very large one: the mapping is then right whenever the real number is a multiple of
+    /// the node count, as it usually is.
     pub fn set_nodes(&mut self, names: &[String], clients: usize) {
         self.cluster = (names.to_vec(), clients);
     }
 
-    /// The nodes' names, if they are known.
+    /// Returns the node names, or an empty slice if they are unknown.
     pub fn nodes(&self) -> &[String] {
         &self.cluster.0
     }
 
-    /// The number of clients; any large number if it is not known.
+    /// Returns the number of clients that was passed to [`History::set_nodes`], or 0 if there was no such
+    /// call.
     pub fn clients(&self) -> usize {
         self.cluster.1
     }
 
-    /// The node that a process asks, by its name if that is known.
+    /// Returns the name of the node that `process` talks to, or `client 3's node` if the names are unknown.
     pub fn node_of(&self, process: Process) -> Cow<'_, str> {
         let (names, clients) = &self.cluster;
         match process {
@@ -263,32 +263,30 @@ impl History {
         }
     }
 
-    /// The events so far.
     pub fn events(&self) -> &[Op] {
         &self.events
     }
 
-    /// The event of this index.
     pub fn event(&self, index: u32) -> &Op {
         &self.events[index as usize]
     }
 
-    /// The node that an operation was for, by the index of one of its events.
+    /// Returns the name of the node that handled the operation whose event is at `index`.
     pub fn node_at(&self, index: u32) -> Cow<'_, str> {
         self.node_of(self.event(index).process)
     }
 
-    /// The node of this name, if the nodes' names are known.
+    /// Looks up a node by name.
     pub fn node_named(&self, name: &str) -> Option<NodeId> {
-        self.nodes().iter().position(|node| node == name).map(|place| NodeId(place as u32))
+        self.nodes().iter().position(|node| node == name).map(|index| NodeId(index as u32))
     }
 
-    /// When an operation began, by the index of one of its events.
+    /// Returns the invocation time of the operation whose event is at `index`.
     pub fn began(&self, index: u32) -> u64 {
         self.event(self.event(index).invocation).time
     }
 
-    /// Each operation of a client: its invocation, and its completion if the history has one.
+    /// Returns each client operation as its invocation and, if it completed, its completion.
     pub fn operations(&self) -> impl Iterator<Item = (&Op, Option<&Op>)> {
         let mut completions = vec![None; self.events.len()];
         for event in self.events.iter().filter(|event| event.kind != OpType::Invoke) {
@@ -297,12 +295,12 @@ impl History {
         self.events.iter().zip(completions).filter(|(event, _)| event.kind == OpType::Invoke)
     }
 
-    /// Records an event.
+    /// Appends an event.
     pub fn push(&mut self, event: Op) {
         self.events.push(event);
     }
 
-    /// Records the beginning of an operation. Returns its index.
+    /// Records an invocation and returns its index.
     pub fn invoke(&mut self, time: u64, process: Process, operation: Invocation) -> u32 {
         let invocation = self.next_index();
         let kind = if process == Process::Nemesis { OpType::Info } else { OpType::Invoke };
@@ -311,7 +309,8 @@ impl History {
         invocation
     }
 
-    /// Records the end of the operation with this invocation. Without a value, it keeps its own.
+    /// Records the completion of the operation invoked at index `invocation`. If `value` is `None`, the
+    /// completion repeats the invocation's value.
     pub fn complete(
         &mut self,
         time: u64,
@@ -324,17 +323,17 @@ impl History {
         self.push(Op { time, kind, value: value.unwrap_or(invoked.value), failure, ..invoked });
     }
 
-    /// Replaces the value of an event.
+    /// Replaces the value of the event at `index`.
     pub(super) fn set_value(&mut self, index: u32, value: OpValue) {
         self.events[index as usize].value = value;
     }
 
-    /// The index that the next event gets.
+    /// Returns the index that the next event will get.
     pub fn next_index(&self) -> u32 {
         self.events.len() as u32
     }
 
-    /// The element for this value.
+    /// Converts a value to an element, interning it unless it is a small integer.
     pub fn element(&mut self, value: &Value) -> Element {
         if let Some(small) = value.as_int().and_then(Element::from_int) {
             return small;
@@ -348,7 +347,7 @@ impl History {
         Element(number)
     }
 
-    /// The element as EDN.
+    /// Converts an element back to EDN. An interned value becomes a symbol that prints as the original.
     pub fn edn(&self, element: Element) -> Value {
         match element.0.checked_sub(Element::FIRST_OTHER) {
             None => Value::Int(i64::from(element.0)),
@@ -356,24 +355,24 @@ impl History {
         }
     }
 
-    /// Adds an empty log that will have about `room` elements. The driver extends it with a node's values in
+    /// Adds an empty log with capacity for `room` elements. A driver may extend it with a node's values, in
     /// the order in which the node learns them.
     pub fn add_log(&mut self, room: usize) -> LogId {
         self.logs.push(Vec::with_capacity(room));
         LogId(self.logs.len() as u32 - 1)
     }
 
-    /// The elements of a log, in their order.
+    /// Returns the elements of a log.
     pub fn log(&self, log: LogId) -> &[Element] {
         &self.logs[log.0 as usize]
     }
 
-    /// Adds to a log.
+    /// Appends elements to a log.
     pub fn extend_log(&mut self, log: LogId, elements: impl IntoIterator<Item = Element>) {
         self.logs[log.0 as usize].extend(elements);
     }
 
-    /// Stores the values in a process's read. Extends the log of its previous read if possible.
+    /// Stores the result of a read, extending the log of the process's previous read if that log is a prefix.
     pub fn add_read(&mut self, process: Process, elements: &[Element]) -> ReadValue {
         let len = elements.len() as u32;
         if let Some(&log) = self.last_read.get(&process) {
@@ -389,14 +388,14 @@ impl History {
         ReadValue { log, len }
     }
 
-    /// The value of a process's read that has listed these elements of a set.
+    /// Stores the JSON array that a read of a set returned. Anything but an array gives [`OpValue::Nil`].
     pub fn set_read(&mut self, process: u32, elements: &Json) -> OpValue {
         let Json::Array(items) = elements else { return OpValue::Nil };
         let elements: Vec<Element> = items.iter().map(|item| self.element(&json::to_edn(item))).collect();
         OpValue::Read(self.add_read(Process::Client(process), &elements))
     }
 
-    /// The values in a read.
+    /// Returns the elements that a read returned.
     pub fn values(&self, read: ReadValue) -> &[Element] {
         &self.log(read.log)[..read.len as usize]
     }

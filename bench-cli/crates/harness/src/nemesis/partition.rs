@@ -1,22 +1,22 @@
-//! The kinds of network partition that jepsen's nemesis chooses from.
+//! The kinds of network partition that Jepsen's nemesis chooses from.
 
 use crate::address::NodeId;
 use crate::named;
 use crate::rng_streams::RngStream;
 
-/// For each node, the nodes whose messages it drops.
+/// Jepsen's description of a partition: each node with the nodes whose messages it drops.
 pub type Grudge = Vec<(NodeId, Vec<NodeId>)>;
 
-/// The kinds of partition that jepsen's combined nemesis chooses from. All are equally likely.
+/// The kinds of partition that Jepsen's combined nemesis chooses from. All are equally likely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartitionKind {
-    /// One node is alone.
+    /// One node is isolated from the rest.
     One,
     /// Less than a third of the nodes is split from the rest.
     MinorityThird,
     /// Two halves; the smaller has ⌊n/2⌋ nodes.
     Majority,
-    /// Every node sees a majority, and no two the same.
+    /// Every node can reach a majority, but the majorities differ and overlap.
     MajoritiesRing,
 }
 
@@ -25,7 +25,7 @@ named!(PartitionKind, "partition",
     MajoritiesRing => "majorities-ring");
 
 impl PartitionKind {
-    /// A random partition of this kind among `nodes` nodes.
+    /// Draws a random partition of this kind for a cluster of `nodes` nodes.
     pub fn grudge(self, nodes: usize, rng: &mut RngStream) -> Grudge {
         let mut order: Vec<NodeId> = (0..nodes as u32).map(NodeId).collect();
         if self == PartitionKind::MajoritiesRing {
@@ -41,7 +41,7 @@ impl PartitionKind {
     }
 }
 
-/// The first `small` nodes against the others.
+/// Cuts all links between the first `small` nodes of `order` and the rest.
 fn split(order: &[NodeId], small: usize) -> Grudge {
     let (left, right) = order.split_at(small.min(order.len()));
     let of = |side: &[NodeId], other: &[NodeId]| -> Vec<(NodeId, Vec<NodeId>)> {
@@ -52,12 +52,12 @@ fn split(order: &[NodeId], small: usize) -> Grudge {
     grudge
 }
 
-/// The smallest whole number above half of `nodes`.
+/// Returns the size of the smallest majority.
 fn majority(nodes: usize) -> usize {
     nodes / 2 + 1
 }
 
-/// On a shuffled ring, each node drops the messages from outside the majority around it.
+/// Arranges the nodes in a random ring. Each drops messages from outside the majority centred on itself.
 fn ring(mut order: Vec<NodeId>, rng: &mut RngStream) -> Grudge {
     rng.shuffle(&mut order);
     let nodes = order.len();
@@ -70,7 +70,7 @@ fn ring(mut order: Vec<NodeId>, rng: &mut RngStream) -> Grudge {
     around.collect()
 }
 
-/// Links the least linked nodes with each other until each sees a majority. All other links are cut.
+/// Repeatedly links the nodes with the fewest links until each reaches a majority, and cuts all other links.
 fn woven_majorities(nodes: usize, rng: &mut RngStream) -> Grudge {
     let size = majority(nodes);
     let mut linked = vec![vec![false; nodes]; nodes];
@@ -107,7 +107,7 @@ mod tests {
         RngStream::new(11, Purpose::Nemesis)
     }
 
-    /// How many nodes each node drops messages from, smallest number first.
+    /// Returns, in ascending order, how many senders each node drops messages from.
     fn sizes(grudge: &Grudge) -> Vec<usize> {
         let mut sizes: Vec<usize> = grudge.iter().map(|(_, dropped)| dropped.len()).collect();
         sizes.sort_unstable();

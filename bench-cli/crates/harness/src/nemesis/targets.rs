@@ -1,18 +1,18 @@
-//! The nodes that a fault hits, as jepsen's combined nemesis chooses them.
+//! Chooses the nodes to kill or pause, as Jepsen's combined nemesis does.
 
 use crate::address::NodeId;
 use crate::edn::Value;
 use crate::named;
 use crate::rng_streams::RngStream;
 
-/// How nodes are chosen. All are equally likely.
+/// How many nodes a kill or a pause affects. The nemesis picks each variant with equal probability.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Targets {
     /// Any number of nodes from one to all, each number equally likely.
     Some,
     /// One node.
     One,
-    /// The largest number below a third of the nodes, none of fewer than four.
+    /// The largest number below a third of the nodes: zero in a cluster of fewer than four.
     MinorityThird,
     /// One node less than a majority.
     Minority,
@@ -27,12 +27,12 @@ named!(Targets, "target",
     Majority => "majority", All => "all");
 
 impl Targets {
-    /// The choice as histories hold it.
+    /// Returns the `:value` of the nemesis's invocation: a keyword, or nil for [`Targets::Some`].
     pub fn edn(self) -> Value {
         if self == Targets::Some { Value::Nil } else { Value::keyword(self.name()) }
     }
 
-    /// Random nodes of `nodes`, in a random order.
+    /// Draws the target nodes at random from a cluster of `nodes` nodes.
     pub fn choose(self, nodes: usize, rng: &mut RngStream) -> Vec<NodeId> {
         let mut order: Vec<NodeId> = (0..nodes as u32).map(NodeId).collect();
         if self == Targets::All {

@@ -1,5 +1,4 @@
-//! The faults that the nemesis injected, as a history records them. Plots, pages and explanations read them
-//! here.
+//! Extracts the injected faults from a history, for plots, pages and explanations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,47 +6,46 @@ use crate::edn::Value;
 use crate::history::{Function, History, Op, Process};
 use crate::settings::Fault;
 
-/// The nemesis began a fault, or ended all faults of one kind.
+/// An event at which the nemesis started a fault, or ended all faults of one kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FaultChange {
-    /// When, in nanoseconds since operations may begin.
+    /// The time of the change, in nanoseconds on the history's clock.
     pub time: u64,
-    /// The kind of fault.
     pub fault: Fault,
-    /// Whether the fault began.
+    /// True if the fault started, false if it ended.
     pub begins: bool,
-    /// The nodes whose processes it changed. Of a partition, the smaller side if it has two sides.
+    /// The affected nodes. For a partition, the smaller side, or empty unless there are exactly two sides.
     pub nodes: Vec<String>,
 }
 
-/// A fault from its beginning to its end, in nanoseconds since operations may begin.
+/// The interval during which a fault was active. Times are nanoseconds on the history's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FaultPeriod {
-    /// The kind of fault.
     pub fault: Fault,
-    /// As [`FaultChange::nodes`].
+    /// The affected nodes; see [`FaultChange::nodes`].
     pub nodes: Vec<String>,
-    /// When it began.
+    /// The time at which the fault started.
     pub began: u64,
-    /// When it ended; `u64::MAX` if the history ends first.
+    /// The time at which the fault ended, or `u64::MAX` if the history ends first.
     pub ended: u64,
 }
 
 impl FaultPeriod {
-    /// Whether this node may have suffered from it. Both sides of a partition do.
+    /// Returns whether the fault may have affected `node`. A partition affects every node.
     pub fn hits(&self, node: &str) -> bool {
         self.fault == Fault::Partition || self.nodes.iter().any(|own| own == node)
     }
 }
 
-/// All changes in their order. In a small cluster the nemesis may choose no node, which is not a fault.
+/// Returns the starts and ends of faults in time order. Omits faults that affected no node, as can happen in
+/// a small cluster.
 pub fn changes(history: &History) -> Vec<FaultChange> {
     let is_done =
         |(index, event): &(u32, &Op)| event.process == Process::Nemesis && event.invocation != *index;
     (0..).zip(history.events()).filter(is_done).filter_map(|(_, event)| change(event)).collect()
 }
 
-/// All faults, in the order in which they began.
+/// Returns the period of each fault, ordered by start time.
 pub fn periods(history: &History) -> Vec<FaultPeriod> {
     let mut periods: Vec<FaultPeriod> = Vec::new();
     for FaultChange { time, fault, begins, nodes } in changes(history) {
@@ -64,10 +62,10 @@ pub fn periods(history: &History) -> Vec<FaultPeriod> {
 fn change(event: &Op) -> Option<FaultChange> {
     let result = event.value.edn();
     let (fault, begins, nodes) = match event.function {
-        Function::Kill => (Fault::Kill, true, touched(result)?),
-        Function::Start => (Fault::Kill, false, touched(result)?),
-        Function::Pause => (Fault::Pause, true, touched(result)?),
-        Function::Resume => (Fault::Pause, false, touched(result).unwrap_or_default()),
+        Function::Kill => (Fault::Kill, true, changed_nodes(result)?),
+        Function::Start => (Fault::Kill, false, changed_nodes(result)?),
+        Function::Pause => (Fault::Pause, true, changed_nodes(result)?),
+        Function::Resume => (Fault::Pause, false, changed_nodes(result).unwrap_or_default()),
         Function::StartPartition => (Fault::Partition, true, smaller_side(result)?),
         Function::StopPartition => (Fault::Partition, false, Vec::new()),
         _ => return None,
@@ -75,30 +73,32 @@ fn change(event: &Op) -> Option<FaultChange> {
     Some(FaultChange { time: event.time, fault, begins, nodes })
 }
 
-/// The nodes that changed, in a result such as `{"n1" :killed, "n2" :not-running}`. `None` if none did.
-fn touched(result: &Value) -> Option<Vec<String>> {
+/// Returns the nodes whose state changed in a nemesis result such as `{"n1" :killed, "n2" :not-running}`, or
+/// `None` if there are none.
+fn changed_nodes(result: &Value) -> Option<Vec<String>> {
     let untouched = ["already-running", "not-running"].map(Value::keyword);
     let nodes = result.entries()?.iter().filter(|(_, result)| !untouched.contains(result));
     let nodes: Vec<String> = nodes.map(|(node, _)| name(node)).collect();
     (!nodes.is_empty()).then_some(nodes)
 }
 
-/// The smaller side of a partition such as `[:isolated {"n1" #{"n2"}, "n2" #{"n1"}}]`, which says whom each
-/// node does not hear. Empty unless it has two sides, and `None` if no link is cut.
+/// Returns the smaller side of a partition such as `[:isolated {"n1" #{"n2"}, "n2" #{"n1"}}]`, which maps
+/// each node to the senders that it drops. The list is empty unless there are exactly two sides. Returns
+/// `None` if no link is cut.
 fn smaller_side(result: &Value) -> Option<Vec<String>> {
     let mut sides: BTreeMap<BTreeSet<String>, BTreeSet<String>> = BTreeMap::new();
-    for (node, unheard) in result.items()?.get(1)?.entries()? {
-        if let Value::Set(unheard) = unheard
-            && !unheard.is_empty()
+    for (node, dropped) in result.items()?.get(1)?.entries()? {
+        if let Value::Set(dropped) = dropped
+            && !dropped.is_empty()
         {
-            sides.entry(unheard.iter().map(name).collect()).or_default().insert(name(node));
+            sides.entry(dropped.iter().map(name).collect()).or_default().insert(name(node));
         }
     }
     let smallest = sides.values().min_by_key(|side| side.len())?;
     Some(if sides.len() == 2 { smallest.iter().cloned().collect() } else { Vec::new() })
 }
 
-/// A node's name, which is a text or a symbol.
+/// Returns a node's name from an EDN string or symbol.
 fn name(node: &Value) -> String {
     node.to_string().trim_matches('"').to_owned()
 }
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
     use crate::history::{Invocation, OpType, OpValue};
 
-    /// The faults after these operations of the nemesis, one per nanosecond.
+    /// Returns the fault periods of a history with these nemesis operations, one per nanosecond.
     fn after(operations: &[(Function, &str)]) -> Vec<(Fault, String, u64, u64)> {
         let mut history = History::default();
         for (time, &(function, result)) in (0..).zip(operations) {

@@ -1,10 +1,10 @@
-//! Counts of messages, and of how long requests waited.
+//! Message counts, and the queueing delay of clients' requests.
 
 use std::time::Duration;
 
 use node::Time;
 
-/// Messages sent and received, those of clients and those between nodes counted separately.
+/// The numbers of messages sent and received, separately for clients and servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MessageCounts {
     /// Messages from or to a client.
@@ -20,11 +20,11 @@ pub struct MessageCounts {
 pub struct Count {
     /// Messages sent.
     pub sent: u64,
-    /// Messages received. The others were dropped, or still on their way at the end.
+    /// Messages received. The rest were dropped, or were still in flight at the end.
     pub received: u64,
 }
 
-/// How long messages waited before their delivery, without the driver's own lateness.
+/// The time that messages spent queued before delivery, excluding the driver's own lateness.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Delays {
     /// The number of messages.
@@ -36,7 +36,7 @@ pub struct Delays {
 }
 
 impl MessageCounts {
-    /// The counts with those of messages to services, for which no client waits.
+    /// Adds the counts of messages sent to services. `request_delays` stays unchanged.
     #[must_use]
     pub fn with_services(mut self, services: MessageCounts) -> MessageCounts {
         self.clients.add(services.clients);
@@ -53,17 +53,17 @@ impl Count {
 }
 
 impl Delays {
-    /// The mean; zero without messages.
+    /// Returns the mean delay, or zero if there were no messages.
     pub fn mean(&self) -> Duration {
         Duration::from_nanos(self.total / self.count.max(1))
     }
 
-    /// The longest; zero without messages.
+    /// Returns the longest delay, or zero if there were no messages.
     pub fn max(&self) -> Duration {
         Duration::from_nanos(self.max)
     }
 
-    /// Adds that of a message which was sent and is delivered at these times.
+    /// Records the delay of one message.
     pub(super) fn add(&mut self, sent: Time, delivered: Time) {
         let delay = delivered.as_nanos().saturating_sub(sent.as_nanos());
         self.count += 1;

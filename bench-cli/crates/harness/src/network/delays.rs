@@ -1,28 +1,28 @@
-//! Delays, as measured: those of a machine, which reads pipes, wakes processes and expires timers, and those
-//! of Maelstrom that its source does not state.
+//! Measured delays that simulated runs reproduce: those of the host (pipe reads, process wake-ups, timers),
+//! and those of Maelstrom's threads.
 //!
 //! # Machines
 //!
-//! The tables in `data/host-delays.toml` are measured, and no value was tuned to make results agree. An
-//! instrumented node and runner noted the times of every message on one clock, on a machine with 2 cores: 25
-//! nodes, 100 op/s, real processes under the embedded runner.
+//! The tables in `data/host-delays.toml` are measured; no value was tuned to make results agree. An
+//! instrumented node and runner logged the times of every message on one clock. The set-up was a 2-core
+//! machine with 25 real processes under the embedded runner, at 100 op/s.
 //!
 //! - **Idle**: one run after the other and nothing else. Three runs each of hub at 200 and 490 ms, two of
 //!   tree at 100 ms.
 //! - **Busy**: an endless loop for each core at the same time. Four runs each of hub at 200 and 490 ms in
 //!   parallel, and one alone.
 //!
-//! The first 1.5 s of each run are left out. While 25 processes start, the runner is busy with that for up to
-//! 47 ms, and whatever a node has written waits. It happens once, to all nodes, and before the first
-//! operation. If the tables included these delays, the maximum of one simulated hub run in five would be 20
-//! ms too long at 200 ms. Of 42 real ones, none is.
+//! The first 1.5 s of each run are excluded. Starting 25 processes occupies the runner for up to 47 ms,
+//! during which the nodes' output waits. That happens once, to all nodes, and before the first operation. If
+//! the tables included these delays, one simulated hub run in five at 200 ms would have a maximum latency 20
+//! ms too high. None of 42 real runs does.
 //!
 //! ## Quiet and crowded
 //!
-//! A client's request mostly comes alone, and so does the moment at which the hub flushes. After the flush,
-//! 24 nodes wake at once and share the cores. So each stage has two tables: one for a machine on which 4
-//! nodes in a row have got messages within the last 400 µs, and one for all other moments. With one table
-//! for all, a lone request would be as slow as one of 24:
+//! A client's request usually arrives while the machine is quiet, and the hub usually flushes at a quiet
+//! moment too. After a flush, 24 nodes wake at once and share the cores. Each stage therefore has two tables:
+//! *crowded*, if 4 successive receivers got messages within the last 400 µs, and *quiet* otherwise. With a
+//! single table, a lone request would be as slow as one of 24:
 //!
 //! | what a request takes if it is not held up (hub, 200 ms) | median (µs) | p95 (µs) |
 //! |---|---:|---:|
@@ -31,8 +31,8 @@
 //! | real, one run at a time | 141 | 270 |
 //! | real, six runs at a time | 85 | 215 |
 //!
-//! Messages of one burst wait for each other, so their delays are alike. The simulation chooses each
-//! independently.
+//! In reality, the messages of one burst wait for each other, so their delays are correlated. The simulation
+//! draws each delay independently.
 //!
 //! # Maelstrom
 //!
@@ -51,25 +51,23 @@ use crate::address::NodeId;
 use crate::rng_streams::RngStream;
 use crate::settings::Noise;
 
-/// A distribution of durations: for each of [`SHARES`], the duration in microseconds that this share does not
-/// exceed. Both rise.
+/// A distribution of durations, given as its quantile in microseconds at each probability in [`SHARES`].
 #[derive(Debug, Deserialize)]
 pub struct DelayDistribution([u64; SHARES.len()]);
 
-/// The shares that every distribution is given for, in millionths.
+/// The cumulative probabilities, in millionths, at which each [`DelayDistribution`] lists a quantile.
 const SHARES: [u64; 13] = [
     0, 50_000, 100_000, 250_000, 500_000, 750_000, 900_000, 950_000, 975_000, 990_000, 999_000, 999_900,
     1_000_000,
 ];
 
 impl DelayDistribution {
-    /// The time that is a random duration after `start`. Between two quantiles all durations are equally
-    /// likely.
+    /// Returns `start` plus a random duration.
     pub fn after(&self, start: Time, rng: &mut RngStream) -> Time {
         Time::from_nanos(start.as_nanos().saturating_add(self.nanos(rng)))
     }
 
-    /// A random duration in nanoseconds.
+    /// Draws a duration in nanoseconds, interpolating linearly between the quantiles.
     pub fn nanos(&self, rng: &mut RngStream) -> u64 {
         let share = rng.below(1_000_000);
         let next = SHARES.partition_point(|&quantile| quantile <= share);
@@ -78,31 +76,31 @@ impl DelayDistribution {
     }
 }
 
-/// A machine's delays.
+/// The measured delays of a host at one [`Noise`] level.
 #[derive(Debug, Deserialize)]
 pub struct HostDelays {
     /// How much longer than requested a thread that delivers messages sleeps.
     pub overshoot: DelayDistribution,
-    /// From a node's deadline until it acts.
+    /// The delay from a node's timer deadline until the node acts on it.
     pub timer: DelayDistribution,
     quiet: StageDelays,
     crowded: StageDelays,
 }
 
-/// How long a message's way into a node and out of it takes.
+/// The delays of the three stages through which a message enters a node and its response leaves.
 #[derive(Debug, Deserialize)]
 pub struct StageDelays {
-    /// From a message's delivery until the node's sleeping reader has it.
+    /// From a message's delivery until the node's blocked reader thread has read it.
     pub stdin: DelayDistribution,
-    /// From then until the sleeping node acts.
+    /// From reading the message until the idle node starts to handle it.
     pub wakeup: DelayDistribution,
-    /// From then until the first message that the node sends is on the network: the node's work, the pipe and
-    /// the reader at its other end.
+    /// From the start of handling until the node's first outgoing message is on the network. This covers the
+    /// node's work, the pipe and the runner's read.
     pub stdout: DelayDistribution,
 }
 
 impl HostDelays {
-    /// Those of such a machine.
+    /// Returns the delays measured at this noise level.
     pub fn of(noise: Noise) -> &'static HostDelays {
         static BY_NOISE: LazyLock<BTreeMap<String, HostDelays>> = LazyLock::new(|| {
             toml::from_str(include_str!("../../data/host-delays.toml")).expect("a test reads the file")
@@ -110,28 +108,29 @@ impl HostDelays {
         &BY_NOISE[noise.name()]
     }
 
-    /// How long nodes take at a time.
+    /// Returns the stage delays that apply at `now`: the crowded or the quiet ones.
     pub fn stages(&self, now: Time, recent: &RecentDeliveries) -> &StageDelays {
         if recent.is_crowded(now) { &self.crowded } else { &self.quiet }
     }
 }
 
-/// The deliveries that decide whether nodes compete for the machine.
+/// Tracks the latest deliveries, to tell whether several nodes are competing for the processors.
 #[derive(Debug, Default)]
 pub struct RecentDeliveries {
-    /// The node of the latest delivery.
+    /// The receiver of the latest delivery.
     latest: Option<NodeId>,
-    /// Until when the first message in a row to each of the last nodes counts as recent, latest first.
+    /// For each of the last [`CROWD`] changes of receiver, the time at which it stops counting as recent.
+    /// Latest first.
     recent_until: [Time; CROWD],
 }
 
-/// A machine is crowded while so many nodes in a row have got messages within the last 400 µs.
+/// The machine is crowded if this many successive receivers got messages within [`RECENT`].
 const CROWD: usize = 4;
-/// A message counts as recent for less than this, and so up to 400 µs.
+/// How long a delivery counts as recent. The bound is exclusive, so exactly 400 µs still counts.
 const RECENT: Duration = Duration::from_nanos(400_001);
 
 impl RecentDeliveries {
-    /// A message is delivered to a node now.
+    /// Records a delivery to `node`.
     pub fn on_delivery(&mut self, now: Time, node: NodeId) {
         if self.latest.replace(node) != Some(node) {
             self.recent_until.rotate_right(1);
@@ -139,39 +138,38 @@ impl RecentDeliveries {
         }
     }
 
-    /// Whether the machine is crowded now.
     fn is_crowded(&self, now: Time) -> bool {
         now < self.recent_until[CROWD - 1]
     }
 }
 
-/// How the thread that delivers messages to a node keeps time.
+/// The timing of the thread that delivers messages to a node.
 ///
-/// Both engines imitate Maelstrom's. The operating system's timers are more precise than those of a JVM
-/// thread. Where both ends of a hop tick in phase, a tenth of a millisecond decides whether two messages
-/// become one batch.
+/// Every driver imitates Maelstrom's JVM threads, whose timers are less precise than the operating system's.
+/// This matters when sender and receiver tick in phase: a tenth of a millisecond then decides whether two
+/// messages end up in one batch.
 #[derive(Clone, Copy, Debug)]
 pub struct DeliveryTiming {
-    /// From sending to an idle node until its delivery thread looks at the message. The thread then sleeps
-    /// for the rest of the latency, rounded down to whole milliseconds. So with any delay at all, it sleeps
-    /// 99 ms for a message of 100 ms.
+    /// The delay from sending a message to an idle node until its delivery thread takes the message. The
+    /// thread then sleeps for the rest of the latency, rounded down to whole milliseconds. Any nonzero delay
+    /// therefore turns a latency of 100 ms into a sleep of 99 ms.
     pub take_delay: Duration,
     /// How much longer than requested a sleep takes.
     pub overshoot: Option<&'static DelayDistribution>,
 }
 
 impl DeliveryTiming {
-    /// As in real Maelstrom on such a machine.
+    /// Returns the timing of real Maelstrom at this noise level.
     pub fn maelstrom(noise: Noise) -> DeliveryTiming {
         DeliveryTiming { take_delay: Self::TAKE_DELAY, overshoot: Some(&HostDelays::of(noise).overshoot) }
     }
 
-    /// A round figure for waking a thread. Its size does not matter, since any delay costs the same
-    /// millisecond.
+    /// A rough time to wake a thread. The exact value does not matter, since any nonzero delay shortens the
+    /// sleep by one millisecond.
     const TAKE_DELAY: Duration = Duration::from_micros(50);
 }
 
-/// From the time that jepsen's generator sets for an operation until its interpreter dispatches it.
+/// The delay from an operation's scheduled time until Jepsen's interpreter dispatches it.
 ///
 /// Intervals between operations are uniform from 0 to 2/rate plus this lateness, since each interval is
 /// counted from the actual dispatch of the previous operation. Hence the density of the recorded intervals
@@ -181,11 +179,11 @@ impl DeliveryTiming {
 pub static DISPATCH_LATENESS: DelayDistribution =
     DelayDistribution([50, 65, 80, 110, 170, 250, 400, 800, 1_800, 3_000, 10_000, 19_000, 20_000]);
 
-/// The part of [`DISPATCH_LATENESS`] that applies at a rate, in operations per second.
+/// Returns the factor by which to scale [`DISPATCH_LATENESS`] at `rate` operations per second.
 ///
-/// The table is for up to 100 op/s. Five published runs of `unique-ids` with 3 nodes and 1,000 op/s issued
-/// 24,838, 24,902, 27,311, 27,796 and 28,203 of 30,000 operations, so they were late by 0.06 to 0.21 ms on
-/// average, waits for busy clients included. The root of the rate gives 0.1 ms there.
+/// The table holds for up to 100 op/s. Five published runs of `unique-ids` with 3 nodes at 1,000 op/s issued
+/// 24,838, 24,902, 27,311, 27,796 and 28,203 of 30,000 operations. Their mean lateness was thus 0.06 to 0.21
+/// ms, including waits for busy clients. Scaling by the inverse square root of the rate gives 0.1 ms.
 pub fn dispatch_lateness_share(rate: f64) -> f64 {
     const MEASURED_AT: f64 = 100.0;
     (MEASURED_AT / rate).sqrt().min(1.0)
@@ -215,7 +213,7 @@ mod tests {
         let crowded =
             |recent: &RecentDeliveries, at| std::ptr::eq(delays.stages(us(at), recent), &delays.crowded);
         let mut recent = RecentDeliveries::default();
-        // One node may get as many messages as it likes.
+        // Messages to a single node never make the machine crowded.
         for at in 0..10 {
             recent.on_delivery(us(at), NodeId(7));
         }
@@ -233,7 +231,7 @@ mod tests {
         });
         for distribution in of_hosts.chain([&DISPATCH_LATENESS]) {
             let sample = sample(distribution);
-            // Of the rarest ten-thousandth the sample has ten.
+            // Skip the extreme quantiles: only ten samples lie beyond 99.99 %.
             for (share, micros) in SHARES.into_iter().zip(distribution.0).skip(1).take(10) {
                 let sampled = sample[share as usize / 10].as_micros() as f64;
                 let off = (sampled - micros as f64).abs() / micros as f64;

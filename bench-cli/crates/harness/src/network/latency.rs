@@ -7,15 +7,14 @@ use node::Time;
 use crate::rng_streams::RngStream;
 use crate::settings::{Latency, LatencyDistribution};
 
-/// Whether Maelstrom supports this latency. Its random distributions need a mean above 0.
-///
-/// Here a mean of 0 means no latency with any distribution.
+/// Returns whether Maelstrom supports this latency. Its random distributions need a mean above 0, whereas
+/// this crate treats a mean of 0 as no latency.
 pub fn is_supported_by_maelstrom(latency: Latency) -> bool {
     latency.distribution == LatencyDistribution::Constant || !latency.mean.is_zero()
 }
 
 impl Latency {
-    /// When a message that is sent at `sent` arrives.
+    /// Draws the arrival time of a message sent at `sent`.
     ///
     /// Uniform latencies range from 0 up to, but not including, twice the mean. Exponential ones are rounded
     /// down to whole milliseconds.
@@ -29,8 +28,8 @@ impl Latency {
         Time::from_nanos(sent.as_nanos().saturating_add(millis.saturating_mul(MILLISECOND)))
     }
 
-    /// No message takes less. Its delivery can be up to a millisecond early, because that sleeps for whole
-    /// ones.
+    /// Returns a lower bound on the time until delivery. A message can arrive up to a millisecond early,
+    /// because the delivery thread rounds its sleep down to whole milliseconds.
     pub fn shortest(self) -> Duration {
         match self.distribution {
             LatencyDistribution::Constant => self.mean.saturating_sub(Duration::from_millis(1)),
@@ -41,11 +40,11 @@ impl Latency {
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// ⌊mean × X⌋ for an exponential X of mean 1.
+/// Draws ⌊mean × X⌋, where X is exponentially distributed with mean 1.
 ///
-/// Von Neumann's method (1951) only compares uniform numbers. A logarithm's last digit would differ between
-/// platforms. The first number of a falling run of odd length, plus the count of even runs before it, is
-/// exponential.
+/// Uses von Neumann's method (1951), which only compares uniform numbers, because a logarithm's last digit
+/// would differ between platforms. X is the first number of the first descending run of odd length, plus the
+/// number of even runs before it.
 fn exponential(mean: u64, rng: &mut RngStream) -> u64 {
     let mut whole = 0_u64;
     loop {

@@ -27,44 +27,36 @@ use crate::settings::{Latency, MessageFaults};
 /// A message that is due at a node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Delivery<M> {
-    /// The message's number, counted over the whole run.
+    /// The message's ID, in order of sending. A duplicate has the ID of its original.
     pub id: u64,
-    /// The sender.
     pub src: Address,
-    /// The receiver.
     pub dest: NodeId,
-    /// The content.
     pub payload: M,
-    /// When it was sent.
+    /// The time at which the message was sent.
     pub sent: Time,
-    /// When it would have been delivered if the driver had never been late. The difference to the present
-    /// time is its lateness.
+    /// The time at which the message would have been delivered if the driver had never been late.
     pub due: Time,
 }
 
 /// A message that nobody received.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Lost<M> {
-    /// The sender.
     pub src: Address,
-    /// The receiver.
     pub dest: Address,
-    /// The content.
     pub payload: M,
-    /// When it was sent.
+    /// The time at which the message was sent.
     pub sent: Time,
-    /// When it got lost.
+    /// The time at which the message was dropped.
     pub at: Time,
-    /// Why.
     pub why: Loss,
 }
 
-/// Why nobody received a message.
+/// The reason why a message was not delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
-    /// The network loses some messages at random.
+    /// The network dropped the message at random (see [`MessageFaults::loss`]).
     Chance,
-    /// The link was cut.
+    /// A partition separated the receiver from the sender.
     Partition,
     /// The receiver was killed.
     Killed,
@@ -72,33 +64,32 @@ pub enum Loss {
     Ended,
 }
 
-/// The network between nodes, and from clients to nodes.
+/// The network that carries messages to nodes.
 #[derive(Debug)]
 pub struct Network<M> {
     inboxes: Vec<Inbox<M>>,
-    /// When each node's delivery thread wakes, and the number of the message that it delivers then, which
-    /// puts equal times in order.
+    /// For each node, the time at which its delivery thread wakes, and the message's ID to break ties.
     wake_ups: TimerQueue<(Time, u64)>,
-    /// The links that are cut: the receiver (second) drops what the sender (first) sent.
+    /// The links that a partition has cut, as `(sender, receiver)`. Each entry blocks one direction.
     pub(super) cut_links: FxHashSet<(NodeId, NodeId)>,
     latency: Latency,
-    /// What happens to single messages between nodes.
+    /// The probabilities of losing and duplicating a message between nodes.
     pub(super) faults: MessageFaults,
     timing: DeliveryTiming,
     rng: RngStream,
     overshoot_rng: RngStream,
     next_id: u64,
     counts: MessageCounts,
-    /// The messages that got lost.
+    /// The messages dropped since the last call of [`Network::drain_lost`].
     lost: Vec<Lost<M>>,
 }
 
 /// A node's inbound queue and its delivery thread.
 #[derive(Debug)]
 struct Inbox<M> {
-    /// The messages that wait, in the order of their deadlines, and of their numbers if these are equal.
+    /// The queued messages, ordered by deadline and then by ID.
     waiting: VecDeque<InFlight<M>>,
-    /// The message that the delivery thread has taken, and its [`Delivery::due`].
+    /// The message that the delivery thread is sleeping on, with its [`Delivery::due`] time.
     taken: Option<(Time, InFlight<M>)>,
     is_paused: bool,
 }
@@ -113,7 +104,7 @@ struct InFlight<M> {
 }
 
 impl<M: Clone> Network<M> {
-    /// A network of `nodes` nodes without partitions.
+    /// Creates a network of `nodes` nodes without partitions.
     pub fn new(nodes: usize, latency: Latency, timing: DeliveryTiming, seed: u64) -> Network<M> {
         let inbox = || Inbox { waiting: VecDeque::new(), taken: None, is_paused: false };
         Network {
@@ -131,8 +122,7 @@ impl<M: Clone> Network<M> {
         }
     }
 
-    /// The messages that got lost, and those that are on their way at the end of the run. Empties the
-    /// network.
+    /// Empties the network at the end of a run. Returns the dropped messages and those still in flight.
     pub fn take_lost(&mut self, now: Time) -> Vec<Lost<M>> {
         for dest in (0..self.inboxes.len() as u32).map(NodeId) {
             self.empty(now, dest, Loss::Ended);
@@ -140,12 +130,12 @@ impl<M: Clone> Network<M> {
         self.drain_lost()
     }
 
-    /// Removes and returns the messages that got lost so far.
+    /// Removes and returns the messages dropped so far.
     pub(crate) fn drain_lost(&mut self) -> Vec<Lost<M>> {
         std::mem::take(&mut self.lost)
     }
 
-    /// The sender, receiver and content of each message that is on its way.
+    /// Returns the sender, receiver and payload of each message in flight.
     pub(crate) fn undelivered(&self) -> impl Iterator<Item = (Address, NodeId, &M)> {
         (0..).map(NodeId).zip(&self.inboxes).flat_map(|(dest, inbox)| {
             let messages = inbox.taken.iter().map(|(_, message)| message).chain(&inbox.waiting);
@@ -153,7 +143,7 @@ impl<M: Clone> Network<M> {
         })
     }
 
-    /// Loses everything that is on its way to a node.
+    /// Drops all messages in flight to `dest`.
     fn empty(&mut self, now: Time, dest: NodeId, why: Loss) {
         let inbox = &mut self.inboxes[dest.index()];
         let taken = inbox.taken.take().map(|(_, message)| message);
@@ -175,12 +165,11 @@ impl<M: Clone> Network<M> {
         }));
     }
 
-    /// The messages counted so far.
     pub fn counts(&self) -> MessageCounts {
         self.counts
     }
 
-    /// Sends a message to a node.
+    /// Sends a message to a node. A message from another node may be lost or duplicated at random.
     pub fn send(&mut self, now: Time, src: Address, dest: NodeId, payload: M) {
         let id = self.count_sent(src, Address::Node(dest));
         if matches!(src, Address::Node(_)) && self.faults.any() {
@@ -204,10 +193,10 @@ impl<M: Clone> Network<M> {
         let inbox = &mut self.inboxes[dest.index()];
         if inbox.taken.is_some() || inbox.is_paused {
             let key = (deadline, id);
-            let place = inbox.waiting.partition_point(|other| (other.deadline, other.id) <= key);
-            inbox.waiting.insert(place, message);
+            let position = inbox.waiting.partition_point(|other| (other.deadline, other.id) <= key);
+            inbox.waiting.insert(position, message);
         } else {
-            // The delivery thread waits for a message, so none is in the queue.
+            // The delivery thread is idle, so the queue is empty.
             if self.is_cut_off(dest, &message) {
                 return self.lose(now, dest, [message], Loss::Partition);
             }
@@ -216,17 +205,17 @@ impl<M: Clone> Network<M> {
         }
     }
 
-    /// Counts messages that a client has taken from its queue.
-    pub fn count_received_by_client(&mut self, messages: u64) {
+    /// Counts `messages` messages as received by clients.
+    pub(crate) fn count_received_by_client(&mut self, messages: u64) {
         self.counts.clients.received += messages;
     }
 
-    /// When the next message is due, or [`Time::NEVER`].
+    /// Returns the time of the next delivery, or [`Time::NEVER`].
     pub fn next_deadline(&self) -> Time {
         self.wake_ups.earliest().0
     }
 
-    /// The next message that is due by `now`, if there is one.
+    /// Removes and returns the next message that is due by `now`, if any.
     pub fn poll_delivery(&mut self, now: Time) -> Option<Delivery<M>> {
         let dest = NodeId(self.wake_ups.due((now, u64::MAX))? as u32);
         let taken = self.inboxes[dest.index()].taken.take();
@@ -247,20 +236,21 @@ impl<M: Clone> Network<M> {
         Some(Delivery { id, src, dest, payload, sent, due })
     }
 
-    /// The message that a node gets next, whatever else is sent to it, if its delivery thread has taken one:
-    /// when, its number, its sender and its content.
+    /// Returns the delivery time, ID, sender and payload of the message that the node's delivery thread has
+    /// already taken, if any. No later message can overtake it.
     pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &M)> {
         let (_, InFlight { id, src, payload, .. }) = self.inboxes[node.index()].taken.as_ref()?;
         Some((self.wake_ups.get(node.index()).0, *id, *src, payload))
     }
 
-    /// Delivers nothing more to this node until [`Network::resume`], except for a message that is already
-    /// taken. For nodes that do not read their input.
+    /// Suspends delivery to a node that is not reading its input, until [`Network::resume`]. A message that
+    /// the delivery thread has already taken is still delivered.
     pub fn pause(&mut self, node: NodeId) {
         self.inboxes[node.index()].is_paused = true;
     }
 
-    /// A node's process was killed. What was on its way into it is lost. Its queue stays.
+    /// Handles the death of a node's process: suspends delivery and drops the message being delivered. Queued
+    /// messages stay until [`Network::restart`].
     pub fn kill(&mut self, now: Time, node: NodeId) {
         let inbox = &mut self.inboxes[node.index()];
         inbox.is_paused = true;
@@ -269,13 +259,13 @@ impl<M: Clone> Network<M> {
         self.lose(now, node, taken, Loss::Killed);
     }
 
-    /// A killed node's process was started again, and has a fresh queue. What waited in the old one is lost.
+    /// Handles the restart of a killed node: drops its queued messages and resumes delivery.
     pub fn restart(&mut self, now: Time, node: NodeId) {
         self.empty(now, node, Loss::Killed);
         self.resume(now, node);
     }
 
-    /// Ends a pause.
+    /// Resumes delivery to a paused node.
     pub fn resume(&mut self, now: Time, node: NodeId) {
         let inbox = &mut self.inboxes[node.index()];
         inbox.is_paused = false;
@@ -284,8 +274,8 @@ impl<M: Clone> Network<M> {
         }
     }
 
-    /// Takes the head of the node's queue. Drops messages from nodes that the node is cut off from. `free` is
-    /// when the delivery thread would have been free if the driver had never been late; it is at most `now`.
+    /// Takes the next queued message, dropping those that a partition blocks. `free` is the time at which the
+    /// delivery thread would have become free if the driver had never been late; it is at most `now`.
     fn take_next(&mut self, now: Time, free: Time, node: NodeId) {
         while let Some(message) = self.inboxes[node.index()].waiting.pop_front() {
             if !self.is_cut_off(node, &message) {
@@ -300,7 +290,7 @@ impl<M: Clone> Network<M> {
         matches!(message.src, Address::Node(src) if self.cut_links.contains(&(src, node)))
     }
 
-    /// The delivery thread takes this message, and sleeps until it is due.
+    /// Hands a message to the node's delivery thread, and schedules the thread's wake-up.
     fn take(&mut self, now: Time, free: Time, node: NodeId, message: InFlight<M>) {
         let wakes_from = after_whole_millis(now, message.deadline);
         let sleeps = wakes_from > now;
@@ -313,8 +303,8 @@ impl<M: Clone> Network<M> {
         self.inboxes[node.index()].taken = Some((due, message));
     }
 
-    /// Counts a message, and returns its number. Messages to clients take no time, so this is all that the
-    /// network does with them.
+    /// Counts a message as sent and returns its ID. Messages to clients have no latency, so the network only
+    /// counts them.
     pub fn count_sent(&mut self, src: Address, dest: Address) -> u64 {
         match (src, dest) {
             (Address::Client(_), _) | (_, Address::Client(_)) => self.counts.clients.sent += 1,
@@ -326,8 +316,8 @@ impl<M: Clone> Network<M> {
     }
 }
 
-/// The end of a sleep from `now` until `deadline`, rounded down to whole milliseconds, which is what Java's
-/// `Thread.sleep` takes.
+/// Returns the end of a sleep from `now` until `deadline`. The duration is rounded down to whole
+/// milliseconds, as for Java's `Thread.sleep`.
 fn after_whole_millis(now: Time, deadline: Time) -> Time {
     const MILLISECOND: u64 = 1_000_000;
     let sleep = deadline.as_nanos().saturating_sub(now.as_nanos()) / MILLISECOND * MILLISECOND;

@@ -1,4 +1,4 @@
-//! The network with exact timers, and once with real Maelstrom's.
+//! Tests of the network. All but one use ideal timers instead of Maelstrom's.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ fn node(i: u32) -> Address {
     Address::Node(NodeId(i))
 }
 
-/// Runs the network until it is empty and lists each delivery: the time in µs and the payload.
+/// Runs the network until it is empty. Returns the time in µs and the payload of each delivery.
 fn drain(network: &mut Network<&'static str>) -> Vec<(u64, &'static str)> {
     let mut delivered = Vec::new();
     while network.next_deadline() < Time::NEVER {
@@ -152,7 +152,7 @@ fn messages_between_nodes_get_lost_and_doubled_as_often_as_asked() {
     while network.poll_delivery(Time::ZERO).is_some() {}
     let MessageCounts { clients, servers, .. } = network.counts();
     assert_eq!((clients.sent, clients.received, servers.sent), (10_000, 10_000, 10_000));
-    // 80 % arrive, of these a tenth twice.
+    // 80 % arrive, and a tenth of those arrive twice.
     assert!((8_600..9_000).contains(&servers.received), "{}", servers.received);
 }
 
@@ -160,7 +160,7 @@ fn messages_between_nodes_get_lost_and_doubled_as_often_as_asked() {
 fn waiting_messages_come_in_the_order_of_their_deadlines() {
     let mut network = network(EXACT);
     network.pause(NodeId(1));
-    // Those of clients have no latency.
+    // Messages from clients have no latency.
     for (at, src, payload) in
         [(0, node(0), "third"), (0, node(2), "fourth"), (1, CLIENT, "first"), (2, CLIENT, "second")]
     {
@@ -176,7 +176,7 @@ fn lost_messages_are_kept_with_the_reason() {
     let mut network = network(EXACT);
     network.cut_links.insert((NodeId(0), NodeId(1)));
     network.send(micros(1), node(0), NodeId(1), "cut");
-    // The first is taken from the queue, and the second waits in it.
+    // The delivery thread takes the first message, and the second stays queued.
     network.send(micros(2), node(0), NodeId(2), "killed");
     network.send(micros(3), node(1), NodeId(2), "killed, too");
     network.kill(micros(4), NodeId(2));

@@ -1,4 +1,4 @@
-//! Clients on the network: one request at a time, time-outs, and late replies.
+//! Maelstrom's clients: each has one outstanding request at a time, and handles timeouts and late replies.
 
 use std::time::Duration;
 
@@ -9,41 +9,41 @@ use crate::address::{Address, ClientId, NodeId};
 use crate::json::Object;
 use crate::payload::{Payload, Reply, fields, short};
 
-/// A client on the network.
+/// The RPC state of one client, such as `c7`.
 #[derive(Debug)]
 pub(super) struct Client {
     owner: Owner,
     is_open: bool,
     next_msg_id: u64,
-    waiting_for: Option<Waiting>,
+    waiting_for: Option<PendingRequest>,
     /// The last request that timed out.
-    expired: Option<Waiting>,
-    /// Messages that arrived while it waited for none.
+    expired: Option<PendingRequest>,
+    /// The number of messages that arrived while no request was outstanding. The next request discards them.
     unread: u64,
 }
 
-/// A request without a reply so far.
+/// An outstanding request.
 #[derive(Clone, Copy, Debug)]
-struct Waiting {
+struct PendingRequest {
     msg_id: u64,
     /// The request's `type`.
     kind: &'static str,
 }
 
-/// The purpose of a client's requests.
+/// The part of the run that a client sends requests for.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Owner {
-    /// The set-up of one node.
+    /// Sends `init` to a node at the start of the run.
     Init(NodeId),
-    /// The set-up of the workload on one node.
+    /// Sends the workload's set-up request, such as `topology`, to a node.
     Setup(NodeId),
-    /// The set-up of one node that was killed.
+    /// Sends `init` to a restarted node.
     Restart(NodeId),
-    /// A thread of operations.
+    /// Performs the operations of the client thread with this index.
     Thread(usize),
 }
 
-/// The time-out of a request.
+/// The deadline of a request.
 #[derive(Debug)]
 pub(super) struct Timeout {
     at: Time,
@@ -68,7 +68,7 @@ impl<P: Payload> Run<P> {
         self.clients[client.0 as usize].is_open = false;
     }
 
-    /// The thread of operations that a client on the network belongs to; `None` for clients of the set-up.
+    /// Returns the index of the thread that owns `client`, or `None` for an unknown or a set-up client.
     pub fn thread_of(&self, client: ClientId) -> Option<usize> {
         match self.clients.get(client.0 as usize)?.owner {
             Owner::Thread(thread) => Some(thread),
@@ -76,7 +76,7 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Sends a request of this type, made for its `msg_id`, and waits for its reply.
+    /// Sends a request of type `kind` and starts its timeout. `request` builds the body from the `msg_id`.
     pub(super) fn call(
         &mut self,
         now: Time,
@@ -88,23 +88,25 @@ impl<P: Payload> Run<P> {
         let caller = &mut self.clients[client.0 as usize];
         let msg_id = caller.next_msg_id;
         caller.next_msg_id += 1;
-        caller.waiting_for = Some(Waiting { msg_id, kind });
-        // While it waits, the client reads and drops earlier late replies.
+        caller.waiting_for = Some(PendingRequest { msg_id, kind });
+        // Maelstrom's client reads and discards earlier late replies while it waits, so they count as
+        // received.
         let unread = std::mem::take(&mut caller.unread);
         self.network.count_received_by_client(unread);
         self.network.send(now, Address::Client(client), node, request(msg_id));
         let at = now + self.timeout_of(kind);
-        // Requests of the set-up have a longer one than those after it.
-        let place = self.timeouts.partition_point(|other| other.at <= at);
-        self.timeouts.insert(place, Timeout { at, client, msg_id });
+        // Insert in order: `init` has a different timeout from the other requests.
+        let position = self.timeouts.partition_point(|other| other.at <= at);
+        self.timeouts.insert(position, Timeout { at, client, msg_id });
     }
 
-    /// The time-out of a request of this type.
+    /// Returns the timeout for a request of type `kind`.
     fn timeout_of(&self, kind: &str) -> Duration {
         if kind == "init" { INIT_TIMEOUT } else { self.workload.timeout() }
     }
 
-    /// When the next request expires, or [`Time::NEVER`]. Forgets requests that have been answered.
+    /// Returns the earliest deadline of an outstanding request, or [`Time::NEVER`]. Discards the deadlines of
+    /// answered requests on the way.
     pub(super) fn next_expiry(&mut self) -> Time {
         while let Some(timeout) = self.timeouts.front() {
             let call = self.clients[timeout.client.0 as usize].waiting_for;
@@ -166,8 +168,8 @@ impl<P: Payload> Run<P> {
         self.network.count_received_by_client(1);
         if !is_answer {
             let is_late = payload.in_reply_to().is_some_and(|msg_id| (1..call.msg_id).contains(&msg_id));
-            let unheard = Undeliverable::NoAnswer { request: call.kind, msg_id: call.msg_id };
-            return if is_late { Ok(()) } else { Err(unheard) };
+            let error = Undeliverable::NoAnswer { request: call.kind, msg_id: call.msg_id };
+            return if is_late { Ok(()) } else { Err(error) };
         }
         if let (Owner::Thread(thread), Some(elements)) = (owner, elements) {
             self.complete_read(now, thread, &elements);
@@ -181,7 +183,7 @@ impl<P: Payload> Run<P> {
             }
             Owner::Setup(node) => self.set_up(now, node, call.kind, reply),
             Owner::Restart(node) => {
-                let is_ok = refusal(call.kind, reply).is_none();
+                let is_ok = setup_failure(call.kind, reply).is_none();
                 self.handle_restart_answer(now, node, dest, is_ok);
             }
             Owner::Thread(thread) => self.answer(now, thread, call.kind, reply),
@@ -189,7 +191,8 @@ impl<P: Payload> Run<P> {
         Ok(())
     }
 
-    /// Nothing more is read from a node. Fails at once if the set-up waits for its reply.
+    /// Notes that the driver has stopped reading a node's output. Fails the run at once if the set-up is
+    /// waiting for that node.
     pub fn handle_unread(&mut self, node: NodeId) {
         let sets_up =
             |client: &&Client| matches!(client.owner, Owner::Init(of) | Owner::Setup(of) if of == node);
@@ -200,7 +203,7 @@ impl<P: Payload> Run<P> {
 
     /// Handles a reply during set-up.
     fn set_up(&mut self, now: Time, node: NodeId, request: &'static str, reply: Reply) {
-        if let Some(answer) = refusal(request, reply) {
+        if let Some(answer) = setup_failure(request, reply) {
             let node = self.names[node.index()].clone();
             return self.fail(SetupError::Refused { node, rpc: request, answer });
         }
@@ -213,8 +216,8 @@ impl<P: Payload> Run<P> {
     }
 }
 
-/// The answer in words, if it does not say that the request was done.
-fn refusal(request: &str, reply: Reply) -> Option<String> {
+/// Describes a set-up reply that is an error or malformed. Returns `None` if the request succeeded.
+fn setup_failure(request: &str, reply: Reply) -> Option<String> {
     match reply {
         Reply::Done(_) => None,
         Reply::Error { code, text } => {

@@ -1,4 +1,4 @@
-//! What the nemesis does: it cuts links, kills and stops processes, and undoes all of that in the end.
+//! Applies the nemesis's faults (partitions, kills and pauses), and heals them before the final operations.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -16,19 +16,19 @@ use crate::nemesis::targets::Targets;
 use crate::payload::Payload;
 use crate::settings::Fault;
 
-/// After this, a node that was killed at a point of its program starts again.
-const RESTART: Duration = Duration::from_millis(100);
+/// The delay before a node that was killed at a crash point is restarted.
+const RESTART_DELAY: Duration = Duration::from_millis(100);
 
 /// What the driver must do to a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProcessAction {
-    /// End it, so that it has no time to react (SIGKILL).
+    /// Kill the process (SIGKILL).
     Kill,
-    /// Start it again, and then call [`Run::handle_started`].
+    /// Restart the process, and then call [`Run::handle_started`].
     Start,
-    /// Stop it where it is (SIGSTOP).
+    /// Suspend the process (SIGSTOP).
     Pause,
-    /// Resume it (SIGCONT).
+    /// Resume the process (SIGCONT).
     Resume,
 }
 
@@ -40,27 +40,27 @@ enum ProcessState {
     Dead,
 }
 
-/// The nemesis: one operation at a time.
+/// The state of the nemesis, which performs one operation at a time.
 #[derive(Debug)]
 pub(super) struct NemesisState {
     processes: Vec<ProcessState>,
-    /// What the driver has not done yet.
+    /// The actions that the driver has not polled yet.
     actions: VecDeque<(NodeId, ProcessAction)>,
-    /// The start that has not completed.
+    /// The `start` operation in progress, if any.
     starting: Option<Starting>,
-    /// When nodes that died by themselves start again, or [`Time::NEVER`].
+    /// The time at which to restart nodes killed at a crash point, or [`Time::NEVER`].
     restart: Time,
-    /// What ends all faults after the time limit. Filled when that begins.
+    /// The remaining steps that heal all faults after the time limit. `None` until healing begins.
     last: Option<VecDeque<Due>>,
 }
 
-/// A start of killed nodes.
+/// A `start` operation that is waiting for the restarted nodes to answer `init`.
 #[derive(Debug)]
 struct Starting {
     invocation: u32,
     /// How many nodes have not answered `init`.
     left: usize,
-    /// What became of each node, in their order.
+    /// The result keyword of each node, such as `started`, in node order.
     results: Vec<&'static str>,
 }
 
@@ -75,17 +75,17 @@ impl NemesisState {
         }
     }
 
-    /// When it must start nodes that died by themselves, or [`Time::NEVER`].
+    /// Returns when to restart nodes killed at a crash point, or [`Time::NEVER`] while the nemesis is busy.
     pub(super) fn next_restart(&self) -> Time {
         if self.is_free() { self.restart } else { Time::NEVER }
     }
 
-    /// Whether nodes that died by themselves have not started again.
+    /// Returns whether a node killed at a crash point is waiting for its restart.
     pub(super) fn has_restart(&self) -> bool {
         self.restart != Time::NEVER
     }
 
-    /// Whether it can begin an operation.
+    /// Returns whether the nemesis can begin an operation.
     pub(super) fn is_free(&self) -> bool {
         self.starting.is_none()
     }
@@ -96,26 +96,27 @@ impl NemesisState {
 }
 
 impl<P: Payload> Run<P> {
-    /// The next thing to do to a process. Ask after everything that may advance the run.
+    /// Returns the next action that the driver must apply to a process. Poll after every call that may
+    /// advance the run.
     pub fn poll_process_action(&mut self) -> Option<(NodeId, ProcessAction)> {
         self.nemesis.actions.pop_front()
     }
 
-    /// Whether the node's process was killed, and not started again.
+    /// Returns whether the node has been killed and not yet restarted.
     pub fn is_dead(&self, node: NodeId) -> bool {
         self.nemesis.processes[node.index()] == ProcessState::Dead
     }
 
-    /// A node's process was killed at a point of its program. It starts again soon.
+    /// Records that the driver killed a node at a crash point, and schedules the node's restart.
     pub fn handle_killed(&mut self, now: Time, node: NodeId) {
         *self.nemesis.state(node) = ProcessState::Dead;
         self.network.kill(now, node);
         let results = self.results_value([(node, "killed")]);
         self.record_fault(now, Function::Kill, Targets::One.edn(), results);
-        self.nemesis.restart = now + RESTART;
+        self.nemesis.restart = now + RESTART_DELAY;
     }
 
-    /// Starts nodes that died by themselves, if that is due.
+    /// Restarts nodes killed at a crash point, if their restart is due.
     pub(super) fn restart(&mut self, now: Time) {
         if self.nemesis.next_restart() <= now {
             self.nemesis.restart = Time::NEVER;
@@ -136,7 +137,7 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Ends all faults, one after the other as jepsen does. Returns whether all have ended.
+    /// Heals all faults one after the other, as Jepsen does. Returns whether healing is complete.
     pub(super) fn end_faults(&mut self, now: Time) -> bool {
         let faults = self.settings.nemesis.faults;
         self.nemesis.last.get_or_insert_with(|| {
@@ -158,7 +159,7 @@ impl<P: Payload> Run<P> {
         (0..self.names.len() as u32).map(NodeId)
     }
 
-    /// Kills, pauses or resumes nodes, except dead ones.
+    /// Kills, pauses or resumes the target nodes, skipping dead ones.
     fn change_processes(&mut self, now: Time, targets: Targets, action: ProcessAction) {
         let (function, state, result) = match action {
             ProcessAction::Kill => (Function::Kill, ProcessState::Dead, "killed"),
@@ -178,7 +179,7 @@ impl<P: Payload> Run<P> {
                 self.nemesis.actions.push_back((node, action));
             }
             if action == ProcessAction::Kill {
-                // What others send it waits in its queue, until a restart throws the queue away.
+                // Messages to the dead node stay queued until its restart discards them.
                 self.network.kill(now, node);
             }
             results.push((node, result));
@@ -206,7 +207,7 @@ impl<P: Payload> Run<P> {
         self.complete_start(now);
     }
 
-    /// A restarted node has answered `init`, or has not in time.
+    /// Handles a restarted node's reply to `init`. `is_ok` is false after an error or a timeout.
     pub(super) fn handle_restart_answer(&mut self, now: Time, node: NodeId, client: ClientId, is_ok: bool) {
         self.close_client(client);
         if let Some(starting) = &mut self.nemesis.starting {
@@ -242,7 +243,7 @@ impl<P: Payload> Run<P> {
         self.record_fault(now, Function::StopPartition, Value::Nil, healed.into());
     }
 
-    /// Records an operation of the nemesis that ends at once.
+    /// Records a nemesis operation that completes instantly.
     fn record_fault(&mut self, now: Time, function: Function, before: Value, after: OpValue) {
         let time = self.relative(now);
         let invocation =
@@ -259,8 +260,8 @@ impl<P: Payload> Run<P> {
         Value::Map(grudge.iter().map(entry).collect())
     }
 
-    /// What was done to each node. Jepsen's nemesis records a map from node to what the database's function
-    /// returned. In Maelstrom (jepsen-io/maelstrom#102) that is a keyword.
+    /// Builds the value of a nemesis completion. Jepsen records a map from each node to the result of the
+    /// database's function, which in Maelstrom is a keyword (jepsen-io/maelstrom#102).
     fn results_value(&self, results: impl IntoIterator<Item = (NodeId, &'static str)>) -> OpValue {
         let entry = |(node, result): (NodeId, &'static str)| {
             (Value::Str(self.names[node.index()].clone()), Value::keyword(result))

@@ -1,9 +1,8 @@
 //! The whole run as one state machine: set-up, operations and faults, recovery, final reads.
 //!
-//! Its methods are of four kinds. `handle_*` take events and their times. `poll_delivery` returns messages
-//! that the driver must deliver to nodes. `next_deadline` is the latest time to call [`Run::handle_timeout`].
-//! The rest are getters. Time must not run backwards. At one point in time, the driver may call these in any
-//! order.
+//! The driver reports events with `handle_*`, fetches deliveries and process actions with `poll_*`, and calls
+//! [`Run::handle_timeout`] no later than [`Run::next_deadline`]. Time must not run backwards. Calls with the
+//! same time may come in any order.
 
 mod clients;
 mod faults;
@@ -31,27 +30,28 @@ use crate::services::{Served, Services};
 use crate::settings::Settings;
 use crate::workload::Workload;
 
-/// The time-out of `init`.
+/// How long a node has to answer `init`.
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The phase of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RunPhase {
-    /// Nodes start and receive `init`. This many have not replied.
+    /// Nodes start and receive `init`. Holds the number of nodes that have not replied.
     Init(usize),
-    /// Nodes receive the workload's own first request. This many have not replied.
+    /// Nodes receive the workload's set-up request, such as `topology`. Holds the number that have not
+    /// replied.
     SetUp(usize),
-    /// Operations and faults.
+    /// Clients perform operations and the nemesis injects faults.
     Main,
     /// The time limit is over, but some operations have not completed.
     Draining,
-    /// The quiet time before the last operations, until this time.
+    /// Faults are healed, and the nodes have until this time to converge before the final operations.
     Recovery(Time),
-    /// The last operations of every thread: final reads, mostly.
+    /// Every thread performs its final operations, which are reads in most workloads.
     Final {
-        /// When the recovery ended.
+        /// The time at which the recovery ended.
         since: Time,
-        /// The threads, in the order in which they begin.
+        /// The thread indices, in the order in which the threads start their final operations.
         order: Vec<usize>,
     },
     /// The run is over.
@@ -63,62 +63,57 @@ pub enum RunPhase {
 /// The reason why a node could not be set up.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum SetupError {
-    /// No reply in time.
+    /// The node did not reply in time.
     #[error("expected node {node} to respond to {rpc}, but it did not within {}", humantime::format_duration(*.timeout))]
     Silent {
-        /// The node.
         node: String,
-        /// The request.
+        /// The request's `type`.
         rpc: &'static str,
-        /// The time-out.
         timeout: Duration,
     },
-    /// No reply can come, since nothing more is read from the node.
+    /// No reply can arrive, because the driver has stopped reading the node's output.
     #[error("expected node {node} to respond to {rpc}")]
     Unread {
-        /// The node.
         node: String,
-        /// The request.
+        /// The request's `type`.
         rpc: &'static str,
     },
-    /// An error message, or one that the protocol does not allow.
+    /// The node replied with an error or a malformed message.
     #[error("node {node} answered {rpc} with {answer}")]
     Refused {
-        /// The node.
         node: String,
-        /// The request.
+        /// The request's `type`.
         rpc: &'static str,
-        /// The reply.
+        /// A description of the reply.
         answer: String,
     },
 }
 
-/// A message to clients that none of them can use.
+/// The reason why a client could not accept a node's message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Undeliverable {
-    /// It has no receiver. Real Maelstrom warns and reads nothing more from the sender.
+    /// The client does not exist or is closed. Real Maelstrom warns and stops reading from the sender.
     #[error("client c{} is not (or no longer) on the network", .0.0)]
     NoClient(ClientId),
-    /// The same, and it answers a request after whose time-out the client has left.
+    /// The message answers a request that timed out, and the client has since been closed.
     #[error("the client waited {} for the answer to {request}, and left", humantime::format_duration(*.timeout))]
     Late {
         /// The request's `type`.
         request: &'static str,
-        /// Its time-out.
         timeout: Duration,
     },
-    /// Its receiver waits for an answer, and this answers no request that it has sent. Real Maelstrom ignores
-    /// it.
+    /// The client is waiting for a reply, but `in_reply_to` matches none of its requests. Real Maelstrom
+    /// ignores such a message.
     #[error("a right answer to this {request} has \"in_reply_to\": {msg_id}, the msg_id of the request")]
     NoAnswer {
         /// The request's `type`.
         request: &'static str,
-        /// The request's number.
+        /// The `msg_id` of the outstanding request.
         msg_id: u64,
     },
 }
 
-/// One run.
+/// One run, as a state machine without I/O. `P` is the driver's representation of a message body.
 #[derive(Debug)]
 pub struct Run<P> {
     settings: Settings,
@@ -128,7 +123,7 @@ pub struct Run<P> {
     clients: Vec<Client>,
     threads: Vec<Thread>,
     free_threads: usize,
-    /// The thread whose turn is next. The turn after the last client is the nemesis's.
+    /// The thread whose turn is next. The value `threads.len()` stands for the nemesis.
     next_thread: usize,
     generator: Generator,
     workload: Box<dyn Workload>,
@@ -136,15 +131,15 @@ pub struct Run<P> {
     history: History,
     timeouts: VecDeque<Timeout>,
     phase: RunPhase,
-    /// When the phase itself must act, or [`Time::NEVER`].
+    /// The time at which the current phase next has work to do, or [`Time::NEVER`].
     wake: Time,
-    /// The origin of the history's times.
+    /// Time zero of the history: when the last node answered `init`.
     origin: Time,
 }
 
 impl<P: Payload> Run<P> {
-    /// A run of nodes with these names, which the driver will start. Their number replaces the settings' node
-    /// count.
+    /// Creates a run for the nodes in `names`, which the driver must then start. `names.len()` overrides the
+    /// node count in `settings`.
     pub fn new(settings: Settings, names: Vec<String>, seed: u64) -> Run<P> {
         let settings = Settings { node_count: names.len(), ..settings };
         let nodes = names.len();
@@ -177,52 +172,49 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Ends the clients' operations after so many, if the time limit does not. The last ones follow.
-    pub fn limit_operations(&mut self, most: u64) {
-        self.generator.limit_operations(most);
+    /// Limits the main phase to `max` client operations. The final operations still follow.
+    pub fn limit_operations(&mut self, max: u64) {
+        self.generator.limit_operations(max);
     }
 
-    /// The current phase.
     pub fn phase(&self) -> &RunPhase {
         &self.phase
     }
 
-    /// Whether the run is done or has failed.
+    /// Returns whether the run has finished or failed.
     pub fn is_over(&self) -> bool {
         matches!(self.phase, RunPhase::Done | RunPhase::Failed(_))
     }
 
-    /// The history so far.
     pub fn history(&self) -> &History {
         &self.history
     }
 
-    /// The history, to which a driver may add the elements that a node has learnt.
+    /// Returns the history mutably, so that a driver can append the elements that a node learns to its log.
     pub fn history_mut(&mut self) -> &mut History {
         &mut self.history
     }
 
-    /// The history, when the run is over.
+    /// Consumes the run and returns its history.
     pub fn into_history(self) -> History {
         self.history
     }
 
-    /// The messages so far.
     pub fn message_counts(&self) -> MessageCounts {
         self.network.counts().with_services(self.services.counts())
     }
 
-    /// The messages that nobody received. To be called when the run is over.
+    /// Returns the messages that were dropped or are still in flight. Call this when the run is over.
     pub fn take_lost(&mut self, now: Time) -> Vec<Lost<P>> {
         self.network.take_lost(now).into_iter().chain(self.services.take_lost(now)).collect()
     }
 
-    /// Removes and returns the messages that got lost so far.
+    /// Removes and returns the messages dropped so far.
     pub fn drain_lost(&mut self) -> Vec<Lost<P>> {
         self.network.drain_lost()
     }
 
-    /// The sender, receiver and content of each message that is on its way to a node or a service.
+    /// Returns the sender, receiver and payload of each message in flight to a node or a service.
     pub fn undelivered(&self) -> impl Iterator<Item = (Address, Address, &P)> {
         let to_nodes = self.network.undelivered().map(|(src, dest, body)| (src, Address::Node(dest), body));
         to_nodes.chain(self.services.undelivered())
@@ -233,7 +225,8 @@ impl<P: Payload> Run<P> {
         self.services.stored_bytes()
     }
 
-    /// A node has started. It receives the messages that others have already sent, and `init`.
+    /// Handles the start or restart of a node's process, and sends it `init`. On its first start, the node
+    /// also receives the messages already queued for it.
     pub fn handle_started(&mut self, now: Time, node: NodeId) {
         let owner = if matches!(self.phase, RunPhase::Init(_)) {
             self.network.resume(now, node);
@@ -248,11 +241,11 @@ impl<P: Payload> Run<P> {
         self.names = names;
     }
 
-    /// A node sends a message.
+    /// Routes a message that a node or a service has sent.
     ///
     /// # Errors
-    /// If its receiver is a client that does not exist, or no longer does, or cannot use it. Only the last
-    /// kind counts as sent.
+    /// If the receiver is a client that cannot accept the message. Of the rejected messages, only
+    /// [`Undeliverable::NoAnswer`] counts as sent.
     pub fn handle_message(
         &mut self,
         now: Time,
@@ -271,7 +264,7 @@ impl<P: Payload> Run<P> {
         Ok(())
     }
 
-    /// Handles everything that is due by `now`.
+    /// Performs the restarts, request timeouts, operations and faults that are due by `now`.
     pub fn handle_timeout(&mut self, now: Time) {
         if self.next_timeout() <= now {
             self.restart(now);
@@ -280,39 +273,38 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// The next message that is due at a node.
+    /// Removes and returns the next message that is due at a node by `now`.
     pub fn poll_delivery(&mut self, now: Time) -> Option<Delivery<P>> {
         self.network.poll_delivery(now)
     }
 
-    /// The message that a node gets next, whatever else happens to the network: see
-    /// [`Network::next_delivery`].
+    /// Peeks at the message that `node` is certain to receive next. See [`Network::next_delivery`].
     pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &P)> {
         self.network.next_delivery(node)
     }
 
-    /// Before this time, nodes get no messages but those that are on their way, whatever they do now.
+    /// Returns a time before which nodes receive only messages that are already in flight, whatever they send
+    /// now.
     pub fn quiet_until(&mut self, now: Time) -> Time {
         let is_planned =
             matches!(self.phase, RunPhase::Main | RunPhase::Recovery(_)) && self.free_threads > 0;
-        // Otherwise, a reply can make a client send its next request at once.
+        // In other phases, or with all threads busy, a reply can trigger the next request immediately.
         if is_planned { self.next_timeout().min(now + self.settings.latency.shortest()) } else { now }
     }
 
-    /// The next request to a service that is due, after its answer has been sent. To be called before
-    /// [`Run::poll_delivery`] where nodes use services.
+    /// Lets a service handle the next request that is due, sends the reply, and returns both. If nodes use
+    /// services, call this before [`Run::poll_delivery`].
     pub fn poll_service(&mut self, now: Time) -> Option<Served<P>> {
         let served = self.services.poll(now)?;
         if let Some(answer) = &served.answer {
             let src = Address::Service(served.service);
-            // The sender may be a client that has left, under whose name a node asked. Nobody receives the
-            // answer then.
+            // A node may have forged the address of a closed client as the sender. The reply is then dropped.
             let _ = self.handle_message(now, src, served.src, answer.clone());
         }
         Some(served)
     }
 
-    /// When the next message is due or [`Run::handle_timeout`] must be called, whichever is earlier, or
+    /// Returns the earliest time at which a message is due or [`Run::handle_timeout`] has work to do, or
     /// [`Time::NEVER`].
     pub fn next_deadline(&mut self) -> Time {
         self.network.next_deadline().min(self.services.next_deadline()).min(self.next_timeout())
@@ -322,24 +314,26 @@ impl<P: Payload> Run<P> {
         self.next_expiry().min(self.wake).min(self.nemesis.next_restart())
     }
 
-    /// Delivers nothing more to a node that does not read its input.
+    /// Suspends delivery to a node that is not reading its input.
     pub fn pause(&mut self, node: NodeId) {
         self.network.pause(node);
     }
 
-    /// Ends a pause. Does nothing to a node that the nemesis has killed. Its process may still seem to read.
+    /// Resumes delivery to a node. Ignores a node that the nemesis has killed, whose process may still appear
+    /// to be reading.
     pub fn resume(&mut self, now: Time, node: NodeId) {
         if !self.is_dead(node) {
             self.network.resume(now, node);
         }
     }
 
-    /// The time as the history has it: nanoseconds since operations may begin.
+    /// Converts `now` to the history's clock: nanoseconds since all nodes answered `init`.
     pub fn relative(&self, now: Time) -> u64 {
         now.as_nanos().saturating_sub(self.origin.as_nanos())
     }
 
-    /// After `init`: sends the workload's own first request to all nodes, if it has one.
+    /// Starts the history's clock after `init`, and sends the workload's set-up request, if any, to all
+    /// nodes.
     fn begin_set_up(&mut self, now: Time) {
         self.origin = now;
         let Some(call) = self.workload.set_up(&self.names) else {

@@ -1,4 +1,4 @@
-//! Operations: their invocation, their completion, and the steps from one phase to the next.
+//! Invokes and completes client operations, and moves the run from one phase to the next.
 
 use node::Time;
 
@@ -12,31 +12,31 @@ use crate::json;
 use crate::payload::{Payload, Reply, error_meaning, short};
 use crate::workload::{Caller, ErrorPolicy, FinalTurn, Step, Threads, Turn};
 
-/// A thread that performs one operation at a time, on one node.
+/// A Jepsen client thread. It performs one operation at a time, always on the same node.
 #[derive(Debug)]
 pub(super) struct Thread {
     node: NodeId,
     process: u32,
     /// The client, and the process that it was opened for.
     client: Option<(ClientId, u32)>,
-    /// The invocation that has not completed.
+    /// The history index of the pending operation's invocation.
     pending: Option<u32>,
-    /// How many operations it has begun since the recovery.
-    last_begun: usize,
-    /// Its next operation since the recovery, and when that is due.
-    last_due: Option<(Time, Invocation)>,
+    /// The number of final operations that the thread has invoked.
+    final_invoked: usize,
+    /// The thread's next final operation, with the time at which it is due.
+    next_final: Option<(Time, Invocation)>,
 }
 
 impl Thread {
-    /// The thread of this number, among `nodes` nodes.
+    /// Creates thread `number`, which talks to node `number % nodes`.
     pub(super) fn new(number: usize, nodes: usize) -> Thread {
         Thread {
             node: NodeId((number % nodes) as u32),
             process: number as u32,
             client: None,
             pending: None,
-            last_begun: 0,
-            last_due: None,
+            final_invoked: 0,
+            next_final: None,
         }
     }
 }
@@ -56,14 +56,14 @@ impl Threads for Vec<Thread> {
 }
 
 impl<P: Payload> Run<P> {
-    /// Does everything that is due now.
+    /// Performs all work that is due, passing through as many phases as possible.
     pub(super) fn advance(&mut self, now: Time) {
         while let Some(next) = self.work(now) {
             self.phase = next;
         }
     }
 
-    /// Does what is due in this phase. Returns the next phase if this one is over.
+    /// Performs the current phase's due work. Returns the next phase if this one is over.
     fn work(&mut self, now: Time) -> Option<RunPhase> {
         self.wake = Time::NEVER;
         match self.phase {
@@ -92,14 +92,15 @@ impl<P: Payload> Run<P> {
             }
             RunPhase::Final { since, ref mut order } => {
                 let order = std::mem::take(order);
-                let is_over = self.operate_last(now, since, &order);
+                let is_over = self.operate_final(now, since, &order);
                 self.phase = RunPhase::Final { since, order };
                 is_over.then_some(RunPhase::Done)
             }
         }
     }
 
-    /// Whether the run must still wait for its time limit, which it does if it has no operations.
+    /// Returns whether a run without further operations must still wait for its time limit, and if so
+    /// schedules the wake-up.
     fn must_sleep(&mut self, now: Time) -> bool {
         if self.generator.has_operations() {
             return false;
@@ -135,12 +136,12 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Performs the operations after the recovery that are due. Returns whether that was all.
-    fn operate_last(&mut self, now: Time, since: Time, order: &[usize]) -> bool {
+    /// Invokes the final operations that are due. Returns whether all threads have finished.
+    fn operate_final(&mut self, now: Time, since: Time, order: &[usize]) -> bool {
         for &thread in order {
             while self.threads[thread].pending.is_none() {
-                let Thread { last_begun: done, ref mut last_due, .. } = self.threads[thread];
-                let due = last_due.take().or_else(|| {
+                let Thread { final_invoked: done, ref mut next_final, .. } = self.threads[thread];
+                let due = next_final.take().or_else(|| {
                     let turn = FinalTurn { thread, done, elapsed: now.saturating_since(since) };
                     let (after, operation) = self.workload.last(turn, &mut self.generator.rng)?;
                     Some((now + after, operation))
@@ -148,12 +149,12 @@ impl<P: Payload> Run<P> {
                 match due {
                     None => break,
                     Some((at, operation)) if at <= now => {
-                        self.threads[thread].last_begun += 1;
+                        self.threads[thread].final_invoked += 1;
                         self.begin(now, thread, operation);
                     }
                     due @ Some((at, _)) => {
                         self.wake = self.wake.min(at);
-                        self.threads[thread].last_due = due;
+                        self.threads[thread].next_final = due;
                         break;
                     }
                 }
@@ -162,8 +163,8 @@ impl<P: Payload> Run<P> {
         self.free_threads == self.threads.len() && self.wake == Time::NEVER
     }
 
-    /// Advances the turn, which goes round over all clients and the nemesis whichever of them performs an
-    /// operation.
+    /// Advances the round-robin turn over all threads and the nemesis. Every operation advances it, whoever
+    /// performs the operation.
     pub(super) fn count_turn(&mut self) {
         let is_nemesis = self.next_thread == self.threads.len();
         self.next_thread = if is_nemesis { 0 } else { self.next_thread + 1 };
@@ -178,7 +179,7 @@ impl<P: Payload> Run<P> {
         self.take(now, thread, step);
     }
 
-    /// Does what the workload says about a thread's operation.
+    /// Carries out the workload's next step for a thread's pending operation.
     fn take(&mut self, now: Time, thread: usize, step: Step) {
         match step {
             Step::Ask(call) => {
@@ -191,7 +192,7 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// The thread's client. Opens a new one for a new process, unless clients are kept.
+    /// Returns the thread's client. After a crash, opens a new one unless the workload reuses its clients.
     fn client_of(&mut self, thread: usize) -> ClientId {
         let Thread { process, client, .. } = self.threads[thread];
         match client {
@@ -206,7 +207,7 @@ impl<P: Payload> Run<P> {
         client
     }
 
-    /// Continues or completes an operation with a reply to a request of this type.
+    /// Continues or completes the thread's operation with the reply to a request of type `request`.
     pub(super) fn answer(&mut self, now: Time, thread: usize, request: &'static str, reply: Reply) {
         let Some(invocation) = self.threads[thread].pending else { return };
         match reply {
@@ -242,19 +243,18 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Completes a read of a set that has listed these elements.
+    /// Completes a read of a set that returned `elements`.
     pub(super) fn complete_read(&mut self, now: Time, thread: usize, elements: &[Element]) {
         let process = Process::Client(self.threads[thread].process);
         let read = self.history.add_read(process, elements);
         self.end(now, thread, OpType::Ok, Some(OpValue::Read(read)), None);
     }
 
-    /// Completes an operation that has timed out.
     pub(super) fn complete_timeout(&mut self, now: Time, thread: usize) {
         self.fail_operation(now, thread, false, Value::keyword(TIMED_OUT));
     }
 
-    /// Completes an operation that ended with this error.
+    /// Completes an operation after an error or a timeout, as the workload's [`ErrorPolicy`] demands.
     fn fail_operation(&mut self, now: Time, thread: usize, is_definite: bool, error: Value) {
         let Some(invocation) = self.threads[thread].pending else { return };
         let function = self.history.event(invocation).function;
@@ -277,7 +277,7 @@ impl<P: Payload> Run<P> {
         self.end(now, thread, kind, None, Some(failure));
     }
 
-    /// Completes an operation. Without a `value`, its value stays the one of the invocation.
+    /// Completes the thread's operation. If `value` is `None`, the completion repeats the invocation's value.
     fn end(
         &mut self,
         now: Time,

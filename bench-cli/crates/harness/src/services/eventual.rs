@@ -1,4 +1,4 @@
-//! `lww-kv`: two replicas that are merged now and then, in which the last write wins.
+//! `lww-kv`: an eventually consistent, last-write-wins store with two replicas.
 //!
 //! Each request first merges one replica, chosen at random, into another. Then a replica chosen at random
 //! answers. Writes carry Lamport timestamps. Two replicas can give different writes the same timestamp, or a
@@ -12,7 +12,7 @@ use super::key_value::evaluate;
 use crate::json::Object;
 use crate::rng_streams::RngStream;
 
-/// The store.
+/// The state of `lww-kv`.
 #[derive(Debug, Default)]
 pub(super) struct Eventual {
     replicas: [Replica; 2],
@@ -22,17 +22,17 @@ pub(super) struct Eventual {
 struct Replica {
     /// The Lamport time of the next write.
     clock: u64,
-    /// Values with the times when they were written.
+    /// Each key's value, with the Lamport time of its write.
     values: BTreeMap<String, (u64, Json)>,
 }
 
 impl Eventual {
-    /// Each value of each replica with its key.
+    /// Returns the key-value pairs of both replicas.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Json)> {
         self.replicas.iter().flat_map(|replica| &replica.values).map(|(key, (_, value))| (key, value))
     }
 
-    /// Answers a request for this key.
+    /// Merges one random replica into another, and lets a random replica answer the request.
     pub(super) fn handle(&mut self, key: String, request: &Object, rng: &mut RngStream) -> Option<Json> {
         let (source, dest) = (rng.index(self.replicas.len()), rng.index(self.replicas.len()));
         if source != dest {
@@ -53,7 +53,7 @@ impl Replica {
         Some(answer)
     }
 
-    /// Takes over what the other replica knows. At equal times the other replica's value wins.
+    /// Merges `other` into this replica. The later write wins, and `other` wins ties.
     fn merge(&mut self, other: Replica) {
         self.clock = self.clock.max(other.clock);
         for (key, (time, value)) in other.values {

@@ -1,17 +1,17 @@
-//! What a request does to one key of a key-value store.
+//! The semantics of `read`, `write` and `cas` on one key, shared by all key-value services.
 
 use node::ErrorCode;
 use serde_json::{Value as Json, json};
 
 use crate::json::{self, Object};
 
-/// A field of a request, in the form that equal values share. An absent one is `null`, as in Maelstrom.
+/// Returns a request's field in canonical form. A missing field is `null`, as in Maelstrom.
 pub(super) fn field(request: &Object, name: &str) -> Json {
     json::canonical(request.get(name).cloned().unwrap_or_default())
 }
 
-/// The answer of a store that holds this value for the key, and the new value if the store sets one. `None`
-/// if stores do not know such requests.
+/// Evaluates a request against the key's `current` value. Returns the reply and the value to store, if any,
+/// or `None` for an unknown request type.
 pub(super) fn evaluate(request: &Object, current: Option<&Json>) -> Option<(Json, Option<Json>)> {
     let error =
         |code: ErrorCode, text: String| (json!({"type": "error", "code": code.number(), "text": text}), None);

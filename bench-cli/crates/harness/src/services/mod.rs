@@ -1,10 +1,10 @@
-//! Maelstrom's services: nodes of its own that answer other nodes, whatever the workload is.
+//! Maelstrom's services: built-in nodes that any node can call, in any workload.
 //!
 //! Their ids do not begin with `c`, so messages to and from them have the network's latency and count as
 //! messages between servers. Each service has an inbound queue as a node has. Partitions separate nodes from
 //! each other and never from a service.
 //!
-//! [`Stores`] holds what the services know, [`Services`] puts them on the network.
+//! [`Stores`] holds the services' state, and [`Services`] connects it to the network.
 
 mod eventual;
 mod key_value;
@@ -29,7 +29,7 @@ use crate::payload::Payload;
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::Latency;
 
-/// What the services know.
+/// The state of all four services.
 #[derive(Debug)]
 pub struct Stores {
     linearizable: BTreeMap<String, Json>,
@@ -40,7 +40,7 @@ pub struct Stores {
 }
 
 impl Stores {
-    /// Empty stores whose random choices this stream makes.
+    /// Creates empty stores that draw their random choices from `rng`.
     pub fn new(rng: RngStream) -> Stores {
         Stores {
             linearizable: BTreeMap::new(),
@@ -51,7 +51,8 @@ impl Stores {
         }
     }
 
-    /// The service's answer to a request of `client`; `None` if the service does not know such requests.
+    /// Applies a request from `client` and returns the reply, or `None` if the service does not support its
+    /// type.
     pub fn handle(&mut self, service: Service, client: Address, mut request: Object) -> Option<Json> {
         let key = field(&request, "key").to_string();
         let mut answer = match service {
@@ -62,7 +63,7 @@ impl Stores {
             }
             Service::SeqKv => self.sequential.handle(client, key, &request, &mut self.rng)?,
             Service::LwwKv => {
-                // This service does not know it.
+                // Maelstrom's `lww-kv` ignores this option.
                 request.remove("create_if_not_exists");
                 self.eventual.handle(key, &request, &mut self.rng)?
             }
@@ -96,49 +97,45 @@ fn heap_bytes(value: &Json) -> usize {
 /// A request that a service has taken from its queue.
 #[derive(Debug)]
 pub struct Served<P> {
-    /// The service.
     pub service: Service,
-    /// The sender.
     pub src: Address,
-    /// The request.
     pub payload: P,
-    /// When it was sent.
+    /// The time at which the request was sent.
     pub sent: Time,
-    /// The answer; `None` if the service does not know such requests.
+    /// The reply, or `None` if the service does not support the request's type.
     pub answer: Option<P>,
 }
 
-/// The services on the network.
+/// The services, with their inbound message queues.
 #[derive(Debug)]
 pub struct Services<P> {
     stores: Stores,
-    /// The services' queues, on a network of their own whose "nodes" are the services. No link of it is ever
-    /// cut.
+    /// The services' queues, modelled as a separate network whose nodes are the services. It is never
+    /// partitioned.
     network: Network<P>,
 }
 
 impl<P: Payload> Services<P> {
-    /// Services with empty stores.
     pub fn new(latency: Latency, timing: DeliveryTiming, seed: u64) -> Services<P> {
         let mut rng = RngStream::new(seed, Purpose::Services);
         let network = Network::new(Service::ALL.len(), latency, timing, rng.bits());
         Services { stores: Stores::new(rng), network }
     }
 
-    /// The messages to services so far. Their answers are on the nodes' network.
+    /// Returns the counts of messages sent to services. The nodes' network counts the replies.
     pub fn counts(&self) -> MessageCounts {
         self.network.counts()
     }
 
-    /// The requests that are on their way at the end of the run.
+    /// Removes and returns the requests that are still in flight at the end of the run.
     pub fn take_lost(&mut self, now: Time) -> impl Iterator<Item = Lost<P>> {
         self.network.take_lost(now).into_iter().map(|lost| match lost.dest {
-            Address::Node(place) => Lost { dest: Address::Service(Service::ALL[place.index()]), ..lost },
+            Address::Node(queue) => Lost { dest: Address::Service(Service::ALL[queue.index()]), ..lost },
             _ => lost,
         })
     }
 
-    /// The sender, receiver and content of each request that is on its way.
+    /// Returns the sender, receiver and payload of each request in flight.
     pub(super) fn undelivered(&self) -> impl Iterator<Item = (Address, Address, &P)> {
         let service = |queue: NodeId| Address::Service(Service::ALL[queue.index()]);
         self.network.undelivered().map(move |(src, queue, payload)| (src, service(queue), payload))
@@ -151,17 +148,16 @@ impl<P: Payload> Services<P> {
         entries.map(entry_bytes).sum()
     }
 
-    /// When the next request is due.
+    /// Returns the time at which the next request is due, or [`Time::NEVER`].
     pub fn next_deadline(&self) -> Time {
         self.network.next_deadline()
     }
 
-    /// Sends a request.
     pub fn send(&mut self, now: Time, src: Address, service: Service, payload: P) {
         self.network.send(now, src, NodeId(service as u32), payload);
     }
 
-    /// The next request that is due by `now`, with the service's answer.
+    /// Handles the next request that is due by `now`, and returns it with the service's reply.
     pub fn poll(&mut self, now: Time) -> Option<Served<P>> {
         let Delivery { src, dest, payload, sent, .. } = self.network.poll_delivery(now)?;
         let service = Service::ALL[dest.index()];

@@ -1,4 +1,4 @@
-//! `seq-kv`: a store with a history, in which clients may read the past.
+//! `seq-kv`: a sequentially consistent store, in which reads may be stale.
 //!
 //! Every change makes a new state. A request that changes nothing is answered from a state chosen at random,
 //! not older than the last one that this client saw. Any other request is answered from the newest state.
@@ -13,13 +13,13 @@ use crate::address::Address;
 use crate::json::Object;
 use crate::rng_streams::RngStream;
 
-/// How many of the latest states can be read.
+/// The number of most recent states that remain readable.
 const RETAINED: u64 = 32;
 
-/// The store.
+/// The state of `seq-kv`.
 #[derive(Debug, Default)]
 pub(super) struct Sequential {
-    /// Each key's values with the states from which on they are current, oldest first.
+    /// Each key's versions, oldest first, as `(number of the first state that has the value, value)`.
     versions: BTreeMap<String, VecDeque<(u64, Json)>>,
     /// The number of the newest state. State 0 is empty.
     newest: u64,
@@ -28,7 +28,7 @@ pub(super) struct Sequential {
 }
 
 impl Sequential {
-    /// Answers a request of `client` for this key.
+    /// Applies a request from `client` and returns the reply, or `None` for an unknown request type.
     pub(super) fn handle(
         &mut self,
         client: Address,
@@ -53,14 +53,13 @@ impl Sequential {
         Some(answer)
     }
 
-    /// Each retained value with its key.
+    /// Returns all retained versions as key-value pairs.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Json)> {
         self.versions.iter().flat_map(|(key, versions)| versions.iter().map(move |(_, value)| (key, value)))
     }
 
-    /// The state that is read for the state `chosen`. They differ when `chosen` is no longer retained.
-    /// Maelstrom then wraps around in its ring of states, so a client that has been away may read any of
-    /// them.
+    /// Maps state `chosen` to the retained state that is actually read. For a state that is too old,
+    /// Maelstrom wraps around its ring buffer, so a long-idle client may read any retained state.
     fn retained(&self, chosen: u64) -> u64 {
         let count = (self.newest + 1).min(RETAINED);
         let age = self.newest + 1 - chosen;
@@ -73,7 +72,7 @@ impl Sequential {
         versions.iter().rev().find(|&&(since, _)| since <= state).map(|(_, value)| value)
     }
 
-    /// Sets a value in the newest state.
+    /// Sets a key in the newest state, and discards its versions that can no longer be read.
     fn set(&mut self, key: String, value: Json) {
         let oldest = (self.newest + 1).saturating_sub(RETAINED);
         let versions = self.versions.entry(key).or_default();

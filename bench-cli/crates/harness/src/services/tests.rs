@@ -11,14 +11,14 @@ fn node(number: u32) -> Address {
     Address::Node(NodeId(number))
 }
 
-/// The body that a service answers a body with.
+/// Sends a request body to a service. Returns the reply's body, or `nothing`.
 fn ask(stores: &mut Stores, service: Service, client: Address, body: &str) -> String {
     let mut body: Object = serde_json::from_str(body).expect("a body");
     body.insert("msg_id".to_owned(), 7.into());
     stores.handle(service, client, body).map_or("nothing".to_owned(), |answer| answer.to_string())
 }
 
-/// The JSON text with sorted keys, as services write it.
+/// Sorts the keys of a JSON text, as services do.
 fn sorted(text: &str) -> String {
     first_value(text).map_or_else(|_| text.to_owned(), |value| value.to_string())
 }
@@ -28,7 +28,7 @@ fn write(stores: &mut Stores, service: Service, client: Address, value: u64) {
     assert_eq!(ask(stores, service, client, &body), sorted(r#"{"type":"write_ok","in_reply_to":7}"#));
 }
 
-/// The value of the key `k`, or the code of the error.
+/// Reads key `k`, and returns its value or the error code.
 fn read(stores: &mut Stores, service: Service, client: Address) -> Result<u64, i64> {
     let body = ask(stores, service, client, r#"{"type":"read","key":"k"}"#);
     let body = first_value(&body).expect("a body");
@@ -76,7 +76,7 @@ fn key_value_stores_answer_as_maelstroms_do() {
         ("{}", "nothing"),
     ] {
         for service in [Service::LinKv, Service::SeqKv] {
-            // A client alone sees its own writes in both.
+            // A single client sees its own writes in both stores.
             let store = if service == Service::LinKv { &mut linearizable } else { &mut sequential };
             assert_eq!(ask(store, service, node(0), body), sorted(answer), "{service:?}: {body}");
         }
@@ -147,7 +147,7 @@ fn a_write_of_a_past_value_may_change_nothing_in_seq_kv() {
         write(&mut stores, Service::SeqKv, node(0), 1);
         write(&mut stores, Service::SeqKv, node(0), 2);
         write(&mut stores, Service::SeqKv, node(1), 1);
-        // After so many reads the client has seen the newest state.
+        // After 30 reads, the client has almost certainly reached the newest state.
         (0..30).map(|_| read(&mut stores, Service::SeqKv, node(0))).last() == Some(Ok(2))
     });
     let lost = lost.count();
@@ -161,7 +161,7 @@ fn lww_kv_loses_updates() {
         let mut stores = stores(seed);
         write(&mut stores, Service::LwwKv, node(0), 1);
         write(&mut stores, Service::LwwKv, node(1), 2);
-        // Once both replicas agree, all reads do.
+        // Let the replicas converge. After that, all reads agree.
         for _ in 0..40 {
             let _ = read(&mut stores, Service::LwwKv, node(0));
         }

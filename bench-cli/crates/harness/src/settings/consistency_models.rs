@@ -1,4 +1,4 @@
-//! Consistency models: what a database may promise about transactions.
+//! The consistency models that transaction workloads are checked against.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,15 +7,15 @@ use adya::model;
 
 use crate::named::InvalidSetting;
 
-/// Consistency models that must hold together. As text, their names with commas between.
+/// The consistency models that a history must all satisfy. The text form is a comma-separated list of names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsistencyModels(Vec<&'static str>);
 
-/// The only name with a character that separates names.
+/// The only model name that contains `+`, which also separates names in a CSV cell.
 const PL_2_PLUS: &str = "PL-2+";
 
-/// Names from the literature that Maelstrom accepts and `adya` does not.
-const OTHER_NAMES: [(&str, &str); 10] = [
+/// Aliases from the literature that Maelstrom accepts and `adya` does not, each with `adya`'s name.
+const ALIASES: [(&str, &str); 10] = [
     (PL_2_PLUS, "consistent-view"),
     ("PL-2L", "monotonic-view"),
     ("PL-3U", "update-serializable"),
@@ -29,19 +29,19 @@ const OTHER_NAMES: [(&str, &str); 10] = [
 ];
 
 impl ConsistencyModels {
-    /// Their names.
+    /// Returns the models' canonical names.
     pub fn names(&self) -> &[&'static str] {
         &self.0
     }
 
-    /// The models as a CSV cell, where a comma would need quotes.
+    /// Formats the models for a CSV cell, joined by `+` because a comma would need quoting.
     pub fn cell(&self) -> String {
         self.0.join("+")
     }
 }
 
 impl Default for ConsistencyModels {
-    /// Maelstrom's default: transactions happen one after another, each between its request and its reply.
+    /// Returns Maelstrom's default, strict serializability.
     fn default() -> ConsistencyModels {
         ConsistencyModels(vec!["strict-serializable"])
     }
@@ -56,19 +56,19 @@ impl fmt::Display for ConsistencyModels {
 impl FromStr for ConsistencyModels {
     type Err = InvalidSetting;
 
-    /// Reads the form of a flag and that of a CSV cell.
+    /// Parses names separated by commas, as in a flag, or by `+`, as in a CSV cell.
     fn from_str(text: &str) -> Result<ConsistencyModels, InvalidSetting> {
         let names = text.split(',').map(str::trim).flat_map(|name| match name {
-            // Not two names of a cell.
+            // This `+` is part of the name, not a separator.
             PL_2_PLUS => vec![name],
             _ => name.split('+').collect(),
         });
-        names.map(|name| model_of(name.trim())).collect::<Result<_, _>>().map(ConsistencyModels)
+        names.map(|name| parse_model(name.trim())).collect::<Result<_, _>>().map(ConsistencyModels)
     }
 }
 
-fn model_of(name: &str) -> Result<&'static str, InvalidSetting> {
-    let other = OTHER_NAMES.iter().find(|(other, _)| other.eq_ignore_ascii_case(name));
+fn parse_model(name: &str) -> Result<&'static str, InvalidSetting> {
+    let other = ALIASES.iter().find(|(other, _)| other.eq_ignore_ascii_case(name));
     let name = other.map_or(name, |(_, model)| model);
     let cases = [name, &name.to_lowercase(), &name.to_uppercase()];
     cases.into_iter().find_map(model::canonical).ok_or_else(|| {
@@ -97,12 +97,12 @@ mod tests {
             assert_eq!(text.parse(), Ok(models.clone()), "{text}");
         }
         assert_eq!(models.to_string().parse(), Ok(models));
-        for (other, model) in OTHER_NAMES {
+        for (other, model) in ALIASES {
             assert_eq!(other.parse::<ConsistencyModels>().unwrap().names(), [model]);
         }
     }
 
-    /// Maelstrom lists them if it does not know one.
+    /// The names are those that Maelstrom lists when it is given an unknown model.
     #[test]
     fn all_names_of_maelstrom_are_known() {
         for name in "1SR PL-1 PL-2 PL-2+ PL-2.99 PL-2L PL-3 PL-3U PL-CS PL-FCV PL-MSR PL-SI PL-SS PRAM causal \

@@ -1,7 +1,7 @@
-//! The one definition of a run: what the network, the workload and the faults are, and what runs as a node.
+//! The settings of a run: its workload, network and faults, and the node command.
 //!
-//! Command-line flags, CSV columns and the arguments handed to Maelstrom all come from here. Names follow
-//! Maelstrom's own options.
+//! Command-line flags, CSV columns and Maelstrom's arguments all derive from these types. Names follow
+//! Maelstrom's options.
 
 pub mod consistency_models;
 pub mod workload_kind;
@@ -17,40 +17,40 @@ pub use crate::named::InvalidSetting;
 pub use crate::settings::consistency_models::ConsistencyModels;
 pub use crate::settings::workload_kind::WorkloadKind;
 
-/// Everything that Maelstrom's `test` lets a user set about one run, less the node itself.
+/// The parameters of one run, except for the node command. Most are options of `maelstrom test`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Settings {
-    /// What clients do to the nodes, and what is checked.
+    /// The workload, which determines the clients' operations and the checker.
     pub workload: WorkloadKind,
     /// How many nodes run (`n0`, `n1`, …). At least 1.
     pub node_count: usize,
     /// How many clients run.
     pub concurrency: Concurrency,
-    /// Operations per second over all clients. Zero means no operations but the final reads.
+    /// Operations per second over all clients. With zero, only the final operations run.
     pub rate: f64,
     /// How long operations are generated.
     pub time_limit: Duration,
     /// How long a message between two nodes takes.
     pub latency: Latency,
-    /// The quiet time after operations and faults, before the last operations. Maelstrom's is 10 s.
+    /// The quiet period between the main phase and the final operations. Maelstrom waits 10 s.
     pub recovery: Duration,
-    /// The neighbours that each node is told of in its `topology` message.
+    /// The layout of neighbours that nodes receive in the `topology` message.
     pub topology: Topology,
     /// The faults that are injected.
     pub nemesis: Nemesis,
-    /// What happens to single messages between nodes.
+    /// The probabilities of losing and duplicating a message between nodes.
     pub message_faults: MessageFaults,
-    /// The fraction of requests that must succeed, if any is asked for.
+    /// The fraction of operations that must succeed. `None` sets no requirement.
     pub availability: Option<Availability>,
-    /// The machine that a simulated run is on.
+    /// The background load of the simulated host.
     pub noise: Noise,
     /// How many keys transactions use at a time. At least 1.
     pub key_count: usize,
-    /// The most operations in a transaction. At least 1.
+    /// The maximum number of micro-operations in a transaction. At least 1.
     pub max_txn_length: usize,
-    /// How often a key is written before another replaces it. At least 1.
+    /// The number of writes after which a key is retired and replaced by a new one. At least 1.
     pub max_writes_per_key: usize,
-    /// What transactions must be.
+    /// The consistency models that transactions must satisfy.
     pub consistency_models: ConsistencyModels,
 }
 
@@ -69,7 +69,7 @@ impl Hash for Settings {
 }
 
 impl Default for Settings {
-    /// Challenges 3d and 3e: 25 nodes, 100 op/s, 20 s, 100 ms.
+    /// Returns the settings of Gossip Glomers challenges 3d and 3e: 25 nodes, 100 op/s, 20 s, 100 ms latency.
     fn default() -> Settings {
         Settings {
             workload: WorkloadKind::Broadcast,
@@ -96,28 +96,28 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// How many clients this run has.
+    /// Returns the total number of clients.
     pub fn client_count(&self) -> usize {
         self.concurrency.among(self.node_count)
     }
 }
 
-/// The names of so many nodes, as Maelstrom gives them: `n0`, `n1`, …
+/// Returns Maelstrom's names for `count` nodes: `n0`, `n1`, …
 pub fn node_names(count: usize) -> Vec<String> {
     (0..count).map(|number| format!("n{number}")).collect()
 }
 
-/// How many clients run: `10`, or `2n` for two a node.
+/// The number of clients: `10`, or `2n` for two per node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Concurrency {
     /// A fixed number of clients.
     Clients(usize),
-    /// So many clients for each node.
+    /// This many clients per node.
     PerNode(usize),
 }
 
 impl Concurrency {
-    /// How many clients that is for so many nodes.
+    /// Returns the total number of clients for `node_count` nodes.
     pub fn among(self, node_count: usize) -> usize {
         match self {
             Concurrency::Clients(clients) => clients,
@@ -131,18 +131,17 @@ impl Concurrency {
 pub struct Latency {
     /// The mean of the distribution, a whole number of milliseconds.
     pub mean: Duration,
-    /// Its shape.
     pub distribution: LatencyDistribution,
 }
 
-/// The shape of the latencies.
+/// The probability distribution of message latencies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LatencyDistribution {
     /// Always the mean.
     Constant,
     /// Uniform from 0 to twice the mean.
     Uniform,
-    /// Exponential with the mean.
+    /// Exponential with the given mean.
     Exponential,
 }
 
@@ -157,64 +156,61 @@ pub enum Topology {
     Tree,
     /// A binary tree (the same as `Tree`).
     Tree2,
-    /// A tree with three children a node.
+    /// A tree with three children per node.
     Tree3,
-    /// A tree with four children a node.
+    /// A tree with four children per node.
     Tree4,
-    /// Everyone is everyone's neighbour.
+    /// Every node is a neighbour of every other.
     Total,
 }
 
-/// A kind of fault that lasts for a while.
+/// A kind of fault that the nemesis can inject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// The network loses all messages between some nodes.
     Partition,
     /// Nodes are killed, and started again.
     Kill,
-    /// Nodes are stopped, and later resume where they were.
+    /// Nodes are suspended, and later resumed.
     Pause,
 }
 
-/// A set of kinds of faults. As text `none`, or the kinds with commas between: `partition,kill`.
+/// A set of fault kinds. The text form is `none` or a comma-separated list, such as `partition,kill`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Faults(u8);
 
 impl Faults {
-    /// No faults.
     pub const NONE: Faults = Faults(0);
 
-    /// The set of these kinds.
+    /// Collects fault kinds into a set.
     pub fn of(kinds: impl IntoIterator<Item = Fault>) -> Faults {
         Faults(kinds.into_iter().fold(0, |set, kind| set | 1 << kind as u8))
     }
 
-    /// The set of partitions alone.
+    /// Returns the set that contains only [`Fault::Partition`].
     pub const fn partition() -> Faults {
         Faults(1 << Fault::Partition as u8)
     }
 
-    /// Whether `kind` is one of them.
     pub const fn contains(self, kind: Fault) -> bool {
         self.0 & 1 << kind as u8 != 0
     }
 
-    /// The set without `kind`.
+    /// Returns the set without `kind`.
     pub const fn without(self, kind: Fault) -> Faults {
         Faults(self.0 & !(1 << kind as u8))
     }
 
-    /// Whether there are none.
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// The kinds in the set.
+    /// Iterates over the fault kinds in the set.
     pub fn kinds(self) -> impl Iterator<Item = Fault> {
         Fault::ALL.iter().copied().filter(move |kind| self.contains(*kind))
     }
 
-    /// The set as a CSV cell, where a comma would need quotes: `partition+kill`, or `none`.
+    /// Formats the set for a CSV cell, where a comma would need quoting: `partition+kill`, or `none`.
     pub fn cell(self) -> String {
         self.joined("+")
     }
@@ -231,43 +227,42 @@ const NO_FAULTS: &str = "none";
 /// The faults that are injected while operations run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Nemesis {
-    /// Which kinds of faults start and end.
+    /// The kinds of fault to inject.
     pub faults: Faults,
     /// The mean time from one fault operation to the next.
     pub interval: Duration,
 }
 
 impl Default for Nemesis {
-    /// No faults; Maelstrom's interval of 10 s.
+    /// Returns a nemesis without faults, with Maelstrom's interval of 10 s.
     fn default() -> Nemesis {
         Nemesis { faults: Faults::NONE, interval: Duration::from_secs(10) }
     }
 }
 
-/// What happens to single messages between nodes all the time, in addition to partitions. Maelstrom has no
-/// such options, so its engine takes only zeros.
+/// Random loss and duplication of messages between nodes, throughout the run. Real Maelstrom has no such
+/// options, so its engine accepts only zeros.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct MessageFaults {
-    /// The fraction that gets lost, from 0 to 1.
+    /// The probability that a message is lost, from 0 to 1.
     pub loss: f64,
-    /// The fraction that arrives twice, from 0 to 1.
+    /// The probability that a message is delivered twice, from 0 to 1.
     pub duplication: f64,
 }
 
 impl MessageFaults {
-    /// Whether there are any.
+    /// Returns whether either probability is nonzero.
     pub fn any(&self) -> bool {
         *self != MessageFaults::default()
     }
 }
 
-/// How much else the machine of a simulated run has to do: how late processes wake and timers expire. Any
-/// other engine has a real machine.
+/// The background load of the simulated host, which determines how late processes wake and timers expire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Noise {
     /// No other programs.
     Idle,
-    /// Another program uses each core all the time.
+    /// Other programs keep every core busy.
     Busy,
 }
 
@@ -276,16 +271,16 @@ pub enum Noise {
 pub enum Availability {
     /// Every request must succeed.
     Total,
-    /// At least this fraction, from 0 to 1.
+    /// At least this fraction of operations must succeed, from 0 to 1.
     Fraction(f64),
 }
 
-/// What is run as a node: a program, its arguments, and what is added to its environment.
+/// The command that starts a node: a program, its arguments and extra environment variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeCommand {
     /// The program, resolved against the caller's directory; `PATH` is not searched.
     pub bin: PathBuf,
-    /// Its arguments, passed as a vector and never through a shell.
+    /// The arguments, passed directly and never through a shell.
     pub args: Vec<String>,
     /// Variables added to the inherited environment.
     pub env: Vec<(String, String)>,
@@ -308,7 +303,7 @@ impl fmt::Display for Faults {
 impl FromStr for Faults {
     type Err = InvalidSetting;
 
-    /// Reads the form of a flag and that of a CSV cell.
+    /// Parses names separated by commas, as in a flag, or by `+`, as in a CSV cell.
     fn from_str(text: &str) -> Result<Faults, InvalidSetting> {
         if text.eq_ignore_ascii_case(NO_FAULTS) {
             return Ok(Faults::NONE);

@@ -10,9 +10,9 @@ pub enum WorkloadKind {
     /// Clients broadcast values, and every node lists all of them.
     #[default]
     Broadcast,
-    /// Nodes repeat what they are told.
+    /// Nodes return the text of each request.
     Echo,
-    /// Nodes generate ids that are never the same.
+    /// Nodes generate globally unique IDs.
     UniqueIds,
     /// A set to which clients add elements.
     GSet,
@@ -20,9 +20,9 @@ pub enum WorkloadKind {
     GCounter,
     /// A counter that grows and shrinks.
     PnCounter,
-    /// Logs, to which clients send messages.
+    /// Kafka-style append-only logs, which clients send to and poll.
     Kafka,
-    /// A store of registers.
+    /// A linearizable key-value store.
     LinKv,
     /// Transactions that append to lists.
     TxnListAppend,
@@ -36,39 +36,39 @@ named!(WorkloadKind, "workload",
     TxnListAppend => "txn-list-append", TxnRwRegister => "txn-rw-register");
 
 impl WorkloadKind {
-    /// Whether clients perform transactions, so that the settings of transactions count.
+    /// Returns whether the workload consists of transactions.
     pub fn has_transactions(self) -> bool {
         matches!(self, WorkloadKind::TxnListAppend | WorkloadKind::TxnRwRegister)
     }
 
-    /// Whether clients send numbers only, so that a text in a reply is a fault.
+    /// Returns whether clients send only numbers, so that a string in a reply indicates a bug.
     pub fn has_only_numbers(self) -> bool {
         !matches!(self, WorkloadKind::Echo | WorkloadKind::UniqueIds | WorkloadKind::Kafka)
     }
 
-    /// Whether clients wait for the recovery of the nodes, and then perform their last operations.
+    /// Returns whether the workload has a recovery period followed by final operations.
     pub fn has_last_operations(self) -> bool {
         self.is_set()
             || matches!(self, WorkloadKind::GCounter | WorkloadKind::PnCounter | WorkloadKind::Kafka)
     }
 
-    /// Whether a run is measured by how soon every node has a value. Others are measured by their operations'
-    /// latencies.
+    /// Returns whether runs are measured by stable latency, the time until every read returns a value,
+    /// instead of by operation latency.
     pub fn has_stable_latencies(self) -> bool {
         self == WorkloadKind::Broadcast
     }
 
-    /// The latency by which a run is measured.
+    /// Returns the name of the latency metric for this workload.
     pub fn latency_name(self) -> &'static str {
         if self.has_stable_latencies() { "stable latency" } else { "operation latency" }
     }
 
-    /// Whether clients add elements to a set and read all of them.
+    /// Returns whether clients add elements to a set and read the whole set.
     pub fn is_set(self) -> bool {
         self.elements_field().is_some()
     }
 
-    /// The field of the reply to a read that lists a set's elements.
+    /// Returns the field of `read_ok` that lists the set's elements, or `None` if the workload has no set.
     pub fn elements_field(self) -> Option<&'static str> {
         match self {
             WorkloadKind::Broadcast => Some("messages"),
@@ -77,8 +77,8 @@ impl WorkloadKind {
         }
     }
 
-    /// The workload whose clients perform such an operation. Several workloads read and add; then the value
-    /// that a read has found decides.
+    /// Infers the workload from one operation. For a read, which several workloads have, the type of `value`
+    /// decides. Returns `None` if the operation is ambiguous.
     pub fn of_operation(function: Function, value: &Value) -> Option<WorkloadKind> {
         Some(match (function, value) {
             (Function::Broadcast, _) => WorkloadKind::Broadcast,
@@ -95,7 +95,7 @@ impl WorkloadKind {
     }
 }
 
-/// The workload that has this transaction, if it writes.
+/// Infers the workload from a transaction's writes. Returns `None` for a read-only transaction.
 fn transaction_workload(transaction: &Value) -> Option<WorkloadKind> {
     transaction.items()?.iter().find_map(|item| match item.items()?.first()? {
         Value::Keyword(name) if name == "append" => Some(WorkloadKind::TxnListAppend),

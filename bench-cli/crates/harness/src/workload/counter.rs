@@ -10,8 +10,8 @@ use serde_json::json;
 use super::prelude::*;
 use crate::settings::WorkloadKind;
 
-/// The clients: half of the operations add −5 to 4, the others read. If the counter only grows, operations
-/// with negative numbers are left out, so that two thirds read.
+/// The counter clients. Half of the operations add a delta from −5 to 4, and the rest read. `g-counter`
+/// discards negative deltas, so two thirds of its operations are reads.
 #[derive(Debug)]
 pub(super) struct Counter {
     pub(super) shrinks: bool,
@@ -60,13 +60,13 @@ fn int(value: &OpValue) -> Option<i64> {
     value.edn().as_int()
 }
 
-/// The last reads that succeeded, each with its index.
-fn last_reads(history: &History) -> impl Iterator<Item = (u32, &Op)> {
+/// Returns the successful final reads with their history indices.
+fn final_reads(history: &History) -> impl Iterator<Item = (u32, &Op)> {
     (0..).zip(history.events()).filter(|(_, event)| event.is_final && event.kind == OpType::Ok)
 }
 
-/// Checks that each final read is the sum of all acknowledged additions and any of those whose outcome is
-/// unknown.
+/// Checks that each final read equals the sum of all acknowledged additions plus some subset of the
+/// indeterminate ones.
 pub(super) fn check(history: &History) -> WorkloadResult {
     let additions = |kind| {
         let events = history.events().iter();
@@ -77,7 +77,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     for delta in additions(OpType::Info) {
         possible.extend(possible.iter().map(|sum| sum + delta).collect::<Vec<i64>>());
     }
-    let reads = || last_reads(history);
+    let reads = || final_reads(history);
     let is_wrong =
         |(_, event): &(u32, &Op)| !int(&event.value).is_some_and(|value| possible.contains(&value));
     let wrong: Vec<u32> = reads().filter(is_wrong).map(|(index, _)| index).collect();
@@ -91,16 +91,16 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         ("acceptable", Value::List(ranges(&possible))),
     ];
     WorkloadResult::new(Validity::of(wrong.is_empty()), details)
-        .with(story(history, &wrong, &possible), unchecked)
+        .with(counterexample(history, &wrong, &possible), unchecked)
 }
 
-/// The story of the first wrong read, with what each node's clients had added.
-fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<Counterexample> {
-    /// More nodes have too many sums by chance.
-    const MOST_NODES: usize = 8;
-    /// How many wrong reads are shown, and how many additions.
+/// Explains the first wrong final read, with the sum of the additions that each node acknowledged.
+fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<Counterexample> {
+    /// With more nodes, too many subsets of them would match the sum by chance.
+    const MAX_NODES: usize = 8;
+    /// The maximum number of wrong reads to show, and also of additions.
     const SHOWN: usize = 3;
-    /// In nanoseconds.
+    /// One second in nanoseconds.
     const SECOND: u64 = 1_000_000_000;
     let &first = wrong.first()?;
     let read = history.event(first);
@@ -114,21 +114,21 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<C
     let sums: Vec<(String, i64)> = sums.into_iter().map(|(name, sum)| (name.into_owned(), sum)).collect();
     let total: i64 = sums.iter().map(|(_, sum)| sum).sum();
     let without = |chosen: u32| {
-        let sums = sums.iter().enumerate().filter(move |(place, _)| chosen & 1 << place != 0);
+        let sums = sums.iter().enumerate().filter(move |(position, _)| chosen & 1 << position != 0);
         sums.map(|(_, (name, sum))| (name, *sum))
     };
-    // The choices of other nodes without whose additions the sum is the one that was read.
+    // Finds the subsets of other nodes, as bit masks, whose missing additions would explain the value read.
     let fitting = |read: u32| -> Vec<u32> {
         let read = history.event(read);
         let (own, value) = (history.node_of(read.process), int(&read.value));
-        let choices = 1..1_u32 << sums.len().min(MOST_NODES);
+        let choices = 1..1_u32 << sums.len().min(MAX_NODES);
         let fits = |chosen: &u32| {
             without(*chosen).all(|(name, _)| *name != *own)
                 && Some(total - without(*chosen).map(|(_, sum)| sum).sum::<i64>()) == value
         };
         choices.filter(fits).collect()
     };
-    // One read may fit by chance.
+    // A single read may match by chance, so require an explanation for every wrong read.
     let all_fit = possible.len() == 1 && wrong.iter().all(|&read| !fitting(read).is_empty());
     let missing: Vec<&String> = match fitting(first)[..] {
         [chosen] if all_fit => without(chosen).map(|(name, _)| name).collect(),
@@ -141,10 +141,10 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<C
         () if history.workload() == WorkloadKind::GCounter && Some(&value) > possible.last() => {
             "sum-too-large"
         }
-        () if sums.len() > 1 && last_reads(history).all(|(_, event)| int(&event.value) == Some(value)) => {
+        () if sums.len() > 1 && final_reads(history).all(|(_, event)| int(&event.value) == Some(value)) => {
             "sum-of-all"
         }
-        () if last_reads(history).count() > wrong.len() => "sum-of-others",
+        () if final_reads(history).count() > wrong.len() => "sum-of-others",
         () => "sum",
     };
     let added = |op: &Op| int(&op.value).unwrap_or_default();
@@ -154,7 +154,7 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<C
     let is_missing = |op: &Op| missing.iter().any(|name| **name == *history.node_of(op.process));
     let is_repeated = |op: &Op| added(op) != 0 && possible.contains(&(value - added(op)));
     let is_forgotten = |op: &Op| added(op) != 0 && possible.contains(&(value + added(op)));
-    // Of several that explain the sum, one that took seconds did so for a reason.
+    // Of the additions that would explain the sum, prefer one that took seconds: it is the likeliest cause.
     let explaining = all.iter().filter(|(_, op)| is_repeated(op) || is_forgotten(op));
     let explaining =
         explaining.max_by_key(|(index, op)| ((op.time - history.event(op.invocation).time) / SECOND, *index));
@@ -195,7 +195,7 @@ fn story(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<C
     })
 }
 
-/// The sums as inclusive ranges.
+/// Compresses the sums into inclusive `[first last]` ranges.
 fn ranges(sums: &BTreeSet<i64>) -> Vec<Value> {
     let mut ranges: Vec<[i64; 2]> = Vec::new();
     for &sum in sums {

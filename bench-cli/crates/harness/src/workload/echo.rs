@@ -1,8 +1,8 @@
-//! `echo`: nodes repeat what they are told.
+//! `echo`: nodes return the text of each request.
 
 use super::prelude::*;
 
-/// The clients: each operation sends a text with a random number.
+/// The `echo` clients. Each operation sends a text that contains a random number.
 #[derive(Debug)]
 pub(super) struct Echo;
 
@@ -18,15 +18,16 @@ impl Workload for Echo {
 
     fn answered(&mut self, caller: Caller<'_>, body: &Object) -> Result<Step, Malformed> {
         fields(body, caller.request, [("echo", Shape::Any)])?;
-        // The history has the whole reply.
+        // As in Maelstrom, the history records the whole reply body.
         Ok(Step::Done(Some(json::record(body).into())))
     }
 }
 
-/// Checks that each reply has the text of its request, and that no operation failed for certain.
+/// Checks that each reply repeats the text of its request, and that no operation definitely failed.
 pub(super) fn check(history: &History) -> WorkloadResult {
     let (mut errors, mut first) = (Vec::new(), None);
-    // A refused request keeps its text for a value, which is not a reply.
+    // A failed operation keeps the request's text as its value. That has no `:echo`, so it counts as an
+    // error.
     let has_ended = |event: &Op| matches!(event.kind, OpType::Ok | OpType::Fail);
     for (index, event) in (0..).zip(history.events()).filter(|(_, event)| has_ended(event)) {
         let (sent, reply) = (history.event(event.invocation).value.edn(), event.value.edn());

@@ -1,8 +1,8 @@
-//! Workloads: what clients do to nodes, and what is right.
+//! The workloads: the operations that clients perform, and the checker for the resulting history.
 //!
-//! Each workload is a file or folder here that implements [`Workload`] and checks a history. This module is
-//! the only list of them. To add one, write its file, and extend [`WorkloadKind`] with its functions, and
-//! [`Function`]. `data/anomaly-texts.txt` has the words for its faults.
+//! Each workload is a submodule that implements [`Workload`] and has a checker. To add one, write the
+//! submodule, add a [`WorkloadKind`] variant and any new [`Function`]s, extend the matches in this file, and
+//! put the messages for its anomalies into `data/anomaly-texts.txt`.
 
 mod counter;
 mod echo;
@@ -29,98 +29,102 @@ use crate::rng_streams::RngStream;
 use crate::settings::workload_kind::WorkloadKind;
 use crate::settings::{InvalidSetting, Settings};
 
-/// What clients do to nodes in one run.
+/// The client side of a workload: generates operations, turns them into requests, and interprets the replies.
 pub trait Workload: fmt::Debug {
-    /// The request that each node gets after `init`.
+    /// Returns the request, such as `topology`, that each node receives after `init`, if the workload has
+    /// one.
     fn set_up(&self, _names: &[String]) -> Option<Call> {
         None
     }
 
-    /// The next operation of the main phase, and the free thread that performs it.
+    /// Generates the next operation of the main phase. Returns it with the index of a free thread to perform
+    /// it.
     fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation);
 
-    /// A thread's next operation after faults have ended and the network has been quiet, and how long the
-    /// thread waits before it. Asked when the thread is free, until there is none. A workload that has none
-    /// for `FinalTurn::default()` ends with the main phase.
+    /// Generates a thread's next final operation, with the delay before its invocation.
+    ///
+    /// After the recovery, the run calls this whenever the thread is free, until it returns `None`. If it
+    /// returns `None` for `FinalTurn::default()`, the run ends with the main phase.
     fn last(&mut self, _turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {
         None
     }
 
-    /// What an operation begins with.
+    /// Returns the first step of an operation, usually a request.
     fn begin(&mut self, process: u32, operation: &Invocation) -> Step;
 
-    /// What follows a reply that is not an error.
+    /// Returns the step that follows a reply other than an error.
     ///
     /// # Errors
     /// If the reply is not what the protocol asks for.
     fn answered(&mut self, caller: Caller<'_>, body: &Object) -> Result<Step, Malformed>;
 
-    /// How a client handles errors.
+    /// Returns how clients record errors and timeouts.
     fn errors(&self) -> ErrorPolicy {
         ErrorPolicy::Recorded { idempotent: None }
     }
 
-    /// How long a client waits for a reply.
+    /// Returns how long a client waits for a reply.
     fn timeout(&self) -> Duration {
         Duration::from_secs(5)
     }
 
-    /// Whether a thread keeps its client after an operation with an unknown outcome.
+    /// Returns whether a thread reuses its client after an operation with an unknown outcome.
     fn keeps_clients(&self) -> bool {
         false
     }
 }
 
-/// A free thread after the recovery.
+/// The context in which [`Workload::last`] generates a thread's next final operation.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FinalTurn {
-    /// The thread.
+    /// The thread's index.
     pub thread: usize,
-    /// How many operations it has completed since the recovery.
+    /// The number of final operations that the thread has completed.
     pub done: usize,
-    /// The time since the recovery.
+    /// The time since the recovery ended.
     pub elapsed: Duration,
 }
 
-/// What a client does next.
+/// The next step of a client's operation.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Step {
-    /// It sends this request.
+    /// Send this request and wait for the reply.
     Ask(Call),
-    /// The operation has succeeded. Without a value, it keeps that of its invocation.
+    /// Complete the operation successfully. With `None`, the completion repeats the invocation's value.
     Done(Option<OpValue>),
-    /// The client crashes, so that the operation's outcome is unknown.
+    /// Crash the client, which leaves the operation's outcome unknown.
     Crash,
 }
 
-/// The client whose request was answered.
+/// The context in which [`Workload::answered`] interprets a reply.
 #[derive(Debug)]
 pub struct Caller<'a> {
-    /// The client's process.
+    /// The client's process number.
     pub process: u32,
-    /// The `type` of its request.
+    /// The `type` of the request that was answered.
     pub request: &'static str,
-    /// Its operation.
+    /// The pending operation.
     pub operation: &'a Invocation,
     /// The history so far, which holds the elements of reads.
     pub history: &'a mut History,
 }
 
-/// What a workload's clients make of an error, or of no reply.
+/// How a workload's clients record an error reply or a timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorPolicy {
-    /// The history has the error. The operation fails if the error says so for certain, or if its function is
-    /// idempotent. Otherwise its outcome is unknown.
+    /// The completion records the error. Its type is `:fail` if the error is definite or the function is
+    /// idempotent, and `:info` otherwise.
     Recorded {
-        /// The function that may be repeated without harm.
+        /// The function, such as `read`, whose indefinite errors also count as failures.
         idempotent: Option<Function>,
     },
-    /// Each error crashes the client, as those of Maelstrom's counters and `g-set` do.
+    /// Every error crashes the client, as in Maelstrom's counters and `g-set`.
     Thrown,
 }
 
 impl WorkloadKind {
-    /// The clients of a run. The first draws of the generator's random numbers are theirs.
+    /// Creates the workload's clients. This may draw from `rng`, so it must be the generator's first use of
+    /// it.
     pub fn clients(self, settings: &Settings, rng: &mut RngStream) -> Box<dyn Workload> {
         match self {
             WorkloadKind::Broadcast => Box::new(set::Set::new(Some(settings.topology), rng)),
@@ -138,7 +142,7 @@ impl WorkloadKind {
         }
     }
 
-    /// An example of a reply to a request of this type.
+    /// Returns an example of a valid reply to a request of type `request`, for error messages.
     pub fn right_reply(self, request: &str) -> String {
         let fields = match (request, self) {
             ("echo", _) => r#", "echo": "the text of the request""#,
@@ -156,15 +160,15 @@ impl WorkloadKind {
         format!(r#"{{"type": "{request}_ok"{fields}}}"#)
     }
 
-    /// Refuses settings with which the workload cannot run.
+    /// Checks that the workload can run with these settings.
     ///
     /// # Errors
-    /// If there are such settings.
+    /// If `lin-kv` gets a number of clients that is not a multiple of twice the node count.
     pub fn validate(self, settings: &Settings) -> Result<(), InvalidSetting> {
         if self == WorkloadKind::LinKv { lin_kv::LinKv::validate(settings) } else { Ok(()) }
     }
 
-    /// Checks the history of a run with these settings.
+    /// Runs the workload's checker on a history.
     pub fn check(self, history: &History, settings: &Settings) -> WorkloadResult {
         let models = &settings.consistency_models;
         match self {

@@ -1,4 +1,4 @@
-//! What the files of all workloads use: `use super::prelude::*`.
+//! The imports that all workloads share: `use super::prelude::*`.
 
 pub(super) use super::{Caller, ErrorPolicy, FinalTurn, Step, Turn, Workload};
 pub(super) use crate::checker::counterexample::{Counterexample, Diagram, ValueRow, WitnessOp, list, merged};

@@ -9,10 +9,11 @@ use super::topology::neighbours;
 use crate::history::Element;
 use crate::settings::Topology;
 
-/// The clients: every second operation adds the next number, the others read.
+/// The `broadcast` and `g-set` clients. Each operation either adds the next integer or reads, with equal
+/// probability.
 #[derive(Debug)]
 pub(super) struct Set {
-    /// What nodes are told of their neighbours; nothing in `g-set`.
+    /// The topology that `broadcast` sends to nodes. `None` selects `g-set`.
     topology: Option<Topology>,
     next_value: u32,
     next_is_read: bool,
@@ -48,7 +49,7 @@ impl Workload for Set {
     }
 
     fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {
-        // As in Maelstrom, only `broadcast` marks these reads.
+        // As in Maelstrom, only `broadcast` marks these reads as final.
         let is_final = self.topology.is_some();
         let read = Invocation { is_final, ..Invocation::new(Function::Read, OpValue::Nil) };
         (turn.done == 0).then_some((Duration::ZERO, read))

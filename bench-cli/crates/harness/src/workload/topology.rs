@@ -2,7 +2,7 @@
 
 use crate::settings::Topology;
 
-/// Each node's neighbours, in node order; the inner lists hold node indices.
+/// Returns the indices of each node's neighbours, in node order.
 pub fn neighbours(topology: Topology, nodes: usize) -> Vec<Vec<usize>> {
     match topology {
         Topology::Grid => grid(nodes),
@@ -14,7 +14,7 @@ pub fn neighbours(topology: Topology, nodes: usize) -> Vec<Vec<usize>> {
     }
 }
 
-/// Rows of ⌈√n⌉ nodes; the last row may be short.
+/// Arranges the nodes in rows of ⌈√n⌉. The last row may be short.
 fn grid(nodes: usize) -> Vec<Vec<usize>> {
     let side = (1..).find(|side| side * side >= nodes).unwrap_or(1);
     let neighbours = |me: usize| {
@@ -36,7 +36,7 @@ fn line(nodes: usize) -> Vec<Vec<usize>> {
     (0..nodes).map(neighbours).collect()
 }
 
-/// A tree filled tier by tier: node i's parent is node (i − 1) / width.
+/// Arranges the nodes in a tree, level by level: the parent of node i is node (i − 1) / width.
 fn tree(nodes: usize, width: usize) -> Vec<Vec<usize>> {
     let neighbours = |me: usize| {
         let parent = me.checked_sub(1).map(|previous| previous / width);

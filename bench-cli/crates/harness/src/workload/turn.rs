@@ -8,14 +8,14 @@ use node::Time;
 pub(crate) trait Threads: fmt::Debug {
     fn count(&self) -> usize;
     fn process(&self, thread: usize) -> u32;
-    /// Whether the thread has no pending operation.
+    /// Returns whether the thread has no pending operation.
     fn is_free(&self, thread: usize) -> bool;
 }
 
-/// The threads when an operation is due. At least one is free.
+/// The state of the client threads when an operation is due. At least one thread is free.
 #[derive(Debug)]
 pub struct Turn<'a> {
-    /// The time.
+    /// The current time.
     pub now: Time,
     pub(crate) threads: &'a dyn Threads,
     /// The thread whose turn it is.
@@ -23,20 +23,20 @@ pub struct Turn<'a> {
 }
 
 impl Turn<'_> {
-    /// The next free thread.
+    /// Returns the next free thread in round-robin order.
     pub fn first(&self) -> usize {
         self.first_among(|_| true).expect("an operation is due only when a thread is free")
     }
 
-    /// The process that a thread is.
+    /// Returns the thread's current process number, which changes after each crash.
     pub fn process(&self, thread: usize) -> u32 {
         self.threads.process(thread)
     }
 
-    /// The next free thread among some.
-    pub fn first_among(&self, is_meant: impl Fn(usize) -> bool) -> Option<usize> {
+    /// Returns the next free thread in round-robin order that satisfies `predicate`.
+    pub fn first_among(&self, predicate: impl Fn(usize) -> bool) -> Option<usize> {
         let from_here = self.next..self.threads.count();
         let mut in_turn = from_here.chain(0..self.next.min(self.threads.count()));
-        in_turn.find(|&thread| self.threads.is_free(thread) && is_meant(thread))
+        in_turn.find(|&thread| self.threads.is_free(thread) && predicate(thread))
     }
 }

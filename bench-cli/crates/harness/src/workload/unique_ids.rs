@@ -1,4 +1,4 @@
-//! `unique-ids`: nodes generate ids that are never the same.
+//! `unique-ids`: nodes generate globally unique IDs.
 
 use std::cmp::Reverse;
 use std::mem::discriminant;
@@ -7,10 +7,10 @@ use rustc_hash::FxHashMap;
 
 use super::prelude::*;
 
-/// How many repeated ids the results list, as in Maelstrom.
+/// The maximum number of duplicate IDs that the results list, as in Maelstrom.
 const SHOWN: usize = 48;
 
-/// The clients: each operation asks for an id.
+/// The `unique-ids` clients. Each operation requests an ID.
 #[derive(Debug)]
 pub(super) struct UniqueIds;
 
@@ -51,8 +51,8 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     repeated.sort_by_key(|&(id, times)| (Reverse(times), id.to_string()));
     let count = |count: usize| Value::Int(count as i64);
     let duplicated_count = repeated.len();
-    let story = duplicated_count.checked_sub(1).and_then(|others| story(history, others));
-    // The most frequent ones, by id.
+    let story = duplicated_count.checked_sub(1).and_then(|others| counterexample(history, others));
+    // Keep the most frequent duplicates, and list them in ID order.
     repeated.truncate(SHOWN);
     repeated.sort_by(|(one, _), (other, _)| compare(one, other));
     let shown = repeated.iter().map(|&(id, times)| (id.clone(), Value::Int(times)));
@@ -68,8 +68,8 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     WorkloadResult::new(Validity::of(duplicated_count == 0), details).with(story, None)
 }
 
-/// The story of the first id that was given out again, as were so many `others`.
-fn story(history: &History, others: usize) -> Option<Counterexample> {
+/// Explains the first duplicate ID. `others` is the number of further IDs with duplicates.
+fn counterexample(history: &History, others: usize) -> Option<Counterexample> {
     let mut given: FxHashMap<String, u32> = FxHashMap::default();
     let mut answers = (0..).zip(history.events()).filter(|(_, event)| event.kind == OpType::Ok);
     let (first, second) = answers
@@ -77,13 +77,14 @@ fn story(history: &History, others: usize) -> Option<Counterexample> {
     let id = history.event(first).value.edn();
     let [node, other] = [first, second].map(|index| history.node_at(index));
     let name = if node == other { "same-id" } else { "same-id-elsewhere" };
-    let moment = |index| WitnessOp::new(history, index, "generate", format!("id {id}"));
-    let moments = vec![moment(first), moment(second).remark("the same id")];
+    let witness = |index| WitnessOp::new(history, index, "generate", format!("id {id}"));
+    let moments = vec![witness(first), witness(second).remark("the same id")];
     let story = Counterexample::new(name, &[("node", &node), ("other", &other), ("id", id)], moments);
     Some(Counterexample { others, subjects: vec![json::from_edn(id)], ..story })
 }
 
-/// Whether Clojure can order the two. It orders numbers of all kinds.
+/// Returns whether Clojure's `compare` accepts the two values: they have one type, are both numbers, or one
+/// is nil.
 fn are_comparable(one: &Value, other: &Value) -> bool {
     let is_number = |value: &Value| matches!(value, Value::Int(_) | Value::Float(_) | Value::Number(_));
     let is_nil = |value: &Value| *value == Value::Nil;
@@ -93,7 +94,8 @@ fn are_comparable(one: &Value, other: &Value) -> bool {
         || is_nil(other)
 }
 
-/// Clojure's order: shorter vectors first, numbers by size, strings by their characters.
+/// Compares as Clojure does: vectors by length and then by element, numbers by value, strings
+/// lexicographically.
 fn compare(one: &Value, other: &Value) -> std::cmp::Ordering {
     match (one, other) {
         (Value::Vector(one), Value::Vector(other)) => {

@@ -128,7 +128,7 @@ fn advice_fits_the_cause() {
         ),
         (
             told(WorkloadKind::Kafka, &[send, polled("[[:poll {\"1\" [[7 0]]}]]")].concat()),
-            "But 7 was sent, which stands before it.",
+            "A client did send 7, so offset and message may be swapped.",
         ),
         (
             told(

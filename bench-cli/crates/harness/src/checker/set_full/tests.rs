@@ -1,5 +1,4 @@
-//! The checker against the plain algorithm, which visits every value at every read, and against worked
-//! examples.
+//! Compares the checker with Jepsen's naive algorithm and with worked examples.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +9,7 @@ use crate::checker::Validity;
 use crate::edn::Value;
 use crate::history::{Element, Function, History, Op, OpType, OpValue, Process};
 
-/// What jepsen does, word for word: one pass over the history that updates every value at every read.
+/// Runs Jepsen's algorithm: one pass over the history that updates every value at every read.
 fn plain(history: &History) -> SetFull {
     let mut states: BTreeMap<Element, ValueState> = BTreeMap::new();
     for (index, event) in history.events().iter().enumerate() {
@@ -46,31 +45,31 @@ fn plain(history: &History) -> SetFull {
     summarise(history, states.values())
 }
 
-/// What one process does next.
+/// The next action of a process in a generated history.
 #[derive(Clone, Debug)]
 enum Step {
-    /// Begins to add a value.
+    /// Invokes a broadcast of this value.
     Add(u8),
-    /// Begins to read.
+    /// Invokes a read.
     Read,
-    /// Completes a read with this list, or a broadcast.
+    /// Completes the pending operation successfully. A read returns this list.
     Succeed(List),
-    /// Fails.
+    /// Completes the pending operation with `:fail`.
     Fail,
-    /// Crashes.
+    /// Completes the pending operation with `:info`.
     Crash,
 }
 
-/// What a read sees of a node's values.
+/// The result of a generated read.
 #[derive(Clone, Debug)]
 enum List {
-    /// A beginning of the list that all processes on a node share, in per cent of its length.
+    /// A prefix of the node's values. Its length is given in per cent.
     Prefix(u8),
-    /// The same, but as the log of the node.
+    /// Like `Prefix`, but stored as a reference to the node's log instead of a copy.
     Recorded(u8),
-    /// Anything.
+    /// Arbitrary values.
     Any(Vec<u8>),
-    /// No list at all.
+    /// `null` instead of a list.
     Nil,
 }
 
@@ -93,8 +92,8 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// A history of these steps, each by one of five processes on two nodes. Values spread to nodes as they are
-/// begun.
+/// Builds a history from `(thread, step)` pairs, with five threads on two nodes. A value reaches the nodes as
+/// soon as its broadcast is invoked.
 fn history_of(steps: &[(u8, Step)]) -> History {
     let mut history = History::default();
     let logs = [history.add_log(0), history.add_log(0)];
@@ -169,7 +168,7 @@ proptest! {
     }
 }
 
-/// A history of (milliseconds, process, kind, value or list).
+/// Builds a history from `(milliseconds, process, type, operation)` tuples.
 fn worked(events: &[(u64, u32, OpType, What)]) -> History {
     let mut history = History::default();
     let mut open = BTreeMap::new();
@@ -240,7 +239,7 @@ fn a_read_may_know_a_value_before_its_broadcast_completes() {
     ]);
     let result = check(&history);
     assert_eq!((result.validity, result.lost.len()), (Validity::Invalid, 1));
-    // Lost from the last read that saw it: that one began before the value was known.
+    // The latency is zero because the last read that saw the value began before the value was known.
     assert_eq!(result.lost_latencies.expect("a lost value").max, 0);
 }
 

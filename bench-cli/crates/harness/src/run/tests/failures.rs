@@ -1,8 +1,8 @@
-//! Time-outs, errors, and nodes that do too little.
+//! Tests of timeouts, error replies, and nodes that lose values.
 
 use node::Time;
 
-use super::{Manner, Message, check, ms, run, settings, two_good_nodes};
+use super::{Behaviour, Message, check, ms, run, settings, two_good_nodes};
 use crate::address::{Address, NodeId};
 use crate::checker::Validity;
 use crate::history::{Function, OpType, Process};
@@ -12,14 +12,14 @@ use crate::run::{RunPhase, SetupError, Undeliverable};
 
 #[test]
 fn a_node_that_sends_nothing_loses_values() {
-    let report = check(&run(settings(3), Manner::Lonely));
+    let report = check(&run(settings(3), Behaviour::NoGossip));
     assert_eq!(report.workload.validity, Validity::Invalid);
     assert!(!report.workload.set.expect("a set").lost.is_empty());
 }
 
 #[test]
 fn reads_time_out_after_five_seconds_and_fail() {
-    let outcome = run(settings(3), Manner::NoRead);
+    let outcome = run(settings(3), Behaviour::NoRead);
     let failed = outcome.events(OpType::Fail, Function::Read);
     assert!(failed.len() >= 6, "3 reads that block their clients, and 3 final ones");
     for event in failed {
@@ -27,17 +27,17 @@ fn reads_time_out_after_five_seconds_and_fail() {
         assert_eq!(event.time - invoked.time, 5_000_000_000);
         assert_eq!(event.process, invoked.process);
     }
-    // The reads that time out keep the run from continuing.
+    // Waiting for the reads to time out prolongs the run.
     assert!(outcome.end > Time::ZERO + ms(20_000));
     assert_eq!(check(&outcome).stats.validity(), Validity::Invalid);
 }
 
 #[test]
 fn broadcasts_that_time_out_crash_their_process() {
-    let outcome = run(settings(3), Manner::NoAck);
+    let outcome = run(settings(3), Behaviour::NoAck);
     let unknown = outcome.events(OpType::Info, Function::Broadcast);
     assert!(unknown.len() >= 3);
-    // The process that follows number p on the same thread is p + 3, with a client of its own.
+    // After a crash, process p continues as process p + 3, with a new client.
     let next = outcome.history().events().iter().map(|event| event.process).max();
     assert!(next >= Some(Process::Client(3)), "{next:?}");
     assert_eq!(check(&outcome).stats.all().info, unknown.len() as u64);
@@ -45,7 +45,7 @@ fn broadcasts_that_time_out_crash_their_process() {
 
 #[test]
 fn answers_after_the_time_out_are_ignored_but_counted() {
-    let outcome = run(settings(3), Manner::Late);
+    let outcome = run(settings(3), Behaviour::Late);
     assert!(outcome.events(OpType::Ok, Function::Read).is_empty());
     let counts = outcome.run.message_counts().clients;
     let unanswered =
@@ -58,18 +58,18 @@ fn answers_after_the_time_out_are_ignored_but_counted() {
 
 #[test]
 fn definite_errors_fail_and_others_leave_it_open() {
-    let definite = run(settings(3), Manner::Error(11));
+    let definite = run(settings(3), Behaviour::Error(11));
     assert!(!definite.events(OpType::Fail, Function::Broadcast).is_empty());
     let failure = definite.events(OpType::Fail, Function::Broadcast)[0].failure.clone();
     assert_eq!(failure.expect("a failure").error.to_string(), "[:temporarily-unavailable \"no\"]");
-    let indefinite = run(settings(3), Manner::Error(13));
+    let indefinite = run(settings(3), Behaviour::Error(13));
     assert!(indefinite.events(OpType::Fail, Function::Broadcast).is_empty());
     assert!(!indefinite.events(OpType::Info, Function::Broadcast).is_empty());
 }
 
 #[test]
 fn a_node_that_does_not_initialise_ends_the_run() {
-    let outcome = run(settings(3), Manner::Silent);
+    let outcome = run(settings(3), Behaviour::Silent);
     assert_eq!(outcome.end, Time::ZERO + ms(10_000));
     let RunPhase::Failed(error @ SetupError::Silent { .. }) = outcome.run.phase() else {
         panic!("{:?}", outcome.run.phase())

@@ -1,8 +1,8 @@
-//! Partitions, and processes that are killed or stopped.
+//! Tests of partitions, kills and pauses.
 
 use node::Time;
 
-use super::{Manner, Message, answer, edn, ms, run, settings, two_good_nodes};
+use super::{Behaviour, Message, answer, edn, ms, run, settings, two_good_nodes};
 use crate::address::{Address, ClientId, NodeId};
 use crate::generator::Due;
 use crate::history::{Function, Op, OpType, Process};
@@ -13,7 +13,7 @@ use crate::settings::{Faults, Nemesis, Settings};
 #[test]
 fn partitions_heal_before_the_final_reads() {
     let nemesis = Nemesis { faults: Faults::partition(), interval: ms(1_000) };
-    let outcome = run(Settings { nemesis, ..settings(5) }, Manner::Good);
+    let outcome = run(Settings { nemesis, ..settings(5) }, Behaviour::Good);
     let faults: Vec<&Op> =
         outcome.history().events().iter().filter(|event| event.process == Process::Nemesis).collect();
     assert!(faults.len() >= 4, "{faults:?}");
@@ -27,7 +27,7 @@ fn partitions_heal_before_the_final_reads() {
     assert!(counts.received < counts.sent, "partitions drop messages: {counts:?}");
 }
 
-/// Performs one step of the nemesis on two good nodes. Returns what their processes suffer.
+/// Performs one nemesis step on two correct nodes, and returns the resulting process actions.
 fn inject(run: &mut Run<Message>, step: Due) -> Vec<ProcessAction> {
     let mut actions = Vec::new();
     run.inject(Time::ZERO, step);
@@ -41,7 +41,7 @@ fn inject(run: &mut Run<Message>, step: Due) -> Vec<ProcessAction> {
     actions
 }
 
-/// The driver serves all nodes that are ready before it kills any.
+/// The driver serves all ready nodes before it kills any, so it may call `resume` for a dead node.
 #[test]
 fn a_killed_node_gets_nothing_until_its_restart() {
     let mut run = two_good_nodes();
@@ -53,10 +53,10 @@ fn a_killed_node_gets_nothing_until_its_restart() {
     assert!(run.poll_delivery(Time::ZERO).is_some_and(|delivery| delivery.payload != Message::Gossip(1)));
 }
 
-/// As jepsen v0.3.7 does in `src/jepsen/nemesis/combined.clj`. `db-generators` makes the invocations: their
-/// value is the choice of nodes, `nil` for any number of them, and always `:all` for `:start` and `:resume`.
-/// `db-nemesis` makes the completions: their value is what `jepsen.control/on-nodes` returns, a map from each
-/// node to the result of `kill!`, `start!`, `pause!` or `resume!`. All have the type `:info`.
+/// The reference is Jepsen v0.3.7, `src/jepsen/nemesis/combined.clj`. `db-generators` makes the invocations:
+/// their value is the choice of nodes, `nil` for any number of them, and always `:all` for `:start` and
+/// `:resume`. `db-nemesis` makes the completions: their value is what `jepsen.control/on-nodes` returns, a
+/// map from each node to the result of `kill!`, `start!`, `pause!` or `resume!`. All have the type `:info`.
 ///
 /// The four functions are Maelstrom's, in `src/maelstrom/db.clj` since jepsen-io/maelstrom#102. They return
 /// keywords, which no checker reads.

@@ -1,8 +1,8 @@
-//! Messages on their way to nodes, clients and services.
+//! Tests of message delivery to nodes, clients and services.
 
 use node::Time;
 
-use super::{Manner, Message, check, ms, run, settings};
+use super::{Behaviour, Message, check, ms, run, settings};
 use crate::address::{Address, ClientId, NodeId, Service};
 use crate::history::{Function, OpType};
 use crate::run::Run;
@@ -10,7 +10,7 @@ use crate::settings::{Latency, LatencyDistribution, Settings};
 
 #[test]
 fn every_message_is_counted_once() {
-    let outcome = run(settings(3), Manner::Good);
+    let outcome = run(settings(3), Behaviour::Good);
     let operations = check(&outcome).stats.invocations;
     let broadcasts = outcome.events(OpType::Ok, Function::Broadcast).len() as u64;
     let counts = outcome.run.message_counts();
@@ -55,7 +55,7 @@ fn clients_have_their_numbers_in_order_of_use() {
     assert_eq!(run.message_counts().clients.sent, 2);
 }
 
-/// Node 0, cut off from all other nodes, asks `lin-tso` at 0 ms.
+/// Node 0, which is cut off from the other node, sends requests to `lin-tso` at 0 ms.
 #[test]
 fn services_answer_over_the_network_and_through_partitions() {
     let latency = Latency { mean: ms(100), distribution: LatencyDistribution::Constant };

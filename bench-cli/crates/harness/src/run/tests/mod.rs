@@ -1,4 +1,4 @@
-//! Whole runs in simulated time, with nodes of a few lines.
+//! Tests of whole runs, with minimal in-process broadcast nodes.
 
 mod failures;
 mod faults;
@@ -59,16 +59,16 @@ impl Payload for Message {
 
 /// How the test's nodes behave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Manner {
-    /// Sends each value to all others once.
+enum Behaviour {
+    /// Sends each value to all other nodes once.
     Good,
-    /// Tells nobody.
-    Lonely,
+    /// Never forwards a value.
+    NoGossip,
     /// Never answers reads.
     NoRead,
     /// Never answers broadcasts.
     NoAck,
-    /// Answers reads a second after their time-out.
+    /// Answers reads a second after their timeout.
     Late,
     /// Answers broadcasts with this error code.
     Error(i64),
@@ -90,7 +90,7 @@ fn settings(nodes: usize) -> Settings {
     }
 }
 
-/// Everything that a test asks about.
+/// A finished run and the time at which it ended.
 struct Outcome {
     run: Run<Message>,
     end: Time,
@@ -111,8 +111,8 @@ fn check(outcome: &Outcome) -> checker::Report {
     verdict::check(outcome.history(), &Settings::default())
 }
 
-/// Runs nodes of this manner to the end.
-fn run(settings: Settings, manner: Manner) -> Outcome {
+/// Runs a cluster of nodes with the given behaviour to completion.
+fn run(settings: Settings, behaviour: Behaviour) -> Outcome {
     let nodes = settings.node_count;
     let names = (0..nodes).map(|i| format!("n{i}")).collect();
     let mut run = Run::new(settings, names, 17);
@@ -129,8 +129,8 @@ fn run(settings: Settings, manner: Manner) -> Outcome {
         run.handle_timeout(now);
         while let Some(delivery) = run.poll_delivery(now) {
             let me = delivery.dest;
-            for (dest, message) in react(manner, me, nodes, &mut seen, delivery.src, delivery.payload) {
-                let is_late = manner == Manner::Late
+            for (dest, message) in react(behaviour, me, nodes, &mut seen, delivery.src, delivery.payload) {
+                let is_late = behaviour == Behaviour::Late
                     && matches!(&message, Message::Answer { reply: Reply::Body(body), .. } if body.len() > 1);
                 if is_late {
                     late.push((now + ms(6_000), me, dest, message));
@@ -140,17 +140,17 @@ fn run(settings: Settings, manner: Manner) -> Outcome {
                 }
             }
         }
-        let ripe = late.extract_if(.., |(at, ..)| *at <= now).collect::<Vec<_>>();
-        for (_, me, dest, message) in ripe {
+        let due_now = late.extract_if(.., |(at, ..)| *at <= now).collect::<Vec<_>>();
+        for (_, me, dest, message) in due_now {
             let _ = run.handle_message(now, Address::Node(me), dest, message);
         }
     }
     Outcome { run, end: now }
 }
 
-/// What a node sends when it is given a message.
+/// Returns the messages that node `me` sends in response to `message`.
 fn react(
-    manner: Manner,
+    behaviour: Behaviour,
     me: NodeId,
     nodes: usize,
     seen: &mut [Vec<u32>],
@@ -166,15 +166,18 @@ fn react(
         Message::Rpc { kind, value, msg_id } => (kind, value, msg_id),
     };
     let mut out = Vec::new();
-    if let (Some(value), false) = (value, matches!(manner, Manner::Error(_))) {
+    if let (Some(value), false) = (value, matches!(behaviour, Behaviour::Error(_))) {
         seen[me.index()].push(value);
-        let others = (0..nodes as u32).map(NodeId).filter(|&other| other != me && manner != Manner::Lonely);
+        let others =
+            (0..nodes as u32).map(NodeId).filter(|&other| other != me && behaviour != Behaviour::NoGossip);
         out.extend(others.map(|other| (Address::Node(other), Message::Gossip(value))));
     }
     let mine = &seen[me.index()];
-    let reply = match (kind, manner) {
-        ("init", Manner::Silent) | ("read", Manner::NoRead) | ("broadcast", Manner::NoAck) => return out,
-        ("broadcast", Manner::Error(code)) => {
+    let reply = match (kind, behaviour) {
+        ("init", Behaviour::Silent) | ("read", Behaviour::NoRead) | ("broadcast", Behaviour::NoAck) => {
+            return out;
+        }
+        ("broadcast", Behaviour::Error(code)) => {
             Reply::Error { code: Some(code), text: crate::edn::Value::Str("no".into()) }
         }
         ("read", _) => body(json!({"type": "read_ok", "messages": mine})),
@@ -189,14 +192,14 @@ fn body(body: Json) -> Reply {
     Reply::Body(body)
 }
 
-/// The history as lines of `history.edn`.
+/// Formats the history as `history.edn`.
 fn edn(history: &History) -> String {
     let mut text = Vec::new();
     crate::history::file::write_edn(history, &mut text).expect("a written history");
     String::from_utf8(text).expect("UTF-8")
 }
 
-/// A run without operations whose two nodes have been set up.
+/// Creates a run without operations whose two nodes have been set up.
 fn two_good_nodes() -> Run<Message> {
     let names = vec!["n0".to_owned(), "n1".to_owned()];
     let mut run = Run::new(Settings { rate: 0.0, ..settings(2) }, names, 17);
@@ -205,12 +208,12 @@ fn two_good_nodes() -> Run<Message> {
     run
 }
 
-/// Lets two good nodes answer all that they have been asked.
+/// Delivers all due messages to two correct nodes, and routes their replies.
 fn answer(run: &mut Run<Message>) {
     let mut seen = [Vec::new(), Vec::new()];
     while let Some(delivery) = run.poll_delivery(Time::ZERO) {
         let me = delivery.dest;
-        for (dest, message) in react(Manner::Good, me, 2, &mut seen, delivery.src, delivery.payload) {
+        for (dest, message) in react(Behaviour::Good, me, 2, &mut seen, delivery.src, delivery.payload) {
             run.handle_message(Time::ZERO, Address::Node(me), dest, message).expect("a client that waits");
         }
     }

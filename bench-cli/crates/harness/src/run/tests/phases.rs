@@ -1,8 +1,8 @@
-//! The phases of a run, and who performs which operation.
+//! Tests of a run's phases, and of how operations are assigned to threads.
 
 use node::Time;
 
-use super::{Manner, check, edn, ms, run, settings};
+use super::{Behaviour, check, edn, ms, run, settings};
 use crate::checker::Validity;
 use crate::history::{Function, Op, OpType, Process};
 use crate::run::RunPhase;
@@ -11,14 +11,14 @@ use crate::verdict;
 
 #[test]
 fn a_good_node_passes_in_time() {
-    let outcome = run(settings(3), Manner::Good);
+    let outcome = run(settings(3), Behaviour::Good);
     assert_eq!(*outcome.run.phase(), RunPhase::Done);
     let report = check(&outcome);
     assert_eq!(report.validity(), Validity::Valid);
     let set = report.workload.set.as_ref().expect("a set");
     assert_eq!(set.stable, set.attempts);
     assert!((40..60).contains(&report.stats.all().count()), "{:?}", report.stats);
-    // The time limit and the recovery, as nothing else takes time here.
+    // The run lasts for the time limit plus the recovery, since nothing else takes time here.
     assert!(outcome.end > Time::ZERO + ms(14_500) && outcome.end <= Time::ZERO + ms(15_000));
     let finals: Vec<&Op> =
         outcome.events(OpType::Ok, Function::Read).into_iter().filter(|event| event.is_final).collect();
@@ -27,7 +27,7 @@ fn a_good_node_passes_in_time() {
 
 #[test]
 fn turns_go_round_over_clients_and_one_more() {
-    let outcome = run(settings(3), Manner::Good);
+    let outcome = run(settings(3), Behaviour::Good);
     let invoked = outcome.history().events().iter().filter(|event| event.kind == OpType::Invoke);
     let processes: Vec<Process> =
         invoked.filter(|event| !event.is_final).map(|event| event.process).take(9).collect();
@@ -39,7 +39,7 @@ fn turns_go_round_over_clients_and_one_more() {
 fn a_history_reads_back_as_it_was_written() {
     let latency = Latency { mean: ms(100), distribution: LatencyDistribution::Exponential };
     let nemesis = Nemesis { faults: Faults::partition(), interval: ms(1_000) };
-    let outcome = run(Settings { latency, nemesis, rate: 50.0, ..settings(4) }, Manner::Good);
+    let outcome = run(Settings { latency, nemesis, rate: 50.0, ..settings(4) }, Behaviour::Good);
     let read = crate::history::file::read_edn(&edn(outcome.history()));
     let mut read = read.expect("a readable history");
     read.set_nodes(outcome.history().nodes(), 4);
@@ -48,9 +48,9 @@ fn a_history_reads_back_as_it_was_written() {
 
 #[test]
 fn without_a_rate_there_are_only_final_reads() {
-    let outcome = run(Settings { rate: 0.0, ..settings(3) }, Manner::Good);
+    let outcome = run(Settings { rate: 0.0, ..settings(3) }, Behaviour::Good);
     assert_eq!(outcome.end, Time::ZERO + ms(15_000));
-    let soon = run(Settings { rate: 0.0, recovery: ms(1_500), ..settings(3) }, Manner::Good);
+    let soon = run(Settings { rate: 0.0, recovery: ms(1_500), ..settings(3) }, Behaviour::Good);
     assert_eq!(soon.end, Time::ZERO + ms(6_500));
     assert_eq!(outcome.history().events().len(), 6);
     let report = check(&outcome);
@@ -60,7 +60,7 @@ fn without_a_rate_there_are_only_final_reads() {
 #[test]
 fn more_clients_than_nodes_share_the_nodes() {
     let settings = Settings { concurrency: Concurrency::PerNode(2), rate: 100.0, ..settings(3) };
-    let outcome = run(settings, Manner::Good);
+    let outcome = run(settings, Behaviour::Good);
     let processes: std::collections::BTreeSet<Process> =
         outcome.history().events().iter().map(|event| event.process).collect();
     assert_eq!(processes, (0..6).map(Process::Client).collect());
@@ -69,6 +69,6 @@ fn more_clients_than_nodes_share_the_nodes() {
 
 #[test]
 fn a_seed_repeats_a_run() {
-    let events = || run(settings(3), Manner::Good).history().events().to_vec();
+    let events = || run(settings(3), Behaviour::Good).history().events().to_vec();
     assert_eq!(events(), events());
 }

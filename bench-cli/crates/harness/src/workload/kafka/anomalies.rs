@@ -1,68 +1,69 @@
-//! What a log must not do.
+//! Finds the anomalies in a `kafka` history.
 //!
-//! The order of a log is that of the offsets at which its messages were acknowledged or polled, without the
-//! gaps between them. So offsets may be of any size. After one sort, everything follows from one look at each
-//! message.
+//! A log's order is that of the offsets at which its messages were acknowledged or polled. A message's
+//! *index* is its position in that order, ignoring gaps, so offsets may be arbitrarily large. After one sort,
+//! the analysis takes linear time.
 
 use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::operations::{LogAction, LogOperation, LogOperations, Placed};
+use super::operations::{LogAction, LogOperation, LogOperations, OffsetMessage};
 use crate::workload::prelude::*;
 
-/// One anomaly.
+/// An anomaly in one key's log.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Anomaly {
-    pub(super) fault: LogFault,
-    /// The messages that it happened to.
+    pub(super) kind: AnomalyKind,
+    /// The messages involved.
     pub(super) values: Vec<i64>,
-    /// The operations that show it, by the indices of their completions.
+    /// The history indices of the completions that show the anomaly.
     pub(super) operations: Vec<u32>,
 }
 
-/// What is wrong.
+/// The type of an [`Anomaly`], with its details.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum LogFault {
+pub(super) enum AnomalyKind {
     /// An offset has several messages.
     SharedOffset { offset: i64, index: usize },
     /// A message has several offsets.
     Repeated { offsets: Vec<i64> },
-    /// An acknowledged message was never polled, although a later one was: by the first operation. The second
-    /// one had sent it.
+    /// An acknowledged message was never polled, although a later message was. The anomaly's operations are
+    /// that poll and the `send`.
     Lost { index: usize, later_index: usize },
     /// A poll saw a message whose `send` had failed.
     Aborted,
-    /// A poll saw a message before its `send` began. The `send` comes first here.
+    /// A poll saw a message before its `send` was invoked. The anomaly's operations are the `send` and the
+    /// poll.
     Early,
-    /// From one message to the next, a client did not move one place ahead in the log.
+    /// Two successive messages of a client are `delta` indices apart in the log, instead of 1.
     Jump { delta: i64, skipped: Vec<i64> },
 }
 
 impl Anomaly {
-    fn new(fault: LogFault, values: impl Into<Vec<i64>>, operations: impl Into<Vec<u32>>) -> Anomaly {
-        Anomaly { fault, values: values.into(), operations: operations.into() }
+    fn new(kind: AnomalyKind, values: impl Into<Vec<i64>>, operations: impl Into<Vec<u32>>) -> Anomaly {
+        Anomaly { kind, values: values.into(), operations: operations.into() }
     }
 
-    /// How far it is from what is right, to show the greatest first.
+    /// Returns the anomaly's magnitude, by which the examples in `results.edn` are ranked.
     pub(super) fn size(&self) -> usize {
-        match &self.fault {
-            LogFault::SharedOffset { .. } => self.values.len(),
-            LogFault::Repeated { offsets } => offsets.len(),
-            LogFault::Jump { delta, .. } => delta.unsigned_abs() as usize,
-            LogFault::Lost { .. } | LogFault::Aborted | LogFault::Early => 0,
+        match &self.kind {
+            AnomalyKind::SharedOffset { .. } => self.values.len(),
+            AnomalyKind::Repeated { offsets } => offsets.len(),
+            AnomalyKind::Jump { delta, .. } => delta.unsigned_abs() as usize,
+            AnomalyKind::Lost { .. } | AnomalyKind::Aborted | AnomalyKind::Early => 0,
         }
     }
 
-    /// Whether a client missed messages.
+    /// Returns whether a client jumped forward over messages.
     fn is_skip(&self) -> bool {
-        matches!(self.fault, LogFault::Jump { delta: 2.., .. })
+        matches!(self.kind, AnomalyKind::Jump { delta: 2.., .. })
     }
 }
 
-/// A message in a poll that nobody sent to this log. Maelstrom's checker cannot handle that.
+/// A polled message that no client sent to this key. Maelstrom's checker cannot analyse such a history.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Invented {
+pub(super) struct InventedMessage {
     pub(super) key: usize,
     pub(super) value: i64,
     pub(super) reader: u32,
@@ -71,23 +72,23 @@ pub(super) struct Invented {
 /// All anomalies of a history.
 #[derive(Debug, Default)]
 pub(super) struct Analysis {
-    /// By Maelstrom's name of their type, each with its key.
+    /// The anomalies with their key indices, grouped by Maelstrom's name for their type.
     pub(super) anomalies: BTreeMap<&'static str, Vec<(usize, Anomaly)>>,
-    /// The acknowledged messages of each key that nobody polled.
+    /// For each key, the acknowledged messages that no poll returned.
     pub(super) unseen: BTreeMap<usize, Vec<i64>>,
 }
 
-/// What is known of one message.
+/// What the history shows about one message.
 #[derive(Debug, Default)]
 struct LogEntry {
-    /// Its `send`, and how that ended.
+    /// The history index and the type of the completion of the message's `send`.
     writer: Option<(u32, OpType)>,
-    /// The first poll that saw it.
+    /// The history index of the first poll that returned the message.
     reader: Option<u32>,
-    /// Its offsets, without repetitions.
+    /// The distinct offsets at which the message was seen.
     offsets: Vec<i64>,
-    /// Its first and last place in the log.
-    places: Option<(usize, usize)>,
+    /// The message's lowest and highest index in the log.
+    indices: Option<(usize, usize)>,
 }
 
 /// One key's log.
@@ -96,12 +97,12 @@ struct KeyLog {
     messages: FxHashMap<i64, LogEntry>,
     /// The messages in order: one for each offset.
     order: Vec<i64>,
-    /// The place of each message in `order`.
+    /// The index of each message in `order`.
     index: FxHashMap<i64, usize>,
 }
 
 impl KeyLog {
-    fn place(&mut self, (offset, value): Placed) -> &mut LogEntry {
+    fn record_offset(&mut self, (offset, value): OffsetMessage) -> &mut LogEntry {
         let message = self.messages.entry(value).or_default();
         if !message.offsets.contains(&offset) {
             message.offsets.push(offset);
@@ -109,10 +110,10 @@ impl KeyLog {
         message
     }
 
-    /// Sorts the messages by their offsets. Returns the offsets with several.
+    /// Orders the messages by offset. Returns an anomaly for each offset that has several messages.
     fn sort(&mut self) -> Vec<Anomaly> {
         let all = self.messages.iter();
-        let mut placed: Vec<Placed> =
+        let mut placed: Vec<OffsetMessage> =
             all.flat_map(|(value, message)| message.offsets.iter().map(|offset| (*offset, *value))).collect();
         placed.sort_unstable();
         let mut shared = Vec::new();
@@ -122,39 +123,40 @@ impl KeyLog {
             self.index.insert(first, index);
             let values: Vec<i64> = of_offset.iter().map(|(_, value)| *value).collect();
             for value in &values {
-                let places = &mut self.messages.entry(*value).or_default().places;
-                *places = Some((places.map_or(index, |(first, _)| first), index));
+                let indices = &mut self.messages.entry(*value).or_default().indices;
+                *indices = Some((indices.map_or(index, |(first, _)| first), index));
             }
             if values.len() > 1 {
-                shared.push(Anomaly::new(LogFault::SharedOffset { offset, index }, values, []));
+                shared.push(Anomaly::new(AnomalyKind::SharedOffset { offset, index }, values, []));
             }
         }
         shared
     }
 
-    /// The step from one message to another, if it is not to the next one. A message without a place may be
-    /// anywhere.
+    /// Returns an anomaly unless message `to` directly follows `from` in the log. Returns `None` if either
+    /// message has no known index.
     fn jump(&self, from: i64, to: i64, operations: &[u32]) -> Option<Anomaly> {
         const SHOWN: usize = 32;
         let (start, end) = (*self.index.get(&from)?, *self.index.get(&to)?);
         let delta = end as i64 - start as i64;
         let skipped = self.order[..end].iter().skip(start + 1).take(SHOWN).copied().collect();
-        (delta != 1).then(|| Anomaly::new(LogFault::Jump { delta, skipped }, [from, to], operations))
+        (delta != 1).then(|| Anomaly::new(AnomalyKind::Jump { delta, skipped }, [from, to], operations))
     }
 
-    /// The acknowledged messages that no poll saw, and those of them that are lost.
+    /// Returns the acknowledged messages that no poll returned, and an anomaly for each one that polls have
+    /// passed.
     fn unseen(&self) -> (Vec<i64>, Vec<Anomaly>) {
-        let read = self.messages.values().filter_map(|message| Some((message.places?.0, message.reader?)));
+        let read = self.messages.values().filter_map(|message| Some((message.indices?.0, message.reader?)));
         let latest = read.max();
         let (mut unseen, mut lost) = (Vec::new(), Vec::new());
         for (&value, message) in self.messages.iter().filter(|(_, message)| message.reader.is_none()) {
             let Some((writer, OpType::Ok)) = message.writer else { continue };
             unseen.push(value);
-            if let (Some((index, last)), Some((later_index, later_reader))) = (message.places, latest)
+            if let (Some((index, last)), Some((later_index, later_reader))) = (message.indices, latest)
                 && last <= later_index
             {
                 lost.push(Anomaly::new(
-                    LogFault::Lost { index, later_index },
+                    AnomalyKind::Lost { index, later_index },
                     [value],
                     [later_reader, writer],
                 ));
@@ -165,7 +167,7 @@ impl KeyLog {
     }
 }
 
-/// The last message of each key that a process polled and sent, each with its operation.
+/// The last message that a process polled from each key and sent to it, with the operation's history index.
 #[derive(Debug, Default)]
 struct Positions {
     polled: FxHashMap<usize, (Option<i64>, u32)>,
@@ -177,18 +179,21 @@ impl Analysis {
     ///
     /// # Errors
     /// If a poll saw a message that nobody sent.
-    pub(super) fn of(operations: &LogOperations<'_>, history: &History) -> Result<Analysis, Invented> {
+    pub(super) fn new(
+        operations: &LogOperations<'_>,
+        history: &History,
+    ) -> Result<Analysis, InventedMessage> {
         let mut logs: Vec<KeyLog> = operations.keys.iter().map(|_| KeyLog::default()).collect();
         for LogOperation { index, kind, action, .. } in &operations.all {
             match action {
                 &LogAction::Send { key, value, offset } => {
                     logs[key].messages.entry(value).or_default().writer = Some((*index, *kind));
-                    offset.map(|offset| logs[key].place((offset, value)));
+                    offset.map(|offset| logs[key].record_offset((offset, value)));
                 }
                 LogAction::Poll(polled) => {
                     for (key, messages) in polled {
                         for &placed in messages {
-                            logs[*key].place(placed).reader.get_or_insert(*index);
+                            logs[*key].record_offset(placed).reader.get_or_insert(*index);
                         }
                     }
                 }
@@ -202,7 +207,7 @@ impl Analysis {
             let repeated = repeated.map(|(&value, LogEntry { offsets, .. })| {
                 let mut offsets = offsets.clone();
                 offsets.sort_unstable();
-                Anomaly::new(LogFault::Repeated { offsets }, [value], [])
+                Anomaly::new(AnomalyKind::Repeated { offsets }, [value], [])
             });
             analysis.add("duplicate", key, repeated);
             let (unseen, lost) = log.unseen();
@@ -266,7 +271,7 @@ impl Analysis {
         values: &[i64],
         reader: u32,
         history: &History,
-    ) -> Result<(), Invented> {
+    ) -> Result<(), InventedMessage> {
         for pair in values.windows(2) {
             self.add_jump(
                 ["int-poll-skip", "int-nonmonotonic-poll"],
@@ -276,11 +281,11 @@ impl Analysis {
         }
         for &value in values {
             let writer = log.messages.get(&value).and_then(|message| message.writer);
-            let (writer, kind) = writer.ok_or(Invented { key, value, reader })?;
+            let (writer, kind) = writer.ok_or(InventedMessage { key, value, reader })?;
             if kind == OpType::Fail {
-                self.add("G1a", key, [Anomaly::new(LogFault::Aborted, [value], [writer, reader])]);
+                self.add("G1a", key, [Anomaly::new(AnomalyKind::Aborted, [value], [writer, reader])]);
             } else if history.event(writer).invocation > reader {
-                self.add("G1c-realtime", key, [Anomaly::new(LogFault::Early, [value], [writer, reader])]);
+                self.add("G1c-realtime", key, [Anomaly::new(AnomalyKind::Early, [value], [writer, reader])]);
             }
         }
         Ok(())

@@ -1,102 +1,102 @@
-//! What went wrong with the logs: the story of the first anomaly of each type.
+//! Builds a counterexample for the first `kafka` anomaly of each type.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use serde_json::json;
 
-use super::anomalies::{Analysis, Anomaly, Invented, LogFault};
+use super::anomalies::{Analysis, Anomaly, AnomalyKind, InventedMessage};
 use super::operations::{LogAction, LogOperation, LogOperations};
 use crate::checker::Exceptions;
 use crate::checker::counterexample::CAUSES_FIRST;
 use crate::workload::prelude::*;
 
-/// The stories of a history.
-pub(super) fn of(
+/// Returns one counterexample per anomaly type, omitting anomalies that follow from those already reported.
+pub(super) fn counterexamples(
     history: &History,
     operations: &LogOperations<'_>,
     analysis: &Analysis,
 ) -> Vec<Counterexample> {
-    // The messages of the faults so far. Another fault of the same ones is a consequence.
-    let mut told: BTreeSet<(usize, i64)> = BTreeSet::new();
+    // The `(key, message)` pairs reported so far. Another anomaly of the same messages is only a consequence.
+    let mut reported: BTreeSet<(usize, i64)> = BTreeSet::new();
     let about = |kind: &str| {
-        let teller = |key| Explainer::new(history, operations, key);
+        let explainer = |key| Explainer::new(history, operations, key);
         let (story, count) = if kind == "unseen" {
             let all =
                 analysis.unseen.iter().flat_map(|(key, values)| values.iter().map(|value| (*key, *value)));
-            let unseen: Vec<(usize, i64)> = all.filter(|message| !told.contains(message)).collect();
+            let unseen: Vec<(usize, i64)> = all.filter(|message| !reported.contains(message)).collect();
             let &(key, value) = unseen.first()?;
             if Exceptions::of(history).count > 0 {
-                // The polls got malformed replies, which are reported by themselves.
+                // The polls got malformed replies, which are reported separately.
                 return None;
             }
-            (teller(key).unseen(value)?, unseen.len())
+            (explainer(key).unseen(value)?, unseen.len())
         } else {
-            let of = |key: usize, anomaly| missed(anomaly).iter().map(move |value| (key, *value));
+            let of = |key: usize, anomaly| affected(anomaly).iter().map(move |value| (key, *value));
             let found = analysis.anomalies.get(kind)?.iter();
             let causes: Vec<&(usize, Anomaly)> = found
-                .filter(|(key, anomaly)| !of(*key, anomaly).all(|message| told.contains(&message)))
+                .filter(|(key, anomaly)| !of(*key, anomaly).all(|message| reported.contains(&message)))
                 .collect();
-            told.extend(causes.iter().flat_map(|(key, anomaly)| of(*key, anomaly)));
-            let (key, first) = causes.iter().min_by_key(|(_, anomaly)| when(anomaly))?;
-            (teller(*key).tell(first)?, causes.len())
+            reported.extend(causes.iter().flat_map(|(key, anomaly)| of(*key, anomaly)));
+            let (key, first) = causes.iter().min_by_key(|(_, anomaly)| sort_key(anomaly))?;
+            (explainer(*key).explain(first)?, causes.len())
         };
         Some(Counterexample { kind: kind.to_owned(), others: count - 1, ..story })
     };
     merged(CAUSES_FIRST.lines().filter_map(about))
 }
 
-/// The story of a message that nobody sent, which the node has `written` so.
-pub(super) fn of_invented(
+/// Explains a polled message that no client sent. `written` is the message as the node returned it.
+pub(super) fn invented_message(
     history: &History,
     operations: &LogOperations<'_>,
-    invented: Invented,
+    invented: InventedMessage,
     written: &Value,
 ) -> Counterexample {
-    let Invented { key, value, reader } = invented;
-    let teller = Explainer::new(history, operations, key);
+    let InventedMessage { key, value, reader } = invented;
+    let explainer = Explainer::new(history, operations, key);
     if written.as_int().is_none() {
-        let poll = WitnessOp::new(history, reader, format!("poll {:?}", teller.name), written.to_string());
+        let poll = WitnessOp::new(history, reader, format!("poll {:?}", explainer.name), written.to_string());
         return Counterexample::new(
             "odd-message",
             &[("node", &history.node_at(reader)), ("value", written)],
             vec![poll],
         );
     }
-    let moments = vec![teller.moment(reader, value).remark("nobody sent it")];
-    let polled = teller.seen.iter().find(|seen| seen.index == reader && seen.value == value);
+    let moments = vec![explainer.witness(reader, value).remark("nobody sent it")];
+    let polled = explainer.seen.iter().find(|seen| seen.index == reader && seen.value == value);
     let offset = polled.and_then(|seen| seen.offset).unwrap_or_default();
-    let name = if teller.send_of(offset).is_some() { "swapped-pair" } else { "invented-message" };
+    let name = if explainer.send_of(offset).is_some() { "swapped-pair" } else { "invented-message" };
     let details: [(&str, &dyn Display); 3] =
         [("value", &value), ("node", &history.node_at(reader)), ("offset", &offset)];
-    teller.story(name, &details, moments, &[value])
+    explainer.counterexample(name, &details, moments, &[value])
 }
 
-/// A number that is smaller for earlier anomalies of one type.
-fn when(anomaly: &Anomaly) -> i64 {
+/// Returns a sort key that orders anomalies of one type from earliest to latest.
+fn sort_key(anomaly: &Anomaly) -> i64 {
     anomaly.operations.last().map_or(anomaly.values[0], |last| i64::from(*last))
 }
 
-/// The messages that clients should have got in another way.
-fn missed(anomaly: &Anomaly) -> &[i64] {
-    match &anomaly.fault {
-        LogFault::Jump { delta: 2.., skipped } => skipped,
+/// Returns the messages that an anomaly affects. For a forward jump, these are the skipped messages.
+fn affected(anomaly: &Anomaly) -> &[i64] {
+    match &anomaly.kind {
+        AnomalyKind::Jump { delta: 2.., skipped } => skipped,
         _ => &anomaly.values,
     }
 }
 
-/// Tells what happened to one log.
+/// Builds counterexamples for one key's log.
 struct Explainer<'a> {
     history: &'a History,
     name: &'a str,
-    /// The messages that operations sent and polled, in order.
-    seen: Vec<Seen>,
+    /// Every send and poll of a message of this log, in history order.
+    seen: Vec<Occurrence>,
 }
 
-/// A message in an operation.
-struct Seen {
+/// One occurrence of a message in a send or a poll.
+struct Occurrence {
     index: u32,
-    /// Only known if the operation succeeded.
+    /// The message's offset. `None` if the send did not succeed.
     offset: Option<i64>,
     value: i64,
     is_sent: bool,
@@ -108,11 +108,11 @@ impl Explainer<'_> {
         for &LogOperation { index, ref action, .. } in &operations.all {
             match action {
                 &LogAction::Send { key: of, value, offset } if of == key => {
-                    seen.push(Seen { index, offset, value, is_sent: true });
+                    seen.push(Occurrence { index, offset, value, is_sent: true });
                 }
                 LogAction::Poll(polled) => {
                     let list = polled.iter().filter(|(of, _)| *of == key).flat_map(|(_, list)| list);
-                    seen.extend(list.map(|&(offset, value)| Seen {
+                    seen.extend(list.map(|&(offset, value)| Occurrence {
                         index,
                         offset: Some(offset),
                         value,
@@ -125,31 +125,36 @@ impl Explainer<'_> {
         Explainer { history, name: operations.keys[key], seen }
     }
 
-    fn tell(&self, anomaly: &Anomaly) -> Option<Counterexample> {
-        Some(match (&anomaly.fault, &anomaly.values[..], &anomaly.operations[..]) {
-            (LogFault::SharedOffset { offset, .. }, values, _) => self.shared(*offset, values)?,
-            (LogFault::Repeated { offsets }, &[value], _) => self.repeated(value, offsets)?,
-            (LogFault::Lost { .. }, &[value], &[later, writer]) => self.lost(value, writer, later)?,
-            (LogFault::Aborted, &[value], &[writer, reader]) => {
-                self.pair("refused-message", value, [writer, reader], "it is there")
+    fn explain(&self, anomaly: &Anomaly) -> Option<Counterexample> {
+        Some(match (&anomaly.kind, &anomaly.values[..], &anomaly.operations[..]) {
+            (AnomalyKind::SharedOffset { offset, .. }, values, _) => self.shared(*offset, values)?,
+            (AnomalyKind::Repeated { offsets }, &[value], _) => self.repeated(value, offsets)?,
+            (AnomalyKind::Lost { .. }, &[value], &[later, writer]) => self.lost(value, writer, later)?,
+            (AnomalyKind::Aborted, &[value], &[writer, reader]) => {
+                self.pair("refused-message", value, [writer, reader], "returns the refused message")
             }
-            (LogFault::Early, &[value], &[writer, reader]) => {
-                self.pair("early-message", value, [reader, writer], "sent only now")
+            (AnomalyKind::Early, &[value], &[writer, reader]) => {
+                self.pair("early-message", value, [reader, writer], "sent after the poll")
             }
-            (LogFault::Jump { delta, skipped }, &[first, second], operations) => {
+            (AnomalyKind::Jump { delta, skipped }, &[first, second], operations) => {
                 self.jump([first, second], *delta, skipped, operations)?
             }
             _ => return None,
         })
     }
 
-    /// The story of a message with two operations, about the node of the first.
+    /// Builds a counterexample from two operations on one message. Its text names the node of the first.
     fn pair(&self, name: &str, value: i64, [first, second]: [u32; 2], remark: &str) -> Counterexample {
-        let moments = vec![self.moment(first, value), self.moment(second, value).remark(remark)];
-        self.story(name, &[("node", &self.history.node_at(first)), ("value", &value)], moments, &[value])
+        let moments = vec![self.witness(first, value), self.witness(second, value).remark(remark)];
+        self.counterexample(
+            name,
+            &[("node", &self.history.node_at(first)), ("value", &value)],
+            moments,
+            &[value],
+        )
     }
 
-    /// The story of an offset with several messages.
+    /// Explains an offset that has several messages.
     fn shared(&self, offset: i64, values: &[i64]) -> Option<Counterexample> {
         let first_at = |&value: &i64| {
             let index = self.find(true, offset, value).or_else(|| self.find(false, offset, value))?;
@@ -173,11 +178,11 @@ impl Explainer<'_> {
             ("node", &node),
             ("other", &other_node),
         ];
-        let moments = vec![self.moment(one, first), self.moment(other, second).remark("the same offset")];
-        Some(self.story(name, &details, moments, &[first, second]))
+        let moments = vec![self.witness(one, first), self.witness(other, second).remark("the same offset")];
+        Some(self.counterexample(name, &details, moments, &[first, second]))
     }
 
-    /// The story of a message that polls left out.
+    /// Explains an acknowledged message that polls passed over.
     fn lost(&self, value: i64, writer: u32, later_reader: u32) -> Option<Counterexample> {
         let offset = self.sent(writer)?;
         let later = || self.seen.iter().filter(|seen| !seen.is_sent && seen.offset > Some(offset));
@@ -186,13 +191,13 @@ impl Explainer<'_> {
         let [node, other] = [writer, reader].map(|index| self.history.node_at(index));
         let details: [(&str, &dyn Display); 4] =
             [("node", &node), ("other", &other), ("value", &value), ("offset", &offset)];
-        let poll = self.moment(reader, next).remark(format!("later messages, but not {value}"));
+        let poll = self.witness(reader, next).remark(format!("later messages, but not {value}"));
         let is_first = self.seen.iter().filter_map(|seen| seen.offset).min() == Some(offset);
         let name = if is_first { "lost-first-message" } else { "lost-message" };
-        Some(self.story(name, &details, vec![self.moment(writer, value), poll], &[value]))
+        Some(self.counterexample(name, &details, vec![self.witness(writer, value), poll], &[value]))
     }
 
-    /// The story of a message with several offsets.
+    /// Explains a message that has several offsets.
     fn repeated(&self, value: i64, offsets: &[i64]) -> Option<Counterexample> {
         let sent = offsets.iter().find_map(|&offset| Some((self.find(true, offset, value)?, offset)));
         let polled = offsets.iter().filter_map(|&offset| Some((self.find(false, offset, value)?, offset)));
@@ -205,17 +210,17 @@ impl Explainer<'_> {
             (_, &[one, other, ..]) => ("stored-twice", one, other, "a second time"),
             _ => return None,
         };
-        let mut moments = vec![self.moment(first, value), self.moment(second, value).remark(remark)];
+        let mut moments = vec![self.witness(first, value), self.witness(second, value).remark(remark)];
         if first == second {
             moments.remove(0);
         }
         let node = self.history.node_at(first);
         let details: [(&str, &dyn Display); 4] =
             [("node", &node), ("value", &value), ("offset", &offset), ("other", &other)];
-        Some(self.story(name, &details, moments, &[value]))
+        Some(self.counterexample(name, &details, moments, &[value]))
     }
 
-    /// The story of a client that did not move one place ahead in the log.
+    /// Explains a client that skipped, repeated or reordered messages.
     fn jump(
         &self,
         [first, second]: [i64; 2],
@@ -224,25 +229,25 @@ impl Explainer<'_> {
         operations: &[u32],
     ) -> Option<Counterexample> {
         let &last = operations.last()?;
-        let missed = skipped.first().filter(|_| delta > 1).copied();
-        let send = missed.and_then(|value| self.send_of(value));
-        let (name, remark) = match missed {
+        let affected = skipped.first().filter(|_| delta > 1).copied();
+        let send = affected.and_then(|value| self.send_of(value));
+        let (name, remark) = match affected {
             Some(_) => ("skipped-message", ""),
             None if self.sent(last).is_some() => ("wrong-order", "the lower offset"),
             None if first == second => ("returned-again", "again"),
-            None => ("read-backwards", "back again"),
+            None => ("read-backwards", "an earlier message"),
         };
         let mut moments: Vec<WitnessOp> = operations
             .iter()
-            .map(|&index| self.moment(index, if index == last { second } else { first }))
+            .map(|&index| self.witness(index, if index == last { second } else { first }))
             .collect();
         let last_moment = moments.pop().map(|last| last.remark(remark));
         moments.extend(last_moment);
-        moments.extend(send.map(|send| self.moment(send, missed.unwrap_or_default()).remark("skipped")));
-        moments.sort_by_key(|moment| moment.operation);
-        let value = missed.unwrap_or(first);
-        // `skipped` has only the first messages, which are more than a list shows.
-        let message = |place: usize| skipped.get(place).copied().unwrap_or_default();
+        moments.extend(send.map(|send| self.witness(send, affected.unwrap_or_default()).remark("skipped")));
+        moments.sort_by_key(|witness| witness.operation);
+        let value = affected.unwrap_or(first);
+        // `skipped` is truncated, but still has more messages than `list` prints.
+        let message = |position: usize| skipped.get(position).copied().unwrap_or_default();
         let all = list((0..delta.max(1) as usize - 1).map(message));
         let details: [(&str, &dyn Display); 6] = [
             ("skipped", &all),
@@ -252,22 +257,22 @@ impl Explainer<'_> {
             ("second", &second),
             ("value", &value),
         ];
-        Some(self.story(name, &details, moments, &[&[value, first, second], skipped].concat()))
+        Some(self.counterexample(name, &details, moments, &[&[value, first, second], skipped].concat()))
     }
 
-    /// The story of an acknowledged message at the end of a log that nobody polled.
+    /// Explains an acknowledged message at the end of a log that no poll returned.
     fn unseen(&self, value: i64) -> Option<Counterexample> {
         let send = self.send_of(value)?;
         let last = self.seen.iter().rfind(|seen| !seen.is_sent);
-        let last = last.map(|seen| self.moment(seen.index, seen.value));
-        let last = last.map(|moment| moment.remark("the last poll of this log with messages"));
-        let moments = std::iter::once(self.moment(send, value)).chain(last).collect();
+        let last = last.map(|seen| self.witness(seen.index, seen.value));
+        let last = last.map(|witness| witness.remark("the last poll of this log with messages"));
+        let moments = std::iter::once(self.witness(send, value)).chain(last).collect();
         let details: [(&str, &dyn Display); 3] =
             [("node", &self.history.node_at(send)), ("value", &value), ("offset", &self.sent(send)?)];
-        Some(self.story("unseen-message", &details, moments, &[value]))
+        Some(self.counterexample("unseen-message", &details, moments, &[value]))
     }
 
-    fn story(
+    fn counterexample(
         &self,
         name: &str,
         details: &[(&str, &dyn Display)],
@@ -283,7 +288,8 @@ impl Explainer<'_> {
         }
     }
 
-    /// The offset that an operation got for its message, if it sent one and succeeded.
+    /// Returns the offset that the send at history index `index` got, or `None` if that is not a successful
+    /// send.
     fn sent(&self, index: u32) -> Option<i64> {
         self.seen.iter().find(|seen| seen.is_sent && seen.index == index)?.offset
     }
@@ -292,24 +298,24 @@ impl Explainer<'_> {
         Some(self.seen.iter().find(|seen| seen.is_sent && seen.value == message)?.index)
     }
 
-    /// The first operation that sent or polled a message at this offset.
+    /// Returns the history index of the first send (if `is_sent`) or poll of `message` at `offset`.
     fn find(&self, is_sent: bool, offset: i64, message: i64) -> Option<u32> {
         let wanted = (is_sent, Some(offset), message);
         Some(self.seen.iter().find(|seen| (seen.is_sent, seen.offset, seen.value) == wanted)?.index)
     }
 
-    /// An operation, with the messages near this one.
-    fn moment(&self, index: u32, near: i64) -> WitnessOp {
-        /// How many messages of a poll are shown.
+    /// Describes the operation at `index`. For a poll, shows only the messages around `near`.
+    fn witness(&self, index: u32, near: i64) -> WitnessOp {
+        /// The maximum number of a poll's messages to show.
         const SHOWN: usize = 4;
         let name = self.name;
-        let list: Vec<&Seen> = self.seen.iter().filter(|seen| seen.index == index).collect();
-        if let [Seen { is_sent: true, value, offset, .. }] = list[..] {
+        let list: Vec<&Occurrence> = self.seen.iter().filter(|seen| seen.index == index).collect();
+        if let [Occurrence { is_sent: true, value, offset, .. }] = list[..] {
             let answer = format!("ok, offset {}", offset.unwrap_or_default());
             return WitnessOp::new(self.history, index, format!("send {value} to {name:?}"), answer);
         }
-        let place = list.iter().position(|seen| seen.value == near).unwrap_or_default();
-        let start = place.saturating_sub(1).min(list.len().saturating_sub(SHOWN));
+        let position = list.iter().position(|seen| seen.value == near).unwrap_or_default();
+        let start = position.saturating_sub(1).min(list.len().saturating_sub(SHOWN));
         let end = (start + SHOWN).min(list.len());
         let shown = list[start..end].iter();
         let shown = shown.map(|seen| format!("{}: {}", seen.offset.unwrap_or_default(), seen.value));
@@ -323,18 +329,18 @@ impl Explainer<'_> {
         WitnessOp::new(self.history, index, format!("poll {name:?}"), shown)
     }
 
-    /// The log around these messages, as all clients together saw it.
+    /// Draws the part of the log around `values`, combining what all clients saw.
     fn picture(&self, values: &[i64]) -> Diagram {
         const AROUND: usize = 4;
         let mut log: BTreeMap<i64, BTreeSet<i64>> = BTreeMap::new();
         for (offset, value) in self.seen.iter().filter_map(|seen| Some((seen.offset?, seen.value))) {
             log.entry(offset).or_default().insert(value);
         }
-        let is_told = |held: &BTreeSet<i64>| values.iter().any(|value| held.contains(value));
-        let place = log.values().position(is_told).unwrap_or_default();
-        let part = || log.iter().skip(place.saturating_sub(AROUND)).take(2 * AROUND + 1);
+        let is_involved = |held: &BTreeSet<i64>| values.iter().any(|value| held.contains(value));
+        let position = log.values().position(is_involved).unwrap_or_default();
+        let part = || log.iter().skip(position.saturating_sub(AROUND)).take(2 * AROUND + 1);
         let offsets = part().map(|(offset, _)| (offset.to_string(), false)).collect();
-        let messages = part().map(|(_, held)| (list(held.iter()), is_told(held))).collect();
+        let messages = part().map(|(_, held)| (list(held.iter()), is_involved(held))).collect();
         let name = format!("log {:?}", self.name);
         Diagram::Rows(vec![
             ValueRow { name: "offset".to_owned(), values: offsets },

@@ -1,17 +1,18 @@
-//! How long a client had missed a message.
+//! Computes `:worst-realtime-lag`: how far polls trailed behind the logs.
 
 use rustc_hash::FxHashMap;
 
-use super::operations::{LogAction, LogOperations, Placed};
+use super::operations::{LogAction, LogOperations, OffsetMessage};
 use crate::workload::prelude::*;
 
-/// The longest time for which a process had missed a message when it began to poll.
+/// Finds the greatest lag: the age, at a poll's invocation, of the oldest known message that the process
+/// still had not seen after the poll.
 ///
-/// From poll to poll, what a process misses gets only older. So only the last poll counts before it sees more
-/// of a key or is assigned others.
+/// Lag only grows until the process sees more of a key or is reassigned, so only the last poll before such a
+/// change needs checking.
 pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value {
     let time = |index: u32| history.event(index).time;
-    // Each key's offsets that were higher than all before, with their times.
+    // For each key, every new maximum offset with the time at which it became known.
     let mut known: Vec<Vec<(i64, u64)>> = vec![Vec::new(); operations.keys.len()];
     for operation in &operations.all {
         let mut note = |key: usize, offset: i64| {
@@ -37,7 +38,7 @@ pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value 
             }
         }
     };
-    // Of each process, the highest offset of each key, and when its last poll began.
+    // For each process, the highest offset polled from each key, and the invocation time of its last poll.
     let mut processes: FxHashMap<u32, (FxHashMap<usize, i64>, Option<u64>)> = FxHashMap::default();
     for operation in operations.all.iter().filter(|operation| operation.kind == OpType::Ok) {
         let (offsets, last_poll) = processes.entry(operation.process).or_default();
@@ -71,6 +72,6 @@ pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value 
     Value::record([("time", seconds(polled))].into_iter().chain(whose).chain([("lag", seconds(lag))]))
 }
 
-fn highest(messages: &[Placed]) -> Option<i64> {
+fn highest(messages: &[OffsetMessage]) -> Option<i64> {
     messages.iter().map(|(offset, _)| *offset).max()
 }

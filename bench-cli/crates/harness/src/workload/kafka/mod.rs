@@ -1,4 +1,4 @@
-//! `kafka`: logs, to which clients send messages, and which they poll from where they were.
+//! `kafka`: clients append messages to keyed logs, and poll each log from their current offset.
 
 mod anomalies;
 mod explain;
@@ -13,41 +13,43 @@ use std::time::Duration;
 use node::Time;
 use serde_json::{Value as Json, json};
 
-use self::anomalies::{Analysis, Anomaly, Invented, LogFault};
+use self::anomalies::{Analysis, Anomaly, AnomalyKind, InventedMessage};
 use self::operations::{LogAction, LogOperations};
 use super::prelude::*;
 use super::txn::{MicroOperation, TxnGenerator};
 
-/// The longest time between two crashes, for one client.
-const LONGEST_WITHOUT_CRASH: Duration = Duration::from_secs(60);
-/// How long the last polls may take.
-const LAST_POLLS: Duration = Duration::from_secs(10);
-/// The longest time between two of them.
-const LONGEST_WITHOUT_POLL: Duration = Duration::from_millis(400);
+/// The maximum interval between two crashes with one client. It is divided by the number of clients.
+const MAX_CRASH_INTERVAL: Duration = Duration::from_secs(60);
+/// The time limit for the final polls.
+const FINAL_POLLS_TIME_LIMIT: Duration = Duration::from_secs(10);
+/// The maximum pause between two final polls.
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(400);
 
-/// An offset of each key.
+/// A map from keys to offsets.
 type Offsets = BTreeMap<String, i64>;
 
-/// The clients: half of the operations send, the others poll. Sometimes one assigns keys or crashes.
+/// The `kafka` clients. About half of the operations send and half poll. Occasionally a client assigns keys
+/// or crashes.
 #[derive(Debug)]
 pub(super) struct Kafka {
     generator: TxnGenerator,
     threads: Vec<KafkaClient>,
     next_crash: Time,
-    /// The highest offset that is known of each key.
+    /// The highest offset sent or polled for each key.
     known: Offsets,
-    /// The highest offsets sent and polled, of keys with messages that nobody has polled.
+    /// The highest offsets `(sent, polled)` of each key that has messages not yet polled.
     unseen: BTreeMap<String, (i64, i64)>,
 }
 
 #[derive(Debug, Default)]
 struct KafkaClient {
     process: u32,
-    /// The next offset of each assigned key.
+    /// The offset to poll next for each assigned key.
     positions: Offsets,
-    /// The messages that it has polled and is committing, and the highest offset of each key.
+    /// The result of the current poll while its offsets are being committed, and each key's highest offset in
+    /// it.
     polled: Option<(Value, Offsets)>,
-    /// Where it must still poll to before the run ends.
+    /// The offset that the final polls must still reach for each key.
     behind: Offsets,
 }
 
@@ -63,7 +65,7 @@ impl Kafka {
         }
     }
 
-    /// The thread of a process. A new process has no assigned keys.
+    /// Returns the client state of `process`. After a crash, the new process starts without assigned keys.
     fn thread(&mut self, process: u32) -> &mut KafkaClient {
         let number = process as usize % self.threads.len();
         let thread = &mut self.threads[number];
@@ -73,7 +75,7 @@ impl Kafka {
         thread
     }
 
-    /// Remembers the highest offset of a key that was sent or polled.
+    /// Records an offset that was sent or polled. The other argument is -1.
     fn note(&mut self, key: &str, sent: i64, polled: i64) {
         let known = self.known.entry(key.to_owned()).or_insert(-1);
         *known = sent.max(polled).max(*known);
@@ -102,7 +104,7 @@ fn keys(keys: impl IntoIterator<Item = String>) -> OpValue {
     Value::Vector(keys.into_iter().map(Value::Str).collect()).into()
 }
 
-/// The value of an operation with one micro-operation, as in transactions.
+/// Wraps a micro-operation as a one-element transaction, which is how Maelstrom records Kafka operations.
 fn single<const N: usize>(micro_operation: [Value; N]) -> OpValue {
     Value::Vector(vec![Value::Vector(micro_operation.into())]).into()
 }
@@ -114,7 +116,7 @@ fn poll() -> Invocation {
 impl Workload for Kafka {
     fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
         if turn.now >= self.next_crash && rng.below(2) == 0 {
-            let longest = LONGEST_WITHOUT_CRASH.as_nanos() as u64 / self.threads.len() as u64;
+            let longest = MAX_CRASH_INTERVAL.as_nanos() as u64 / self.threads.len() as u64;
             self.next_crash = turn.now + Duration::from_nanos(rng.below(longest));
             return (turn.first(), Invocation::new(Function::Crash, OpValue::Nil));
         }
@@ -133,7 +135,8 @@ impl Workload for Kafka {
         (turn.first(), operation)
     }
 
-    /// Each thread crashes, assigns all keys from their beginning, and polls until it has seen everything.
+    /// Makes each thread crash, assign all keys at offset 0, and poll until it has caught up or time runs
+    /// out.
     fn last(&mut self, turn: FinalTurn, rng: &mut RngStream) -> Option<(Duration, Invocation)> {
         if self.known.is_empty() {
             return None;
@@ -147,9 +150,9 @@ impl Workload for Kafka {
                 Some((Duration::ZERO, Invocation { is_final: true, ..assign }))
             }
             done => {
-                let longest = if done == 2 { 0 } else { LONGEST_WITHOUT_POLL.as_nanos() as u64 };
+                let longest = if done == 2 { 0 } else { MAX_POLL_INTERVAL.as_nanos() as u64 };
                 let pause = Duration::from_nanos(rng.below(longest));
-                let is_over = thread.behind.is_empty() || turn.elapsed + pause > LAST_POLLS;
+                let is_over = thread.behind.is_empty() || turn.elapsed + pause > FINAL_POLLS_TIME_LIMIT;
                 (!is_over).then(|| (pause, poll()))
             }
         }
@@ -233,7 +236,7 @@ fn int(name: &str, value: &Json) -> Result<i64, Malformed> {
         .ok_or_else(|| Malformed(format!("{name} is {}, which is not a whole number", short(value))))
 }
 
-/// The highest offset of each key with messages.
+/// Returns each key's highest offset in the `msgs` of a poll reply, and validates their structure.
 fn highest_offsets(messages: &Json) -> Result<Offsets, Malformed> {
     let mut highest = Offsets::new();
     for (key, list) in messages.as_object().into_iter().flatten() {
@@ -252,14 +255,14 @@ fn highest_offsets(messages: &Json) -> Result<Offsets, Malformed> {
 
 /// Checks that each log keeps its messages in one order, and that clients see all of them in that order.
 pub(super) fn check(history: &History) -> WorkloadResult {
-    let operations = LogOperations::of(history);
-    let mut analysis = match Analysis::of(&operations, history) {
+    let operations = LogOperations::new(history);
+    let mut analysis = match Analysis::new(&operations, history) {
         Ok(analysis) => analysis,
         Err(invented) => {
-            let Invented { reader, value, .. } = invented;
+            let InventedMessage { reader, value, .. } = invented;
             let value = operations::written(history.event(reader), value).unwrap_or(&Value::Nil);
             let reason = format!("the poll at index {reader} saw a message that nobody sent: {value}");
-            let story = explain::of_invented(history, &operations, invented, value);
+            let story = explain::invented_message(history, &operations, invented, value);
             return WorkloadResult::unknown(&reason).with([story], None);
         }
     };
@@ -269,12 +272,12 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         analysis.unseen.clear();
         if analysis.anomalies.is_empty() {
             return WorkloadResult::unknown(
-                "history.edn lacks what the last polls returned, as in all runs of Maelstrom 0.2.3, so messages may be \
-                 lost or not; put the run's history.txt, which has it, next to history.edn",
+                "cannot check for lost messages: history.edn lacks the results of the final polls, as in \
+                 all runs of Maelstrom 0.2.3; put the run's history.txt, which has them, next to history.edn",
             );
         }
     }
-    let stories = explain::of(history, &operations, &analysis);
+    let stories = explain::counterexamples(history, &operations, &analysis);
     let Analysis { anomalies, unseen } = analysis;
     let mut types: Vec<&'static str> = anomalies.keys().copied().collect();
     if !unseen.is_empty() {
@@ -299,13 +302,15 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     let anomalies = anomalies.into_iter().map(|(name, found)| (name, examples(history, &operations, found)));
     let unseen = (!unseen.is_empty()).then(|| ("unseen", unseen_messages(history, &operations, &unseen)));
     let details = summary.into_iter().chain(anomalies).chain(unseen);
-    WorkloadResult::new(Validity::of(types.is_empty()), details).with(stories, too_high(&operations))
+    WorkloadResult::new(Validity::of(types.is_empty()), details)
+        .with(stories, huge_offsets_warning(&operations))
 }
 
-/// A warning of offsets that real Maelstrom cannot check.
-fn too_high(operations: &LogOperations<'_>) -> Option<String> {
-    /// Its checker has a place for each offset of each key from 0 on. So many need some gigabytes.
-    const MOST: i64 = 500_000_000;
+/// Returns a warning if the offsets are so large that real Maelstrom would run out of memory.
+fn huge_offsets_warning(operations: &LogOperations<'_>) -> Option<String> {
+    /// Maelstrom's checker allocates a slot for every offset of every key from 0 on. This many take
+    /// gigabytes.
+    const MAX_OFFSET_SUM: i64 = 500_000_000;
     let mut highest = vec![0_i64; operations.keys.len()];
     for operation in &operations.all {
         if let LogAction::Send { key, offset: Some(offset), .. } = operation.action {
@@ -313,10 +318,10 @@ fn too_high(operations: &LogOperations<'_>) -> Option<String> {
         }
     }
     let all = highest.iter().fold(0_i64, |all, offset| all.saturating_add(*offset));
-    let highest = highest.into_iter().max().filter(|_| all > MOST)?;
+    let highest = highest.into_iter().max().filter(|_| all > MAX_OFFSET_SUM)?;
     Some(format!(
         "offsets go up to {highest}: real Maelstrom needs memory for each offset from 0 on, and runs out of it. \
-         Count the messages of each log instead"
+         Number the messages of each log consecutively instead"
     ))
 }
 
@@ -324,7 +329,7 @@ fn ints(values: &[i64]) -> Vec<Value> {
     values.iter().copied().map(Value::Int).collect()
 }
 
-/// The number of anomalies of one type, and the greatest of them.
+/// Builds the `results.edn` entry for one anomaly type: the count and the largest examples.
 fn examples(
     history: &History,
     operations: &LogOperations<'_>,
@@ -343,26 +348,26 @@ fn examples(
 }
 
 fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
-    let Anomaly { fault, values, operations } = anomaly;
+    let Anomaly { kind, values, operations } = anomaly;
     let int = |number: usize| Value::Int(number as i64);
     let value = ("value", Value::Int(values[0]));
     let mut shown: Vec<Value> =
         operations.iter().map(|&index| history::file::operation(history, index)).collect();
     let last = shown.pop().unwrap_or(Value::Nil);
     let first = shown.first().cloned().unwrap_or(Value::Nil);
-    match fault {
-        LogFault::SharedOffset { offset, index } => {
+    match kind {
+        AnomalyKind::SharedOffset { offset, index } => {
             vec![("offset", Value::Int(offset)), ("index", int(index)), ("values", Value::Set(ints(&values)))]
         }
-        LogFault::Repeated { offsets } => {
+        AnomalyKind::Repeated { offsets } => {
             vec![value, ("count", int(offsets.len())), ("offsets", Value::Vector(ints(&offsets)))]
         }
-        LogFault::Lost { index, later_index } => {
+        AnomalyKind::Lost { index, later_index } => {
             let indices = [("index", int(index)), ("max-read-index", int(later_index))];
             [&[value], &indices[..], &[("writer", last), ("max-read", first)]].concat()
         }
-        LogFault::Aborted => vec![value, ("writer", first), ("reader", last)],
-        LogFault::Early => {
+        AnomalyKind::Aborted => vec![value, ("writer", first), ("reader", last)],
+        AnomalyKind::Early => {
             let step = |kind| ("type", Value::keyword(kind));
             vec![
                 ("cycle", Value::Vector(vec![last.clone(), first, last])),
@@ -375,7 +380,7 @@ fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
                 ),
             ]
         }
-        LogFault::Jump { delta, skipped } => {
+        AnomalyKind::Jump { delta, skipped } => {
             let skipped = (delta > 1).then(|| ("skipped", Value::List(ints(&skipped))));
             let operations = match shown.is_empty() {
                 true => ("op", last),
@@ -387,7 +392,8 @@ fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
     }
 }
 
-/// The acknowledged messages that nobody polled: their number, and some of them.
+/// Builds the `:unseen` entry of `results.edn`: per key, the count and a sample of the acknowledged messages
+/// that no poll returned.
 fn unseen_messages(
     history: &History,
     operations: &LogOperations<'_>,

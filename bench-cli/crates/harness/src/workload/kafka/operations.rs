@@ -1,23 +1,23 @@
-//! The completed operations of a history in a form that is quick to check.
+//! Parses the completed operations of a `kafka` history from EDN into a compact form.
 
 use rustc_hash::FxHashMap;
 
 use crate::workload::prelude::*;
 
-/// A message at an offset.
-pub(super) type Placed = (i64, i64);
+/// A message with its offset: `(offset, message)`.
+pub(super) type OffsetMessage = (i64, i64);
 
-/// All operations, and the names of their keys.
+/// The completed operations of a history. They refer to a key by its index in `keys`.
 #[derive(Debug, Default)]
 pub(super) struct LogOperations<'a> {
     pub(super) keys: Vec<&'a str>,
     pub(super) all: Vec<LogOperation>,
 }
 
-/// A completed operation.
+/// A completed `send`, `poll` or `assign`.
 #[derive(Debug)]
 pub(super) struct LogOperation {
-    /// The index of its completion.
+    /// The history index of the completion.
     pub(super) index: u32,
     pub(super) process: u32,
     pub(super) kind: OpType,
@@ -29,16 +29,16 @@ pub(super) enum LogAction {
     Send {
         key: usize,
         value: i64,
-        /// Only known if the operation succeeded.
+        /// `None` if the send did not succeed.
         offset: Option<i64>,
     },
-    /// A poll that succeeded: the messages of each key.
-    Poll(Vec<(usize, Vec<Placed>)>),
+    /// A successful poll, with the messages returned for each key.
+    Poll(Vec<(usize, Vec<OffsetMessage>)>),
     Assign(Vec<usize>),
 }
 
 impl<'a> LogOperations<'a> {
-    pub(super) fn of(history: &'a History) -> LogOperations<'a> {
+    pub(super) fn new(history: &'a History) -> LogOperations<'a> {
         let mut operations = LogOperations::default();
         let mut numbers = FxHashMap::default();
         for (index, event) in (0..).zip(history.events()).filter(|(_, event)| event.kind != OpType::Invoke) {
@@ -63,7 +63,7 @@ fn action<'a>(event: &'a Op, key: &mut impl FnMut(&'a Value) -> usize) -> Option
         return Some(LogAction::Assign(items.iter().map(key).collect()));
     }
     if event.lacks_messages() {
-        // The process may have moved anywhere.
+        // The poll's result is unknown, so forget the process's positions, as an empty assignment does.
         return Some(LogAction::Assign(Vec::new()));
     }
     match items.first()?.items()? {
@@ -80,16 +80,16 @@ fn action<'a>(event: &'a Op, key: &mut impl FnMut(&'a Value) -> usize) -> Option
     }
 }
 
-fn placed(pair: &Value) -> Option<Placed> {
+fn placed(pair: &Value) -> Option<OffsetMessage> {
     if let [offset, value] = pair.items()? { Some((offset.as_int()?, int(value))) } else { None }
 }
 
-/// A message. Clients send whole numbers; anything else becomes one that they never send.
+/// Converts a message to an integer. Any other value becomes `i64::MIN`, which clients never send.
 fn int(value: &Value) -> i64 {
     value.as_int().unwrap_or(i64::MIN)
 }
 
-/// A message of a poll as the node wrote it.
+/// Finds `message` in a poll's result, and returns its original EDN value.
 pub(super) fn written(poll: &Op, message: i64) -> Option<&Value> {
     let logs = poll.value.edn().items()?.first()?.items()?.get(1)?.entries()?;
     let pairs = logs.iter().filter_map(|(_, list)| list.items()).flatten();

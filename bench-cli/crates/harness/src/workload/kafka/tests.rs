@@ -7,27 +7,27 @@ use crate::history;
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::WorkloadKind;
 
-/// What a model of a server does wrong, each time with a probability of 1 in 10.
+/// A bug in the model server. It strikes each operation with probability 1/10.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Fault {
+enum Bug {
     Nothing,
-    /// It forgets a message that it has acknowledged.
+    /// Forgets an acknowledged message.
     Loses,
-    /// It stores a message twice.
+    /// Stores a message twice.
     Repeats,
-    /// It gives a message the offset of the one before.
+    /// Gives a message the previous message's offset.
     Replaces,
-    /// It leaves out the second message of a poll.
+    /// Omits the second message of a poll.
     Skips,
-    /// It begins a poll at the message before.
+    /// Starts a poll one message too early.
     Returns,
-    /// It says that a message failed that it has stored.
+    /// Stores a message but reports failure.
     Denies,
 }
 
-/// The history of four processes and a server with one log for each of three keys. Operations overlap, and
-/// take effect when they end. Offsets have gaps, and are as large as times in nanoseconds.
-fn history(fault: Fault, seed: u64) -> String {
+/// Generates a history of four processes and a model server with three logs. Operations overlap, and take
+/// effect when they complete. Offsets have gaps, and are as large as timestamps in nanoseconds.
+fn history(bug: Bug, seed: u64) -> String {
     const FIRST: i64 = 1_700_000_000_000_000_000;
     let mut rng = RngStream::new(seed, Purpose::Generator);
     let (mut text, mut index) = (String::new(), 0);
@@ -48,7 +48,7 @@ fn history(fault: Fault, seed: u64) -> String {
         let key = process % 3;
         let name = names[process];
         let goes_wrong = rng.below(10) == 0;
-        let is = |what| goes_wrong && fault == what;
+        let is = |what| goes_wrong && bug == what;
         match running[process].take() {
             // At the end, new processes poll everything.
             None if step >= 1_000 => {
@@ -75,10 +75,10 @@ fn history(fault: Fault, seed: u64) -> String {
             Some(Some(value)) => {
                 let log = &mut logs[key];
                 let last = log.last().map_or(FIRST, |(offset, _)| *offset);
-                let offset = if is(Fault::Replaces) { last } else { last + 1 + rng.below(2) as i64 };
-                log.extend((!is(Fault::Loses)).then_some((offset, value)));
-                log.extend(is(Fault::Repeats).then_some((offset + 1, value)));
-                let (kind, sent) = match is(Fault::Denies) {
+                let offset = if is(Bug::Replaces) { last } else { last + 1 + rng.below(2) as i64 };
+                log.extend((!is(Bug::Loses)).then_some((offset, value)));
+                log.extend(is(Bug::Repeats).then_some((offset + 1, value)));
+                let (kind, sent) = match is(Bug::Denies) {
                     true => ("fail", format!("{value}")),
                     false => ("ok", format!("[{offset} {value}]")),
                 };
@@ -88,10 +88,10 @@ fn history(fault: Fault, seed: u64) -> String {
                 let mut polled = String::new();
                 for (key, log) in logs.iter().enumerate() {
                     let position = &mut positions[process][key];
-                    let from = position.saturating_sub(usize::from(is(Fault::Returns)));
+                    let from = position.saturating_sub(usize::from(is(Bug::Returns)));
                     let mut messages: Vec<String> =
                         log[from..].iter().map(|(offset, value)| format!("[{offset} {value}]")).collect();
-                    if is(Fault::Skips) && messages.len() > 2 {
+                    if is(Bug::Skips) && messages.len() > 2 {
                         messages.remove(1);
                     }
                     *position = log.len();
@@ -115,21 +115,21 @@ fn detail<'a>(verdict: &'a WorkloadResult, name: &str) -> &'a Value {
 }
 
 #[test]
-fn each_fault_has_its_anomaly() {
-    for (fault, expected) in [
-        (Fault::Nothing, "()"),
-        (Fault::Loses, ":lost-write"),
-        (Fault::Repeats, ":duplicate"),
-        (Fault::Replaces, ":inconsistent-offsets"),
-        (Fault::Skips, ":int-poll-skip"),
-        (Fault::Returns, ":nonmonotonic-poll"),
-        (Fault::Denies, ":G1a"),
+fn each_bug_has_its_anomaly() {
+    for (bug, expected) in [
+        (Bug::Nothing, "()"),
+        (Bug::Loses, ":lost-write"),
+        (Bug::Repeats, ":duplicate"),
+        (Bug::Replaces, ":inconsistent-offsets"),
+        (Bug::Skips, ":int-poll-skip"),
+        (Bug::Returns, ":nonmonotonic-poll"),
+        (Bug::Denies, ":G1a"),
     ] {
         for seed in 0..3 {
-            let verdict = checked(&history(fault, seed));
+            let verdict = checked(&history(bug, seed));
             let found = detail(&verdict, "error-types").to_string();
-            assert!(found.contains(expected), "{fault:?}, seed {seed}: {found}");
-            assert_eq!(verdict.validity, Validity::of(fault == Fault::Nothing));
+            assert!(found.contains(expected), "{bug:?}, seed {seed}: {found}");
+            assert_eq!(verdict.validity, Validity::of(bug == Bug::Nothing));
             assert!(verdict.notes[0].contains("real Maelstrom needs memory"), "{:?}", verdict.notes);
         }
     }

@@ -1,4 +1,4 @@
-//! Why a register is not linearizable, told by as few operations as possible.
+//! Builds a short counterexample for a register that is not linearizable.
 
 use std::fmt::Display;
 
@@ -8,24 +8,25 @@ use super::key_and_value;
 use super::register::{RegisterOp, RegisterValue};
 use crate::workload::prelude::*;
 
-/// The story of the operation that ends at `impossible`. The register can have held only `values` before it.
-pub(super) fn of(
+/// Explains the operation that completes at history index `impossible` and cannot be linearized. `values`
+/// lists the values that the register could have held before it.
+pub(super) fn counterexample(
     history: &History,
     key: i64,
     operations: &[RegisterOp],
     impossible: u32,
     values: &[RegisterValue],
 ) -> Option<Counterexample> {
-    /// How many operations are shown if no few of them are a proof.
+    /// The number of preceding operations to show if there is no shorter proof.
     const SHOWN: usize = 6;
     let line = history.event(impossible);
     let &last = operations.iter().find(|op| op.end == Some(impossible))?;
-    // An operation that was still running may have ended later.
+    // Search the whole history: an operation that was still pending may have completed later.
     let end = |begin: u32| {
         let end = history.events().iter().rposition(|line| line.invocation == begin);
         end.map_or(begin, |end| end as u32)
     };
-    // What had not ended counts only if it may have changed something.
+    // A pending operation matters only if it may have changed the register.
     let before = operations.iter().filter(|op| op.begin < impossible && op.begin != last.begin);
     let before = before.map(|op| RegisterOp { end: op.end.filter(|end| *end < impossible), ..*op });
     let before: Vec<RegisterOp> = before.filter(|op| op.end.is_some() || !op.action.is_read()).collect();
@@ -39,9 +40,10 @@ pub(super) fn of(
         (_, value) => format!("{node} read {value} from key {key}"),
     };
     let old = in_words(needed);
-    let moment = |done: &RegisterOp| moment(history, end(done.begin));
+    let witness = |done: &RegisterOp| witness(history, end(done.begin));
     let writes = || before.iter().filter(|done| !done.action.is_read() && done.action.leaves == needed);
-    // The last time at which the value can have been written, unless a write may still take effect.
+    // Find the latest write of the needed value. A pending write counts as latest, since it may still take
+    // effect.
     let written = writes().max_by_key(|done| done.end.unwrap_or(u32::MAX));
     let replaced = written.and_then(|written| {
         let is_between = |done: &&RegisterOp| {
@@ -65,22 +67,25 @@ pub(super) fn of(
                 Some(refused) => {
                     other = history.node_of(refused.process);
                     let refused = RegisterOp { begin: refused.invocation, ..last };
-                    ("refused-write", vec![moment(&refused), moment(&last).remark("it is there")])
+                    (
+                        "refused-write",
+                        vec![witness(&refused), witness(&last).remark("sees the refused write")],
+                    )
                 }
-                None => ("value-from-nowhere", held.into_iter().chain([&last]).map(moment).collect()),
+                None => ("value-from-nowhere", held.into_iter().chain([&last]).map(witness).collect()),
             }
         }
         (_, Some((written, newer))) => {
             other = history.node_at(newer.begin);
             let name = if other == node { "old-value" } else { "old-value-elsewhere" };
-            let newer = moment(newer).remark("the newer value");
-            (name, vec![moment(written), newer, moment(&last).remark("the old value again")])
+            let newer = witness(newer).remark("the newer value");
+            (name, vec![witness(written), newer, witness(&last).remark("the old value again")])
         }
         _ => {
             let mut shown: Vec<WitnessOp> =
-                before[before.len().saturating_sub(SHOWN)..].iter().map(moment).collect();
+                before[before.len().saturating_sub(SHOWN)..].iter().map(witness).collect();
             let possible = list(values.iter().map(|held| in_words(*held))).replace(" and ", " or ");
-            shown.push(moment(&last).remark(format!("key {key} can only have held {possible}")));
+            shown.push(witness(&last).remark(format!("key {key} can only have held {possible}")));
             ("impossible-answer", shown)
         }
     };
@@ -88,7 +93,7 @@ pub(super) fn of(
         Function::Cas => "unchecked-cas",
         _ => name,
     };
-    // Where the newer value was meanwhile tells more than where the old one came from.
+    // Tracing the messages about the newer value tells more than tracing the stale one.
     let subject = match replaced.map(|(_, newer)| newer.action.leaves) {
         Some(RegisterValue::Int(newer)) => json!(newer),
         _ => crate::json::from_edn(value),
@@ -107,7 +112,7 @@ fn in_words(held: RegisterValue) -> String {
     }
 }
 
-fn moment(history: &History, index: u32) -> WitnessOp {
+fn witness(history: &History, index: u32) -> WitnessOp {
     let line = history.event(index);
     let (key, value) = key_and_value(&line.value).unwrap_or((0, &Value::Nil));
     match (line.function, value) {

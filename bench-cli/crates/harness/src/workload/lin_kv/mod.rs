@@ -1,7 +1,7 @@
 //! `lin-kv`: a store of registers, each of which must be linearizable.
 //!
-//! The checker is our own. The crates for this (`todc-utils`, `stateright`) take minutes for histories that
-//! take it a fraction of a second, and do not name the operation that is impossible.
+//! This module has its own checker. Existing crates (`todc-utils`, `stateright`) take minutes on histories
+//! that it checks in a fraction of a second, and do not identify the operation that cannot be linearized.
 
 mod explain;
 mod register;
@@ -14,22 +14,22 @@ use std::time::Duration;
 use rustc_hash::FxHashMap;
 use serde_json::json;
 
-use self::register::{ComparisonsLeft, NotLinearized, RegisterAction, RegisterOp, RegisterValue};
+use self::register::{Budget, NotLinearized, RegisterAction, RegisterOp, RegisterValue};
 use super::prelude::*;
 use crate::results;
 use crate::settings::InvalidSetting;
 
-/// How many processes work on a key before the next key takes its place.
+/// The number of processes that may use a key before it is replaced by a new one.
 const PROCESSES_PER_KEY: usize = 20;
 
-/// The clients: groups of two threads for each node, each group with its own key. In the first group, half of
-/// the threads only read. All other threads write and compare-and-set.
+/// The `lin-kv` clients. Threads form groups of `2 × nodes`, each with its own key. Half of the first group
+/// only read; all other threads write and compare-and-set.
 #[derive(Debug)]
 pub(super) struct LinKv {
     nodes: usize,
     threads: usize,
     timeout: Duration,
-    /// The key of each group, and how many of the group's processes had crashed when it was new.
+    /// Each group's current key, and the group's number of crashes when that key was introduced.
     keys: Vec<(i64, usize)>,
 }
 
@@ -41,7 +41,7 @@ impl LinKv {
         LinKv { nodes, threads, timeout, keys: (0..groups).map(|key| (key, 0)).collect() }
     }
 
-    /// Refuses a number of clients that cannot be divided into groups.
+    /// Checks that the clients can be divided into groups of `2 × nodes`.
     pub(super) fn validate(settings: &Settings) -> Result<(), InvalidSetting> {
         let (clients, nodes) = (settings.client_count(), settings.node_count);
         if clients % (2 * nodes) == 0 {
@@ -54,7 +54,7 @@ impl LinKv {
         )))
     }
 
-    /// The key on which a thread works.
+    /// Returns the key of the thread's group, first replacing it if too many processes have used it.
     fn key(&mut self, turn: &Turn<'_>, thread: usize) -> i64 {
         let size = 2 * self.nodes;
         let group = thread / size;
@@ -127,7 +127,7 @@ impl Workload for LinKv {
     }
 }
 
-/// The two parts of an operation's value.
+/// Splits an operation's `[key value]` pair.
 fn key_and_value(value: &OpValue) -> Option<(i64, &Value)> {
     let [key, value] = value.edn().items()? else { return None };
     Some((key.as_int()?, value))
@@ -139,7 +139,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         Ok(keys) => keys,
         Err(index) => return WorkloadResult::unknown(&format!("the operation at index {index} has no key")),
     };
-    let mut budget = ComparisonsLeft::new();
+    let mut budget = Budget::new();
     let (mut by_key, mut failures, mut worst) = (Vec::new(), Vec::new(), Validity::Valid);
     let mut stories = Vec::new();
     for (key, operations) in keys {
@@ -154,7 +154,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
                 failures.push(Value::Int(key));
                 let mut values: Vec<RegisterValue> = states.iter().map(|(value, _)| *value).collect();
                 values.dedup();
-                stories.extend(explain::of(history, key, &operations, number, &values));
+                stories.extend(explain::counterexample(history, key, &operations, number, &values));
                 (Validity::Invalid, proof(history, key, number, states))
             }
         };
@@ -176,7 +176,8 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     }
 }
 
-/// A warning if a node did not find a key that had been written. Maelstrom leaves such failed operations out.
+/// Returns a warning if a node answered `key-does-not-exist` after a successful write to the key. Maelstrom's
+/// checker ignores failed operations, so it misses this.
 fn vanished_key(history: &History) -> Option<String> {
     let missing = Value::keyword("key-does-not-exist");
     let mut written = BTreeMap::new();
@@ -201,8 +202,8 @@ fn vanished_key(history: &History) -> Option<String> {
     None
 }
 
-/// The operations on each key, in the order of their invocations and without those that failed. An invocation
-/// without a key gives an error: its index.
+/// Groups the operations by key, in invocation order and without failed ones. The error is the history index
+/// of an invocation that has no key.
 fn operations_by_key(history: &History) -> Result<BTreeMap<i64, Vec<RegisterOp>>, u32> {
     let events = || (0..).zip(history.events()).filter(|(_, event)| event.process != Process::Nemesis);
     let completions = events().filter(|(_, event)| event.kind != OpType::Invoke);
@@ -219,7 +220,8 @@ fn operations_by_key(history: &History) -> Result<BTreeMap<i64, Vec<RegisterOp>>
     Ok(keys)
 }
 
-/// The effect of an operation. None if it tells nothing: a read of `nil` fits any value, as in Maelstrom.
+/// Returns an operation's effect on its register, or `None` for a read of `nil`, which matches any value in
+/// Maelstrom.
 fn action(line: &Op) -> Option<RegisterAction> {
     let held = |value: &Value| match value {
         Value::Nil => RegisterValue::Nothing,
@@ -236,7 +238,7 @@ fn action(line: &Op) -> Option<RegisterAction> {
     })
 }
 
-/// What the results say about a key that is not linearizable.
+/// Builds Knossos's entries in `results.edn` for a key that is not linearizable.
 fn proof(
     history: &History,
     key: i64,
@@ -259,7 +261,7 @@ fn proof(
     ]
 }
 
-/// An operation as Maelstrom shows it among those of its key: without the key.
+/// Converts an event to EDN with the key removed from its value, as in Maelstrom's per-key results.
 fn shown(history: &History, index: u32) -> Value {
     let line = history.event(index);
     let mut event = history::file::event(history, index, line.function.name());

@@ -1,14 +1,16 @@
-//! Whether one register is linearizable: whether its operations can have taken effect one after the other,
-//! each between its beginning and its end.
+//! Checks whether one register is linearizable: whether its operations can be ordered so that each takes
+//! effect between its invocation and its completion.
 //!
-//! This is a just-in-time linearizer. It reads the events in order and keeps every state in which the
-//! register may be. When an operation ends, the running ones take effect in every possible order until that
-//! one has. If no state is left, that operation is the proof.
+//! This is just-in-time linearization. The checker reads the events in order and tracks every state that the
+//! register may be in. When an operation completes, the checker applies the running operations in every
+//! possible order until that one is applied. If no state remains, that operation is the counterexample.
 //!
-//! Some facts keep the states few. A read takes effect as soon as the value fits, which never rules anything
-//! out. Of operations that do the same, the one that ends first takes effect first, and unanswered ones come
-//! last, so that a state only counts them. And a state is dropped if another differs only in that it has used
-//! fewer unanswered operations.
+//! Three rules limit the number of states:
+//!
+//! - A read is applied as soon as the value matches, which never rules out an order.
+//! - Operations with the same effect are applied in order of completion, and unanswered ones last. A state
+//!   therefore only needs to count the unanswered ones.
+//! - A state is dropped if another differs from it only by having applied fewer unanswered operations.
 
 use rustc_hash::FxHashMap;
 
@@ -17,18 +19,18 @@ use rustc_hash::FxHashMap;
 pub(super) enum RegisterValue {
     /// The register was never written.
     Nothing,
-    /// A number, as all clients write.
+    /// An integer. Clients write only integers.
     Int(i64),
-    /// What no client writes.
+    /// Any other value, which no client can have written.
     Other,
 }
 
 /// The effect of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct RegisterAction {
-    /// The value that the register must have before it. A write takes any.
+    /// The value that the register must hold beforehand. `None` for a write, which has no precondition.
     pub(super) needs: Option<RegisterValue>,
-    /// The value after it.
+    /// The value that the register holds afterwards.
     pub(super) leaves: RegisterValue,
 }
 
@@ -42,45 +44,47 @@ impl RegisterAction {
     }
 }
 
-/// An operation on the register that happened, or may have.
+/// An operation on the register that took effect, or may have.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RegisterOp {
-    /// When it began: the index of its invocation.
+    /// The history index of the invocation.
     pub(super) begin: u32,
-    /// When it ended successfully. Otherwise it takes effect at any later time, or never.
+    /// The history index of the successful completion. If `None`, the operation is *unanswered*: it may take
+    /// effect at any later time, or never.
     pub(super) end: Option<u32>,
     pub(super) action: RegisterAction,
 }
 
-/// Why a register is not linearizable, or perhaps not.
+/// The reason why the checker found no linearization.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum NotLinearized {
-    /// No order explains the end of this operation.
+    /// The register is not linearizable: no order explains one operation's result.
     Impossible {
-        /// The operation, by its end.
+        /// The history index of that operation's completion.
         number: u32,
-        /// Some of the states before it: the value, and the running operations without effect so far.
+        /// A sample of the states tried. Each has the register's value and the completion indices of the
+        /// running operations not yet applied.
         states: Vec<(RegisterValue, Vec<u32>)>,
     },
-    /// There are too many orders.
+    /// The search exceeded its limits, so the result is unknown.
     TooManyOrders,
 }
 
-/// How many comparisons of states a check may make. Each event adds some, so that only unusual histories
-/// exceed it.
+/// The remaining work budget, in state comparisons. Each event tops it up, so only unusual histories exhaust
+/// it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct ComparisonsLeft(u64);
+pub(super) struct Budget(u64);
 
-impl ComparisonsLeft {
-    /// The most at any time, which also bounds the memory.
-    const MOST: u64 = 40_000_000;
-    /// What each event adds.
+impl Budget {
+    /// The initial and maximum budget, which also bounds memory use.
+    const MAX_COMPARISONS: u64 = 40_000_000;
+    /// The budget that each event adds.
     const PER_EVENT: u64 = 20_000;
-    /// What a new state costs.
+    /// The cost of creating a state.
     const PER_STATE: usize = 20;
 
-    pub(super) const fn new() -> ComparisonsLeft {
-        ComparisonsLeft(ComparisonsLeft::MOST)
+    pub(super) const fn new() -> Budget {
+        Budget(Budget::MAX_COMPARISONS)
     }
 
     fn spend(&mut self, work: usize) -> Result<(), NotLinearized> {
@@ -89,45 +93,46 @@ impl ComparisonsLeft {
     }
 }
 
-/// A state in which the register may be.
+/// One possible state of the register during the search.
 #[derive(Clone, Copy, Debug)]
 struct RegisterState {
     value: RegisterValue,
-    /// The running operations that have taken effect, by their places.
+    /// The running operations already applied, as a bit mask of their slots in [`Register::running`].
     done: u128,
-    /// How many unanswered operations of each kind have taken effect.
+    /// The number of unanswered operations of each kind already applied.
     used: Counts,
 }
 
-/// An operation that will end.
+/// An operation that has been invoked and will complete successfully.
 #[derive(Clone, Debug)]
 struct Running {
-    /// When it ends.
+    /// The history index of the completion.
     number: u32,
     action: RegisterAction,
-    /// The places of those that do the same and end earlier.
+    /// A bit mask of the slots of running operations that have the same effect and complete earlier.
     earlier: u128,
 }
 
 #[derive(Debug)]
 struct Register {
-    /// The operations that will end, each at its own place while it runs.
+    /// The running operations. Each keeps its index, or *slot*, until it completes.
     running: Vec<Option<Running>>,
-    /// The kinds of unanswered operations, and how many there are of each.
+    /// The distinct effects of unanswered operations. `unanswered` counts the operations of each kind.
     kinds: Vec<RegisterAction>,
     unanswered: Counts,
     states: Vec<RegisterState>,
-    /// The states to try while an operation ends, by their number of unanswered operations.
+    /// The states still to explore for the current completion, indexed by how many unanswered operations they
+    /// have applied.
     waiting: Vec<Vec<RegisterState>>,
-    /// What has been tried while an operation ends: value and `done`, with each `used`.
+    /// The states already explored for the current completion: the `used` counts for each `(value, done)`.
     tried: FxHashMap<(RegisterValue, u128), Vec<Counts>>,
 }
 
-/// Checks a register that has no value at first.
+/// Checks that the operations on an initially empty register are linearizable.
 ///
 /// # Errors
 /// If it is not linearizable, or if there are too many possible orders to tell.
-pub(super) fn check(operations: &[RegisterOp], budget: &mut ComparisonsLeft) -> Result<(), NotLinearized> {
+pub(super) fn check(operations: &[RegisterOp], budget: &mut Budget) -> Result<(), NotLinearized> {
     let first = RegisterState { value: RegisterValue::Nothing, done: 0, used: Counts::default() };
     let mut register = Register {
         running: Vec::new(),
@@ -142,9 +147,9 @@ pub(super) fn check(operations: &[RegisterOp], budget: &mut ComparisonsLeft) -> 
         operations.iter().flat_map(|op| times(op).map(move |time| (time, op))).collect();
     events.sort_unstable_by_key(|(time, _)| *time);
     for (time, &RegisterOp { end, action, .. }) in events {
-        budget.0 = (budget.0 + ComparisonsLeft::PER_EVENT).min(ComparisonsLeft::MOST);
+        budget.0 = (budget.0 + Budget::PER_EVENT).min(Budget::MAX_COMPARISONS);
         match end {
-            // It changes nothing that anyone could see.
+            // An unanswered read has no observable effect.
             None if action.is_read() => {}
             None => register.add_unanswered(action)?,
             Some(end) if time == end => register.end(end, budget)?,
@@ -156,26 +161,26 @@ pub(super) fn check(operations: &[RegisterOp], budget: &mut ComparisonsLeft) -> 
 
 impl Register {
     fn begin(&mut self, number: u32, action: RegisterAction) -> Result<(), NotLinearized> {
-        let place = self.running.iter().position(Option::is_none).unwrap_or(self.running.len());
-        if place == u128::BITS as usize {
+        let slot = self.running.iter().position(Option::is_none).unwrap_or(self.running.len());
+        if slot == u128::BITS as usize {
             return Err(NotLinearized::TooManyOrders);
         }
-        let earlier = self.places(|other| other.action == action && other.number < number);
+        let earlier = self.slots(|other| other.action == action && other.number < number);
         for other in self.running.iter_mut().flatten() {
             if other.action == action && other.number > number {
-                other.earlier |= 1 << place;
+                other.earlier |= 1 << slot;
             }
         }
-        self.running.resize(self.running.len().max(place + 1), None);
-        self.running[place] = Some(Running { number, action, earlier });
+        self.running.resize(self.running.len().max(slot + 1), None);
+        self.running[slot] = Some(Running { number, action, earlier });
         Ok(())
     }
 
-    /// The places of some running operations.
-    fn places(&self, is_meant: impl Fn(&Running) -> bool) -> u128 {
-        let places = self.running.iter().enumerate();
-        let meant = places.filter(|(_, running)| running.as_ref().is_some_and(&is_meant));
-        meant.fold(0, |set, (place, _)| set | 1 << place)
+    /// Returns a bit mask of the slots whose running operation satisfies `predicate`.
+    fn slots(&self, predicate: impl Fn(&Running) -> bool) -> u128 {
+        let slots = self.running.iter().enumerate();
+        let matching = slots.filter(|(_, running)| running.as_ref().is_some_and(&predicate));
+        matching.fold(0, |set, (slot, _)| set | 1 << slot)
     }
 
     fn add_unanswered(&mut self, action: RegisterAction) -> Result<(), NotLinearized> {
@@ -189,50 +194,52 @@ impl Register {
         Ok(())
     }
 
-    /// Lets operations take effect in every state until this one has.
-    fn end(&mut self, number: u32, budget: &mut ComparisonsLeft) -> Result<(), NotLinearized> {
-        let place = self.places(|running| running.number == number);
-        let same = |kind: &RegisterAction| self.places(|running| running.action == *kind);
+    /// Handles the completion at history index `number`: advances every state until that operation is
+    /// applied.
+    fn end(&mut self, number: u32, budget: &mut Budget) -> Result<(), NotLinearized> {
+        let slot = self.slots(|running| running.number == number);
+        let same = |kind: &RegisterAction| self.slots(|running| running.action == *kind);
         let same: Vec<u128> = self.kinds.iter().map(same).collect();
         for state in self.states.drain(..) {
             self.waiting[state.used.total()].push(state);
         }
-        // States with fewer unanswered operations come first and rule out others.
+        // Explore states with fewer unanswered operations first, since they make others redundant.
         for used in 0..=self.unanswered.total() {
             while let Some(mut state) = self.waiting[used].pop() {
                 let read = RegisterAction { needs: Some(state.value), leaves: state.value };
-                state.done |= self.places(|running| running.action == read);
+                state.done |= self.slots(|running| running.action == read);
                 let tried = self.tried.entry((state.value, state.done)).or_default();
                 budget.spend(tried.len())?;
                 if tried.iter().any(|used| used.is_part_of(state.used)) {
                     continue;
                 }
                 tried.push(state.used);
-                if state.done & place == 0 {
-                    budget.spend(ComparisonsLeft::PER_STATE * self.add_followers(state, used, &same))?;
+                if state.done & slot == 0 {
+                    budget.spend(Budget::PER_STATE * self.add_successors(state, used, &same))?;
                 } else {
-                    state.done &= !place;
+                    state.done &= !slot;
                     self.states.push(state);
                 }
             }
         }
         if self.states.is_empty() {
-            return Err(NotLinearized::Impossible { number, states: self.some_states() });
+            return Err(NotLinearized::Impossible { number, states: self.sample_states() });
         }
         self.tried.clear();
-        self.running[place.trailing_zeros() as usize] = None;
-        self.running.iter_mut().flatten().for_each(|running| running.earlier &= !place);
+        self.running[slot.trailing_zeros() as usize] = None;
+        self.running.iter_mut().flatten().for_each(|running| running.earlier &= !slot);
         Ok(())
     }
 
-    /// Adds the states that follow one with so many unanswered operations. Returns their number. `same` has
-    /// the places of the running operations that do the same as each kind of unanswered ones.
-    fn add_followers(&mut self, state: RegisterState, used: usize, same: &[u128]) -> usize {
+    /// Queues the successors of `state`, which has applied `used` unanswered operations, and returns how many
+    /// there are. `same[kind]` masks the running operations with the same effect as that kind of unanswered
+    /// one.
+    fn add_successors(&mut self, state: RegisterState, used: usize, same: &[u128]) -> usize {
         let before = self.waiting[used].len() + self.waiting[used + 1].len();
-        for (place, running) in self.running.iter().enumerate() {
+        for (slot, running) in self.running.iter().enumerate() {
             let Some(Running { action, earlier, .. }) = running else { continue };
-            if (state.done & 1 << place == 0) && earlier & !state.done == 0 && action.fits(state.value) {
-                let done = state.done | 1 << place;
+            if (state.done & 1 << slot == 0) && earlier & !state.done == 0 && action.fits(state.value) {
+                let done = state.done | 1 << slot;
                 self.waiting[used].push(RegisterState { value: action.leaves, done, ..state });
             }
         }
@@ -248,34 +255,34 @@ impl Register {
         self.waiting[used].len() + self.waiting[used + 1].len() - before
     }
 
-    /// Up to ten states that were tried, those with the fewest effects first.
-    fn some_states(&self) -> Vec<(RegisterValue, Vec<u32>)> {
+    /// Returns up to ten explored states for the report, those with the fewest applied operations first.
+    fn sample_states(&self) -> Vec<(RegisterValue, Vec<u32>)> {
         let mut tried: Vec<(RegisterValue, u128)> = self.tried.keys().copied().collect();
         tried.sort_by_key(|(_, done)| (done.count_ones(), *done));
         tried.truncate(10);
         let without_effect = |done: u128| {
-            let places = self.running.iter().enumerate().filter(move |(place, _)| done & 1 << place == 0);
-            places.filter_map(|(_, running)| running.as_ref().map(|running| running.number)).collect()
+            let slots = self.running.iter().enumerate().filter(move |(slot, _)| done & 1 << slot == 0);
+            slots.filter_map(|(_, running)| running.as_ref().map(|running| running.number)).collect()
         };
         tried.into_iter().map(|(value, done)| (value, without_effect(done))).collect()
     }
 }
 
-/// How many there are of each kind.
+/// The number of unanswered operations of each kind, indexed like [`Register::kinds`].
 #[derive(Clone, Copy, Debug, Default)]
 struct Counts([u8; 32]);
 
 impl Counts {
-    /// With one more of this kind, if that can be counted.
+    /// Increments the count of `kind`. Returns `None` if there are too many kinds or the count overflows.
     fn with(mut self, kind: usize) -> Option<Counts> {
         let count = self.0.get_mut(kind)?;
         *count = count.checked_add(1)?;
         Some(self)
     }
 
-    /// Whether there are no more of any kind than in `other`.
+    /// Returns whether every count is at most the corresponding count in `other`.
     fn is_part_of(self, other: Counts) -> bool {
-        // Without an early end, this is a single comparison of vectors.
+        // Without short-circuiting, this compiles to one vector comparison.
         self.0.iter().zip(other.0).fold(true, |is_part, (own, other)| is_part & (*own <= other))
     }
 

@@ -1,7 +1,7 @@
-use super::register::{ComparisonsLeft, NotLinearized, RegisterAction, RegisterOp, RegisterValue, check};
+use super::register::{Budget, NotLinearized, RegisterAction, RegisterOp, RegisterValue, check};
 use crate::rng_streams::{Purpose, RngStream};
 
-/// An operation at random, among few values.
+/// Draws a random read, compare-and-set or write over three values.
 fn action(rng: &mut RngStream) -> RegisterAction {
     let mut value = || RegisterValue::Int(rng.below(3) as i64);
     let (one, other) = (value(), value());
@@ -12,7 +12,7 @@ fn action(rng: &mut RngStream) -> RegisterAction {
     }
 }
 
-/// Whether some order explains all operations, by trying all orders.
+/// Returns whether the operations are linearizable, by trying all orders.
 fn is_possible(ops: &[RegisterOp], value: RegisterValue) -> bool {
     let Some(first_end) = ops.iter().filter_map(|op| op.end).min() else { return true };
     (0..ops.len()).any(|i| {
@@ -37,14 +37,14 @@ fn small_histories_get_the_verdict_of_trying_all_orders() {
         };
         let ops: Vec<RegisterOp> = times.chunks(2).map(op).collect();
         let expected = is_possible(&ops, RegisterValue::Nothing);
-        assert_eq!(check(&ops, &mut ComparisonsLeft::new()).is_ok(), expected, "{ops:?}");
+        assert_eq!(check(&ops, &mut Budget::new()).is_ok(), expected, "{ops:?}");
         possible += usize::from(expected);
     }
     assert!((CASES / 10..CASES / 2).contains(&possible), "{possible} histories are linearizable");
 }
 
-/// The operations of a real register with this many clients, each of which takes effect as soon as it begins.
-/// Some get no answer.
+/// Generates the operations of `clients` clients on a correct register. Each takes effect at its invocation,
+/// and up to `unanswered` get no reply.
 fn register(
     rng: &mut RngStream,
     clients: usize,
@@ -80,23 +80,20 @@ fn a_real_register_is_linearizable_until_a_read_is_wrong() {
     let mut rng = RngStream::new(2, Purpose::Generator);
     for unanswered in [0, 8] {
         let mut ops = register(&mut rng, 6, 1_000, unanswered);
-        assert_eq!(check(&ops, &mut ComparisonsLeft::new()), Ok(()));
+        assert_eq!(check(&ops, &mut Budget::new()), Ok(()));
         let never = RegisterValue::Int(7);
         let action = RegisterAction { needs: Some(never), leaves: never };
         ops.push(RegisterOp { begin: u32::MAX - 1, end: Some(u32::MAX), action });
-        let problem = check(&ops, &mut ComparisonsLeft::new()).expect_err("nobody wrote 7");
+        let problem = check(&ops, &mut Budget::new()).expect_err("nobody wrote 7");
         let NotLinearized::Impossible { number: u32::MAX, states } = problem else { panic!("{problem:?}") };
         assert!(!states.is_empty());
     }
 }
 
-/// With that many running writes, orders are too many.
+/// Sixty concurrent writes have too many orders to explore.
 #[test]
 fn a_check_that_would_take_too_long_gives_up() {
     let write = |number| RegisterAction { needs: None, leaves: RegisterValue::Int(i64::from(number)) };
     let ops = (0..60).map(|begin| RegisterOp { begin, end: Some(119 - begin), action: write(begin) });
-    assert_eq!(
-        check(&ops.collect::<Vec<_>>(), &mut ComparisonsLeft::new()),
-        Err(NotLinearized::TooManyOrders)
-    );
+    assert_eq!(check(&ops.collect::<Vec<_>>(), &mut Budget::new()), Err(NotLinearized::TooManyOrders));
 }

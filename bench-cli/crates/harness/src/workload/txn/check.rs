@@ -33,7 +33,7 @@ pub(in super::super) fn check(
         verdict.notes.extend(mismatched_reply(history));
         return verdict;
     }
-    registers::tell_writes_apart(&mut transactions);
+    registers::disambiguate_writes(&mut transactions);
     let options = Opts {
         models: models.names().iter().map(ToString::to_string).collect(),
         anomalies: NOT_ANALYSED.map(String::from).into(),
@@ -83,11 +83,11 @@ pub(in super::super) fn check(
             true if store == KeyType::Lists => Vec::new(),
             true => vec![("anomaly-types", Value::List(Vec::new())), ("anomalies", Value::Nil)],
         },
-        // Failed transactions or mismatched replies explain an empty dependency graph better than a story does.
+        // Failed transactions or mismatched replies already explain an empty dependency graph.
         stories: if is_empty && (is_refused || mismatch.is_some()) {
             Vec::new()
         } else {
-            explain::of(history, &anomalies)
+            explain::counterexamples(history, &anomalies)
         },
         notes: weaker.into_iter().chain(empty_reads(&transactions)).chain(mismatch).collect(),
     }

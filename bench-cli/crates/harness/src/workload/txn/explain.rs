@@ -1,4 +1,4 @@
-//! What contradicts the promise of transactions: the story of one anomaly of each type.
+//! Builds a counterexample for each type of transaction anomaly that `adya` found.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,41 +8,46 @@ use serde_json::Value as Json;
 use crate::checker::counterexample::CAUSES_FIRST;
 use crate::workload::prelude::*;
 
-/// The stories of a history.
-pub(super) fn of(history: &History, anomalies: &BTreeMap<String, Vec<adya::Anomaly>>) -> Vec<Counterexample> {
+/// Returns one counterexample per anomaly type, causes first, each from the anomaly with the fewest
+/// transactions.
+pub(super) fn counterexamples(
+    history: &History,
+    anomalies: &BTreeMap<String, Vec<adya::Anomaly>>,
+) -> Vec<Counterexample> {
     let size = |anomaly: &&adya::Anomaly| (anomaly.ops.len(), anomaly.ops.iter().max().copied());
     let mut kinds: Vec<(usize, &Vec<adya::Anomaly>)> = Vec::new();
     for found in anomalies.values() {
-        let first = found.iter().min_by_key(size).map(base);
-        let place = CAUSES_FIRST.lines().position(|name| Some(name) == first);
-        kinds.extend(place.map(|place| (place, found)));
+        let first = found.iter().min_by_key(size).map(base_kind);
+        let position = CAUSES_FIRST.lines().position(|name| Some(name) == first);
+        kinds.extend(position.map(|position| (position, found)));
     }
-    kinds.sort_by_key(|(place, found)| (*place, found[0].kind.len()));
-    // Another fault of the same transactions is a consequence, and so is a long cycle after other faults.
-    let mut told: BTreeSet<BTreeSet<u64>> = BTreeSet::new();
+    kinds.sort_by_key(|(position, found)| (*position, found[0].kind.len()));
+    // Skip likely consequences: further anomalies of the same transactions, and long cycles once any anomaly
+    // has been reported.
+    let mut reported: BTreeSet<BTreeSet<u64>> = BTreeSet::new();
     let stories = kinds.into_iter().filter_map(|(_, found)| {
-        let most_steps = if told.is_empty() { usize::MAX } else { 2 };
+        let max_steps = if reported.is_empty() { usize::MAX } else { 2 };
         let is_cause = |anomaly: &&adya::Anomaly| {
-            anomaly.detail["steps"].as_array().map_or(0, Vec::len) <= most_steps
-                && (anomaly.ops.is_empty() || told.insert(anomaly.ops.iter().copied().collect()))
+            anomaly.detail["steps"].as_array().map_or(0, Vec::len) <= max_steps
+                && (anomaly.ops.is_empty() || reported.insert(anomaly.ops.iter().copied().collect()))
         };
         let causes: Vec<&adya::Anomaly> = found.iter().filter(is_cause).collect();
         let first = causes.iter().copied().min_by_key(size)?;
-        Some(Counterexample { others: causes.len() - 1, ..story(history, first, base(first)) })
+        Some(Counterexample { others: causes.len() - 1, ..counterexample(history, first, base_kind(first)) })
     });
     merged(stories)
 }
 
-/// The type of an anomaly, as in [`CAUSES_FIRST`].
-fn base(anomaly: &adya::Anomaly) -> &str {
+/// Returns the anomaly's type as [`CAUSES_FIRST`] names it, without a `-process` or `-realtime` suffix.
+fn base_kind(anomaly: &adya::Anomaly) -> &str {
     match anomaly.ops.len() {
-        // A transaction that depends on itself reads what it writes later.
+        // A transaction that depends on itself has read its own later write.
         1 if anomaly.kind == "G1c" => "future-read",
         _ => anomaly.kind.trim_end_matches("-process").trim_end_matches("-realtime"),
     }
 }
 
-/// A step of a cycle: why one transaction came before another.
+/// An edge of a dependency cycle, as `adya` reports it: why transaction `from` precedes `to`.
 #[derive(Debug, Deserialize)]
 struct CycleStep {
     from: u32,
@@ -51,7 +56,7 @@ struct CycleStep {
     why: String,
 }
 
-fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexample {
+fn counterexample(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexample {
     let began = |index: u32| history.event(index).invocation;
     let steps: Vec<CycleStep> = serde_json::from_value(anomaly.detail["steps"].clone()).unwrap_or_default();
     let mut operations: Vec<u32> = anomaly.ops.iter().map(|&index| index as u32).collect();
@@ -62,7 +67,7 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexamp
         operations.sort_by_key(|&index| began(index));
         operations.dedup();
     } else {
-        let first = (0..operations.len()).min_by_key(|&place| began(operations[place]));
+        let first = (0..operations.len()).min_by_key(|&position| began(operations[position]));
         operations.rotate_left(first.unwrap_or_default());
     }
     let renamed = |text: &str| renamed(text, &operations);
@@ -71,11 +76,11 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexamp
         "process" => renamed(&format!("the same client performed T{from} before T{to}")),
         _ => renamed(why),
     };
-    let moment = |(number, &index): (usize, &u32)| {
+    let witness = |(number, &index): (usize, &u32)| {
         let step = steps.iter().find(|step| step.from == index);
-        moment(history, index, number, operations.len()).remark(step.map(reason).unwrap_or_default())
+        witness(history, index, number, operations.len()).remark(step.map(reason).unwrap_or_default())
     };
-    let moments: Vec<WitnessOp> = (1..).zip(&operations).map(moment).collect();
+    let moments: Vec<WitnessOp> = (1..).zip(&operations).map(witness).collect();
     let step_of = |relation: &str| steps.iter().find(|step| step.rel == relation);
     let (in_time, missed) = (step_of("realtime"), step_of("rw"));
     let missed_key = missed.and_then(key_of);
@@ -85,7 +90,7 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexamp
         () if is_of_time && missed.is_some() => "old-data",
         () if is_of_time => "late-effect",
         () if vanished.is_some() => "vanished-append",
-        // It missed a write and then changed the same key.
+        // A transaction missed a write and then changed the same key.
         () if steps.len() == 2 && missed_key.is_some() && missed_key == step_of("ww").and_then(key_of) => {
             "lost-update"
         }
@@ -94,7 +99,7 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexamp
     let sentence = match (vanished, &steps[..], in_time, missed) {
         (Some(vanished), ..) => vanished,
         _ if anomaly.kind == "lost-update" => {
-            let names = list((0..operations.len()).map(|place| format!("T{}", place + 1)));
+            let names = list((0..operations.len()).map(|position| format!("T{}", position + 1)));
             format!("{names} read the same state of key {}, and each then changed it", anomaly.detail["key"])
         }
         (_, [], ..) => without_notes(&renamed(&anomaly.explanation)),
@@ -104,7 +109,7 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexamp
             history.node_at(*to)
         )),
         (_, [one, other], ..) => {
-            // What a transaction missed comes last.
+            // Put the anti-dependency (the missed write) last in the sentence.
             let (one, other) = if one.rel == "rw" { (other, one) } else { (one, other) };
             let and = if one.rel == other.rel { "and" } else { "but" };
             format!("{}, {and} {}", reason(one), reason(other))
@@ -130,32 +135,34 @@ fn story(history: &History, anomaly: &adya::Anomaly, name: &str) -> Counterexamp
     }
 }
 
-/// The explanation without what `adya` adds in brackets, except for what it expected.
+/// Removes the trailing parenthesis from `adya`'s explanation. An `(expected …)` becomes part of the
+/// sentence.
 fn without_notes(text: &str) -> String {
     match text.strip_suffix(')').and_then(|text| text.rsplit_once(" (")) {
         Some((start, note)) => match note.strip_prefix("expected ") {
             Some(expected) => format!("{start} it should be {}", expected.replace("[\"...\",", "[… ")),
-            // The name of the anomaly, which is in ours.
+            // The parenthesis only names the anomaly, as the headline already does.
             None => start.to_owned(),
         },
         None => text.to_owned(),
     }
 }
 
-/// The key that a step is about.
+/// Extracts the key from `adya`'s explanation of a cycle edge.
 fn key_of(step: &CycleStep) -> Option<&str> {
     let before = [" key ", " state of ", " to "];
     let rest = before.iter().find_map(|before| Some(step.why.split_once(before)?.1))?;
     rest.split([' ', ',']).next()
 }
 
-/// An element that one read of a list has and a later one lacks, and the sentence about it.
+/// Finds an element that one read of a list returned and a later read lacks. Returns it with a sentence that
+/// describes the loss.
 fn vanished(history: &History, detail: &Json, operations: &[u32]) -> Option<(Json, String)> {
     let &[first, second] = operations else { return None };
     let lists: Vec<&Vec<Json>> = detail["values"].as_array()?.iter().filter_map(Json::as_array).collect();
     let [one, other] = lists[..] else { return None };
     let key = &detail["key"];
-    // Which of the two lists the earlier transaction read.
+    // Determine which of the two lists the earlier transaction read.
     let is_first = readers(history, detail).first() == Some(&first);
     let (earlier, later) = if is_first { (one, other) } else { (other, one) };
     let gone = earlier.iter().find(|element| !later.contains(element))?;
@@ -165,7 +172,7 @@ fn vanished(history: &History, detail: &Json, operations: &[u32]) -> Option<(Jso
     Some((gone.clone(), text))
 }
 
-/// The first transactions that read the values which contradict each other.
+/// Returns, for each conflicting value in an anomaly's `detail`, the first transaction that read it.
 fn readers(history: &History, detail: &Json) -> Vec<u32> {
     let seen: Vec<Value> = detail["values"].as_array().into_iter().flatten().map(json::to_edn).collect();
     let versions = detail["scc"].as_array().into_iter().flatten().filter_map(Json::as_str);
@@ -181,19 +188,20 @@ fn readers(history: &History, detail: &Json) -> Vec<u32> {
     seen.filter_map(read).map(|(index, _)| index).collect()
 }
 
-/// The text with `T1`, `T2` … for transactions that are named by their indices.
+/// Rewrites `adya`'s explanation for users: renumbers the transactions as `T1`, `T2`, … by their position in
+/// `operations`, and replaces jargon.
 fn renamed(text: &str, operations: &[u32]) -> String {
     let mut parts = text.split('T');
     let mut named = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let end = part.find(|character: char| !character.is_ascii_digit()).unwrap_or(part.len());
-        let place = part[..end]
+        let position = part[..end]
             .parse()
             .ok()
             .and_then(|index: u32| operations.iter().position(|&other| other == index));
-        match place {
+        match position {
             Some(_) if operations.len() == 1 => named.push_str("the transaction"),
-            Some(place) => named.push_str(&format!("T{}", place + 1)),
+            Some(position) => named.push_str(&format!("T{}", position + 1)),
             None => named.push_str(&format!("T{}", &part[..end])),
         }
         named.push_str(&part[end..]);
@@ -216,8 +224,9 @@ fn renamed(text: &str, operations: &[u32]) -> String {
     }
 }
 
-/// A transaction: what it was to do, and what its reads found.
-pub(super) fn moment(history: &History, index: u32, number: usize, all: usize) -> WitnessOp {
+/// Describes the transaction at `index` and the results of its reads. It is labelled `T{number}` if the
+/// counterexample has several transactions (`all > 1`).
+pub(super) fn witness(history: &History, index: u32, number: usize, all: usize) -> WitnessOp {
     let (mut asked, mut found) = (Vec::new(), Vec::new());
     for item in history.event(index).value.edn().items().into_iter().flatten().filter_map(Value::items) {
         let [function, key, value] = item else { continue };
@@ -235,7 +244,7 @@ pub(super) fn moment(history: &History, index: u32, number: usize, all: usize) -
     WitnessOp::new(history, index, name + &asked.join(", "), answer)
 }
 
-/// What a read found; of a long list, the end.
+/// Formats the result of a read, showing only the end of a long list.
 fn shortened(value: &Value) -> String {
     const SHOWN: usize = 6;
     match value.items() {
@@ -253,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn transactions_are_named_in_the_order_of_the_story() {
+    fn transactions_are_named_in_the_order_of_the_counterexample() {
         assert_eq!(renamed("T103 did not observe T10's append", &[10, 103]), "T2 did not see T1's append");
         assert_eq!(renamed("T10 read key 3", &[10]), "the transaction read key 3");
     }

@@ -1,22 +1,22 @@
-//! Random transactions, as Maelstrom's generator makes them.
+//! Generates random transactions as Maelstrom does.
 
 use crate::rng_streams::RngStream;
 use crate::settings::Settings;
 
-/// One operation of a transaction.
+/// A single read or write within a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MicroOperation {
-    /// The key.
     pub key: i64,
-    /// The value to write; none for a read.
+    /// The value to write, or `None` for a read.
     pub written: Option<i64>,
 }
 
-/// Makes transactions on a pool of keys, and replaces keys that were written often enough. No value is
-/// written to a key twice.
+/// Generates transactions over a pool of keys, and retires a key after `max_writes_per_key` writes. No value
+/// is written to a key twice.
 #[derive(Debug)]
 pub struct TxnGenerator {
-    /// Each key with the last value written to it. Each slot is chosen twice as often as the one before it.
+    /// The active keys, each with the last value written to it. Each slot is twice as likely as the previous
+    /// one.
     pool: Vec<(i64, i64)>,
     next_key: i64,
     max_length: u64,
@@ -24,7 +24,6 @@ pub struct TxnGenerator {
 }
 
 impl TxnGenerator {
-    /// A generator for a run.
     pub fn new(settings: &Settings) -> TxnGenerator {
         let next_key = settings.key_count as i64;
         TxnGenerator {
@@ -35,12 +34,12 @@ impl TxnGenerator {
         }
     }
 
-    /// A transaction.
+    /// Generates a transaction of 1 to `max_txn_length` micro-operations.
     pub fn transaction(&mut self, rng: &mut RngStream) -> Vec<MicroOperation> {
         (0..=rng.below(self.max_length)).map(|_| self.micro_operation(rng)).collect()
     }
 
-    /// One operation: a read or a write, both equally likely.
+    /// Generates a read or a write with equal probability.
     pub fn micro_operation(&mut self, rng: &mut RngStream) -> MicroOperation {
         loop {
             let is_read = rng.below(2) == 0;
@@ -92,8 +91,8 @@ mod tests {
     fn the_last_slots_are_the_most_popular() {
         let settings = Settings { key_count: 3, max_writes_per_key: usize::MAX >> 1, ..Settings::default() };
         let all: Vec<MicroOperation> = generate(&settings, 10_000).into_iter().flatten().collect();
-        let share = |is_meant: &dyn Fn(&MicroOperation) -> bool| {
-            all.iter().filter(|one| is_meant(one)).count() as f64 / all.len() as f64
+        let share = |predicate: &dyn Fn(&MicroOperation) -> bool| {
+            all.iter().filter(|one| predicate(one)).count() as f64 / all.len() as f64
         };
         for (key, expected) in [(0, 1.0 / 7.0), (1, 2.0 / 7.0), (2, 4.0 / 7.0)] {
             assert!((share(&|one| one.key == key) - expected).abs() < 0.01, "{key}");

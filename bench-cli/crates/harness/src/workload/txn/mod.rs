@@ -16,7 +16,7 @@ pub use self::generator::{MicroOperation, TxnGenerator};
 use super::prelude::*;
 use crate::settings::consistency_models::ConsistencyModels;
 
-/// What a key holds.
+/// The data type stored under each key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum KeyType {
     /// A list, to which transactions append.
@@ -26,7 +26,7 @@ pub(super) enum KeyType {
 }
 
 impl KeyType {
-    /// The name of a write.
+    /// Returns the name of the write micro-operation.
     const fn write(self) -> &'static str {
         match self {
             KeyType::Lists => "append",
@@ -34,7 +34,7 @@ impl KeyType {
         }
     }
 
-    /// An operation of a transaction as the history has it. A read has this value.
+    /// Converts a micro-operation to its EDN form in the history. `read` is the value to use if it is a read.
     fn item(self, operation: &MicroOperation, read: Value) -> Value {
         let (function, value) = match operation.written {
             Some(value) => (self.write(), Value::Int(value)),
@@ -43,7 +43,7 @@ impl KeyType {
         Value::Vector(vec![Value::keyword(function), Value::Int(operation.key), value])
     }
 
-    /// An operation of a transaction as a node has replied, unless it is malformed.
+    /// Converts a micro-operation in a node's reply to EDN. Returns `None` if it is malformed.
     fn completed(self, item: &Json) -> Option<Value> {
         let [Json::String(function), key, value] = item.as_array()?.as_slice() else { return None };
         let is_fit = self == KeyType::Registers || value.is_array() || value.is_null();
@@ -52,13 +52,13 @@ impl KeyType {
             .then(|| Value::Vector(vec![Value::keyword(function), json::to_edn(key), json::to_edn(value)]))
     }
 
-    /// A transaction that has not read yet.
+    /// Converts a transaction to the value of its invocation, in which all reads are nil.
     fn request(self, transaction: &[MicroOperation]) -> Value {
         Value::Vector(transaction.iter().map(|operation| self.item(operation, Value::Nil)).collect())
     }
 }
 
-/// The clients: each operation is a random transaction.
+/// The clients of both transaction workloads. Each operation is a random transaction.
 #[derive(Debug)]
 pub(super) struct Transactions {
     store: KeyType,

@@ -1,7 +1,7 @@
-//! Transactions that Maelstrom's checker Elle refuses to check.
+//! Detects histories that Elle, Maelstrom's transaction checker, refuses to check.
 //!
-//! Elle stops with an error at values that make no sense to it, and Maelstrom then has no verdict. `adya`
-//! checks the rest as if nothing were wrong, so that a node that mixes up its keys would pass.
+//! Elle throws on values that break its assumptions, and Maelstrom's verdict is then unknown. `adya` ignores
+//! such values, so without these checks a node that mixes up its keys would pass.
 
 use std::fmt::Display;
 use std::mem::discriminant;
@@ -12,10 +12,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::{KeyType, explain, registers};
 use crate::workload::prelude::*;
 
-/// The index of a transaction, a key, and what Elle does not accept there.
+/// A transaction's history index, a key, and the key or value that Elle rejects.
 type Uncheckable = (u32, Id, Id);
 
-/// The verdict on a history that Elle refuses. `None` if it checks it.
+/// Returns an unknown verdict if Elle would refuse the history, otherwise `None`.
 pub(super) fn verdict(
     store: KeyType,
     transactions: &adya::History,
@@ -41,12 +41,12 @@ pub(super) fn verdict(
     };
     let node = history.node_at(index);
     let details: [(&str, &dyn Display); 3] = [("node", &node), ("key", show(key)), ("found", show(found))];
-    let story = Counterexample::new(name, &details, vec![explain::moment(history, index, 1, 1)]);
+    let story = Counterexample::new(name, &details, vec![explain::witness(history, index, 1, 1)]);
     let reason = reason + "; Maelstrom does not check such transactions";
     Some(WorkloadResult::unknown(&reason).with([story], [reason]))
 }
 
-/// The first key of another type than those before.
+/// Finds the first key whose type differs from that of the earlier keys.
 fn odd_key(history: &adya::History) -> Option<Uncheckable> {
     let mut keys = history.ops.iter().flat_map(|op| op.value.iter().map(|mop| (op.index as u32, mop.key())));
     let kind = |key| discriminant(history.show(key));
@@ -54,7 +54,8 @@ fn odd_key(history: &adya::History) -> Option<Uncheckable> {
     keys.find(|(_, key)| kind(*key) != kind(first)).map(|(index, key)| (index, key, key))
 }
 
-/// An element of a key's longest list that no transaction has appended. Elle looks only at the longest list.
+/// Finds an element of a key's longest list that no transaction appended. Elle looks only at the longest
+/// list.
 fn invented_element(history: &adya::History) -> Option<Uncheckable> {
     // The end of a history can have invocations without a completion.
     let ended = history
@@ -72,7 +73,7 @@ fn invented_element(history: &adya::History) -> Option<Uncheckable> {
             let Mop::Read { key, value: ReadValue::List(list) } = mop else { continue };
             let known = longest.entry(*key).or_default();
             let invented = list.iter().find(|element| !appended.contains(&(*key, **element)));
-            // Of several lists that contradict each other, one without invented elements can be checked.
+            // Among equally long lists, prefer one without invented elements, which can be checked.
             if list.len() > known.0 || list.len() == known.0 && invented.is_none() {
                 *known = (list.len(), invented.map(|element| (op.index as u32, *key, *element)));
             }

@@ -1,29 +1,29 @@
-//! Registers, which show only their last value. Transactions are related by the values that others see.
+//! Elle's rules for read-write registers that `adya` lacks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use adya::history::{Id, Mop, Op, OpType, ReadValue, Scalar};
 use serde_json::json;
 
-/// The number of `nil`, which is the first value of each history.
+/// The interned ID of `nil`, which is the first value interned for each history.
 pub(super) const NIL: Id = 0;
 
-/// The registers that a transaction has read before it used them otherwise, and their values.
+/// Returns a transaction's external reads as `(key, value)`: those that are its first access to their key.
 fn reads(op: &Op) -> impl Iterator<Item = (Id, Id)> {
-    op.value.iter().enumerate().filter_map(|(place, mop)| match mop {
-        _ if op.value[..place].iter().any(|earlier| earlier.key() == mop.key()) => None,
+    op.value.iter().enumerate().filter_map(|(position, mop)| match mop {
+        _ if op.value[..position].iter().any(|earlier| earlier.key() == mop.key()) => None,
         Mop::Read { key, value: ReadValue::Scalar(value) } => Some((*key, *value)),
         Mop::Read { key, .. } => Some((*key, NIL)),
         _ => None,
     })
 }
 
-/// The registers that a transaction has written, and their last values.
+/// Returns a transaction's external writes as `(key, value)`: its last write to each key.
 fn writes(op: &Op) -> impl Iterator<Item = (Id, Id)> {
-    op.value.iter().enumerate().filter_map(|(place, mop)| {
+    op.value.iter().enumerate().filter_map(|(position, mop)| {
         let Mop::Write { key, value } = mop else { return None };
         let is_later = |mop: &Mop| matches!(mop, Mop::Write { key: other, .. } if other == key);
-        (!op.value[place + 1..].iter().any(is_later)).then_some((*key, *value))
+        (!op.value[position + 1..].iter().any(is_later)).then_some((*key, *value))
     })
 }
 
@@ -31,8 +31,8 @@ fn is_done(op: &&Op) -> bool {
     op.kind == OpType::Ok
 }
 
-/// The values that several transactions have written to a register, with the numbers of these. Clients never
-/// ask for that, so a reply differs from its request.
+/// Returns each `(key, value)` that several transactions wrote, with their indices in `history.ops`. Clients
+/// never request a write twice, so this means that a reply differs from its request.
 fn repeated_writes(history: &adya::History) -> BTreeMap<(Id, Id), Vec<usize>> {
     let mut writers: BTreeMap<(Id, Id), Vec<usize>> = BTreeMap::new();
     for (number, op) in history.ops.iter().enumerate().filter(|(_, op)| is_done(op)) {
@@ -42,8 +42,8 @@ fn repeated_writes(history: &adya::History) -> BTreeMap<(Id, Id), Vec<usize>> {
     writers
 }
 
-/// The first read of a value that several transactions have written: its transaction, key and value. Elle
-/// stops there, since the read may depend on any of them.
+/// Finds the first read of a value that several transactions wrote, as `(history index, key, value)`. Elle
+/// gives up at such a read, since it may depend on any of the writers.
 pub(super) fn ambiguous_read(history: &adya::History) -> Option<(u32, Id, Id)> {
     let repeated = repeated_writes(history);
     history.ops.iter().filter(is_done).find_map(|op| {
@@ -52,11 +52,12 @@ pub(super) fn ambiguous_read(history: &adya::History) -> Option<(u32, Id, Id)> {
     })
 }
 
-/// Replaces values that several transactions have written, and that none has read, by different ones. `adya`
-/// refuses a history with such values, and Elle checks it.
+/// Makes duplicate writes that no transaction read unique. Elle checks such a history, but `adya` would
+/// refuse it.
 ///
-/// Elle takes each of the writes for later than what any of their transactions had read in the register.
-pub(super) fn tell_writes_apart(history: &mut adya::History) {
+/// As in Elle, each of the writes is ordered after every value that any of the writers read from the
+/// register.
+pub(super) fn disambiguate_writes(history: &mut adya::History) {
     for ((key, value), writers) in repeated_writes(history) {
         let read = |number: &usize| reads(&history.ops[*number]).find(|(other, _)| *other == key);
         let read: Vec<Option<(Id, Id)>> = writers.iter().map(read).collect();
@@ -69,7 +70,7 @@ pub(super) fn tell_writes_apart(history: &mut adya::History) {
     }
 }
 
-/// Gives the last value that a transaction has written to a register a name that no other value has.
+/// Replaces the value of a transaction's last write to a key, and of its later reads, by a unique string.
 fn rename(history: &mut adya::History, writer: usize, write: (Id, Id)) {
     let name = format!("{} of T{}", history.show(write.1), history.ops[writer].index);
     let new = history.interner.intern(Scalar::Str(name));
@@ -87,8 +88,8 @@ fn rename(history: &mut adya::History, writer: usize, write: (Id, Id)) {
     }
 }
 
-/// Puts a transaction after those that have read or written a value, by means of a register that only they
-/// use.
+/// Orders `writer` after the transactions that read or wrote the `(key, value)` in `earlier`, by adding a
+/// synthetic register that only they access.
 fn put_after(history: &mut adya::History, writer: usize, earlier: (Id, Id)) {
     let [register, value] = [earlier.0, earlier.1].map(|id| history.show(id));
     let name = format!("{register} of T{} after {value}", history.ops[writer].index);
@@ -104,8 +105,8 @@ fn put_after(history: &mut adya::History, writer: usize, earlier: (Id, Id)) {
     history.ops[writer].value.extend([read, write(key)]);
 }
 
-/// The transactions that read a value before they finally write it themselves: cycles of one, which `adya`
-/// does not look for.
+/// Finds transactions that read a value before writing it themselves. These are cycles of length one, which
+/// `adya` does not look for.
 pub(super) fn reads_of_later_writes(history: &adya::History) -> Vec<adya::Anomaly> {
     let mut found = Vec::new();
     for op in history.ops.iter().filter(is_done) {

@@ -1,5 +1,4 @@
-//! Histories of a store whose faults are known. One that performs transactions one after another is valid,
-//! and each fault is found.
+//! Checks histories of a model store: serial execution must be valid, and each planted bug must be found.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +9,10 @@ use crate::history::{Function, History, Op, OpType, Process};
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::Settings;
 
-/// What each key holds: the values written so far, of which a register shows the last.
+/// The values written to each key so far. A register exposes only the last.
 type State = BTreeMap<i64, Vec<i64>>;
 
-/// A transaction with its reads, as the history has it.
+/// Applies a transaction to `state`, and returns the value of its completion.
 fn perform(store: KeyType, transaction: &[MicroOperation], state: &mut State) -> Value {
     let items = transaction.iter().map(|operation| {
         let values = state.entry(operation.key).or_default();
@@ -35,7 +34,7 @@ impl Recorder {
         Recorder(History::default())
     }
 
-    /// Records an event, of the operation that began with `invocation`.
+    /// Records an event and returns its index. `invocation` is `None` if the event is itself an invocation.
     fn push(&mut self, process: u32, kind: OpType, value: Value, invocation: Option<u32>) -> u32 {
         let index = self.0.next_index();
         self.0.push(Op {
@@ -51,7 +50,7 @@ impl Recorder {
         index
     }
 
-    /// Records a transaction during which nothing else happens.
+    /// Records a transaction that overlaps no other.
     fn alone(&mut self, process: u32, kind: OpType, value: Value) {
         let invocation = self.push(process, OpType::Invoke, value.clone(), None);
         self.push(process, kind, value, Some(invocation));
@@ -59,30 +58,30 @@ impl Recorder {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Fault {
+enum Bug {
     StaleRead,
     LostUpdate,
     DirtyRead,
 }
 
-impl Fault {
-    /// Two transactions, of which the second one sees what it must not see.
+impl Bug {
+    /// Records two transactions, of which the second exhibits the anomaly.
     fn inject(self, store: KeyType, key: i64, state: &mut State, recorder: &mut Recorder) {
         let read = MicroOperation { key, written: None };
         let write = |value| MicroOperation { key, written: Some(value) };
         let before = state.clone();
         let first = perform(store, &[read, write(1_001)], state);
         match self {
-            Fault::StaleRead => {
+            Bug::StaleRead => {
                 recorder.alone(100, OpType::Ok, first);
                 recorder.alone(101, OpType::Ok, perform(store, &[read], &mut before.clone()));
             }
-            Fault::LostUpdate => {
+            Bug::LostUpdate => {
                 recorder.alone(100, OpType::Ok, first);
                 *state = before;
                 recorder.alone(101, OpType::Ok, perform(store, &[read, write(1_002)], state));
             }
-            Fault::DirtyRead => {
+            Bug::DirtyRead => {
                 recorder.alone(100, OpType::Fail, first);
                 recorder.alone(101, OpType::Ok, perform(store, &[read], state));
                 *state = before;
@@ -92,19 +91,20 @@ impl Fault {
 
     fn anomaly(self) -> &'static str {
         match self {
-            Fault::StaleRead => "G-single-item-realtime",
-            Fault::LostUpdate => "lost-update",
-            Fault::DirtyRead => "G1a",
+            Bug::StaleRead => "G-single-item-realtime",
+            Bug::LostUpdate => "lost-update",
+            Bug::DirtyRead => "G1a",
         }
     }
 }
 
-/// A transaction that has begun: the index of its invocation, what it is to do, and what it found once it has
-/// happened.
+/// A pending transaction: its invocation's index, its micro-operations, and its result once it has been
+/// applied.
 type Running = (u32, Vec<MicroOperation>, Option<Value>);
 
-/// Concurrent clients of a store that performs each transaction at one moment, apart from a fault.
-fn history(store: KeyType, seed: u64, fault: Option<Fault>) -> History {
+/// Generates a history of concurrent clients on a store that applies transactions atomically, apart from one
+/// optional bug.
+fn history(store: KeyType, seed: u64, bug: Option<Bug>) -> History {
     const CLIENTS: usize = 5;
     const STEPS: usize = 300;
     let mut rng = RngStream::new(seed, Purpose::Generator);
@@ -113,11 +113,11 @@ fn history(store: KeyType, seed: u64, fault: Option<Fault>) -> History {
     let (mut state, mut recorder) = (State::new(), Recorder::new());
     let mut processes: Vec<u32> = (0..CLIENTS as u32).collect();
     let mut running: Vec<Option<Running>> = vec![None; CLIENTS];
-    let faulty_step = STEPS / 3 + rng.index(STEPS / 3);
+    let buggy_step = STEPS / 3 + rng.index(STEPS / 3);
     for step in 0..STEPS {
-        if let Some(fault) = fault.filter(|_| step == faulty_step) {
+        if let Some(bug) = bug.filter(|_| step == buggy_step) {
             let key = *state.keys().next_back().expect("a key that was used");
-            fault.inject(store, key, &mut state, &mut recorder);
+            bug.inject(store, key, &mut state, &mut recorder);
         }
         let client = rng.index(CLIENTS);
         let process = processes[client];
@@ -164,21 +164,21 @@ fn transactions_one_after_another_are_valid() {
 }
 
 #[test]
-fn each_fault_is_found() {
-    for fault in [Fault::StaleRead, Fault::LostUpdate, Fault::DirtyRead] {
+fn each_bug_is_found() {
+    for bug in [Bug::StaleRead, Bug::LostUpdate, Bug::DirtyRead] {
         for (store, seed) in stores_and_seeds(20) {
-            let verdict = verdict(store, &history(store, seed, Some(fault)));
-            let found = verdict.stories.iter().find(|story| story.kind == fault.anomaly());
-            assert_eq!(verdict.validity, Validity::Invalid, "{fault:?}, {store:?}, seed {seed}");
-            assert!(found.is_some(), "{fault:?}, {store:?}, seed {seed}: {:#?}", verdict.stories);
+            let verdict = verdict(store, &history(store, seed, Some(bug)));
+            let found = verdict.stories.iter().find(|story| story.kind == bug.anomaly());
+            assert_eq!(verdict.validity, Validity::Invalid, "{bug:?}, {store:?}, seed {seed}");
+            assert!(found.is_some(), "{bug:?}, {store:?}, seed {seed}: {:#?}", verdict.stories);
         }
     }
 }
 
-/// A completed transaction: the indices of its events, what it was to do, and what it found.
+/// A completed transaction: its invocation and completion indices, its micro-operations, and its result.
 type Completed = (u32, u32, Vec<MicroOperation>, Value);
 
-/// A few transactions of a store that often reads old states. The last one reads everything.
+/// Generates a short history of a store that often serves stale states. The last transaction reads every key.
 fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
     let mut rng = RngStream::new(seed, Purpose::Generator);
     let mut generator =
@@ -214,20 +214,20 @@ fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
     (recorder.0, completed)
 }
 
-/// Whether the transactions can have happened one after another, each between its events.
+/// Returns whether the transactions are strictly serializable, by trying all orders.
 fn has_order(store: KeyType, transactions: &[Completed], state: &State) -> bool {
     let earliest = transactions.iter().map(|(_, completion, ..)| *completion).min();
     transactions.is_empty()
-        || transactions.iter().enumerate().any(|(place, (invocation, _, transaction, found))| {
+        || transactions.iter().enumerate().any(|(position, (invocation, _, transaction, found))| {
             let mut state = state.clone();
-            let others = || [&transactions[..place], &transactions[place + 1..]].concat();
+            let others = || [&transactions[..position], &transactions[position + 1..]].concat();
             Some(*invocation) < earliest
                 && perform(store, transaction, &mut state) == *found
                 && has_order(store, &others(), &state)
         })
 }
 
-/// Where each list was read at the end, all dependencies are known. Then the verdict is exact.
+/// A final read of every list reveals all dependencies, so the verdict on lists must be exact.
 #[test]
 fn trying_all_orders_gives_the_same_verdict() {
     let mut valid = 0;
@@ -250,7 +250,7 @@ fn trying_all_orders_gives_the_same_verdict() {
     assert!((60..240).contains(&valid), "{valid} of 300 histories are valid");
 }
 
-/// A transaction with reads and writes of key 0, in the form `r1 w2`.
+/// Parses a transaction on key 0 from a shorthand such as `r1 w2`.
 fn on_one_key(store: KeyType, text: &str) -> Value {
     let item = |item: &str| {
         let value: i64 = item[1..].parse().expect("a number");
@@ -261,7 +261,7 @@ fn on_one_key(store: KeyType, text: &str) -> Value {
     Value::Vector(text.split(' ').map(item).collect())
 }
 
-/// The verdict on transactions one after another, each with what its client asked for and what it got.
+/// Checks a serial history, given as `(request, reply)` pairs.
 fn verdict_on(store: KeyType, transactions: &[(&str, &str)]) -> WorkloadResult {
     let mut recorder = Recorder::new();
     for (asked, got) in transactions {
@@ -271,7 +271,7 @@ fn verdict_on(store: KeyType, transactions: &[(&str, &str)]) -> WorkloadResult {
     verdict(store, &recorder.0)
 }
 
-/// Elle stops only if the value was read.
+/// Elle gives up only if the duplicate value was read.
 #[test]
 fn a_value_that_was_written_twice_to_a_register_is_unknown_if_it_was_read() {
     let wrong_reply = ("w3", "w1");
@@ -288,7 +288,7 @@ fn a_value_that_was_written_twice_to_a_register_is_unknown_if_it_was_read() {
     assert_eq!(own.validity, Validity::Valid, "{own:#?}");
 }
 
-/// Elle takes the first write of 1 for later than that of 2, since the second one is.
+/// Elle orders both writes of 1 after the write of 2, because the second writer read 2.
 #[test]
 fn writes_of_one_value_come_after_all_that_their_transactions_had_read() {
     let late = verdict_on(KeyType::Registers, &[("w1", "w1"), ("w2", "w2"), ("r2 w3", "r2 w1")]);
@@ -297,7 +297,7 @@ fn writes_of_one_value_come_after_all_that_their_transactions_had_read() {
     assert_eq!(in_order.validity, Validity::Valid, "{in_order:#?}");
 }
 
-/// Elle looks at the requests, which never append a value twice.
+/// Elle looks for duplicate appends in the requests, not in the replies.
 #[test]
 fn a_value_that_was_appended_twice_to_a_list_is_unknown_only_if_clients_asked_for_it() {
     let asked = verdict_on(KeyType::Lists, &[("w1", "w1"), ("w1", "w1")]);
@@ -306,7 +306,7 @@ fn a_value_that_was_appended_twice_to_a_list_is_unknown_only_if_clients_asked_fo
     assert_eq!(answered.validity, Validity::Valid, "{answered:#?}");
 }
 
-/// Weak models allow it, but it is hardly what the author of a node wants.
+/// Weak models allow reads that are always empty, but they suggest a bug.
 #[test]
 fn reads_that_never_find_anything_are_mentioned() {
     let mut recorder = Recorder::new();
@@ -332,8 +332,8 @@ fn any_history_gets_a_verdict() {
                 KeyType::Lists => Value::Vector(read),
                 KeyType::Registers => read.first().cloned().unwrap_or(Value::Nil),
             };
-            let operations = (0..1 + rng.below(3)).map(|place| {
-                let written = rng.chance(0.5).then_some((3 * value + place) as i64);
+            let operations = (0..1 + rng.below(3)).map(|position| {
+                let written = rng.chance(0.5).then_some((3 * value + position) as i64);
                 store.item(&MicroOperation { key: rng.below(2) as i64, written }, read.clone())
             });
             let transaction = Value::Vector(operations.collect());
