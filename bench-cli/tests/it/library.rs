@@ -15,19 +15,21 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, example_node, fixture_node, fixtures, program, stderr, stdout};
 
 #[test]
-fn a_project_outside_the_workspace_finds_the_documented_dependencies() {
+fn a_project_that_only_tests_its_node_builds_few_crates_and_keeps_its_allocator() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let library = fs::read_to_string(root.join("bench-cli/src/lib.rs")).unwrap();
-    let lines = library.split_once("```toml\n").unwrap().1.split_once("//! ```").unwrap().0;
-    let lines = lines.replace("//! ", "").replace('…', root.to_str().unwrap());
     let place = Place::new();
     let package = "[package]\nname = 'small'\nedition = '2024'\n[lib]\npath = 'lib.rs'";
-    fs::write(place.path("Cargo.toml"), format!("{package}\n[dependencies]\n{lines}")).unwrap();
+    let dependency = format!("bench-test = {{ path = {:?} }}", root.join("bench-cli/crates/test"));
+    fs::write(place.path("Cargo.toml"), format!("{package}\n[dependencies]\n{dependency}")).unwrap();
     fs::copy(root.join("Cargo.lock"), place.path("Cargo.lock")).unwrap();
     let mut cargo = Command::new(env!("CARGO"));
-    let output = cargo.args(["tree", "--offline", "--depth", "1"]).current_dir(&place.0).output().unwrap();
+    let output =
+        cargo.args(["tree", "--offline", "--prefix", "none"]).current_dir(&place.0).output().unwrap();
     let tree = stdout(&output);
-    assert!(tree.contains("bench-cli v") && tree.contains("glomers-node v"), "{tree}{}", stderr(&output));
+    assert!(tree.contains("bench-test v"), "{tree}{}", stderr(&output));
+    let third_party: std::collections::BTreeSet<&str> =
+        tree.lines().filter(|line| !line.contains(" (/")).map(|line| line.trim_end_matches(" (*)")).collect();
+    assert!(third_party.len() <= 80 && !tree.contains("mimalloc"), "{}: {tree}", third_party.len());
 }
 
 /// Without `run_as_child`, the program would start itself as a node recursively.

@@ -140,7 +140,7 @@ fn progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
             };
             let record = record.trim_start_matches('\r');
             assert_eq!(record.get(4..5), Some("-"), "{line:?}");
-            assert!(record.contains("INFO  bench_sweep::campaign::sweep::scheduler: run hub "), "{line:?}");
+            assert!(record.contains("INFO  bench_cli::campaign::sweep::scheduler: run hub "), "{line:?}");
         }
     }
 }

@@ -82,7 +82,7 @@ fn a_search_without_a_failure_says_what_was_tried() {
     let (text, status) =
         soak(&example_node("log.py"), "-w kafka --rate 20 --time-limit 1 --runs 12 -- cas", folder.path());
     assert_eq!(status, 0, "{text}");
-    assert!(text.contains("12 runs passed in ") && text.contains("with no faults; --nemesis"), "{text}");
+    assert!(text.contains("12 runs passed in ") && text.contains("with no faults (add"), "{text}");
     assert!(!folder.path().join("store").exists());
 }
 

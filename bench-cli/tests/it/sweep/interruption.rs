@@ -256,7 +256,7 @@ fn rust_log_shows_runs_and_processes() {
     assert!(!silent.contains("bench_cli::"), "{silent}");
     let info = run(Some("info"), &["-q"]);
     for part in [
-        "INFO  bench_sweep::campaign::sweep::scheduler: run cat 50 ms #1 starts\n",
+        "INFO  bench_cli::campaign::sweep::scheduler: run cat 50 ms #1 starts\n",
         "has reached its deadline\n",
         "run cat 50 ms #1 has ended, attempts: 1, timed-out killed after 0 s",
         "run cat 200 ms #1 has ended, attempts: 1, ok",
@@ -265,7 +265,7 @@ fn rust_log_shows_runs_and_processes() {
     }
     assert!(!info.contains("DEBUG"), "{info}");
     let debug = run(Some("bench_cli::supervise=debug"), &[]);
-    assert!(debug.contains("DEBUG bench_sweep::supervise::process: started process group "), "{debug}");
-    assert!(debug.contains("DEBUG bench_sweep::supervise::process: ending process group "), "{debug}");
+    assert!(debug.contains("DEBUG bench_cli::supervise::group: started process group "), "{debug}");
+    assert!(debug.contains("DEBUG bench_cli::supervise::group: ending process group "), "{debug}");
     assert!(!debug.contains("scheduler"), "{debug}");
 }

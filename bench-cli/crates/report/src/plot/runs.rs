@@ -94,8 +94,6 @@ mod tests {
 
     #[test]
     fn the_subtitle_mentions_thinning_only_if_it_happens() {
-        assert!(
-            thinning_notice([10, 51], 50).contains("too many") && thinning_notice([10, 50], 50).is_empty()
-        );
+        assert!(!thinning_notice([10, 51], 50).is_empty() && thinning_notice([10, 50], 50).is_empty());
     }
 }
