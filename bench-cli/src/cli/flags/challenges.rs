@@ -9,7 +9,7 @@ use bench_test::options::value_list::ValueList;
 /// Returns the sweep description with a challenge's settings and limits.
 pub(crate) fn description(name: &str) -> Result<SpecFile, UsageError> {
     let challenge = Challenge::from_name(name)?;
-    // Maelstrom's default latency is 0, but a sweep's is that of 3d and 3e.
+    // A challenge without --latency means 0 ms, whereas a sweep defaults to 100 ms.
     let settings =
         std::iter::once(("latency", "0ms".to_owned())).chain(challenge.last_stage().explicit_settings());
     Ok(SpecFile {

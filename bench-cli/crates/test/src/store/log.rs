@@ -51,7 +51,7 @@ pub struct Log {
     warnings: usize,
     last_warning: Option<String>,
     refused: Vec<(String, ProtocolError)>,
-    /// Lines for the terminal that wait for [`Log::release`].
+    /// Terminal output that is buffered until [`Log::release`].
     held: Option<Vec<String>>,
 }
 
