@@ -45,7 +45,7 @@ enum Request {
     Batch(Batch), // from another node
 }
 
-/// What a node contributes to a round.
+/// The client writes that one node sends to all others in one round of replication.
 #[derive(Clone, Deserialize, Serialize)]
 struct Batch {
     round: u64,
@@ -104,7 +104,8 @@ impl Handler for Log {
             Request::Batch(batch) => {
                 let round = batch.round;
                 self.receive(cx, from.id(), batch);
-                // The sender expects a reply only when it is requesting a missing batch.
+                // Answer with our own batch of that round. `reply` sends it only if the peer asked for it by
+                // RPC.
                 if let Some(batch) = self.batches.get(&round).and_then(|batches| batches.get(cx.id())) {
                     cx.reply(from, batch);
                 }

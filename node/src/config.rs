@@ -8,17 +8,18 @@ pub enum StrategyKind {
     /// The baseline for comparisons, a published tutorial's protocol: a leader in the middle of a grid, a
     /// free-running ticker on every node, every internal message acknowledged.
     Tree,
-    /// Two hops: every value goes to one hub, and from there, once a period, to all others.
+    /// Two hops: every value goes to one hub node, which periodically sends a batch to all other nodes.
     #[default]
     Hub,
-    /// One hop: the origin sends to every other node.
+    /// One hop: the node that accepted a value sends it to every other node.
     Direct,
     /// Chooses `hub` or `direct`, and the batch timeout, to meet a target. The first node decides once, from
     /// the rate and latency that it measures.
     Auto(Target),
 }
 
-/// The limit that [`StrategyKind::Auto`] stays within, while it minimises the other quantity.
+/// The limit for [`StrategyKind::Auto`]. Under a message limit it minimises latency, and under a latency
+/// limit it minimises messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Target {
     /// The maximum number of messages between nodes per client operation.
@@ -52,9 +53,9 @@ pub struct Config {
     pub strategy: StrategyKind,
     /// How long the node collects values before it sends them to other nodes. Zero sends at once.
     ///
-    /// `tree`: the period of each node's ticker, counted from the process start. `direct`: the length of the
-    /// window that the first pending value opens. `hub`: the period of the hub's flush.
-    /// `auto`: that period, until the first node has chosen.
+    /// With `tree`, this is the interval between each node's sends, counted from its process start. With
+    /// `direct`, it is how long a node waits after its first unsent value. With `hub`, it is the interval
+    /// between the hub's sends. `auto` runs as `hub` with this interval until it has chosen its own.
     pub batch_timeout: Duration,
 }
 

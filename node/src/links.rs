@@ -10,7 +10,7 @@ use crate::time::Time;
 use crate::timer_queue::TimerQueue;
 use crate::values::Values;
 
-/// A node's links. Each is created on first use, because a leaf of a large cluster needs only one.
+/// A node's links to its peers. Each is created on first use, because most nodes talk only to the hub.
 #[derive(Debug, Default)]
 pub(crate) struct Links {
     /// Indexed by peer. Grows on demand.
@@ -19,7 +19,7 @@ pub(crate) struct Links {
     timers: TimerQueue<Time>,
     /// This node's incarnation.
     local: Incarnation,
-    /// When the last pause of this process ended. Links created later are told of it too.
+    /// When this process last resumed from a pause. Kept so that links created later also learn of the pause.
     stalled_until: Option<Time>,
 }
 
@@ -81,8 +81,8 @@ impl Links {
         }
     }
 
-    /// Returns a message with all unsent values for `peer`, or a bare acknowledgement if there are none.
-    /// Returns `None` if the peer is suspect.
+    /// Returns a message with all unsent values for `peer`, or only an acknowledgement if there are none.
+    /// Returns `None` while the peer is not responding.
     pub(crate) fn flush(&mut self, now: Time, peer: PeerId, values: &Values) -> Option<Box<LinkMessage>> {
         let packet = self.change(peer, |link| link.flush(now))?;
         Some(self.message(peer, packet, values))

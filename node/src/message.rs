@@ -25,8 +25,8 @@ impl PeerId {
 /// until they acknowledge it.
 pub type Batch = Arc<[Value]>;
 
-/// The maximum size of a message's values in bytes: half of the longest line that a node reads. Even a probe
-/// full of maximum-size values fits.
+/// The maximum size of a message's values in bytes: half of the longest line that a node reads. This is
+/// enough for a link's probe, which holds up to 64 values of the maximum size.
 pub(crate) const MAX_BATCH: usize = 32 << 20;
 
 /// The client that a reply goes to, and the request that it answers.
@@ -149,10 +149,10 @@ pub struct LinkMessage {
     /// The values. The first has sequence number `header.seq`.
     #[serde(skip_serializing_if = "is_default")]
     pub values: Batch,
-    /// Leaf to hub: this batch was timed to arrive just before a flush.
+    /// Whether the sender timed this batch to reach the hub just before the hub's next periodic send.
     #[serde(skip_serializing_if = "is_default")]
     pub aimed: bool,
-    /// Leaf to leaf: the sender cannot reach the hub.
+    /// Whether the sender cannot reach the hub, and so needs other nodes to send it their values directly.
     #[serde(skip_serializing_if = "is_default")]
     pub hub_unreachable: bool,
     /// The hub's flush schedule or the cluster's plan, if there is one to announce.
@@ -180,12 +180,12 @@ pub struct Announcement {
     pub plan: Option<Plan>,
 }
 
-/// How the nodes of an `auto` cluster spread values. The first node chooses the plan.
+/// The strategy and batch timeout that `--strategy auto` has chosen for the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub enum Plan {
-    /// Through the hub, which flushes on this period.
+    /// The `hub` strategy: values go through the hub, which forwards them at this interval.
     Hub(Duration),
-    /// From the origin to every node, at the end of a window of this length.
+    /// The `direct` strategy: each node collects values for this long, and then sends them to all others.
     Direct(Duration),
 }
 

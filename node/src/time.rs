@@ -1,4 +1,5 @@
-//! Time as the state machine sees it: nanoseconds since an epoch that the driver chooses.
+//! Timestamps for the node's state machine: nanoseconds since an epoch that the runtime or simulation
+//! chooses.
 
 use std::ops::{Add, Sub};
 use std::time::Duration;
@@ -58,7 +59,8 @@ impl Sub<Duration> for Time {
 
 /// Returns the first of `grid`, `grid + period`, `grid + 2 * period`, … that is not before `now`.
 pub(crate) fn next_point(grid: Time, period: Duration, now: Time) -> Time {
-    // The period can be zero: under `auto`, such a leaf may still get flush times from a restarted hub.
+    // Avoid dividing by zero: under `auto`, a leaf with a zero period may still get flush times from a
+    // restarted hub.
     let period = nanos(period).max(1);
     let periods = now.0.saturating_sub(grid.0).div_ceil(period);
     Time(grid.0.saturating_add(periods.saturating_mul(period)))

@@ -8,8 +8,8 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
-/// The longest value in bytes of canonical text; longer ones are refused. A link's probe holds up to 64
-/// values, and must fit into a line that a node reads.
+/// The maximum size of a value in bytes of canonical JSON; longer values are rejected. The limit ensures that
+/// a retransmission probe, which holds up to 64 values, fits into one input line.
 pub const MAX_VALUE: usize = 512 << 10;
 
 /// Any JSON value, in a compact form that is cheap to compare. Two values are equal if their canonical texts
@@ -48,7 +48,7 @@ impl Value {
     /// Returns an upper bound on the length of the value's JSON text.
     fn length(&self) -> usize {
         match self {
-            // 19 digits and a sign.
+            // The longest `i64` has 19 digits and a sign.
             Value::Int(_) => 20,
             Value::Other(text) => text.len(),
         }

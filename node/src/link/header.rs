@@ -26,8 +26,8 @@ pub struct Header {
     /// The sender's incarnation.
     #[serde(skip_serializing_if = "is_default")]
     pub from: Incarnation,
-    /// The receiver's incarnation, if the sender has heard from it. A later incarnation ignores the sequence
-    /// numbers and acknowledgements.
+    /// The receiver's incarnation as the sender last saw it, if any. A receiver that has restarted since then
+    /// ignores this message's sequence numbers and acknowledgements.
     #[serde(skip_serializing_if = "is_default")]
     pub to: Option<Incarnation>,
     /// The sequence number of the message's first value. Each direction of a link counts from zero.

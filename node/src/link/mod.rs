@@ -77,7 +77,8 @@ use crate::time::Time;
 
 /// How long an acknowledgement waits to be piggybacked on another message.
 pub(crate) const ACK_DELAY: Duration = Duration::from_secs(3);
-/// The initial and the maximum interval between probes.
+/// The initial and the maximum interval between probes, the small retransmissions that test whether a silent
+/// peer is back.
 const PROBE_WAIT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_millis(1750));
 /// The maximum random delay added to each probe interval, so that many nodes do not probe at once.
 const PROBE_JITTER: Duration = Duration::from_millis(250);
@@ -116,8 +117,8 @@ impl Link {
         self.sender.suspect(now);
     }
 
-    /// Replaces the queue with the first `known` values of the log, since after a restart the peer may lack
-    /// any of them. [`Link::poll`] sends them.
+    /// Queues the node's first `known` values for retransmission, replacing the current queue. Used after
+    /// either end restarts, when the peer may lack any of them. [`Link::poll`] sends them.
     pub(crate) fn resync(&mut self, known: u32) {
         self.sender.restart((0..known).collect());
     }
@@ -155,8 +156,8 @@ impl Link {
         self.sender.is_suspect()
     }
 
-    /// Returns when a suspect peer starts to count as unreachable. Until then, a merely slow peer can still
-    /// answer the first probe.
+    /// Returns when a peer that has timed out starts to count as unreachable, or `None` if it has not timed
+    /// out. The delay gives a slow peer time to answer the first probe.
     pub(crate) fn unreachable_from(&self) -> Option<Time> {
         self.sender.suspect_since().map(|since| since + self.rtt.timeout.min(PROBE_WAIT.0))
     }
@@ -176,7 +177,7 @@ impl Link {
         &self.sender.queue
     }
 
-    /// Returns the log indices of a packet's values. Call this before the link next changes.
+    /// Returns the indices of a packet's values in the node's log. Call this before changing the link again.
     pub(crate) fn log_indices(&self, packet: &Packet) -> vec_deque::Iter<'_, u32> {
         self.sender.log_indices(packet.header.seq, packet.count)
     }
@@ -204,8 +205,8 @@ impl Link {
         heard
     }
 
-    /// Returns a packet with all unsent values, which is a bare acknowledgement if there are none. Returns
-    /// `None` if the peer is suspect.
+    /// Returns a packet with all unsent values, or only an acknowledgement if there are none. Returns `None`
+    /// while the peer is not responding; see [`Link::is_suspect`].
     pub(crate) fn flush(&mut self, now: Time) -> Option<Packet> {
         if self.is_suspect() {
             return None;

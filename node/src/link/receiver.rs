@@ -65,7 +65,8 @@ impl Receiver {
         if !self.ranges.has_gap() {
             self.gap_at = Time::NEVER;
         } else if self.ranges.contiguous >= self.reported {
-            // All reported gaps are closed, so a new gap need not wait for the slower repeat report.
+            // Every gap reported so far has been filled, so this one is new: report it after the reordering
+            // window, instead of waiting for the timer that repeats the last report.
             self.gap_at = self.gap_at.min(now + rtt.reordering());
         }
     }

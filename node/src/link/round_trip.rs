@@ -9,10 +9,10 @@ pub(super) const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// The minimum retransmission timeout, excluding the acknowledgement delay. A busy machine may deschedule a
 /// process for this long.
 const MIN_TIMEOUT: Duration = Duration::from_millis(250);
-/// Slack for scheduling on both sides.
+/// A margin added to timeouts, for operating system scheduling delays on both nodes.
 const SLACK: Duration = Duration::from_millis(50);
 
-/// The reordering window until a round trip has been measured.
+/// How long a missing value may be late before it counts as lost, until a round trip has been measured.
 pub(super) const INITIAL_REORDER_WINDOW: Duration = Duration::from_millis(500);
 
 /// Samples are clamped to this, so that the estimator's arithmetic cannot overflow.

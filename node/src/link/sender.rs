@@ -31,8 +31,8 @@ struct SentPacket {
     /// One past the sequence number of its last value.
     end: u64,
     sent_at: Time,
-    /// The start of its acknowledgement timeout: when it was sent, or the link's latest retransmission or
-    /// stall.
+    /// When the wait for this packet's acknowledgement began: when it was sent, or, if later, at the link's
+    /// last retransmission or the end of a process pause.
     waits_from: Time,
     /// The number of the first retransmission that repeated any of its values, or `u64::MAX`. Once the peer
     /// has received that retransmission, its acknowledgement is ambiguous and yields no round-trip sample
@@ -43,8 +43,8 @@ struct SentPacket {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Health {
     Live,
-    /// The peer is being probed. After this node's restart, `since` lies in the future, to give the peer time
-    /// to answer.
+    /// The peer has not answered in time, and gets periodic probes. After this node's restart, `since` lies
+    /// in the future, to give the peer time to answer.
     Suspect {
         since: Time,
         probe_at: Time,
@@ -258,8 +258,8 @@ impl Sender {
         Segment { ack_requested: true, ..self.retransmit(now, numbers) }
     }
 
-    /// Returns when a live peer times out, or when a suspect peer's next probe is due. Returns
-    /// [`Time::NEVER`] if the peer is live and nothing is in flight.
+    /// Returns when the next probe is due: when the oldest unacknowledged packet times out, or, if the peer
+    /// is already suspect, when the probe interval ends. Returns [`Time::NEVER`] if no answer is awaited.
     pub(super) fn timeout_at(&self, rtt: &RoundTrip) -> Time {
         match (self.health, self.in_flight.front()) {
             (Health::Suspect { probe_at, .. }, _) => probe_at,

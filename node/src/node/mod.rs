@@ -42,8 +42,8 @@ pub enum Start {
     First,
     /// The node was restarted.
     Restarted,
-    /// The driver cannot tell, because an earlier process would have left no trace. The node counts as
-    /// restarted unless `topology` comes soon.
+    /// It is unknown whether the node ran before, since it has no log to tell. The node assumes a restart
+    /// unless `topology`, which Maelstrom sends only after the first start, arrives soon.
     Unknown,
 }
 
@@ -96,8 +96,8 @@ struct Member {
 }
 
 impl Node {
-    /// Creates a node that waits for `init`. `now` is the start of its process, from which free-running
-    /// tickers count. `seed` determines its jitter.
+    /// Creates a node that waits for `init`. `now` is the start of its process, from which the `tree`
+    /// strategy counts its send intervals. `seed` determines the random delays of retransmissions.
     pub fn new(config: Config, now: Time, seed: u64) -> Node {
         let config = Config { batch_timeout: config.batch_timeout.min(MAX_BATCH_TIMEOUT), ..config };
         let rng = Rng::new(seed);

@@ -26,7 +26,7 @@ pub fn run(
 ) -> io::Result<()> {
     let clock = Clock::start();
     let mut node = Node::new(config, Time::ZERO, seed());
-    // A node with a log recovers again at `init`, once its name and so its log file are known.
+    // Assume no log for now. With `disk`, `init` provides the node's name, and its log is recovered then.
     node.recover(Recovery { incarnation: storage::incarnation_by_clock(), start: Start::Unknown, log: None });
     let server = Server {
         node,

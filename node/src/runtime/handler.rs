@@ -1,4 +1,4 @@
-//! Nodes for any workload, as callbacks.
+//! The callback API for writing a node for any Maelstrom workload.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Read, Write};

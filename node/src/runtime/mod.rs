@@ -31,7 +31,7 @@ use crate::time::Time;
 
 /// The longest line in bytes. The node skips and reports longer ones, so that no input exhausts its memory.
 pub const MAX_LINE: usize = 64 << 20;
-// A node must be able to read what another sends. The other half is for the message's other fields.
+// A full batch must fit into one input line, with half of the line left for the message's other fields.
 const _: () = assert!(MAX_BATCH <= MAX_LINE / 2);
 /// How many bytes to read at once.
 const READ_SIZE: usize = 64 << 10;
@@ -41,9 +41,9 @@ const MAX_CHUNKS: usize = 64;
 const BURST: usize = 1 << 20;
 /// The loop never sleeps longer than this, so a longer gap reveals that the process was paused.
 const MAX_SLEEP: Duration = Duration::from_secs(1);
-/// After a stall, the backlog counts as drained once no input arrives for this long.
+/// After a process pause, all queued input counts as read once no more arrives for this long.
 const QUIET: Duration = Duration::from_millis(20);
-/// The maximum time spent draining the backlog after a stall, even if input keeps arriving.
+/// The maximum time spent reading queued input after a process pause, even if more keeps arriving.
 const MAX_DRAIN_TIME: Duration = Duration::from_millis(200);
 
 /// A state machine that the loop drives: it consumes lines, has deadlines, and produces lines.

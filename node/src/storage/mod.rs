@@ -1,13 +1,14 @@
-//! The write-ahead log: what a node still knows after it was killed.
+//! The write-ahead log: a file in which a node stores each broadcast value before acknowledging it, so that
+//! the node can recover its values after it is killed and restarted.
 //!
-//! # What is promised
+//! # Guarantees
 //!
 //! A value is in the log before the node acknowledges it to a client or a node, and before the node sends it.
 //! So a value that a client knows of survives `kill -9` of any number of nodes, all of them at once included.
 //! The operating system keeps what a killed process has written. Only a power failure or a crash of the
 //! system loses it, unless each write also waits for the disk (`--fsync`).
 //!
-//! # How a value gets there
+//! # Write path
 //!
 //! ```text
 //! stdin ─► a burst of lines ─► Node: new values wait ─► one record with all of them ─► write (fsync)
@@ -18,7 +19,7 @@
 //! ([`Node::unlogged`](crate::Node::unlogged)) and continues when they are. The [runtime](crate::runtime)
 //! writes all new values of a burst at once.
 //!
-//! # What it costs
+//! # Cost
 //!
 //! A dense stream of broadcasts costs 3.3 % more instructions with a log (callgrind, 50,000 lines). A lone
 //! broadcast costs a `write` of its own, since its client waits for the answer. The nodes of the challenge
@@ -116,7 +117,8 @@ pub struct Opened {
     pub notice: Option<String>,
 }
 
-/// Returns the wall-clock time in milliseconds as an incarnation, for a process without a log.
+/// Returns the current Unix time in milliseconds as an [`Incarnation`], so that each restart gets a higher
+/// number even without a log.
 pub fn incarnation_by_clock() -> Incarnation {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Incarnation(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))

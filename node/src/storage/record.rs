@@ -34,7 +34,7 @@ impl Checksum {
 pub struct Held {
     /// The values, each once, in the order in which they were written.
     pub values: Values,
-    /// The last incarnation.
+    /// The incarnation that the node's most recent start recorded, if any.
     pub incarnation: Option<Incarnation>,
     /// The length in bytes of all lines up to the first that is torn or corrupt.
     pub length: usize,
@@ -76,7 +76,7 @@ impl Held {
     }
 }
 
-/// Formats the record that begins an incarnation.
+/// Formats the `life` record, which a node appends at each start to store its new incarnation number.
 pub fn life(incarnation: Incarnation) -> String {
     format!("life {}", incarnation.0)
 }
@@ -138,7 +138,8 @@ mod tests {
             prop_assert_eq!((held.length, held.incarnation), (bytes.len(), Some(Incarnation(7))));
         }
 
-        /// A crash leaves any prefix of the last write.
+        /// Simulates a crash during a write by cutting the log at any byte. Only complete lines may be
+        /// recovered.
         #[test]
         fn a_truncated_log_holds_whole_batches(batches in batches(), cut in any::<prop::sample::Index>()) {
             let mut bytes = log(&batches);
@@ -148,7 +149,8 @@ mod tests {
             prop_assert_eq!(held.values.as_slice(), distinct(&batches[..whole]));
         }
 
-        /// A disk may return anything.
+        /// Simulates disk corruption with random bytes. The recovered values must be a prefix of those
+        /// written.
         #[test]
         fn a_corrupt_log_holds_a_prefix(
             batches in batches(),

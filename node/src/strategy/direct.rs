@@ -1,4 +1,4 @@
-//! One hop: the origin sends to every other node.
+//! The `direct` strategy: the node that accepted a value sends it to every other node, in one hop.
 //!
 //! The first pending value opens a window, and at its end one message goes to each other node. Receivers
 //! forward nothing: the origin's links deliver everything to every node.
@@ -19,7 +19,7 @@ pub(super) struct Direct {
     nodes: u32,
     window: Duration,
     links: Links,
-    /// The end of the open window.
+    /// When to send the pending values: `window` after the first of them arrived.
     flush_at: Option<Time>,
 }
 
@@ -67,7 +67,7 @@ impl Strategy for Direct {
     fn on_timeout(&mut self, cx: &mut Context<'_>) {
         if self.flush_at.take_if(|at| *at <= cx.now).is_some() {
             for peer in others(self.me, self.nodes) {
-                // A suspect peer is skipped, and catches up once it answers.
+                // A peer that is not responding is skipped, and gets its values once it answers.
                 if let Some(message) = self.links.flush_unsent(cx.now, peer, cx.values) {
                     cx.send_link(peer, message);
                 }

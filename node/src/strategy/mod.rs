@@ -23,7 +23,8 @@ pub(crate) struct Context<'a> {
     pub(crate) rng: &'a mut Rng,
     /// The number of broadcasts and reads that this node has handled.
     pub(crate) operations: u64,
-    /// The plan of an `auto` cluster, which all messages on links carry.
+    /// The strategy and batch timeout that `auto` has chosen, if any. Attached to every outgoing link
+    /// message.
     pub(crate) plan: Option<Plan>,
     /// Diagnostics to print on the node's stderr.
     pub(crate) notices: &'a mut Vec<String>,
@@ -63,7 +64,7 @@ pub(crate) trait Strategy: fmt::Debug + Send {
     /// Resynchronises with the peers after this node's restart. They may lack values recovered from its log,
     /// and may have values that it lacks.
     fn on_restart(&mut self, cx: &mut Context<'_>);
-    /// Handles a pause of this process, during which the peers' silence meant nothing.
+    /// Handles a pause of this process, for example by SIGSTOP. Peers must not time out because of it.
     fn on_stall(&mut self, _now: Time) {}
     /// Spreads a client's new value, which is at `index` in the log.
     fn on_value(&mut self, cx: &mut Context<'_>, index: u32);
@@ -77,7 +78,8 @@ pub(crate) trait Strategy: fmt::Debug + Send {
     fn is_idle(&self) -> bool;
 }
 
-/// A strategy built on [`Links`], which `auto` can hand over to another strategy.
+/// A strategy that sends through [`Links`], the reliable connections to its peers. Exposing them lets
+/// `--strategy auto` switch strategies at run time without losing unacknowledged values.
 pub(crate) trait Linked: Strategy {
     fn links(&mut self) -> &mut Links;
 }

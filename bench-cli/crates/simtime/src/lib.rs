@@ -46,12 +46,12 @@ mod platform;
 pub use machine::{Machine, Schedule};
 pub use platform::{Program, check, has_fixed_addresses};
 
-/// The most processor time that a thread may use without a traced system call. After that, it probably spins
-/// on a variable that only another thread can change.
+/// The most real CPU time that a thread may use between traced system calls. Beyond it the simulation ends,
+/// since the thread probably spins on a variable that only another thread can change.
 pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);
 
-/// A function that returns an executable's simulated startup time. Its second argument says whether the
-/// program has already written to its standard output.
+/// A function that returns how much simulated time an executable takes to start. Its arguments are the
+/// executable's path, and whether the program has already written to its standard output.
 pub type StartupTime = Arc<dyn Fn(&Path, bool) -> Duration + Send + Sync>;
 
 /// How a [`Program`] starts.
@@ -62,7 +62,8 @@ pub struct Options {
     /// Decides random numbers, the order of threads, and process IDs. Programs with consecutive seeds get
     /// different process IDs.
     pub seed: u64,
-    /// Whether to trace outputs, which is slower, and which [`Program::kill_after`] needs.
+    /// Whether to trace writes to stdout and changes of files. This is slower, but [`Program::kill_after`]
+    /// needs it to count them.
     pub counts_outputs: bool,
     /// The machine that the program shares with others.
     pub machine: Machine,

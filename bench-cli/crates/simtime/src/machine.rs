@@ -7,7 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 /// How the caller runs the programs of a machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Schedule {
-    /// In parallel, each at a simulated time of its own. This is only exact while they share no files.
+    /// In parallel, each at its own simulated time. This is only exact while no program writes a file that
+    /// another one uses.
     #[default]
     Parallel,
     /// One at a time, in the order of simulated time.
@@ -32,7 +33,7 @@ struct Shared {
 #[derive(Default)]
 struct Tables {
     files: HashMap<FileId, FileState>,
-    /// The program of each live process, by virtual process ID.
+    /// Maps the virtual ID of each live process to the index of its program.
     owners: HashMap<i32, usize>,
     programs: HashSet<usize>,
     first_poller: Option<usize>,
@@ -58,7 +59,8 @@ struct FileState {
     claimant: Option<usize>,
     /// The simulated time of the last modification.
     modified: Option<u64>,
-    /// The real timestamp of that modification, once `stat` has shown it.
+    /// The real modification time that `stat` last reported. If it changes, an untraced call modified the
+    /// file.
     real_timestamp: Option<i128>,
 }
 
@@ -72,7 +74,7 @@ impl Machine {
         }))
     }
 
-    /// Returns the schedule that the caller has promised.
+    /// Returns how the caller runs this machine's programs, as passed to [`Machine::new`].
     pub fn schedule(&self) -> Schedule {
         self.0.schedule
     }
@@ -88,7 +90,8 @@ impl Machine {
         self.0.needs_lockstep.load(Ordering::Relaxed)
     }
 
-    /// Returns the lowest index of a program that has polled for so long that it got large time steps.
+    /// Returns the lowest index among the programs that have busy-waited for so long that their clocks
+    /// advanced in large steps, which makes their timers less precise.
     pub fn first_poller(&self) -> Option<usize> {
         self.tables().first_poller
     }
@@ -145,12 +148,14 @@ impl Machine {
         state.has_been_locked
     }
 
-    /// Forgets an earlier file with the same inode number.
+    /// Records that a file was created, and discards the state of any deleted file with the same inode
+    /// number.
     pub(crate) fn create_file(&self, file: FileId) {
         self.tables().files.remove(&file);
     }
 
-    /// Claims a file on which threads wait for each other. Returns false if another program has claimed it.
+    /// Reserves a named pipe or a futex's shared memory for one program, since threads of different programs
+    /// cannot wait for each other. Returns false if another program has reserved it.
     pub(crate) fn claim_file(&self, file: FileId, program: usize) -> bool {
         *self.tables().files.entry(file).or_default().claimant.get_or_insert(program) == program
     }

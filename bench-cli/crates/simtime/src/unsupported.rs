@@ -4,14 +4,14 @@ use std::process::{Command, ExitStatus};
 
 use crate::{Error, Options, Output};
 
-/// Uninhabited: no program can be started.
+/// A stand-in for a simulated program. It has no values, since no program can be simulated on this system.
 #[derive(Debug)]
 pub enum Program {}
 
 /// Checks whether programs can be simulated here.
 ///
 /// # Errors
-/// Always.
+/// Always fails, since this system is not supported.
 pub fn check() -> Result<(), Error> {
     Err(Error::NotSimulated("it needs Linux on x86-64 with glibc".to_owned()))
 }
@@ -23,34 +23,42 @@ pub fn has_fixed_addresses() -> bool {
 
 #[allow(missing_docs, clippy::missing_errors_doc)]
 impl Program {
+    /// Fails, since programs cannot be simulated on this system.
     pub fn start(_: Command, _: u64, _: u64, _: bool) -> Result<Program, Error> {
         Err(check().expect_err("there is no simulation here"))
     }
 
+    /// Fails, since programs cannot be simulated on this system.
     pub fn with_options(_: Command, _: Options) -> Result<Program, Error> {
         Err(check().expect_err("there is no simulation here"))
     }
 
+    /// Limits how many more outputs the program may make before it is killed.
     pub fn kill_after(&mut self, _: Option<u64>) {
         match *self {}
     }
 
+    /// Writes to the program's standard input.
     pub fn write(&mut self, _: &[u8]) {
         match *self {}
     }
 
+    /// Returns how many bytes of input did not fit into the pipe yet.
     pub fn unread(&self) -> usize {
         match *self {}
     }
 
+    /// Returns when the program next needs to run, in simulated nanoseconds.
     pub fn next_deadline(&self) -> Option<u64> {
         match *self {}
     }
 
+    /// Sets the time, runs the program until all its threads block, and returns what it wrote.
     pub fn run(&mut self, _: u64) -> Result<Vec<Output>, Error> {
         match *self {}
     }
 
+    /// Returns the exit status of the first process, if it has ended.
     pub fn status(&self) -> Option<ExitStatus> {
         match *self {}
     }

@@ -33,11 +33,12 @@ pub trait Arrivals {
     /// Returns the rate of new values in the whole cluster.
     fn values_per_second(&self) -> f64;
 
-    /// Returns the probability that a leaf accepts at least one value in a period.
+    /// Returns the probability that a given leaf (a node other than the hub) receives at least one value from
+    /// its clients within `period`.
     fn leaf_accepts_in(&self, period: Duration) -> f64;
 
-    /// Returns the messages per second from a leaf to one peer, if the first pending value opens a `window`
-    /// and the leaf sends at its end.
+    /// Returns how many batches per second a leaf (a node other than the hub) sends to one peer, if it sends
+    /// each batch `window` after receiving the batch's first value.
     fn leaf_sends(&self, window: Duration) -> f64;
 
     /// Returns the sum of [`Arrivals::leaf_sends`] over all nodes.
@@ -73,14 +74,15 @@ impl Arrivals for Poisson {
     }
 }
 
-/// Returns the messages per second if every origin sends to all other nodes at the end of a window. A window
-/// of zero sends each value separately.
+/// Predicts the cluster's messages per second if each node sends its clients' values directly to all others,
+/// `window` after receiving the first value of a batch. A zero `window` sends each value separately.
 pub fn one_hop(arrivals: &impl Arrivals, window: Duration) -> f64 {
     others(arrivals) * arrivals.all_nodes_send(window)
 }
 
-/// Returns the messages per second through a hub, if the leaves and the hub share one period. A period of
-/// zero sends each value separately.
+/// Predicts the cluster's messages per second if values are relayed by one hub node. Once per `period`, every
+/// other node sends its new values to the hub, and the hub sends all new values to every other node. A zero
+/// `period` sends each value separately.
 pub fn two_hops_on_a_period(arrivals: &impl Arrivals, period: Duration) -> f64 {
     if period.is_zero() {
         return two_hops_on_first_values(arrivals, Duration::ZERO, Duration::ZERO);
@@ -91,8 +93,9 @@ pub fn two_hops_on_a_period(arrivals: &impl Arrivals, period: Duration) -> f64 {
     others(arrivals) * ((up + down) / seconds)
 }
 
-/// Returns the messages per second through a hub, if the first pending value opens a window at the leaf and
-/// another at the hub. A leaf that sends at once has a window of zero.
+/// Predicts the cluster's messages per second if values are relayed by one hub node, and each batch is sent a
+/// fixed delay after its first value arrived: `at_hub` on the hub, and `at_leaf` on the other nodes. A zero
+/// delay sends at once.
 pub fn two_hops_on_first_values(arrivals: &impl Arrivals, at_leaf: Duration, at_hub: Duration) -> f64 {
     let up = arrivals.leaf_sends(at_leaf);
     let down = 1.0 / (at_hub.as_secs_f64() + 1.0 / arrivals.values_per_second());

@@ -75,7 +75,8 @@ impl Auto {
             if let Some(message) = links.flush_unsent(cx.now, peer, cx.values) {
                 cx.send_link(peer, message);
             }
-            // Reset to the default. The new strategy lowers it for peers that acknowledge sooner.
+            // Reset the expected acknowledgement delay. The new strategy lowers it for peers that answer
+            // sooner.
             links.set_max_ack_delay(peer, ACK_DELAY);
         }
         self.strategy = match plan {
@@ -96,8 +97,9 @@ struct Load {
 }
 
 impl Load {
-    /// Returns the plan that meets `target` and minimises the other quantity, or else comes closest to it,
-    /// with a human-readable explanation.
+    /// Returns the best plan for `target`, with a human-readable explanation: the one with the fewest
+    /// messages within a latency limit, or the lowest latency within a message limit. If no plan meets the
+    /// limit, returns the closest.
     fn best_plan(&self, target: Target) -> (Plan, String) {
         let &Load { arrivals, operations_per_second, latency } = self;
         let two_hops = |timeout| {
@@ -110,7 +112,7 @@ impl Load {
                 (Plan::Hub(timeout), two_hops(timeout), timeout + latency * 2),
             ]
         });
-        // Rank plans by how far they miss the target, then by the other quantity.
+        // Rank plans by how far they exceed the limit, then by messages or latency, whichever is not limited.
         let rank = |&(_, cost, longest): &(Plan, f64, Duration)| match target {
             Target::Latency(most) => (longest.saturating_sub(most).as_secs_f64(), cost),
             Target::MsgsPerOp { thousandths } => {
@@ -136,8 +138,8 @@ impl Strategy for Auto {
         self.strategy.on_topology(now);
     }
 
-    /// Reopens every link: the previous incarnation may have owed values to any peer, and any peer may know
-    /// the plan.
+    /// Reconnects to every peer after a restart: values may have been left unsent to any of them, and any of
+    /// them may know the cluster's plan.
     fn on_restart(&mut self, cx: &mut Context<'_>) {
         for peer in others(self.me, self.nodes) {
             self.strategy.links().reopen(cx.now, peer, cx.values.len());

@@ -40,7 +40,8 @@ impl Detour {
         others(self.me, self.nodes).filter(|peer| *peer != HUB)
     }
 
-    /// Queues a client's new value directly for each leaf that it cannot reach through the hub.
+    /// Queues a client's new value directly for the leaves that the hub cannot relay it to: all of them if
+    /// this node cannot reach the hub, and otherwise those that reported that they cannot.
     pub(super) fn on_value(&mut self, now: Time, index: u32, links: &mut Links) {
         self.cut_off.retain(|(_, until)| *until > now);
         let cut_off = |leaf: &PeerId| self.cut_off.iter().any(|(peer, _)| peer == leaf);
@@ -58,7 +59,8 @@ impl Detour {
         }
     }
 
-    /// Opens the detour when the hub becomes unreachable, and closes it when the hub is heard again.
+    /// Starts sending directly to the other leaves when the hub becomes unreachable, and stops once the hub
+    /// answers again.
     pub(super) fn update(&mut self, now: Time, links: &mut Links) {
         let hub = links.get(HUB);
         let is_unreachable = hub.and_then(Link::unreachable_from).is_some_and(|from| from <= now);
@@ -84,7 +86,7 @@ impl Detour {
         self.other_leaves().filter(move |_| is_due)
     }
 
-    /// Returns when the detour next opens or flushes.
+    /// Returns when the hub will count as unreachable, or when values are next sent directly to other leaves.
     pub(super) fn deadline(&self, links: &Links) -> Option<Time> {
         let opens_at = links.get(HUB).and_then(Link::unreachable_from).filter(|_| !self.is_open);
         Time::earliest([opens_at, self.flush_at])

@@ -9,14 +9,15 @@ use crate::message::{Announcement, LinkMessage, PeerId, PeerMessage};
 use crate::strategy::{Context, Linked, Strategy, others};
 use crate::time::{Time, next_point};
 
-/// Below this period, leaves send at once and the first value to arrive opens a window, which is cheaper than
-/// periodic flushes.
+/// With a shorter period than this, the hub keeps no fixed schedule: leaves send at once, and the hub
+/// forwards one period after the first value arrives. That takes fewer messages.
 const MIN_PERIOD: Duration = Duration::from_millis(250);
-/// A timed batch that arrives in the first 1/`LATE_PART` of a period counts as having missed the last flush.
+/// A batch that a leaf timed for a flush counts as having just missed it if it arrives within the first
+/// 1/`LATE_PART` of the next period.
 const LATE_PART: u32 = 4;
-/// How long an extra flush waits for other late batches.
+/// How long the hub waits for more late batches before it forwards them in an extra, unscheduled flush.
 const EXTRA_FLUSH_DELAY: Duration = Duration::from_millis(2);
-/// There is at most one extra flush in this many periods.
+/// The hub makes at most one extra flush for late batches in this many periods.
 const PERIODS_PER_EXTRA: u32 = 8;
 
 #[derive(Debug)]
@@ -28,7 +29,7 @@ pub(super) struct Hub {
     grid: Option<Time>,
     /// When the pending values are flushed.
     flush_at: Option<Time>,
-    /// When the next extra flush is allowed.
+    /// The earliest time for another extra flush, which forwards batches that just missed a regular one.
     extra_from: Time,
 }
 
@@ -37,8 +38,8 @@ impl Hub {
         Hub { nodes, period, links, grid: None, flush_at: None, extra_from: Time::ZERO }
     }
 
-    /// Schedules the flush for values that arrive at `now`. A batch that was `aimed` at the previous flush
-    /// but just missed it may get an extra flush.
+    /// Returns when to forward values that arrive at `now`. `aimed` means that the leaf timed the batch for a
+    /// flush; if it just missed that flush, it may get an extra one.
     fn next_flush(&mut self, now: Time, from: PeerId, aimed: bool) -> Time {
         let in_a_period = now + self.period;
         if self.period < MIN_PERIOD {
@@ -47,7 +48,8 @@ impl Hub {
         let Some(grid) = self.grid else {
             return match self.period >= LONG_PERIOD {
                 false => *self.grid.insert(in_a_period),
-                // The first batches of all leaves arrive at about the same time, and set the grid.
+                // Let the leaves' first batches, which arrive together, fix the flush schedule. The hub's own
+                // value waits for them.
                 true if from == HUB => in_a_period + SPREAD * 2,
                 true => {
                     self.grid = Some(in_a_period);
@@ -69,7 +71,7 @@ impl Hub {
         for leaf in others(HUB, self.nodes).filter(|leaf| *leaf != from) {
             self.links.push(leaf, new.clone());
         }
-        // An overdue flush, delayed by a busy process, will include these values.
+        // If a flush is already overdue because the process was busy, keep it: it will include these values.
         if self.flush_at.is_none_or(|at| at > now) {
             let at = self.next_flush(now, from, aimed);
             self.flush_at = Some(self.flush_at.map_or(at, |earlier| earlier.min(at)));
@@ -126,7 +128,7 @@ impl Strategy for Hub {
     fn on_timeout(&mut self, cx: &mut Context<'_>) {
         if self.flush_at.take_if(|at| *at <= cx.now).is_some() {
             for leaf in others(HUB, self.nodes) {
-                // A suspect leaf is skipped, and catches up once it answers.
+                // A leaf that is not responding is skipped, and gets its values once it answers.
                 if let Some(message) = self.links.flush_owed(cx.now, leaf, cx.values) {
                     self.send(cx, leaf, message);
                 }

@@ -1,4 +1,5 @@
-//! A leaf: it sends its clients' values so that they reach the hub just before a flush.
+//! A leaf, which is any node but the hub. It sends its clients' values so that they reach the hub just before
+//! the hub's next flush (its periodic send to all leaves).
 
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ pub(super) struct Leaf {
     links: Links,
     /// A batch that leaves at this time, or whole periods later, reaches the hub at the moment of a flush.
     target: Option<Time>,
-    /// When to send the first batch (plus whole periods), until the hub has answered.
+    /// A provisional send time, repeating every period. Used until the hub's first message arrives.
     first: Option<Time>,
     /// When the pending values go to the hub.
     flush_at: Option<Time>,
@@ -50,7 +51,8 @@ impl Leaf {
         aim.map_or(now, |aim| next_point(aim, self.period, now))
     }
 
-    /// Refines `target` from an acknowledgement that the hub sent `next_flush` before its next flush.
+    /// Updates the estimate of when a batch must be sent to reach the hub exactly at a flush. `next_flush` is
+    /// the time from the hub's acknowledgement of `answered` to its next flush.
     ///
     /// The sample is exact for the latency of the acknowledged batch. It needs neither synchronised clocks
     /// nor symmetric latencies.

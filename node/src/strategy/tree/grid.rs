@@ -1,4 +1,4 @@
-//! The geometry of the tree.
+//! Arranges the nodes in a grid, and derives the spanning tree of the `tree` strategy from it.
 
 use crate::message::PeerId;
 
@@ -20,11 +20,12 @@ impl TreeGrid {
         while side * side < nodes {
             side += 1;
         }
-        // The middle row is never the incomplete one, except in grids of one or two rows.
+        // Put the leader in the middle row, which is a full row unless the grid has only one.
         let rows = nodes.div_ceil(side).max(1);
         let row = (rows - 1) / 2;
         let width = |row: u32| (nodes - row * side).min(side);
-        // The spine must meet every row: its column may not lie beyond the end of a short last row.
+        // Every row is reached through the leader's column, so that column must exist in a short last row
+        // too.
         let column = ((side - 1) / 2).min(width(rows - 1).max(1) - 1);
         TreeGrid { nodes, side, leader: PeerId(row * side + column) }
     }

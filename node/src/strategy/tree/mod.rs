@@ -21,12 +21,12 @@ use crate::values::fitting;
 
 /// How long an acknowledgement may take.
 const ACK_TIMEOUT: Duration = Duration::from_secs(1);
-/// Backoff doubles while it is below this.
+/// The delay before a batch's retransmission doubles with each attempt, until it reaches or exceeds this.
 const BACKOFF_CEILING: Duration = Duration::from_millis(500);
 /// The maximum random delay added to each backoff.
 const JITTER: Duration = Duration::from_millis(50);
-/// Message IDs start at the incarnation shifted left by this many bits. Incarnations are timestamps in
-/// milliseconds, and no node sends 2^10 batches per millisecond, so IDs are never reused.
+/// Message IDs start at the incarnation (the node's start time in milliseconds) shifted left by this many
+/// bits. No node sends 2^10 batches per millisecond, so a restarted node never reuses an ID.
 const MSG_ID_BITS: u32 = 10;
 
 #[derive(Debug)]
@@ -147,7 +147,8 @@ impl Tree {
 }
 
 impl Strategy for Tree {
-    /// Forwards all values recovered from the log. The tutorial's node has no log, and forgets everything.
+    /// Forwards all values recovered from the write-ahead log. This extends the tutorial's protocol, whose
+    /// nodes forget everything when they restart.
     fn on_restart(&mut self, cx: &mut Context<'_>) {
         self.add_for_all(cx.now, 0..cx.values.len() as u32);
     }

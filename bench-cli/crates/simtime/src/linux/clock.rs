@@ -21,18 +21,18 @@ pub const MONOTONIC_OFFSET: u64 = 1_000 * SECOND;
 /// The size of the shared memory. The space after the clock holds arguments of injected system calls.
 pub const SHARED_SIZE: u64 = 64 << 10;
 
-/// The indices of the shared words, as the code in `arch` uses them.
+/// The indices of the 64-bit words in the shared memory. They must match the offsets in `arch/x86_64.s`.
 const MONOTONIC: usize = 0;
 const READS: usize = 1;
 const EPOCH: usize = 2;
 const CPU: usize = 3;
 const CPU_TIME_OFFSETS: usize = 4;
 
-/// The time that a read of the clock takes, as on real hardware.
+/// The simulated nanoseconds that each clock read takes, about as long as on real hardware.
 const FAST_READ: u64 = 32;
-/// The first 96 reads after a thread is scheduled take this much longer, and then about one in ten. Computing
-/// takes no time, so a calibration loop that multiplies its work until it measures a microsecond, as those of
-/// .NET do, would not end otherwise.
+/// The extra simulated nanoseconds of a slow clock read. The first 96 reads after a thread is scheduled are
+/// slow, and then about one in ten. Computing takes no simulated time, so without slow reads a calibration
+/// loop that multiplies its work until it measures a microsecond, as .NET's do, would never end.
 const SLOW_READ: u64 = 1_024;
 
 /// The clock of one program. It never steps back.
@@ -69,7 +69,8 @@ impl Clock {
         self.word(MONOTONIC).fetch_max(time.saturating_add(MONOTONIC_OFFSET), Relaxed);
     }
 
-    /// Reads the clock on behalf of the running thread, at the cost of a slow read: this path is a trap.
+    /// Advances the clock by the cost of a slow read, and returns the new time. Used when the running thread
+    /// reads the clock by a system call or `rdtsc` instead of the vDSO.
     pub fn tick(&self) -> u64 {
         self.advance_to(self.now() + FAST_READ + SLOW_READ);
         self.now()

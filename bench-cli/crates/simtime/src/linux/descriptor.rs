@@ -7,7 +7,7 @@ use nix::unistd::Pid;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
-/// The descriptor table of a process.
+/// A pidfd through which the tracer copies the file descriptors of a traced process.
 #[derive(Debug)]
 pub struct DescriptorTable(OwnedFd);
 
@@ -16,7 +16,7 @@ impl DescriptorTable {
         Self::open(pid, PidfdFlags::empty())
     }
 
-    /// Opens the table through a thread other than the leader, which needs Linux 6.9.
+    /// Opens the file descriptor table through a thread other than the main thread. Needs Linux 6.9.
     pub fn from_thread(tid: Pid) -> nix::Result<DescriptorTable> {
         Self::open(tid, PidfdFlags::from_bits_retain(nix::libc::PIDFD_THREAD))
     }

@@ -55,14 +55,16 @@ pub fn write(profile: Profile, memory: Memory, address: u64) -> nix::Result<[u64
     Ok([libc::SECCOMP_SET_MODE_FILTER.into(), flags, address, 0, 0, 0])
 }
 
-/// Returns the filter for a profile. It traces every call that the table does not pass, unknown ones included.
+/// Returns the seccomp filter for a profile. The filter stops the thread at every system call that the table
+/// does not pass through, including unknown ones.
 fn program(profile: Profile) -> &'static [Instruction] {
     static PROGRAMS: [OnceLock<Vec<Instruction>>; 4] = [const { OnceLock::new() }; 4];
     PROGRAMS[2 * usize::from(profile.is_go) + usize::from(profile.counts_outputs)]
         .get_or_init(|| compile(profile))
 }
 
-/// Emits one block for each range of numbers with the same rule, in ascending order.
+/// Generates the BPF program: one block for each range of system call numbers with the same [`Pass`] rule, in
+/// ascending order.
 fn compile(profile: Profile) -> Vec<Instruction> {
     let mut program =
         vec![load(ARCH), instruction(BPF_JMP | BPF_JEQ | BPF_K, AUDIT_ARCH, 1, 0), TRACE, load(NUMBER)];

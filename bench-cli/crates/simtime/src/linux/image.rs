@@ -17,8 +17,8 @@ use super::syscall::table::Profile;
 use super::tracee::{self, TraceError, Tracee};
 use super::{filter, procfs};
 
-/// Prepares a process that is stopped before the first instruction of a program. The first process gets the
-/// filter for `profile`, and the others inherit it.
+/// Installs the simulated clock in a process that is stopped right after `execve`. If `profile` is set, also
+/// installs its seccomp filter. Only the first process needs that, since its descendants inherit the filter.
 pub fn prepare(
     pid: Pid,
     clock: &Clock,
@@ -46,7 +46,7 @@ pub fn prepare(
     if let Some(address) = auxiliary(libc::AT_RANDOM) {
         Memory(pid).write(Ptr::new(address), &random)?;
     }
-    // Without a vDSO, programs make system calls.
+    // A process without a vDSO reads the clock by system calls, which are emulated.
     if let Some(vdso) = auxiliary(libc::AT_SYSINFO_EHDR) {
         redirect_vdso(tracee, vdso)?;
     }
@@ -62,8 +62,10 @@ fn ensure_success(number: Sysno, result: i64) -> Result<u64, TraceError> {
     })
 }
 
-/// Maps [`arch::CODE`] and room for the shared memory. The kernel chooses the address, since sanitizers
-/// reject mappings outside the usual ranges. Injection needs this code, so the call borrows the entry point.
+/// Maps [`arch::CODE`] and room for the shared memory into a process, and returns the address. The kernel
+/// chooses it, since sanitizers reject mappings outside the usual ranges. System calls cannot be injected
+/// before this code is mapped, so they run from a `syscall` instruction written over the program's entry
+/// point.
 fn map_code(pid: Pid, registers: Registers, profile: Option<Profile>) -> Result<u64, TraceError> {
     let (memory, entry) = (Memory(pid), registers.instruction_pointer());
     let original = memory.read_slice(Ptr::<u8>::new(entry), arch::SYSCALL_INSTRUCTION.len())?;

@@ -31,7 +31,7 @@ pub struct Program(Box<Kernel>);
 /// Checks whether programs can be simulated here.
 ///
 /// # Errors
-/// If the system does not allow it.
+/// Fails if this system does not allow tracing.
 pub fn check() -> Result<(), Error> {
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", "read line"]);
@@ -45,10 +45,10 @@ pub fn check() -> Result<(), Error> {
     }
 }
 
-/// Returns whether address space randomization can be switched off. Some containers refuse that, and programs
-/// whose behaviour depends on addresses then do not repeat.
+/// Returns whether address space randomization can be switched off. Some containers refuse that, and runs of
+/// programs whose behaviour depends on addresses are then not reproducible.
 pub fn has_fixed_addresses() -> bool {
-    // The personality belongs to the calling thread, so a new thread leaves no trace.
+    // `personality` affects only the calling thread, so try it on a temporary one.
     std::thread::spawn(|| personality::set(Persona::ADDR_NO_RANDOMIZE).is_ok()).join().unwrap_or(false)
 }
 

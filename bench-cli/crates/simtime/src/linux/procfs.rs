@@ -28,14 +28,14 @@ pub fn activity(tid: Pid) -> Activity {
         Some('Z' | 'X') | None => return Activity::Dead,
         Some(_) => return Activity::Running,
     }
-    // A thread sets its state before it checks whether it must sleep, and may be preempted in between. Only
-    // this file says whether it has left the run queue.
+    // State `S` is not conclusive: Linux sets it before the thread sleeps, and may preempt the thread in
+    // between. `/proc/TID/syscall` shows a system call only once the thread really sleeps.
     let text = fs::read_to_string(format!("/proc/{tid}/syscall")).unwrap_or_default();
     let mut fields = text.split(' ');
     let number = fields.next().and_then(|number| number.parse().ok()).filter(|number| *number >= 0);
     let argument = fields.next().and_then(|argument| hex(argument.trim_start_matches("0x")));
     match number.zip(argument) {
-        // In between, the thread may have run on to a ptrace-stop.
+        // Check the state again, since the thread may have reached a ptrace-stop between the two reads.
         Some((number, argument)) if state(tid) == Some('S') => Activity::Sleeping(number, argument),
         _ => Activity::Running,
     }
@@ -43,7 +43,7 @@ pub fn activity(tid: Pid) -> Activity {
 
 fn state(tid: Pid) -> Option<char> {
     let bytes = fs::read(format!("/proc/{tid}/task/{tid}/stat")).ok()?;
-    // The name before the state may hold any bytes.
+    // The state follows the parenthesized command name, which may itself contain `)`.
     let name_end = bytes.iter().rposition(|byte| *byte == b')')?;
     bytes.get(name_end + 2).copied().map(char::from)
 }
@@ -59,7 +59,7 @@ pub struct Signals {
 }
 
 pub fn signals(tid: Pid) -> Signals {
-    // Signals are frequent, and `fs::read` would take six reads for a file without a size.
+    // Preallocate, since this runs often and `fs::read` needs six reads for a `/proc` file, whose size is 0.
     let mut bytes = Vec::with_capacity(4096);
     let _ = fs::File::open(format!("/proc/{tid}/status"))
         .and_then(|file| file.take(u64::MAX).read_to_end(&mut bytes));

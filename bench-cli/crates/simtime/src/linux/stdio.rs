@@ -15,7 +15,7 @@ const MAX_OUTPUT: usize = 16 << 20;
 /// The default capacity of a pipe, in bytes.
 pub const PIPE_CAPACITY: usize = 64 << 10;
 
-/// The tracer's ends of the pipes.
+/// The tracer's ends of a program's stdin, stdout and stderr pipes.
 pub struct Stdio {
     stdin: PipeWriter,
     /// Input that did not fit into the pipe.
@@ -79,7 +79,7 @@ impl Stdio {
     /// Empties the selected pipes of [`Stdio::readers`]. Returns the number of bytes read.
     ///
     /// # Errors
-    /// If the program floods them.
+    /// Fails if the program has written more than `MAX_OUTPUT` bytes that have not been taken.
     pub fn drain(&mut self, selected: [bool; 2], now: u64) -> Result<usize, Error> {
         let mut total = 0;
         for ((stream, pipe), _) in self.readers.iter().zip(selected).filter(|(_, is_selected)| *is_selected) {
@@ -88,7 +88,8 @@ impl Stdio {
             while let Ok(count @ 1..) = read(pipe, spare_capacity(&mut self.buffer)) {
                 total += count;
                 self.has_written_stdout |= *stream == Stream::Stdout;
-                // Merged, so that the result does not depend on when the pipe was read.
+                // Merge output with the same time and stream, so that it does not matter how the reads split
+                // it.
                 match self.output.iter_mut().find(|output| (output.at, output.stream) == (now, *stream)) {
                     Some(output) => output.bytes.extend_from_slice(&self.buffer),
                     None => self.output.push(Output { at: now, stream: *stream, bytes: self.buffer.clone() }),

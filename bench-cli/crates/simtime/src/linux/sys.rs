@@ -24,10 +24,12 @@ use super::syscall::types::{Siginfo, Sigset};
 /// The error by which a child reports that `ptrace` was refused. `execve` never returns it.
 pub const PTRACE_REFUSED: Errno = Errno::ENOTRECOVERABLE;
 
-/// Makes the spawning thread the tracer of the command, which gets fixed addresses and may install a filter.
+/// Sets up `command` to be traced by the thread that spawns it. Also disables address randomization, and sets
+/// `no_new_privs`, which a seccomp filter requires.
 pub fn trace(command: &mut Command) {
     let attach = || {
-        // Some containers refuse this; see `has_fixed_addresses`.
+        // Ignore a failure: some containers forbid disabling address randomization. See
+        // `has_fixed_addresses`.
         let _ = personality::set(Persona::ADDR_NO_RANDOMIZE);
         nix::sys::prctl::set_no_new_privs()
             .and_then(|()| ptrace::traceme())
@@ -96,7 +98,7 @@ pub fn set_timerfd_ticks(file: impl AsFd, ticks: u64) -> nix::Result<()> {
         .map(drop)
 }
 
-/// Ignored by default, and rarely used for anything else.
+/// The signal that periodically interrupts the tracer's waits. SIGURG is ignored by default, and rarely used.
 pub const WATCHDOG_SIGNAL: Signal = Signal::SIGURG;
 
 /// Makes [`WATCHDOG_SIGNAL`] interrupt system calls, in the whole process.

@@ -18,8 +18,8 @@ use super::procfs::{self, Activity};
 use super::sys;
 use super::syscall::types::Sigset;
 
-/// How long a passed call may sleep in the real kernel, for example on a network file system, before it counts
-/// as blocked.
+/// How long an untraced or injected system call may sleep in the real kernel, for example on a network file
+/// system, before the simulation ends because the call blocks.
 pub const MAX_SLEEP: Duration = Duration::from_millis(500);
 
 /// A state change of a thread, as `waitpid` reports it.
@@ -36,7 +36,7 @@ pub enum Stop {
     Signal(i32),
     /// The thread has ended, with this wait status.
     Exited(i32),
-    /// The thread ID no longer exists: `execve` has given the thread the ID of its leader.
+    /// The thread ID no longer exists: the thread called `execve`, and now has the main thread's ID.
     Vanished,
 }
 
@@ -100,7 +100,8 @@ fn wait_with(tid: Pid, options: WaitOptions) -> Option<Stop> {
     }
 }
 
-/// Waits for a stop that needs no other thread to run.
+/// Waits for a ptrace-stop that the thread reaches without help from other threads. Fails if the thread dies
+/// or blocks instead.
 pub fn expect_stop(tid: Pid) -> Result<Stop, TraceError> {
     let mut asleep_since = None;
     loop {
@@ -109,7 +110,7 @@ pub fn expect_stop(tid: Pid) -> Result<Stop, TraceError> {
             Some(Stop::Vanished) => return Err(TraceError::Killed(None)),
             Some(stop) => return Ok(stop),
             None => match procfs::activity(tid) {
-                // The exit of a leader is only reported after those of the other threads.
+                // A dead main thread: `waitpid` would not report it until all other threads are reaped.
                 Activity::Dead => return Err(TraceError::Killed(None)),
                 Activity::Sleeping(number, _) => {
                     if asleep_since.get_or_insert_with(Instant::now).elapsed() > MAX_SLEEP {
@@ -138,7 +139,8 @@ fn unexpected(stop: Stop) -> TraceError {
     TraceError::Unsupported(format!("it was stopped from outside ({stop:?})"))
 }
 
-/// A thread of a process whose image has been prepared.
+/// A traced thread whose process has the tracer's code and shared memory mapped, so that system calls can be
+/// injected into it.
 #[derive(Clone, Copy, Debug)]
 pub struct Tracee {
     pub tid: Pid,
@@ -146,7 +148,8 @@ pub struct Tracee {
     pub code: u64,
 }
 
-/// The first bytes of the shared memory hold the clock; zeros follow up to this offset, then scratch space.
+/// The layout of the shared memory: the clock comes first, then 64 zero bytes at this offset, then scratch
+/// space for the arguments of injected system calls.
 const ZEROS_OFFSET: u64 = 64;
 const SCRATCH_OFFSET: u64 = 128;
 
@@ -206,7 +209,8 @@ impl Tracee {
     }
 }
 
-/// Keeps signal handlers from running while the tracer has borrowed a thread.
+/// Runs `action` with all signals of the thread blocked, so that no signal handler runs while the tracer
+/// injects system calls.
 pub fn with_signals_blocked<T>(
     tid: Pid,
     action: impl FnOnce() -> Result<T, TraceError>,

@@ -1,4 +1,4 @@
-//! x86-64.
+//! Registers, machine code and the time stamp counter of x86-64.
 
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
@@ -10,15 +10,15 @@ use crate::platform::memory::{Memory, Ptr};
 /// `AUDIT_ARCH_X86_64`, as seccomp reports it.
 pub const AUDIT_ARCH: u32 = 0xc000_003e;
 
-/// `x86_64.s`, assembled.
+/// The machine code that replaces the vDSO in traced processes, assembled from `x86_64.s`.
 pub const CODE: &[u8] = include_bytes!("x86_64.bin");
 /// The distance between the entry points of [`CODE`].
 pub const ENTRY_SIZE: u64 = 16;
 /// The vDSO functions that [`CODE`] replaces, in the order of its entry points.
 pub const VDSO_FUNCTIONS: [&str; 5] =
     ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time", "__vdso_getcpu", "__vdso_getrandom"];
-/// The offset in [`CODE`] of the stub that makes the system call [`TRAP_NUMBER`], with the result of the
-/// previous call as its first argument.
+/// The offset of the trap stub in [`CODE`]. An injected system call returns to this stub, which stops the
+/// thread again by making the fake system call [`TRAP_NUMBER`] with the injected call's result as argument.
 pub const TRAP_OFFSET: u64 = 5 * ENTRY_SIZE;
 pub const TRAP_NUMBER: i64 = 0x5151;
 
@@ -91,7 +91,7 @@ impl Registers {
         Registers(user_regs_struct { orig_rax: number, rax: number, rdi, rsi, rdx, r10, r8, r9, ..self.0 })
     }
 
-    /// Prepares a system call that the next instruction makes.
+    /// Sets up the registers for a system call, in a thread that is about to execute a `syscall` instruction.
     pub fn with_next_call(self, number: Sysno, arguments: [u64; 6]) -> Registers {
         self.with_call(number, arguments).skipped(number.id().into())
     }
@@ -101,7 +101,8 @@ impl Registers {
         Registers(user_regs_struct { orig_rax: u64::MAX, rax: result as u64, ..self.0 })
     }
 
-    /// Replaces the result at the exit of a system call. The kernel restarts the call if `result` says so.
+    /// Replaces the result at the exit of a system call. If `result` is a restart code such as
+    /// `-ERESTARTSYS`, the kernel restarts the call.
     pub fn with_result(self, result: i64) -> Registers {
         Registers(user_regs_struct { rax: result as u64, ..self.0 })
     }

@@ -12,7 +12,8 @@ use nix::unistd::Pid;
 const TRACER: i32 = 1 << 22;
 /// The number of virtual IDs. They are kept small, since programs multiply them to make unique numbers.
 const COUNT: u64 = (1 << 22) - 1;
-/// The distance between the first IDs of consecutive seeds. A prime, so that they differ in their low bits.
+/// The distance between the first virtual process IDs of programs with consecutive seeds. It is prime, so
+/// that these IDs differ in their low bits.
 const STRIDE: u64 = 1_031;
 
 pub struct Ids {
@@ -40,19 +41,21 @@ impl Ids {
         id
     }
 
-    /// Forgets the ID of a thread. That of a process is kept, since `wait4` reports it after the exit.
+    /// Forgets a thread's virtual ID. Not called when a process exits, since `wait4` reports its ID later.
     pub fn release(&mut self, real: Pid) {
         if let Some(id) = self.virtual_ids.remove(&real.as_raw()) {
             self.real_ids.remove(&id);
         }
     }
 
-    /// Translates a real ID. Those of other programs stay as they are.
+    /// Returns the virtual ID for a real process or thread ID. IDs outside this program are returned
+    /// unchanged.
     pub fn to_virtual(&self, real: i32) -> i32 {
         self.virtual_ids.get(&real).copied().unwrap_or(real)
     }
 
-    /// Translates a virtual ID, or the negated ID of a process group.
+    /// Returns the real ID for a virtual one, or `None` if it is unknown. A negative ID, which names a
+    /// process group, stays negative.
     pub fn to_real(&self, id: i32) -> Option<i32> {
         self.real_ids.get(&id.wrapping_abs()).map(|real| real * id.signum())
     }

@@ -27,14 +27,14 @@ use crate::platform::{image, sys};
 pub struct Process {
     pub pid: Pid,
     pub parent: Option<Pid>,
-    /// See [`Tracee::code`](tracee::Tracee::code).
+    /// The address of the tracer's machine code in this process; see [`Tracee::code`](tracee::Tracee::code).
     pub code: u64,
     pub descriptors: DescriptorTable,
     /// Whether signals may be pending for which no thread has been chosen.
     pub has_new_signals: bool,
-    /// The thread that must run before the others, to take a signal.
+    /// The thread chosen to receive a pending signal. It must run before the process's other threads.
     pub signal_target: Option<Pid>,
-    /// The disposition of SIGSEGV, which a trapped read of the time stamp counter can reset.
+    /// The program's SIGSEGV action. Saved because a trapped `rdtsc` raises SIGSEGV, which can reset it.
     pub segv_action: Option<Sigaction>,
     pub cpu_time: u64,
     pub children_cpu_time: u64,
@@ -101,7 +101,7 @@ impl Kernel {
         self.prepare_resume(tid, Resume::FinishClone(id))
     }
 
-    /// Gives a thread the ID of its leader, as `execve` has done.
+    /// Records that a thread has called `execve`, which gives it the ID of the process's main thread.
     pub(super) fn become_leader(&mut self, tid: Pid) {
         let pid = self.thread(tid).pid;
         self.threads.retain(|thread| thread.tid != pid);
@@ -119,7 +119,7 @@ impl Kernel {
         Ok(Next::Schedule)
     }
 
-    /// Prepares a process that is stopped before the first instruction of a program.
+    /// Sets up the simulation in a process that is stopped right after `execve`, and schedules its start.
     pub(super) fn load_image(&mut self, pid: Pid, profile: Option<Profile>) -> Result<(), TraceError> {
         let mut random = [0; 16];
         self.random.fill_bytes(&mut random);
@@ -158,7 +158,8 @@ impl Kernel {
         self.ids.release(tid);
     }
 
-    /// Collects threads that `execve` or a fatal signal has killed. Both wait for the tracer to do that.
+    /// Reaps the threads of `pid` that `execve` or a fatal signal has killed. Neither the `execve` nor the
+    /// process's exit completes until the tracer has reaped them.
     pub(super) fn collect_killed_siblings(&mut self, pid: Pid, running: Pid) {
         for tid in self.siblings(pid) {
             if tid != running && matches!(tracee::try_wait(tid), Some(Stop::Exited(_))) {
@@ -171,7 +172,7 @@ impl Kernel {
         }
     }
 
-    /// Handles a leader that is dead. Returns false if the whole process is exiting.
+    /// Handles the exit of a process's main thread. Returns whether other threads keep the process alive.
     pub(super) fn on_leader_exit(&mut self, pid: Pid) -> bool {
         let lives_on = self.siblings(pid).into_iter().any(|tid| procfs::activity(tid) == Activity::Stopped);
         if lives_on {
@@ -202,8 +203,8 @@ impl Kernel {
         }
     }
 
-    /// Wakes futex waiters after an exit, at which the kernel clears the `set_tid_address` word and marks
-    /// robust futexes. The kernel's own wake-ups miss threads that the tracer holds.
+    /// Wakes the threads whose futex word has changed. When a thread exits, the real kernel clears its
+    /// `set_tid_address` word and marks its robust futexes, but cannot wake waiters that the tracer holds.
     fn wake_changed_futexes(&mut self) {
         let has_changed = |thread: &&Thread| {
             thread.futex().is_some_and(|futex| {
@@ -217,12 +218,13 @@ impl Kernel {
 
     /// Waits for all threads of a process that is exiting.
     pub fn reap(&mut self, pid: Pid) {
-        // The leader is reported last.
+        // `waitpid` reports the main thread's exit only after all others, so reap those first.
         for tid in self.siblings(pid) {
             wait_for_exit(tid, || {});
             self.remove_thread(tid);
         }
-        // A thread that was killed as it was created is unknown, and would hold up its leader.
+        // Also reap threads that were killed before the tracer learned of them. They would keep `waitpid`
+        // from reporting the main thread.
         let status = wait_for_exit(pid, || {
             let tasks = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
             let tids = tasks.filter_map(|task| task.file_name().to_str()?.parse().ok()).map(Pid::from_raw);

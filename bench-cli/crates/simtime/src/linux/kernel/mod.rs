@@ -44,34 +44,38 @@ pub struct Kernel {
     pub options: Options,
     pub clock: Clock,
     pub stdio: Stdio,
-    /// In the order of their creation, so each leader comes before its other threads.
+    /// All threads in order of creation, so a process's main thread comes before its other threads.
     pub threads: Vec<Thread>,
     pub processes: Vec<Process>,
     pub timers: Vec<Timer>,
     pub ids: Ids,
-    /// The program's random bytes. The scheduler has a stream of its own.
+    /// The source of the program's random bytes. Scheduling decisions do not draw from it.
     pub random: ChaCha8Rng,
     /// The addresses of the program's Unix domain sockets.
     pub bound_addresses: Vec<Vec<u8>>,
     /// The named pipes that the program has opened for reading.
     pub fifos_with_reader: HashSet<FileId>,
-    /// Only the receiving thread can poll a signalfd, so this switches off polling by the tracer.
+    /// Whether the program has created a signalfd. If so, threads poll their own file descriptors, since a
+    /// signalfd polled by the tracer would show the tracer's signals.
     pub has_signalfd: bool,
-    /// How many outputs the program may still make before it is killed.
+    /// How many more stdout writes and file changes the program may make before it is killed.
     pub outputs_left: Option<u64>,
     pub refusal: Option<Refusal>,
     /// The exit status of the first process.
     pub status: Option<ExitStatus>,
-    /// Counts whatever may have changed the state of a descriptor: a thread has run, or the tracer did I/O.
+    /// A counter that grows whenever a file descriptor's readiness may have changed, for example because a
+    /// thread ran or the tracer did I/O. A poll result is valid as long as the counter stays the same.
     pub epoch: u64,
     root: Pid,
-    /// The caller's time. The clock may be slightly ahead, since reading it takes time.
+    /// The simulated time that the caller last passed to `run`. `clock` may be slightly ahead, since each
+    /// clock read advances it.
     now: u64,
-    /// Orders the run queue and the wait queues.
+    /// A counter that numbers threads as they enter the run queue or a wait queue, to keep both in FIFO
+    /// order.
     sequence: u64,
-    /// Counts the scheduler's random decisions at `now`.
+    /// The number of random scheduling decisions since `now` last advanced.
     decisions: u64,
-    /// The time up to which the running thread has been charged.
+    /// The simulated time up to which the running thread's CPU time has been accounted.
     charged_until: u64,
     busy: BusyPeriod,
     _watchdog: Rc<Watchdog>,
@@ -97,14 +101,14 @@ impl Kernel {
         let profile = Profile { is_go, counts_outputs: options.counts_outputs };
         runtimes::set_environment(&mut command);
         sys::trace(&mut command);
-        // Files get their timestamps from the coarse clock.
+        // Record the real start time from the coarse clock, which Linux also uses for file timestamps.
         let real = clock_gettime(ClockId::RealtimeCoarse);
         options.machine.add_program(
             options.index,
             i128::from(real.tv_sec) * i128::from(SECOND) + i128::from(real.tv_nsec),
         );
         let root = Pid::from_raw(command.spawn().map_err(spawn_error)?.id() as i32);
-        // The command holds the program's ends of the pipes open.
+        // Close our copies of the child's pipe ends, which `command` still holds.
         drop(command);
         let mut kernel = Kernel {
             ids: Ids::new(options.seed),

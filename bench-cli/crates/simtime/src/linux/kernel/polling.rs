@@ -1,4 +1,4 @@
-//! Time steps for threads that poll instead of blocking.
+//! Advances simulated time for threads that busy-wait instead of blocking.
 //!
 //! A poll is a call that returns at once without having done anything: `sched_yield`, a wait with a timeout of
 //! zero, a read that would block, a long series of clock reads. Only time steps let such a loop reach its
@@ -12,25 +12,27 @@ use super::thread::{Resume, State};
 
 /// This many consecutive polls take no simulated time.
 const FREE_POLLS: u64 = 8;
-/// The first small step, and its growth with each poll, in nanoseconds.
+/// The simulated time that a poll takes once the free polls are used up, and how much longer each further
+/// poll takes, in nanoseconds.
 const SMALL_STEP: u64 = 1_000;
 const SMALL_GROWTH: u64 = 16;
-/// After this many small steps, a thread gets large ones.
+/// After this many polls that took simulated time, a thread that has not blocked gets large time steps.
 const MAX_SMALL_STEPS: u64 = 4_096;
-/// Large steps start at this many nanoseconds and double. They delay a poller's timers, but not its input.
+/// The time steps of a long-polling thread start at this many nanoseconds, and double with each poll. They
+/// can delay the thread's timers, but input wakes it at once.
 const MIN_LARGE_STEP: u64 = 125_000;
 const MAX_LARGE_STEP: u64 = 1_000_000;
-/// How far steps may move the clock ahead of the caller's time.
+/// How far polling may advance the program's clock beyond the time passed to `run`, in nanoseconds.
 const MAX_LEAD: u64 = 100_000;
 
-/// A shorter pause does not end a busy period. It is the timer slack of Linux.
+/// A program that sleeps for fewer nanoseconds than this still counts as busy. Equals Linux's timer slack.
 const MIN_IDLE: u64 = 50_000;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PollCount {
     /// Polls since the last input or output.
     consecutive: u64,
-    /// Steps since the thread last blocked.
+    /// The number of polls that took simulated time since the thread last blocked.
     steps: u64,
 }
 
@@ -57,7 +59,8 @@ impl PollCount {
 }
 
 impl Kernel {
-    /// Counts a poll, and requeues the thread to continue after the other threads and after its time step.
+    /// Handles a thread that busy-waits: requeues it behind the other threads, and lets the simulated time
+    /// that its poll takes pass.
     pub fn yield_thread(&mut self, tid: Pid, resume: Resume) {
         let polls = &mut self.thread(tid).polls;
         let step = polls.step();
@@ -85,7 +88,8 @@ impl Kernel {
         self.unblock_all(|thread| matches!(thread.state, State::Throttled(_)));
     }
 
-    /// Forgets the polls of threads that are blocked while time passes.
+    /// Resets the poll counts of blocked threads once no thread is runnable. Also ends the busy period,
+    /// unless a thread is still polling or about to wake.
     pub(super) fn on_idle(&mut self) {
         for thread in self.threads.iter_mut().filter(|thread| matches!(thread.state, State::Blocked(_))) {
             thread.polls = PollCount::default();

@@ -17,12 +17,13 @@ const MAX_BUSY_TIME: Duration = Duration::from_secs(10);
 const FREE_STOPS: u32 = 20_000;
 /// About the real cost of a system call with a context switch, in nanoseconds.
 const STOP_TIME: u64 = 5_000;
-/// How far a busy program may run ahead of the caller's time, in nanoseconds.
+/// How far a busy program's clock may run ahead of the time passed to `run`, in nanoseconds.
 const TIME_SLICE: u64 = 1_000_000;
-/// The number of stops between measurements of processor time. A watchdog tick counts as a quarter of this.
+/// The number of ptrace-stops between measurements of real CPU time. A watchdog tick counts as a quarter of
+/// this interval.
 const CHECK_INTERVAL: u32 = 256;
 
-/// The time since all threads of a program were last blocked.
+/// Tracks the work that a program has done since all its threads were last blocked.
 #[derive(Debug, Default)]
 pub struct BusyPeriod {
     stops: u32,
@@ -61,14 +62,16 @@ impl Kernel {
         }
     }
 
-    /// Returns whether a busy program must let the caller's time catch up.
+    /// Returns whether a program that never blocks has run so far ahead of the time passed to `run` that it
+    /// must pause until that time catches up.
     pub(super) fn is_preempted(&self) -> bool {
         self.busy.is_long()
             && self.clock.now() > self.now + TIME_SLICE
             && self.threads.iter().any(|thread| matches!(thread.state, State::Runnable(_) | State::Running))
     }
 
-    /// Fails if the simulation is cancelled, or has long been slower than real time without a pause.
+    /// Fails if the simulation was cancelled, if a thread ended after a refused system call, or if the
+    /// program has long been busy and simulates more slowly than real time.
     pub(super) fn ensure_progress(&mut self) -> Result<(), String> {
         if self.options.machine.is_cancelled() {
             return Err("the simulation was cancelled".to_owned());
@@ -81,7 +84,7 @@ impl Kernel {
         }
         self.busy.since_check = 0;
         let programs: Duration = self.processes.iter().map(|process| processor_time(process.pid)).sum();
-        // The other programs of the machine are probably as expensive, and share two tracers.
+        // Estimate how many programs share this tracer thread, assuming two tracers and equal costs.
         let sharers = self.options.machine.program_count().div_ceil(2) as u32;
         let tracer = ClockId::CLOCK_THREAD_CPUTIME_ID.now().map(Duration::from).unwrap_or_default();
         let sample = Sample {
@@ -89,7 +92,8 @@ impl Kernel {
             simulated_time: self.clock.now(),
             has_poller: self.threads.iter().any(|thread| thread.polls.has_large_steps()),
         };
-        // Small steps are expensive, so a poller is judged by its large ones.
+        // Restart the measurement once a polling thread gets large time steps. Its earlier small steps are
+        // expensive to simulate, and would overstate the cost.
         self.busy.start.take_if(|start| sample.has_poller && !start.has_poller);
         let start = *self.busy.start.get_or_insert(sample);
         let cost = sample.cost.saturating_sub(start.cost);

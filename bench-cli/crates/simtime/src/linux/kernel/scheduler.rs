@@ -46,7 +46,7 @@ impl Kernel {
                 }
             }
             if self.is_preempted() {
-                // Output is collected now, since the program is not idle when this returns.
+                // Collect the output before pausing the program, since its threads will not block.
                 return self.poll_descriptors().map_err(Error::NotSimulated);
             }
             let Some(tid) = self.pick() else { break };
@@ -63,7 +63,8 @@ impl Kernel {
 
     /// Returns the earliest deadline of a thread or timer.
     pub fn next_deadline(&self) -> Option<u64> {
-        // A preempted program handles nothing, not even an earlier deadline, until the caller has caught up.
+        // A thread is still runnable only if the program ran ahead and was paused. It must continue at its
+        // own clock's time, even if a deadline is earlier.
         if self.threads.iter().any(Thread::is_runnable) {
             return Some(self.clock.now());
         }
@@ -112,7 +113,7 @@ impl Kernel {
             }
         }
         let (tid, pid) = (chosen.tid, chosen.pid);
-        // Whichever thread runs first takes a process's signal.
+        // Linux delivers a process's signal to whichever thread runs first, so run the chosen receiver now.
         let target = self.process(pid).signal_target.take();
         Some(
             target
@@ -134,7 +135,8 @@ impl Kernel {
         self.enqueue(tid, State::Runnable(resume), NEVER);
     }
 
-    /// Ends a thread's wait. The handler of a blocked call finds out why.
+    /// Makes a waiting thread runnable. If it was blocked in a system call, the call's handler runs again and
+    /// determines why it woke.
     pub fn unblock(&mut self, tid: Pid) {
         match self.thread(tid).state {
             State::Blocked(_) => self.wake(tid, Resume::Retry),
@@ -158,15 +160,16 @@ impl Kernel {
         });
     }
 
-    /// Moves bytes through the standard streams, and wakes the threads whose descriptors are ready. One `poll`
-    /// serves both.
+    /// Transfers pending stdin, stdout and stderr data, and wakes the threads whose file descriptors are
+    /// ready. A single `poll` call checks both.
     fn poll_descriptors(&mut self) -> Result<(), String> {
         let ready = loop {
             self.epoch += u64::from(self.stdio.flush());
             let pipes = self.stdio.readers().map(|pipe| (pipe, PollFlags::IN));
             let watches = self.threads.iter().flat_map(Thread::watches).map(Watch::request);
             let ready = descriptor::ready(pipes.into_iter().chain(watches));
-            // A full pipe is at least half used. Emptying it may have made it writable.
+            // A pipe that blocks its writer holds at least half its capacity. After draining that much, poll
+            // again, since the writer may now continue.
             if self.drain([ready[0], ready[1]])? < PIPE_CAPACITY / 2 {
                 break ready;
             }
@@ -181,7 +184,8 @@ impl Kernel {
             let (tid, is_ready) = (thread.tid, own.contains(&true));
             call.readiness = Some((self.epoch, is_ready));
             if is_ready && call.blocked_at == self.epoch {
-                // The descriptor was ready all along, so the thread has not waited.
+                // The file descriptor was already ready when the thread blocked, so count the call as a
+                // busy-wait.
                 self.yield_thread(tid, Resume::Retry);
             } else if is_ready {
                 self.wake(tid, Resume::Retry);
@@ -190,7 +194,7 @@ impl Kernel {
         Ok(())
     }
 
-    /// Reads stdout and stderr, where selected. Returns the number of bytes.
+    /// Reads the program's stdout if `selected[0]`, and its stderr if `selected[1]`. Returns the bytes read.
     pub(super) fn drain(&mut self, selected: [bool; 2]) -> Result<usize, String> {
         if selected[0] {
             self.on_progress();
@@ -203,7 +207,8 @@ impl Kernel {
     }
 }
 
-/// The finalizer of SplitMix64. Each decision is a hash of the time, so an extra one does not shift the others.
+/// Hashes a value with SplitMix64's finalizer. Scheduling decisions hash the seed and the time instead of
+/// drawing from a generator, so an extra decision does not change those at later times.
 fn mix(value: u64) -> u64 {
     let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

@@ -20,8 +20,8 @@ use crate::platform::tracee::TraceError;
 const IGNORED_BY_DEFAULT: Sigset =
     Sigset::from_signals(&[libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH]);
 
-/// Returns those of the pending signals that end a wait of the thread. The kernel also queues ignored signals
-/// for a traced process, but they must not interrupt a call.
+/// Returns the signals in `pending` that should wake `thread`. Linux queues even ignored signals for a traced
+/// process, but those must not interrupt a system call.
 fn wanted(thread: &Thread, signals: Signals, pending: Sigset) -> Sigset {
     let ignored = signals.ignored | (IGNORED_BY_DEFAULT & !signals.caught);
     let blocked = thread.call.as_ref().and_then(|call| call.sigmask).unwrap_or(signals.blocked);
@@ -85,7 +85,7 @@ impl Kernel {
             self.wake(pid, Resume::Continue);
             self.on_job_control(pid);
         }
-        // Linux prefers the leader, which comes first.
+        // Linux prefers to deliver to the main thread, which comes first in `threads`.
         let target =
             self.threads.iter().filter(|thread| thread.pid == pid && !pending.is_empty()).find(|thread| {
                 matches!(thread.state, State::Runnable(_) | State::Blocked(_) | State::Throttled(_))
@@ -93,7 +93,8 @@ impl Kernel {
             });
         let target = target.map(|thread| thread.tid);
         target.inspect(|tid| self.interrupt(*tid));
-        // The target may leave some signals to other threads, so the process is looked at again after it ran.
+        // The chosen thread may block some of the pending signals, so check the process again after it has
+        // run.
         let process = self.process(pid);
         (process.signal_target, process.has_new_signals) = (target, target.is_some());
         true
@@ -118,8 +119,8 @@ impl Kernel {
         Ok(Next::Resume(signal))
     }
 
-    /// Corrects a signal that a process takes from its queue: senders get their virtual ID, and timers their
-    /// overrun count.
+    /// Rewrites the `siginfo` of a signal that a process is about to receive: the sender's ID becomes its
+    /// virtual ID, and a timer's signal gets the simulated overrun count.
     pub fn on_dequeue(&mut self, pid: Pid, info: &mut Siginfo) {
         let is_from_tracer = info.pid == std::process::id() as i32;
         match info.code {
@@ -158,7 +159,8 @@ impl Kernel {
         let Some(registers) = Registers::get(tid)?.read_counter(Memory(tid), now) else { return Ok(false) };
         self.charge(tid);
         let pid = self.thread(tid).pid;
-        // A fault while SIGSEGV is blocked or ignored resets its disposition, and unblocks it.
+        // The trapped `rdtsc` raised SIGSEGV. If the program had blocked or ignored that signal, Linux has
+        // now unblocked it and reset its action, so restore both.
         if let Some(action) = self.process(pid).segv_action {
             let signals = procfs::signals(tid);
             if !(signals.caught | signals.ignored).contains(libc::SIGSEGV) {

@@ -1,4 +1,4 @@
-//! Follows the running thread from stop to stop.
+//! Runs one thread, and handles each of its ptrace-stops.
 
 use std::time::{Duration, Instant};
 
@@ -21,7 +21,7 @@ use crate::platform::tracee::{self, MAX_SLEEP, Stop, TraceError};
 pub enum Next {
     /// The thread runs on, and receives this signal unless it is 0.
     Resume(i32),
-    /// The thread is no longer running.
+    /// The thread has blocked, yielded or exited, so the scheduler picks the next one.
     Schedule,
 }
 
@@ -96,8 +96,9 @@ impl Kernel {
         }
     }
 
-    /// Waits for the running thread, and checks on it at each tick of the watchdog. Returns `None` for a leader
-    /// that has exited while other threads live on, which `waitpid` does not report.
+    /// Waits for the running thread's next ptrace-stop. At each watchdog tick, checks whether the thread
+    /// hangs. Returns `None` if it is a main thread that exited before the others, which `waitpid` does not
+    /// report.
     fn wait_for_stop(&mut self, pid: Pid, tid: Pid) -> Result<Option<Stop>, TraceError> {
         let (mut computing_since, mut asleep_since) = (None::<Duration>, None::<Instant>);
         loop {
@@ -138,8 +139,8 @@ impl Kernel {
         }
     }
 
-    /// Gives a read or write to its handler after the tracer has interrupted it. The filter passes those on the
-    /// standard streams, since they are frequent and rarely block.
+    /// Emulates the rest of a read or write that blocked in the real kernel, after the tracer has interrupted
+    /// it. Such calls on the standard streams run untraced, since they are frequent and rarely block.
     fn take_over_call(&mut self, tid: Pid) -> Result<Next, TraceError> {
         self.thread(tid).is_interrupted_by_tracer = false;
         let registers = Registers::get(tid)?;

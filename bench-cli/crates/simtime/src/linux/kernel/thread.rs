@@ -9,8 +9,8 @@ use crate::platform::clock::NEVER;
 use crate::platform::descriptor::Watch;
 use crate::platform::syscall::types::Sigset;
 
-/// The CPU mask of the simulated machine. With one CPU, many runtimes start a single worker thread, and
-/// programs that are correct on any laptop deadlock.
+/// The affinity mask of the simulated machine's two CPUs. With only one, many runtimes would start a single
+/// worker thread, and programs that work on any laptop would deadlock.
 pub const ALL_CPUS: u64 = 0b11;
 
 /// A traced thread.
@@ -21,22 +21,23 @@ pub struct Thread {
     pub state: State,
     /// The system call at whose entry the thread is held.
     pub call: Option<PendingCall>,
-    /// When the thread becomes runnable by itself.
+    /// The simulated time at which the thread's wait times out, or `NEVER`.
     pub deadline: u64,
     /// The position in the run queue, or in the wait queue.
     pub sequence: u64,
-    /// Whether the thread runs only after all others.
+    /// Whether the thread has yielded, and so runs only when no other thread is runnable.
     pub has_yielded: bool,
     pub polls: PollCount,
     /// Whether a signal may be pending that this thread must take.
     pub is_signalled: bool,
     /// Whether the tracer has sent SIGSTOP to interrupt a sleep in the real kernel.
     pub is_interrupted_by_tracer: bool,
-    /// The registers and deadline of a call that was interrupted without a handler and will be restarted.
+    /// The registers and deadline of a system call that a signal without a handler interrupted. Linux
+    /// restarts such a call, and the restarted call keeps this deadline.
     pub restart: Option<(Registers, u64)>,
     pub cpu_time: u64,
     pub affinity: u64,
-    /// The descriptor of its last `epoll_wait`, which need not be validated again.
+    /// The file descriptor of the thread's last `epoll_wait`, cached as known to be an epoll instance.
     pub last_epoll_fd: Option<i32>,
 }
 
@@ -46,7 +47,7 @@ pub enum State {
     /// At most one thread is running.
     Running,
     Blocked(Wait),
-    /// The thread polls, and is held for a time step or until input arrives.
+    /// The thread is busy-waiting, and is paused until its time step has passed or input arrives.
     Throttled(Resume),
     /// The process is held before its first instruction, for the time that it would take to start.
     Starting,
@@ -54,7 +55,7 @@ pub enum State {
     Vforked(Pid),
     /// Stopped by a signal, until SIGCONT.
     Stopped,
-    /// A leader that has exited before the other threads.
+    /// The process's main thread has exited, but other threads still run.
     Zombie,
 }
 
@@ -81,7 +82,8 @@ pub enum Wait {
     Child,
     /// One of these signals becomes pending, even if it is blocked.
     Signals(Sigset),
-    /// A condition that only the thread itself can test. Its handler runs again after any activity.
+    /// A condition that the tracer cannot watch, such as a file lock. The system call is retried whenever
+    /// another thread has run or I/O has happened.
     Activity,
 }
 
@@ -97,11 +99,11 @@ pub struct FutexWait {
 /// Identifies a futex, as the kernel's `union futex_key` does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FutexKey {
-    /// With `FUTEX_PRIVATE_FLAG`.
+    /// A futex used with `FUTEX_PRIVATE_FLAG`, identified by process and address.
     Private(Pid, u64),
-    /// Without that flag, in a private mapping.
+    /// A futex in private memory, used without `FUTEX_PRIVATE_FLAG`. Identified by process and address.
     Anonymous(Pid, u64),
-    /// In a shared mapping, by offset.
+    /// A futex in shared memory, identified by the mapped file and the offset in it.
     Shared(FileId, u64),
 }
 
@@ -116,17 +118,18 @@ pub struct PendingCall {
     pub sigmask: Option<Sigset>,
     /// The bytes that a read or write has already transferred.
     pub transferred: u64,
-    /// Whether the call was passed through, and interrupted because it slept in the real kernel.
+    /// Whether the call first ran untraced and blocked in the real kernel, until the tracer interrupted it.
     pub has_slept: bool,
     /// Whether the call is a plain read of a pipe, which the kernel completes once the pipe is readable.
     pub is_reading_pipe: bool,
     /// The process that holds the record lock for which the call waits.
     pub lock_holder: Option<Pid>,
-    /// The descriptor of a named pipe that waits for a writer.
+    /// The file descriptor of a named pipe that this `open` has already opened while it waits for a writer.
     pub opened_fd: Option<i64>,
-    /// The kernel's epoch when the call blocked.
+    /// The value of the activity counter `Kernel::epoch` when the call blocked.
     pub blocked_at: u64,
-    /// The result of the last poll of its descriptors, and the epoch at which that holds.
+    /// The cached result of polling the call's file descriptors: the `Kernel::epoch` for which it is valid,
+    /// and whether any was ready.
     pub readiness: Option<(u64, bool)>,
 }
 

@@ -13,8 +13,8 @@ use crate::platform::clock::NEVER;
 use crate::platform::syscall::types::{Clock, Siginfo};
 use crate::platform::{descriptor, procfs, sys};
 
-/// How long a timer with a pending signal may be deferred, in nanoseconds. The limit is needed because the
-/// signal can be discarded without being delivered.
+/// How long a POSIX timer's next expiration may be postponed while its signal is pending, in nanoseconds.
+/// Without a limit the timer could stop for good, since a signal can be discarded without being delivered.
 const MAX_DEFERRAL: u64 = 10_000_000;
 
 #[derive(Debug)]
@@ -22,9 +22,9 @@ pub struct Timer {
     pub pid: Pid,
     pub clock: Clock,
     pub notification: Notification,
-    /// [`NEVER`] while the timer is disarmed.
+    /// The simulated time of the next expiration, or [`NEVER`] while the timer is disarmed.
     pub expires: u64,
-    /// 0 for a one-shot timer.
+    /// The period in nanoseconds, or 0 for a one-shot timer.
     pub interval: u64,
     /// Expirations before simulated time 0 that have not been reported.
     pub missed: u64,
@@ -38,9 +38,9 @@ pub enum Notification {
     /// `ITIMER_REAL` sends SIGALRM.
     Alarm,
     Posix(PosixTimer),
-    /// The tracer sets the timerfd's count of expirations. It keeps no copy, which would keep the file in epoll
-    /// sets after `close`. It finds the file by an ID, stored as the interval of the disarmed real timer. `fd`
-    /// is where the file was last seen.
+    /// A timerfd, whose expiration count the tracer sets. The tracer keeps no duplicate, which would keep the
+    /// file in epoll sets after `close`. Instead it recognizes the file by `id`, stored as the interval of
+    /// the disarmed real timer. `fd` is the file descriptor at which it was last found.
     File {
         id: i64,
         fd: i32,
@@ -50,12 +50,12 @@ pub enum Notification {
 #[derive(Debug)]
 pub struct PosixTimer {
     pub id: i32,
-    /// `None` for `SIGEV_NONE`.
+    /// The signal to send at each expiration, or `None` for `SIGEV_NONE`.
     pub signal: Option<i32>,
     pub value: u64,
     /// The receiver for `SIGEV_THREAD_ID`.
     pub thread: Option<Pid>,
-    /// The expirations since its signal was queued, while that is pending.
+    /// The number of further expirations since the timer's signal was queued. `None` if no signal is pending.
     pub pending_overrun: Option<u64>,
     /// What `timer_getoverrun` returns.
     pub last_overrun: u32,
@@ -152,7 +152,8 @@ impl Kernel {
     }
 
     pub fn add_timerfd(&mut self, pid: Pid, clock: Clock, fd: i32, file: &OwnedFd) -> nix::Result<()> {
-        // Timerfds that were closed while disarmed are not noticed otherwise.
+        // If this file descriptor belonged to a timerfd that has since been closed, forget that timer. A
+        // disarmed timer never expires, so nothing else would remove it.
         let is_replaced = |timer: &Timer| {
             timer.pid == pid && matches!(timer.notification, Notification::File { fd: old, .. } if old == fd)
         };
@@ -163,7 +164,8 @@ impl Kernel {
         }
         let id = self.epoch as i64;
         sys::set_timerfd_ticks(file, 1)?;
-        // This also clears the count, which only tested the ioctl.
+        // Store the ID as the real timer's interval. This also clears the expiration count, which was set
+        // above only to test that the kernel supports the ioctl.
         let setting =
             Itimerspec { it_interval: Timespec { tv_sec: id, tv_nsec: 0 }, it_value: Timespec::default() };
         timerfd_settime(file, TimerfdTimerFlags::empty(), &setting).map_err(descriptor::errno)?;

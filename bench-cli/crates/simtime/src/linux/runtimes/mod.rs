@@ -31,11 +31,12 @@ use super::procfs;
 use super::syscall::table::Profile;
 use super::syscall::{Call, SyscallError};
 
-/// How many callers of a system call are searched for a function.
+/// How many stack frames of a system call are searched for a known function of the Go runtime.
 const MAX_FRAMES: usize = 6;
 
-/// Variables for every command, since a script may start any runtime. Those of .NET and Erlang stop idle worker
-/// threads from spinning, which is in vain while no other thread runs.
+/// Environment variables that make language runtimes cheaper to simulate. Every command gets all of them,
+/// since a script may start any runtime. The .NET and Erlang ones stop idle worker threads from spinning,
+/// which is useless when only one thread runs at a time.
 const ENVIRONMENT: [(&str, &str); 3] = [
     ("GOMAXPROCS", "1"),
     ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
@@ -51,13 +52,14 @@ pub fn set_environment(command: &mut Command) {
     }
 }
 
-/// Returns whether a path must not be opened or created. Each JVM locks the counter files of all others to
-/// remove stale ones, which would put the nodes in lockstep. Without the directory, it uses private memory.
+/// Returns whether opening `path` must fail, which is the case for the JVM's performance counter files. Each
+/// JVM locks those of all others to remove stale ones, which would force the nodes to run one at a time. A
+/// JVM that cannot open them uses private memory.
 pub fn is_denied(path: &[u8]) -> bool {
     path.starts_with(b"/tmp/hsperfdata_")
 }
 
-/// Returns whether an executable was built by Go's linker, which writes this note into the first page.
+/// Returns whether an executable was built by Go, whose linker writes an ELF note into the first page.
 pub fn is_go(executable: &Path) -> bool {
     const NOTE: &[u8] = b"\x04\0\0\0Go\0\0";
     let mut page = Vec::new();
@@ -79,7 +81,7 @@ pub struct GoRuntime {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stdin {
     Untouched,
-    /// The package `os` was told that the descriptor is non-blocking, and has added it to the poller.
+    /// Go's `os` package was told that stdin is non-blocking, and has registered it with the network poller.
     Registered,
     /// The first read has shown whether the program reads through `os.Stdin`.
     Decided,
@@ -94,12 +96,13 @@ impl GoRuntime {
         Some(GoRuntime { functions, bias, sysmon: None, netpoll_fd: None, stdin: Stdin::Untouched })
     }
 
-    /// Notes a new thread. The runtime starts `sysmon` first.
+    /// Records the first new thread as `sysmon`, the monitor thread that the Go runtime starts before any
+    /// other.
     pub fn on_new_thread(&mut self, tid: Pid) {
         self.sysmon.get_or_insert(tid);
     }
 
-    /// Returns whether the scheduler has parked a thread, as opposed to a goroutine's own system call.
+    /// Returns whether a thread sleeps idle in Go's scheduler, rather than in a goroutine's own system call.
     fn is_parked(&self, thread: &Thread) -> bool {
         let (State::Blocked(wait), Some(call)) = (&thread.state, &thread.call) else { return false };
         match wait {
@@ -109,7 +112,8 @@ impl GoRuntime {
     }
 }
 
-/// Returns whether a thread is `sysmon`, and has nothing to do at its deadline.
+/// Returns whether a thread's deadline can be ignored: it is Go's monitor thread `sysmon`, and has nothing to
+/// do because all threads of its process are idle.
 pub fn can_sleep_on(kernel: &Kernel, thread: &Thread) -> bool {
     let go = kernel
         .processes
@@ -122,7 +126,7 @@ pub fn can_sleep_on(kernel: &Kernel, thread: &Thread) -> bool {
     })
 }
 
-/// Notes a wait for an epoll descriptor.
+/// Remembers the epoll file descriptor of Go's network poller, if this `epoll_wait` comes from that poller.
 pub fn on_epoll_wait(call: &mut Call) {
     let (registers, memory) = (call.registers, Memory(call.tid));
     if let Some(go) = call.process().go.as_mut().filter(|go| go.netpoll_fd.is_none()) {
@@ -133,7 +137,8 @@ pub fn on_epoll_wait(call: &mut Call) {
     }
 }
 
-/// Returns the flags to add to the result of `fcntl(fd, F_GETFL)`. The package `os` asks first.
+/// Returns the flags to add to the result of `fcntl(fd, F_GETFL)`. A Go program's first query about stdin
+/// comes from its `os` package, and gets `O_NONBLOCK` so that Go waits for stdin with epoll.
 pub fn extra_status_flags(call: &mut Call, fd: i32) -> i32 {
     match &mut call.process().go {
         Some(go) if fd == 0 && go.stdin == Stdin::Untouched => {
@@ -161,8 +166,8 @@ pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
     Ok(false)
 }
 
-/// Installs the filter for non-Go programs, which traces reads of stdin, so that they need not wait for the
-/// watchdog.
+/// Adds the seccomp filter for non-Go programs, which traces reads of stdin. Otherwise each blocking read
+/// would go unnoticed until the next watchdog tick.
 fn trace_stdin_reads(call: &mut Call) -> Result<(), SyscallError> {
     let address = call.tracee.scratch::<u8>(&[])?.0;
     let arguments = filter::write(Profile { is_go: false, counts_outputs: false }, call.memory(), address)?;

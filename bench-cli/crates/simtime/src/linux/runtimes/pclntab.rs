@@ -12,7 +12,8 @@ use object::{Object as _, ObjectSection as _, ReadCache};
 /// The magic numbers of the formats of Go 1.18 and 1.20, which agree in all that is read here.
 const MAGICS: [u32; 2] = [0xffff_fff0, 0xffff_fff1];
 
-/// The address ranges of functions. An ABI wrapper has the same name as its function.
+/// The address ranges of some Go functions. One name can have several, since an ABI wrapper shares the name
+/// of the function that it wraps.
 #[derive(Debug, Default)]
 pub struct Ranges(Vec<Range<u64>>);
 
@@ -30,15 +31,15 @@ pub struct Functions {
     /// The functions in which the Go scheduler's threads sleep.
     pub parks: Ranges,
     pub netpoll: Ranges,
-    /// The read of an `os.File`, which waits in the poller after `EAGAIN`.
+    /// The function behind `os.File.Read`, which waits in Go's network poller after `EAGAIN`.
     pub poll_read: Ranges,
 }
 
-/// Device, inode number and change time.
+/// Identifies one version of an executable: device, inode number, and change time in seconds and nanoseconds.
 type Version = (u64, u64, i64, i64);
 
 impl Functions {
-    /// Reads the table once for all nodes that run the same executable.
+    /// Finds the runtime's functions in a Go executable. Cached, since all nodes usually run the same one.
     pub fn from_executable(path: &Path) -> Option<Arc<Functions>> {
         static CACHE: LazyLock<Mutex<HashMap<Version, Option<Arc<Functions>>>>> =
             LazyLock::new(Mutex::default);
@@ -60,7 +61,7 @@ fn parse(file: File) -> Option<Functions> {
     let header = |index: usize| Some(usize::from_le_bytes(*table.get(8 + 8 * index..)?.first_chunk()?));
     u32_at(0).filter(|magic| MAGICS.contains(magic))?;
     let (count, names, entries) = (header(0)?, header(3)?, header(7)?);
-    // The header lacks the start of the text if that needs a relocation.
+    // The header's text address is 0 if it needs a relocation. Use the `.text` section's address then.
     let text = match header(2)? {
         0 => elf.section_by_name(".text")?.address(),
         start => start as u64,

@@ -1,4 +1,4 @@
-//! What a handler can do: read arguments, inject calls, and wait.
+//! The interface for system call handlers: reading arguments, injecting other calls, and blocking the thread.
 
 use std::os::fd::OwnedFd;
 
@@ -107,7 +107,8 @@ impl<'a> Call<'a> {
         self.execute_with(&[])
     }
 
-    /// Lets the real kernel execute the call, and counts it as a poll.
+    /// Lets the real kernel execute a call that returns at once, and makes the thread yield as in a
+    /// busy-wait.
     pub fn poll_natively(&mut self) -> SyscallResult {
         self.is_poll = true;
         Ok(Action::Native)
@@ -119,7 +120,8 @@ impl<'a> Call<'a> {
             None if self.kernel.options.machine.has_process(id.wrapping_abs()) => {
                 Err(unsupported(format_args!("calls {} for a process of another node", self.name())))
             }
-            // The kernel rejects a virtual ID that no longer exists.
+            // Pass any other ID on unchanged. It is either a real ID, or the virtual ID of an exited thread,
+            // which the real kernel rejects because it is above the highest possible process ID.
             real => Ok(real.unwrap_or(id)),
         }
     }
@@ -131,7 +133,7 @@ impl<'a> Call<'a> {
     /// Returns a copy of one of the process's descriptors.
     pub fn descriptor(&mut self, fd: i32) -> Result<OwnedFd, SyscallError> {
         let copy = match self.process().descriptors.copy(fd) {
-            // The leader has exited.
+            // The main thread has exited, so reach the file descriptor table through the calling thread.
             Err(Errno::ESRCH | Errno::EBADF)
                 if matches!(self.kernel.thread(self.pid).state, State::Zombie) =>
             {
@@ -178,7 +180,7 @@ impl<'a> Call<'a> {
         self.wait_until(deadline, deadline, condition)
     }
 
-    /// Like [`Call::wait`], but runs the handler again at `retry_at`.
+    /// Like [`Call::wait`], but also wakes the thread at `retry_at` to try the system call again.
     pub fn wait_until(
         &mut self,
         deadline: u64,

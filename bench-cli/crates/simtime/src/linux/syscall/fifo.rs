@@ -14,7 +14,7 @@ use crate::platform::clock::NEVER;
 use crate::platform::descriptor::{self, errno};
 use crate::platform::kernel::thread::Wait;
 
-/// Opens a FIFO. `flags` is argument `index` of the call.
+/// Emulates opening a named pipe. `index` is the position of `flags` among the system call's arguments.
 pub fn open(call: &mut Call, fifo: FileId, index: usize, flags: i32) -> SyscallResult {
     if !call.kernel.options.machine.claim_file(fifo, call.kernel.options.index) {
         return Err(unsupported("shares a named pipe with another node"));
@@ -44,7 +44,7 @@ pub fn open(call: &mut Call, fifo: FileId, index: usize, flags: i32) -> SyscallR
     let is_readable =
         || descriptor::ready(std::iter::once((file.as_fd(), PollFlags::IN | PollFlags::HUP))) == [true];
     if mode == libc::O_RDONLY && !is_readable() && rustix::io::read(&file, &mut [0]) == Ok(0) {
-        // The new reader lets a waiting writer go on.
+        // Count a newly opened read end as activity, so that a writer blocked in `open` tries again.
         call.kernel.epoch += u64::from(call.pending().opened_fd.replace(fd).is_none());
         let interrupted = wait_for_peer(call)?;
         call.inject(Sysno::close, [fd as u64, 0, 0, 0, 0, 0])?;

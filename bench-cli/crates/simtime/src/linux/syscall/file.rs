@@ -20,11 +20,12 @@ use crate::platform::{procfs, runtimes};
 
 /// The interval between attempts to take a lock that another program may hold, in nanoseconds.
 const LOCK_RETRY: u64 = 200_000;
-/// Files that show the real clock.
+/// Files that would reveal the real time. Opening one ends the simulation.
 const CLOCK_FILES: [&[u8]; 2] = [b"/proc/uptime", b"/dev/rtc"];
 
-/// Counts an output, and kills the program before it if [`Program::kill_after`](crate::Program::kill_after)
-/// says so.
+/// Counts a write to stdout or a file change against the limit of
+/// [`Program::kill_after`](crate::Program::kill_after). If the limit is used up, kills the program instead of
+/// executing the call.
 pub fn count_output(call: &mut Call) -> SyscallResult {
     let Some(left) = call.kernel.outputs_left else { return Ok(Action::Native) };
     call.kernel.outputs_left = left.checked_sub(1);
@@ -70,7 +71,7 @@ fn real_path(call: &Call, path: &[u8]) -> Result<Option<Vec<u8>>, SyscallError> 
     Ok(Some(parts.join(&b'/')).filter(|real| real != path))
 }
 
-/// Executes a call whose argument `index` is a path.
+/// Executes the system call with real instead of virtual process IDs in the path at argument `index`.
 fn execute_with_path(call: &mut Call, index: usize) -> Result<i64, SyscallError> {
     let path = call.memory().read_path(Ptr::new(call.registers.arguments()[index])).unwrap_or_default();
     let Some(mut path) = real_path(call, &path)? else { return call.execute() };
@@ -78,7 +79,8 @@ fn execute_with_path(call: &mut Call, index: usize) -> Result<i64, SyscallError>
     call.execute_with(&[(index, call.tracee.scratch(&path)?.0)])
 }
 
-/// Handles a call that only needs the process IDs in its path, argument `INDEX`, translated.
+/// Handles a system call such as `readlink`, whose argument `INDEX` is a path. If the path is below `/proc`,
+/// replaces its virtual process IDs with real ones.
 pub fn with_path<const INDEX: usize>(call: &mut Call) -> SyscallResult {
     let path = call.memory().read_path(Ptr::new(call.registers.arguments()[INDEX])).unwrap_or_default();
     match real_path(call, &path)? {
@@ -87,7 +89,8 @@ pub fn with_path<const INDEX: usize>(call: &mut Call) -> SyscallResult {
     }
 }
 
-/// Returns whether a path may name another file for the tracer than for the process.
+/// Returns whether a path, like `/proc/self`, may name a different file in the tracer than in the traced
+/// process.
 fn is_virtual(path: &[u8]) -> bool {
     [&b"/proc/"[..], b"/sys/", b"/dev/fd/", b"/dev/std"].iter().any(|prefix| path.starts_with(prefix))
 }
@@ -113,7 +116,7 @@ pub fn openat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, flags: i32) -> Sys
     open_file(call, dirfd, (1, pathname), flags)
 }
 
-/// `how` starts with the flags.
+/// Handles `openat2` like `openat`. `how` points to a `struct open_how`, whose first field holds the flags.
 pub fn openat2(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, how: Ptr<u64>) -> SyscallResult {
     openat(call, dirfd, pathname, call.memory().read(how)? as i32)
 }
@@ -175,12 +178,14 @@ pub fn mkdir(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
     touch(call, libc::AT_FDCWD, pathname)
 }
 
-/// Also handles `utimensat`.
+/// Handles `mkdirat` and `utimensat`, and records the simulated time as the file's modification time.
 pub fn mkdirat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     touch(call, dirfd, pathname)
 }
 
-/// Replaces the timestamps that the real kernel has set during this simulation. Returns whether there were any.
+/// Rewrites a file's `stat` timestamps so that the program does not see the real clock: each of `times` that
+/// lies after the simulation's real start becomes the simulated time of the file's last modification. Returns
+/// whether any timestamp was rewritten.
 fn correct_times(call: &Call, file: FileId, modified: Timespec, times: &mut [Timespec]) -> bool {
     let machine = &call.kernel.options.machine;
     let real = |time: Timespec| i128::from(time.to_nanos().unwrap_or_default());
@@ -206,8 +211,8 @@ fn correct_stat(call: &mut Call, statbuf: Ptr<Stat>) -> SyscallResult {
     Ok(Action::Return(0))
 }
 
-/// Returns whether a file is missing or older than the simulation, so that `stat` needs no correction.
-/// Interpreters call `stat` on hundreds of such files as they start.
+/// Returns whether a file is missing or older than the simulation, so that its timestamps need no rewriting
+/// and `stat` can run natively. Interpreters call `stat` on hundreds of such files as they start.
 fn is_unchanged(call: &Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
     let path = call.memory().read_path(pathname).unwrap_or_default();
     let is_new = |file: std::fs::Metadata| {
@@ -217,7 +222,7 @@ fn is_unchanged(call: &Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
     !is_virtual(&path) && !std::fs::metadata(resolve(call, dirfd, &path)).is_ok_and(is_new)
 }
 
-/// Also handles `lstat`.
+/// Handles `stat` and `lstat`, replacing recent real timestamps with simulated ones.
 pub fn stat(call: &mut Call, pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
     if is_unchanged(call, libc::AT_FDCWD, pathname) {
         return Ok(Action::Native);
@@ -262,7 +267,8 @@ pub fn statx(
     Ok(Action::Return(0))
 }
 
-/// Takes a file lock by repeating the call in its non-blocking form, with `attempt` as argument 1.
+/// Takes a file lock without blocking in the real kernel. `attempt` is the non-blocking form of the `flock`
+/// or `fcntl` operation. If the lock is held and `waits` is set, the thread retries until it gets the lock.
 fn lock(call: &mut Call, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
     let Ok(metadata) = std::fs::metadata(procfs::descriptor_path(call.tid, fd)) else {
         return Ok(Action::Native);
@@ -330,7 +336,7 @@ pub fn fcntl(call: &mut Call, fd: i32, op: i32, arg: u64) -> SyscallResult {
             0 => Ok(Action::Native),
             extra => Ok(Action::Return(call.execute()? | i64::from(extra))),
         },
-        // These make the kernel send signals.
+        // These operations make the real kernel send signals at times that the simulation cannot control.
         libc::F_SETOWN | F_SETOWN_EX | libc::F_SETLEASE | libc::F_NOTIFY => {
             Err(unsupported("calls fcntl for signal-driven I/O"))
         }

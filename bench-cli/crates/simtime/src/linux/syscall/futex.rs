@@ -1,4 +1,4 @@
-//! Futexes. The wait queues are the tracer's own.
+//! Emulates futexes. Waiting threads are queued in the tracer, not in the real kernel.
 
 use nix::errno::Errno;
 use nix::libc;
@@ -40,7 +40,7 @@ impl Word {
     }
 }
 
-/// `timeout` is a count, `val2`, for the operations on two futexes.
+/// Emulates `futex`. Operations on two futexes use the `timeout` argument as a count, `val2` in futex(2).
 pub fn futex(
     call: &mut Call,
     uaddr: Ptr<u32>,
@@ -95,7 +95,8 @@ fn deadline(
     Ok(*call.pending().deadline.insert(deadline))
 }
 
-/// A wake-up completes the call directly, so this runs again only after a timeout or a signal.
+/// Emulates `FUTEX_WAIT`: blocks the thread if the futex word equals `value`. `FUTEX_WAKE` completes the call
+/// directly, so this handler runs a second time only after a timeout or a signal.
 fn wait(call: &mut Call, word: Word, value: u32, bitset: u32, deadline: u64) -> SyscallResult {
     if bitset == 0 {
         return Err(Errno::EINVAL.into());
@@ -131,7 +132,7 @@ fn wake(call: &mut Call, word: Word, count: i32, bitset: u32) -> Result<i64, Sys
     }
     let key = word.key(call)?;
     let mut woken = waiters(call, key, bitset);
-    // The kernel compares the count only after the first wake-up.
+    // Linux wakes one waiter even if `count` is zero or negative.
     woken.truncate(count.max(1) as usize);
     woken.iter().for_each(|tid| call.kernel.wake(*tid, Resume::Return(0)));
     Ok(woken.len() as i64)
@@ -174,7 +175,8 @@ fn wake_op(
     operation: u32,
 ) -> SyscallResult {
     let old = call.memory().read(second.address)? as i32;
-    // The kernel validates the operation and applies it. It has no waiters to wake.
+    // Let the real kernel validate the operation and update the second word. It wakes no thread, since all
+    // waiters are queued in the tracer.
     call.execute()?;
     let operand = (operation as i32) << 20 >> 20;
     let holds = match (operation >> 24 & 15) as i32 {

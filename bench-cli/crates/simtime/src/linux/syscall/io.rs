@@ -41,7 +41,7 @@ impl Buffers {
     }
 }
 
-/// Returns the rest of the first buffer that the first `transferred` bytes do not fill.
+/// Skips the first `transferred` bytes of `buffers`, and returns what is left of the next unfinished buffer.
 fn remainder(buffers: &[Iovec], mut transferred: u64) -> Option<Iovec> {
     buffers.iter().find_map(|buffer| {
         let done = transferred.min(buffer.len);
@@ -126,7 +126,8 @@ pub fn preadv2(
     }
 }
 
-/// Pipes and sockets have no offset, so this never blocks.
+/// Handles a read at an offset. Only random devices need emulation: the call cannot block, since pipes and
+/// sockets do not support offsets.
 fn read_at(call: &mut Call, fd: i32, buffers: Buffers, offset: i64) -> SyscallResult {
     if offset >= 0 && random::is_random_device(&OpenFile::new(call, fd)?.stat) {
         return random::fill(call, &buffers.read(call)?);
@@ -154,7 +155,7 @@ pub fn receive(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> Sy
     if !is_pipe_read {
         return transfer(call, &file, buffers, msg_flags, READABLE);
     }
-    // The common case needs no injected call.
+    // Fast path for a plain `read` of a pipe: if data is available, the real call cannot block.
     if call.is_ready(&interest)? {
         call.thread().polls.on_progress();
         return Ok(Action::Native);

@@ -33,10 +33,10 @@ type SyscallResult = Result<Action, SyscallError>;
 
 /// How a system call completes.
 pub enum Action {
-    /// The kernel executes it.
+    /// The real kernel executes the call unchanged.
     Native,
     Return(i64),
-    /// The handler runs again after a yield.
+    /// The thread yields to the others, and then the call's handler runs again.
     Retry,
     /// A signal is pending. `sigmask` is the address of the mask that applies while it is delivered, or 0.
     Interrupt {
@@ -47,7 +47,8 @@ pub enum Action {
     Gone,
 }
 
-/// Whether the kernel restarts an interrupted call; see signal(7). The values are its own error numbers.
+/// Whether Linux restarts a system call that a signal interrupted; see signal(7). The values are Linux's
+/// `EINTR`, `ERESTARTSYS`, `ERESTARTNOINTR` and `ERESTARTNOHAND`.
 #[derive(Clone, Copy)]
 pub enum Restart {
     Never = 4,
@@ -85,7 +86,7 @@ impl From<TraceError> for SyscallError {
     }
 }
 
-/// Returns the error for an operation that is not simulated. `what` continues "it …", and names the call.
+/// Returns the error for an operation that is not simulated. `what` is a phrase such as "calls ptrace".
 fn unsupported(what: impl std::fmt::Display) -> SyscallError {
     TraceError::Unsupported(format!("it {what}, which is not simulated")).into()
 }
@@ -121,7 +122,8 @@ pub fn handle(kernel: &mut Kernel, tid: Pid) -> Result<Next, TraceError> {
 
 /// Ends a call so that the kernel delivers the pending signal, and restarts the call or fails it with `EINTR`.
 fn interrupt(call: Call, restart: Restart, sigmask: u64) -> Result<Next, TraceError> {
-    // An interrupted ppoll leaves its mask in place until the signal has been delivered.
+    // Replace the call with a `ppoll` that returns at once. Interrupted by the pending signal, `ppoll` keeps
+    // `sigmask` in effect until the signal has been delivered, as the original call would.
     call.registers.with_call(Sysno::ppoll, [0, 0, call.tracee.zeros(), sigmask, 8, 0]).set(call.tid)?;
     tracee::step_syscall(call.tid)?;
     call.registers.with_result(-(restart as i64)).set(call.tid)?;

@@ -25,13 +25,14 @@ enum Outcome {
 fn wait_for_any(call: &mut Call, interests: &[Interest], deadline: u64) -> Result<Outcome, SyscallError> {
     let is_first = call.is_first_attempt();
     let ready = if is_first { Outcome::AlreadyReady } else { Outcome::Ready };
-    // Most calls block, and the scheduler then polls their descriptors anyway.
+    // Skip the readiness check on the first attempt if possible: most calls block, and the scheduler then
+    // polls their file descriptors anyway.
     let must_check = !is_first || call.may_be_interrupted() || call.kernel.has_signalfd;
     if must_check && call.is_ready(interests)? {
         return Ok(ready);
     }
     match call.wait(deadline, |call| call.watch(interests)) {
-        // The kernel reports a descriptor that is not open.
+        // A file descriptor is not open. Treat it as ready, so that the real kernel reports the error.
         Err(SyscallError::Failed(_)) => Ok(ready),
         wakeup => wakeup.map(Outcome::Ended),
     }
@@ -44,13 +45,13 @@ fn from_millis(timeout: i32) -> Option<u64> {
 /// The timeout of `poll` or `select`, in any of its forms.
 struct Timeout<const UNIT: u64> {
     nanos: Option<u64>,
-    /// Receives the remaining time, unless it is null.
+    /// Where to write the remaining time when the call returns. May be null.
     pointer: Ptr<Time<UNIT>>,
 }
 
 impl<const UNIT: u64> Timeout<UNIT> {
     fn read(call: &Call, pointer: Ptr<Time<UNIT>>) -> nix::Result<Self> {
-        // Only `select` accepts a fraction of more than a second.
+        // `select` accepts a `tv_usec` of a second or more, whereas a `tv_nsec` that large is invalid.
         let time = call
             .memory()
             .read_optional(pointer)?
@@ -77,7 +78,7 @@ fn complete<const UNIT: u64>(
             Action::Interrupt { restart: Restart::WithoutHandler, sigmask: sigmask.0 }
         }
     };
-    // The kernel ignores a timeout in read-only memory, too.
+    // Ignore a failure to write the remaining time, as Linux does if the timeout is in read-only memory.
     let _ =
         call.memory().write_optional(timeout.pointer, &Time::from_nanos(deadline.saturating_sub(call.now())));
     Ok(action)
@@ -142,7 +143,7 @@ pub fn select(
     select_sets(call, nfds, [readfds, writefds, exceptfds], timeout, Ptr::new(0))
 }
 
-/// `sigmask` points to the address and the size of the mask.
+/// Emulates `pselect6`. `sigmask` points to a pair: the address of the signal mask, and its size.
 pub fn pselect6(
     call: &mut Call,
     nfds: i32,
@@ -170,7 +171,7 @@ fn select_sets<const UNIT: u64>(
     }
     let mut nfds = usize::try_from(nfds).map_err(|_| Errno::EINVAL)?;
     if nfds > nix::libc::FD_SETSIZE {
-        // The kernel reads no further than the descriptor table reaches.
+        // Like Linux, ignore the bits beyond the end of the process's file descriptor table.
         nfds = nfds.min(procfs::descriptors(call.tid).max().map_or(0, |highest| highest as usize + 1));
     }
     let events =

@@ -27,7 +27,7 @@ pub fn gettid(call: &mut Call) -> SyscallResult {
     Ok(Action::Return(call.virtual_id(call.tid.as_raw().into())))
 }
 
-/// Also handles `getsid`.
+/// Handles `getpgid` and `getsid`, translating between virtual and real process IDs.
 pub fn getpgid(call: &mut Call, pid: i32) -> SyscallResult {
     let real = call.execute_with(&[(0, call.real_id(pid)? as u64)])?;
     Ok(Action::Return(call.virtual_id(real)))
@@ -37,17 +37,18 @@ pub fn setpgid(call: &mut Call, pid: i32, pgid: i32) -> SyscallResult {
     call.execute_with(&[(0, call.real_id(pid)? as u64), (1, call.real_id(pgid)? as u64)]).map(Action::Return)
 }
 
-/// Handles a call that only needs the process ID in its first argument translated.
+/// Executes a system call after replacing the virtual process ID in its first argument with the real one.
 pub fn with_pid(call: &mut Call, pid: i32) -> SyscallResult {
     call.execute_with(&[(0, call.real_id(pid)? as u64)]).map(Action::Return)
 }
 
-/// Handles `getpriority`, `ioprio_get` and their setters. A user ID in `who` is not a virtual ID, so it stays.
+/// Handles `getpriority`, `ioprio_get` and their setters, translating `who` if it is a virtual process ID. A
+/// user ID is passed on unchanged.
 pub fn with_who(call: &mut Call, _which: i32, who: i32) -> SyscallResult {
     call.execute_with(&[(1, call.real_id(who)? as u64)]).map(Action::Return)
 }
 
-/// Also handles `capset`. The header is a version and a process ID.
+/// Handles `capget` and `capset`, translating the virtual process ID in the header `[version, pid]`.
 pub fn capget(call: &mut Call, hdrp: Ptr<[i32; 2]>) -> SyscallResult {
     let [version, pid] = call.memory().read(hdrp)?;
     if pid == 0 {
@@ -57,7 +58,8 @@ pub fn capget(call: &mut Call, hdrp: Ptr<[i32; 2]>) -> SyscallResult {
     call.execute_with(&[(0, header.0)]).map(Action::Return)
 }
 
-/// The tracer learns of the new process or thread by a ptrace event.
+/// Lets the real kernel execute `clone`, unless its flags are unsupported. A ptrace event then reports the
+/// new process or thread.
 pub fn clone(call: &mut Call, flags: u64) -> SyscallResult {
     const NAMESPACES: i32 = libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWUSER;
     let flags = flags as i32;
@@ -68,7 +70,8 @@ pub fn clone(call: &mut Call, flags: u64) -> SyscallResult {
     Ok(Action::Native)
 }
 
-/// `cl_args` starts with the flags.
+/// Handles `clone3` like `clone`. `cl_args` points to a `struct clone_args`, whose first field holds the
+/// flags.
 pub fn clone3(call: &mut Call, cl_args: Ptr<u64>) -> SyscallResult {
     call.memory().read(cl_args).map_or(Ok(Action::Native), |flags| clone(call, flags))
 }
@@ -113,7 +116,8 @@ pub fn waitid(
     options: i32,
     rusage: Ptr<Rusage>,
 ) -> SyscallResult {
-    // Only `si_pid` says whether a child has changed its state.
+    // Supply a `siginfo` buffer if the program passed none: with `WNOHANG`, only its `si_pid` tells whether a
+    // child has changed state.
     let infop = if infop.is_null() { call.tracee.scratch(&[Siginfo::new(0, 0)])? } else { infop };
     call.execute_with(&[(1, call.real_id(id)? as u64), (2, infop.0), (3, (options | libc::WNOHANG) as u64)])?;
     let si_pid = infop.field::<i32>(std::mem::offset_of!(Siginfo, pid) as u64);
@@ -176,12 +180,14 @@ pub fn getcpu(call: &mut Call, cpu: Ptr<u32>, node: Ptr<u32>) -> SyscallResult {
     Ok(Action::Return(0))
 }
 
-/// Fails, so that glibc asks the vDSO for the CPU. Every program must handle a kernel without `rseq`.
+/// Fails `rseq` with `ENOSYS`, so that glibc gets the CPU number from the patched vDSO. Programs must cope
+/// with that anyway, since older kernels lack `rseq`.
 pub fn rseq(_: &mut Call) -> SyscallResult {
     Err(Errno::ENOSYS.into())
 }
 
-/// Fails a call as an older kernel does. The simulation ends if the program cannot do without the call.
+/// Fails a system call with `ENOSYS`, as an older kernel would. If the program turns out to have no fallback
+/// and exits, the simulation ends with an error that names the call.
 pub fn refuse(call: &mut Call) -> SyscallResult {
     call.kernel.refusal = Some(Refusal { call: call.number(), tid: call.tid, is_answering: false });
     Err(Errno::ENOSYS.into())
@@ -193,7 +199,7 @@ pub fn prctl(call: &mut Call, op: i32, arg2: u64) -> SyscallResult {
         libc::PR_SET_TSC | libc::PR_SET_SECCOMP | PR_SET_SYSCALL_USER_DISPATCH => {
             Err(unsupported(format_args!("calls prctl with operation {op}")))
         }
-        // The tracer could no longer access the process's memory.
+        // Unsupported, because the tracer cannot access the memory of an undumpable process.
         libc::PR_SET_DUMPABLE if arg2 == 0 => Err(unsupported("calls prctl to become undumpable")),
         libc::PR_GET_TSC => {
             call.memory().write(Ptr::new(arg2), &libc::PR_TSC_ENABLE).map(|()| Ok(Action::Return(0)))?

@@ -1,4 +1,4 @@
-//! Random bytes, from the seed.
+//! Emulates `getrandom` and `/dev/urandom` with bytes derived from the simulation's seed.
 
 use nix::errno::Errno;
 use nix::libc;
@@ -26,7 +26,7 @@ pub fn getrandom(call: &mut Call, buf: u64, buflen: u64, flags: u32) -> SyscallR
     fill(call, &[Iovec { base: buf, len: buflen.min(i32::MAX as u64) }])
 }
 
-/// Fills buffers up to the first bad address.
+/// Fills the program's buffers with seeded random bytes, stopping at the first invalid address.
 pub fn fill(call: &mut Call, buffers: &[Iovec]) -> SyscallResult {
     let chunks = buffers.iter().flat_map(|buffer| {
         (0..buffer.len)

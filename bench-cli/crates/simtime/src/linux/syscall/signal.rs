@@ -29,7 +29,8 @@ fn send_to_thread(call: &mut Call, tid: i32, sig: i32, replaced: &[(usize, u64)]
 }
 
 pub fn kill(call: &mut Call, pid: i32, sig: i32) -> SyscallResult {
-    // A node may ask whether the process in a shared PID file lives.
+    // Signal 0 only tests whether a process exists. Answer for the processes of other nodes too, whose IDs a
+    // node may have read from a shared PID file.
     if sig == 0 && call.kernel.options.machine.has_process(pid) {
         call.is_poll = true;
         return Ok(Action::Return(0));
@@ -59,13 +60,14 @@ pub fn tkill(call: &mut Call, tid: i32, sig: i32) -> SyscallResult {
     send_to_thread(call, tid, sig, &[(0, tid as u64)])
 }
 
-/// Also handles `rt_tgsigqueueinfo`.
+/// Handles `tgkill` and `rt_tgsigqueueinfo`, which send a signal to one thread.
 pub fn tgkill(call: &mut Call, tgid: i32, tid: i32, sig: i32) -> SyscallResult {
     let (tgid, tid) = (call.real_id(tgid)?, call.real_id(tid)?);
     send_to_thread(call, tid, sig, &[(0, tgid as u64), (1, tid as u64)])
 }
 
-/// Traced only for SIGSEGV, whose disposition the tracer may have to restore.
+/// Saves the program's SIGSEGV action, which the tracer may have to restore after emulating `rdtsc`. Calls
+/// for other signals are not traced.
 pub fn rt_sigaction(call: &mut Call, signum: i32, act: Ptr<Sigaction>) -> SyscallResult {
     if let (libc::SIGSEGV, Ok(Some(action))) = (signum, call.memory().read_optional(act)) {
         let is_lasting =
@@ -98,7 +100,8 @@ pub fn rt_sigtimedwait(
 ) -> SyscallResult {
     let timeout = call.memory().read_optional(timeout)?.map(Timespec::to_nanos).transpose()?;
     let deadline = call.deadline_after(timeout);
-    // Timers count overruns until their signal is taken, so the tracer needs the details in any case.
+    // Fetch the `siginfo` even if the program did not ask for it: the tracer must know whether the signal
+    // came from a timer, to reset that timer's overrun count.
     let details = call.tracee.scratch(&[Siginfo::new(0, 0)])?;
     match call.execute_with(&[(1, details.0), (2, call.tracee.zeros())]) {
         Err(SyscallError::Failed(Errno::EAGAIN)) => {}
@@ -115,14 +118,15 @@ pub fn rt_sigtimedwait(
     }
 }
 
-/// Switches to polling in the tracee. Polled by the tracer, a signalfd would show the tracer's signals.
+/// Handles `signalfd`. From now on, threads poll their own file descriptors, since a signalfd polled by the
+/// tracer would show the tracer's signals.
 pub fn signalfd(call: &mut Call) -> SyscallResult {
     call.kernel.has_signalfd = true;
     call.kernel.unblock_all(|thread| matches!(thread.state, State::Blocked(Wait::Descriptors(_))));
     Ok(Action::Native)
 }
 
-/// Corrects the records that a read of a signalfd has returned.
+/// Puts virtual process IDs and simulated timer overruns into the records that were read from a signalfd.
 pub fn on_signalfd_read(call: &mut Call, buf: Ptr<SignalfdSiginfo>, len: usize) -> nix::Result<()> {
     let mut records = call.memory().read_slice(buf, len / size_of::<SignalfdSiginfo>())?;
     for record in &mut records {

@@ -1,4 +1,5 @@
-//! Sockets. A program may talk to itself over Unix domain sockets; any other peer lives in real time.
+//! Sockets. A program may talk to itself over Unix domain sockets. Other peers are unsupported, since they
+//! run in real time.
 //!
 //! TCP is unsupported even on the loopback interface, since its timers (Nagle's algorithm, delayed ACKs) run in
 //! the real kernel.
@@ -16,14 +17,15 @@ use super::types::Msghdr;
 use super::{Action, Call, SyscallError, SyscallResult, unsupported};
 use crate::platform::memory::Ptr;
 
-/// glibc asks the name service cache daemon first, and reads the databases itself if that is missing.
+/// The socket of the name service cache daemon. Connecting to it fails with `ENOENT`, which makes glibc read
+/// files such as `/etc/passwd` itself.
 const NSCD_SOCKET: &[u8] = b"/var/run/nscd/socket";
 
 enum Address {
     /// A path, or an abstract name that starts with a null byte.
     Unix(Vec<u8>),
     Internet(SocketAddr),
-    /// The kernel itself, or no address.
+    /// No external peer: a netlink address, or a missing or invalid one.
     Kernel,
     Other(i32),
 }
@@ -48,7 +50,7 @@ fn read_address(call: &Call, addr: Ptr<u8>, addrlen: u32) -> nix::Result<Address
     })
 }
 
-/// Ends the simulation before the program reaches a peer outside itself.
+/// Fails as unsupported if `addr` is the address of a socket outside the simulated program.
 fn ensure_own_peer(call: &Call, addr: Ptr<u8>, addrlen: u32) -> Result<(), SyscallError> {
     let peer = match read_address(call, addr, addrlen)? {
         Address::Kernel => return Ok(()),
@@ -59,7 +61,7 @@ fn ensure_own_peer(call: &Call, addr: Ptr<u8>, addrlen: u32) -> Result<(), Sysca
             _ if Path::new(&format!("/proc/{}/cwd", call.tid)).join(OsStr::from_bytes(&name)).exists() => {
                 name.escape_ascii().to_string()
             }
-            // The kernel fails the call.
+            // No such socket file exists, so let the real kernel return the error.
             _ => return Ok(()),
         },
         Address::Internet(address) => address.to_string(),
@@ -80,7 +82,7 @@ pub fn connect(call: &mut Call, _sockfd: i32, addr: Ptr<u8>, addrlen: u32) -> Sy
     ensure_own_peer(call, addr, addrlen).map(|()| Action::Native)
 }
 
-/// Also handles `accept4`.
+/// Handles `accept` and `accept4`, which wait until the listening socket is readable.
 pub fn accept(call: &mut Call, sockfd: i32) -> SyscallResult {
     io::receive(call, sockfd, Buffers::None, 0)
 }
@@ -113,7 +115,7 @@ pub fn sendmsg(call: &mut Call, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> Sy
     io::send(call, sockfd, Buffers::Vector(Ptr::new(msg.iov), msg.iovlen), flags)
 }
 
-/// Translates the process ID at the start of `struct ucred`.
+/// Handles `getsockopt`. For `SO_PEERCRED`, replaces the peer's real process ID with its virtual one.
 pub fn getsockopt(
     call: &mut Call,
     _sockfd: i32,

@@ -17,7 +17,8 @@ pub struct Profile {
     pub counts_outputs: bool,
 }
 
-/// When the filter lets a call through. Conditions name an argument by its index.
+/// When the seccomp filter lets a system call run untraced. A condition holds the index of an argument, and
+/// the value to compare it with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pass {
     Always,
@@ -30,7 +31,7 @@ pub enum Pass {
 type Handler = Box<dyn Fn(&mut Call) -> SyscallResult + Send + Sync>;
 
 enum Entry {
-    /// The call involves neither time, waiting, randomness nor process IDs.
+    /// The call runs untraced, since it involves neither time, waiting, randomness nor process IDs.
     Passed,
     /// The call has a handler. The rule lists the cases that the filter may pass through untraced.
     Emulated(Handler, fn(Profile) -> Pass),
@@ -47,7 +48,8 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
     table
 });
 
-/// Writes to the standard streams are too frequent to trace. The watchdog finds those that block.
+/// Lets writes to the standard streams run untraced, since they are frequent; the watchdog detects those that
+/// block. If outputs are counted, only writes to stderr run untraced.
 fn standard_output(profile: Profile) -> Pass {
     if profile.counts_outputs { Pass::IfEqual(0, 2) } else { Pass::IfBelow(0, 3) }
 }
@@ -56,12 +58,14 @@ fn unless_counted(profile: Profile) -> Pass {
     if profile.counts_outputs { Pass::Never } else { Pass::Always }
 }
 
-/// Go's standard input is non-blocking; see [`runtimes`](crate::platform::runtimes).
+/// Lets a Go program read stdin untraced, since its stdin is made non-blocking; see
+/// [`runtimes`](crate::platform::runtimes).
 fn go_stdin(profile: Profile) -> Pass {
     if profile.is_go { Pass::IfEqual(0, 0) } else { Pass::Never }
 }
 
-/// Go's scheduler reads the clock between its polls, which is enough to advance time.
+/// Lets a Go program's `epoll_wait` run untraced if its timeout is zero. Go's scheduler reads the clock
+/// between such calls, which is enough to advance simulated time.
 fn go_netpoll(profile: Profile) -> Pass {
     if profile.is_go { Pass::IfEqual(3, 0) } else { Pass::Never }
 }
@@ -172,26 +176,27 @@ impl Table {
         self.emulate(&[flock], file::flock);
         self.emulate(&[fcntl], file::fcntl);
 
-        // Memory.
+        // Memory management calls run untraced.
         self.pass(&[
             brk, get_mempolicy, madvise, mbind, membarrier, memfd_create, mincore, mlock, mlock2, mlockall, mmap,
             mprotect, mremap, mseal, msync, munlock, munlockall, munmap, pkey_alloc, pkey_free, pkey_mprotect,
             set_mempolicy,
         ]);
-        // Descriptors. If one of these blocks after all, the watchdog ends the simulation.
+        // These file descriptor calls run untraced. If one blocks after all, the watchdog ends the
+        // simulation.
         self.pass(&[
             close, close_range, dup, dup3, epoll_create1, epoll_ctl, eventfd2, getpeername, getsockname,
             inotify_add_watch, inotify_init1, inotify_rm_watch, ioctl, listen, lseek, pipe2, sendfile,
             setsockopt, shutdown, socket, socketpair, splice, tee, vmsplice,
         ]);
-        // File systems.
+        // These file system calls run untraced.
         self.pass(&[
             chdir, fadvise64, fallocate, fchdir, fchmod, fchmodat, fchmodat2, fchown, fchownat, fdatasync,
             fgetxattr, flistxattr, fremovexattr, fsetxattr, fstatfs, fsync, getcwd, getdents64, getxattr, lgetxattr,
             linkat, listxattr, llistxattr, lremovexattr, lsetxattr, mknodat, name_to_handle_at, readahead,
             removexattr, setxattr, statfs, symlinkat, sync, sync_file_range, syncfs, umask,
         ]);
-        // The calling thread. `execve` causes a ptrace event.
+        // Calls that affect only the caller run untraced. A ptrace event still reports `execve`.
         self.pass(&[
             execve, execveat, exit, getegid, geteuid, getgid, getgroups, getresgid, getresuid, getrlimit, getuid,
             personality, rt_sigpending, rt_sigprocmask, rt_sigreturn, sched_get_priority_max, sched_get_priority_min,
@@ -200,7 +205,7 @@ impl Table {
         ]);
     }
 
-    /// Adds the calls that newer architectures lack.
+    /// Adds the legacy system calls, such as `open` and `poll`, that x86-64 has and newer architectures lack.
     #[cfg(target_arch = "x86_64")]
     #[rustfmt::skip]
     fn add_legacy(&mut self) {
@@ -265,7 +270,7 @@ pub(super) fn dispatch(call: &mut Call) -> SyscallResult {
     match TABLE.0.get(call.registers.number() as usize) {
         Some(Entry::Emulated(handler, _)) => handler(call),
         Some(Entry::Passed) => Ok(super::Action::Native),
-        // The kernel does not know the number either.
+        // A negative system call number is invalid, so let the real kernel fail it with `ENOSYS`.
         _ if call.registers.number() < 0 => Ok(super::Action::Native),
         Some(Entry::Unsupported) | None => Err(unsupported(format_args!("calls {}", call.name()))),
     }

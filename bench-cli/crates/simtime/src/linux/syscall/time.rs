@@ -11,13 +11,14 @@ use crate::platform::clock::{MONOTONIC_OFFSET, SECOND};
 use crate::platform::kernel::thread::Wait;
 use crate::platform::memory::Ptr;
 
-/// `USER_HZ` is 100.
+/// The unit of `times` in nanoseconds: one tick at Linux's `USER_HZ` of 100.
 const CLOCK_TICK: u64 = SECOND / 100;
 
-/// A negative clock ID encodes the complement of a process or thread ID above this many low bits.
+/// The number of flag bits in a negative (CPU-time) clock ID. The bits above them hold the bitwise complement
+/// of a process or thread ID.
 const CPUCLOCK_BITS: u32 = 3;
 const CPUCLOCK_PERTHREAD: i32 = 4;
-/// With these low bits, a negative clock ID names a device.
+/// A negative clock ID with these low bits refers to a clock device's file descriptor, not to CPU time.
 const CLOCKFD: i32 = 3;
 
 /// Decodes a clock ID.
@@ -147,15 +148,15 @@ pub fn correct_usage(call: &Call, usage: Ptr<Rusage>, cpu_time: u64) -> nix::Res
     call.memory().write(usage, &Rusage { utime: Timeval::from_nanos(cpu_time), maxrss, ..Rusage::zeroed() })
 }
 
-/// `info` points to the uptime, which the three load averages follow.
+/// Handles `sysinfo`. Overwrites its first four fields with the simulated uptime and load averages of zero.
 pub fn sysinfo(call: &mut Call, info: Ptr<[u64; 4]>) -> SyscallResult {
     call.execute()?;
     call.memory().write(info, &[(MONOTONIC_OFFSET + call.now()).div_ceil(SECOND), 0, 0, 0])?;
     Ok(Action::Return(0))
 }
 
-/// Fails as it does without `CAP_SYS_TIME`. A program that reads the simulated time and sets it again would
-/// otherwise move the machine's clock.
+/// Validates the arguments, and then fails with `EPERM` as without `CAP_SYS_TIME`. Otherwise a privileged
+/// program could set the host's real clock to the simulated time.
 pub fn clock_settime(call: &mut Call, clockid: i32, tp: Ptr<Timespec>) -> SyscallResult {
     if clockid >= 0 && clockid != libc::CLOCK_REALTIME {
         return Err(Errno::EINVAL.into());
@@ -167,7 +168,7 @@ pub fn clock_settime(call: &mut Call, clockid: i32, tp: Ptr<Timespec>) -> Syscal
     Err(Errno::EPERM.into())
 }
 
-/// Fails like [`clock_settime`].
+/// Validates the arguments, and then fails with `EPERM` to protect the host's clock, like [`clock_settime`].
 pub fn settimeofday(call: &mut Call, tv: Ptr<Timeval>, tz: Ptr<[i32; 2]>) -> SyscallResult {
     call.memory().read_optional(tv)?.map(Timeval::to_nanos).transpose()?;
     call.memory().read_optional(tz)?;
@@ -178,7 +179,7 @@ pub fn adjtimex(call: &mut Call, buf: Ptr<Timex>) -> SyscallResult {
     clock_adjtime(call, libc::CLOCK_REALTIME, buf)
 }
 
-/// Only reads the clock's state; see [`clock_settime`].
+/// Reports the clock's state with the simulated time. Adjustments fail with `EPERM`, like [`clock_settime`].
 pub fn clock_adjtime(call: &mut Call, clockid: i32, buf: Ptr<Timex>) -> SyscallResult {
     let modes = call.memory().read(buf)?.modes;
     clock(call, clockid)?;

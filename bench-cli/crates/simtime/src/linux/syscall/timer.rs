@@ -27,7 +27,8 @@ fn set(
     let old = get(call, index);
     let timer = &mut call.kernel.timers[index];
     (timer.expires, timer.interval, timer.missed, timer.deferred_until) = (expires, interval, 0, 0);
-    // A periodic timer that starts before simulated time 0 keeps its phase, and counts what it has missed.
+    // If a periodic timer's absolute start lies before simulated time 0, count the expirations up to time 0
+    // as missed, and schedule the next one in the same phase.
     let before_start = clock.offset().unwrap_or_default().saturating_sub(value);
     if is_absolute && value != 0 && interval != 0 && before_start != 0 {
         let periods = before_start.div_ceil(interval);
@@ -65,7 +66,7 @@ fn real_itimer(call: &mut Call) -> usize {
 }
 
 fn to_itimerval(setting: [u64; 2]) -> Itimerval {
-    // An armed timer must not look disarmed.
+    // Round a nonzero time up to at least 1 µs, since a remaining time of zero means "disarmed".
     setting.map(|nanos| Timeval::from_nanos(if nanos == 0 { 0 } else { nanos.max(1_000) }))
 }
 
@@ -186,7 +187,7 @@ fn timerfd(call: &mut Call, fd: i32) -> Result<(usize, OwnedFd), SyscallError> {
     Ok((call.kernel.find_timerfd(&file).ok_or(Errno::EINVAL)?, file))
 }
 
-/// Ignores `TFD_TIMER_CANCEL_ON_SET`, since the clock is never set.
+/// Emulates `timerfd_settime`. Ignores `TFD_TIMER_CANCEL_ON_SET`, since the simulated clock cannot be set.
 pub fn timerfd_settime(
     call: &mut Call,
     fd: i32,

@@ -12,7 +12,7 @@ use crate::platform::clock::{MONOTONIC_OFFSET, REALTIME_OFFSET, SECOND};
 /// The kernel-internal error numbers that request a restart of the call. Programs never see them.
 pub const RESTART_CODES: RangeInclusive<i64> = 512..=516;
 
-/// A time in seconds and in fractions of `UNIT` nanoseconds.
+/// A `timespec` or `timeval`: whole seconds, and a fraction counted in units of `UNIT` nanoseconds.
 #[repr(transparent)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Pod, Zeroable)]
 pub struct Time<const UNIT: u64>([i64; 2]);
@@ -28,7 +28,8 @@ impl<const UNIT: u64> Time<UNIT> {
         Time([(nanos / SECOND) as i64, (nanos % SECOND / UNIT) as i64])
     }
 
-    /// Validates the time. Like the kernel's `ktime_t`, the result saturates after 292 years.
+    /// Converts to nanoseconds, or fails with `EINVAL` if a field is out of range. Like the kernel's
+    /// `ktime_t`, the result saturates at 292 years.
     pub fn to_nanos(self) -> nix::Result<u64> {
         match self.0.map(u64::try_from) {
             [Ok(seconds), Ok(fraction)] if fraction < SECOND / UNIT => {
@@ -45,7 +46,7 @@ impl<const UNIT: u64> Time<UNIT> {
     }
 }
 
-/// A clock ID, by what it measures.
+/// The kind of time that a clock ID measures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Clock {
     Realtime,
@@ -119,9 +120,9 @@ pub struct Siginfo {
     pub errno: i32,
     pub code: i32,
     pub padding: i32,
-    /// `si_timerid` for a timer.
+    /// The sender's process ID, or `si_timerid` in a timer's signal.
     pub pid: i32,
-    /// `si_overrun` for a timer.
+    /// The sender's user ID, or `si_overrun` in a timer's signal.
     pub uid: u32,
     pub value: u64,
     pub cpu_times: [i64; 2],
