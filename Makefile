@@ -140,6 +140,8 @@ lint: ## Check formatting and lints as CI does
 
 # The bench-cli of another checkout to compare with, for example BASELINE=old/target/release/bench-cli.
 BASELINE ?=
+# A broadcast node to measure in place of the example in Go.
+NODE ?=
 
 # More nodes to run: a file with the path of a program and its flags for `bench-cli test` on each line.
 NODES ?=
@@ -152,6 +154,7 @@ clocks: ## Compare runs in simulated time with runs in real time (about 10 minut
 
 .PHONY: bench
 bench: ## Measure simulated runs and sweeps, the embedded runner and the node (about 10 minutes, on an idle machine)
+	BASELINE=$(abspath $(BASELINE)) NODE=$(abspath $(NODE)) $(CARGO) bench --locked -p bench-cli --bench processes
 	BASELINE=$(abspath $(BASELINE)) $(CARGO) bench --locked -p bench-cli --bench cost
 	$(CARGO) bench --locked -p bench-cli --bench embedded
 	$(CARGO) bench --locked -p glomers-node --bench state_machine

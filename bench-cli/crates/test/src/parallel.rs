@@ -1,5 +1,6 @@
 //! A parallel map that keeps the order of its results.
 
+use std::cell::Cell;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, mpsc};
 
@@ -9,6 +10,13 @@ pub fn cores() -> NonZeroUsize {
     let cores = std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN);
     let task = std::env::var("SLURM_CPUS_ON_NODE").ok().and_then(|text| text.parse().ok());
     task.map_or(cores, |task| cores.min(task))
+}
+
+thread_local!(static IS_WORKER: Cell<bool> = const { Cell::new(false) });
+
+/// Returns whether [`in_parallel`] spawned this thread, so that its siblings keep the other cores busy.
+pub(crate) fn is_worker_thread() -> bool {
+    IS_WORKER.get()
 }
 
 /// Applies `work` to `items` on `jobs` threads, and passes the results to `take` in the order of the items,
@@ -31,6 +39,7 @@ pub fn in_parallel<I: Send, R: Send>(
     std::thread::scope(|scope| {
         for items in std::iter::repeat_n(items, jobs) {
             scope.spawn(move || {
+                IS_WORKER.set(true);
                 let next = || items.lock().ok()?.next();
                 while let Some((item, slot)) = next() {
                     let _ = slot.send(work(item));

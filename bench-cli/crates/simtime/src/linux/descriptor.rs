@@ -1,6 +1,7 @@
 //! Copies of a traced process's file descriptors, which the tracer polls on its behalf.
 
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
+use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
@@ -9,7 +10,11 @@ use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 /// The descriptor table of a process.
 #[derive(Debug)]
-pub struct DescriptorTable(OwnedFd);
+pub struct DescriptorTable {
+    pidfd: OwnedFd,
+    /// Copies of the descriptors that an event loop waits for again and again.
+    kept: Vec<(i32, Rc<OwnedFd>)>,
+}
 
 impl DescriptorTable {
     pub fn new(pid: Pid) -> nix::Result<DescriptorTable> {
@@ -23,12 +28,26 @@ impl DescriptorTable {
 
     fn open(id: Pid, flags: PidfdFlags) -> nix::Result<DescriptorTable> {
         let id = rustix::process::Pid::from_raw(id.as_raw()).ok_or(Errno::ESRCH)?;
-        pidfd_open(id, flags).map(DescriptorTable).map_err(errno)
+        pidfd_open(id, flags).map(|pidfd| DescriptorTable { pidfd, kept: Vec::new() }).map_err(errno)
     }
 
     /// Duplicates a descriptor into this process. Both refer to the same open file description.
-    pub fn copy(&self, fd: i32) -> nix::Result<OwnedFd> {
-        pidfd_getfd(&self.0, fd, PidfdGetfdFlags::empty()).map_err(errno)
+    pub fn copy(&self, fd: i32) -> nix::Result<Rc<OwnedFd>> {
+        if let Some((_, copy)) = self.kept.iter().find(|(kept, _)| *kept == fd) {
+            return Ok(Rc::clone(copy));
+        }
+        pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty()).map(Rc::new).map_err(errno)
+    }
+
+    /// Reuses one copy of `fd` until [`DescriptorTable::forget`], which must be called before `fd` is closed.
+    pub fn keep(&mut self, fd: i32) {
+        if self.kept.iter().all(|(kept, _)| *kept != fd) {
+            self.kept.extend(self.copy(fd).ok().map(|copy| (fd, copy)));
+        }
+    }
+
+    pub fn forget(&mut self) {
+        self.kept.clear();
     }
 }
 
@@ -39,7 +58,7 @@ pub fn errno(error: rustix::io::Errno) -> Errno {
 /// A descriptor that a thread waits for.
 #[derive(Debug)]
 pub struct Watch {
-    pub file: OwnedFd,
+    pub file: Rc<OwnedFd>,
     /// The events that end the wait, including `POLLERR` and `POLLHUP` if they do.
     pub events: PollFlags,
 }
@@ -51,10 +70,21 @@ impl Watch {
 }
 
 /// Returns for each descriptor whether one of its events has occurred.
-pub fn ready<'a>(requests: impl Iterator<Item = (BorrowedFd<'a>, PollFlags)>) -> Vec<bool> {
-    let (mut fds, events): (Vec<_>, Vec<_>) =
-        requests.map(|(fd, events)| (PollFd::from_borrowed_fd(fd, events), events)).unzip();
+pub fn ready<'a>(requests: impl Iterator<Item = (BorrowedFd<'a>, PollFlags)> + Clone) -> Vec<bool> {
+    let mut results = Vec::new();
+    poll_into(requests, &mut results);
+    results
+}
+
+/// Like [`ready`], but reuses `results`.
+pub fn poll_into<'a>(
+    requests: impl Iterator<Item = (BorrowedFd<'a>, PollFlags)> + Clone,
+    results: &mut Vec<bool>,
+) {
+    let mut fds = Vec::with_capacity(8);
+    fds.extend(requests.clone().map(|(fd, events)| PollFd::from_borrowed_fd(fd, events)));
     // EINTR means that nothing was ready.
     let _ = poll(&mut fds, Some(&Timespec::default()));
-    fds.iter().zip(events).map(|(fd, events)| fd.revents().intersects(events)).collect()
+    results.clear();
+    results.extend(fds.iter().zip(requests).map(|(fd, (_, events))| fd.revents().intersects(events)));
 }

@@ -43,6 +43,11 @@ use crate::wire::protocol_error::ProtocolError;
 pub(crate) const MAX_LINE_BYTES: usize = 128 << 20;
 /// The size above which an unterminated line on stderr is treated as complete.
 const MAX_STDERR_LINE_BYTES: usize = 64 << 10;
+const LOG_BUFFER_BYTES: usize = 32 << 10;
+
+/// Variables that depend on where and how a shell started bench-cli. Their lengths would shift a node's heap,
+/// and with it the garbage collections of a run that is to repeat.
+const SHELL_STATE: [&str; 4] = ["_", "PWD", "OLDPWD", "SHLVL"];
 
 /// A running node.
 pub(crate) struct NodeProcess {
@@ -119,7 +124,8 @@ impl NodeProcess {
         capabilities::drop_sys_time()?;
         // The orphan mark identifies the run by a path inside its directory.
         let mark = orphans::mark(&log_path);
-        let log = NodeLog::open(log_path)?;
+        // Someone may follow the log of a run in real time.
+        let log = NodeLog::open(log_path, if let Host::Real = host { 0 } else { LOG_BUFFER_BYTES })?;
         let mut execute = |mut command: Command| {
             command.envs(program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
             command.args(&node.args).envs(node.env.iter().map(|(name, value)| (name, value)));
@@ -132,6 +138,9 @@ impl NodeProcess {
                 // No orphan mark: traced processes cannot outlive the run, and their environment must be the
                 // same in every run.
                 Host::Simulated { workers, start } => {
+                    for name in SHELL_STATE {
+                        command.env_remove(name);
+                    }
                     SimulatedProcess::start(workers, command, start.clone())
                         .map(|process| Execution::Simulated(Box::new(process)))
                 }

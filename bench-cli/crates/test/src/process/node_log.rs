@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io;
-use std::io::Write as _;
+use std::io::{BufWriter, Write as _};
 use std::path::PathBuf;
 
 use crate::store::explain;
@@ -17,7 +17,7 @@ const TRUNCATION_NOTE: &str =
 /// The log of one node.
 #[derive(Debug)]
 pub(crate) struct NodeLog {
-    file: File,
+    file: BufWriter<File>,
     path: PathBuf,
     room: u64,
     is_truncated: bool,
@@ -36,10 +36,11 @@ pub enum LogWrite {
 
 impl NodeLog {
     /// Opens or creates the log for appending, so that a restarted node continues its earlier log.
-    pub(crate) fn open(path: PathBuf) -> io::Result<NodeLog> {
+    pub(crate) fn open(path: PathBuf, buffer_bytes: usize) -> io::Result<NodeLog> {
         let file = File::options().append(true).create(true).open(&path)?;
         let length = file.metadata()?.len();
         let is_truncated = length > MAX_LOG_BYTES;
+        let file = BufWriter::with_capacity(buffer_bytes, file);
         Ok(NodeLog { file, path, room: MAX_LOG_BYTES.saturating_sub(length), is_truncated })
     }
 
@@ -69,7 +70,7 @@ mod tests {
     #[test]
     fn a_log_ends_at_its_limit_and_says_so() {
         let folder = tempfile::tempdir().expect("a temporary directory");
-        let mut log = NodeLog::open(folder.path().join("n0.log")).expect("a log");
+        let mut log = NodeLog::open(folder.path().join("n0.log"), 0).expect("a log");
         log.room = 10;
         let mut write = |text: &str| log.write(text.as_bytes()).expect("a written log");
         assert_eq!(

@@ -125,6 +125,7 @@ impl Kernel {
         self.random.fill_bytes(&mut random);
         let code = image::prepare(pid, &self.clock, random, profile)?.code;
         let process = self.process(pid);
+        process.descriptors.forget();
         (process.code, process.segv_action, process.go) = (code, None, GoRuntime::detect(pid));
         let startup = self.options.startup_time.as_ref().and_then(|startup_time| {
             let executable = std::fs::read_link(format!("/proc/{pid}/exe")).ok()?;

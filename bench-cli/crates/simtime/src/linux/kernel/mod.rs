@@ -64,6 +64,10 @@ pub struct Kernel {
     pub status: Option<ExitStatus>,
     /// Counts whatever may have changed the state of a descriptor: a thread has run, or the tracer did I/O.
     pub epoch: u64,
+    /// `epoch` and `sequence` at the last poll of the descriptors. While both stay, so does its result.
+    polled_at: Option<(u64, u64)>,
+    /// Reused by each poll.
+    poll_results: Vec<bool>,
     root: Pid,
     /// The caller's time. The clock may be slightly ahead, since reading it takes time.
     now: u64,
@@ -125,6 +129,8 @@ impl Kernel {
             refusal: None,
             status: None,
             epoch: 0,
+            polled_at: None,
+            poll_results: Vec::new(),
             root,
             sequence: 0,
             decisions: 0,

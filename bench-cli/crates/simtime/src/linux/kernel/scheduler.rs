@@ -5,12 +5,12 @@ use rustix::event::PollFlags;
 
 use super::Kernel;
 use super::thread::{Resume, State, Thread, Wait};
-use crate::Error;
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::{self, Watch};
 use crate::platform::runtimes;
 use crate::platform::stdio::PIPE_CAPACITY;
 use crate::platform::tracee::TraceError;
+use crate::{Error, Schedule};
 
 /// One in this many decisions picks a random runnable thread instead of the first, as a multicore machine
 /// might.
@@ -97,14 +97,12 @@ impl Kernel {
     /// Returns the first thread of the run queue, or sometimes a random one. Threads that yielded come last.
     fn pick(&mut self) -> Option<Pid> {
         let is_urgent = self.has_urgent_thread();
-        let mut queue: Vec<&Thread> = self
-            .threads
-            .iter()
-            .filter(|thread| thread.is_runnable() && thread.has_yielded != is_urgent)
-            .collect();
-        queue.sort_by_key(|thread| thread.sequence);
-        let mut chosen = *queue.first()?;
-        if queue.len() > 1 {
+        let runnable =
+            || self.threads.iter().filter(|thread| thread.is_runnable() && thread.has_yielded != is_urgent);
+        let mut chosen = runnable().min_by_key(|thread| thread.sequence)?;
+        if runnable().nth(1).is_some() {
+            let mut queue: Vec<&Thread> = runnable().collect();
+            queue.sort_by_key(|thread| thread.sequence);
             self.decisions += 1;
             let random = mix(mix(mix(self.options.seed) ^ self.now) ^ self.decisions);
             if random.is_multiple_of(OUT_OF_TURN) {
@@ -161,18 +159,24 @@ impl Kernel {
     /// Moves bytes through the standard streams, and wakes the threads whose descriptors are ready. One `poll`
     /// serves both.
     fn poll_descriptors(&mut self) -> Result<(), String> {
-        let ready = loop {
-            self.epoch += u64::from(self.stdio.flush());
+        // Only the program and the tracer change its descriptors, unless it shares files with other programs.
+        self.epoch += u64::from(self.stdio.flush());
+        if self.polled_at == Some((self.epoch, self.sequence)) && self.is_isolated() {
+            return Ok(());
+        }
+        let mut results = std::mem::take(&mut self.poll_results);
+        loop {
             let pipes = self.stdio.readers().map(|pipe| (pipe, PollFlags::IN));
             let watches = self.threads.iter().flat_map(Thread::watches).map(Watch::request);
-            let ready = descriptor::ready(pipes.into_iter().chain(watches));
+            descriptor::poll_into(pipes.into_iter().chain(watches), &mut results);
             // A full pipe is at least half used. Emptying it may have made it writable.
-            if self.drain([ready[0], ready[1]])? < PIPE_CAPACITY / 2 {
-                break ready;
+            if self.drain([results[0], results[1]])? < PIPE_CAPACITY / 2 {
+                break;
             }
-            self.epoch += 1;
-        };
-        let mut ready = &ready[2..];
+            self.epoch += 1 + u64::from(self.stdio.flush());
+        }
+        self.polled_at = Some((self.epoch, self.sequence));
+        let mut ready = &results[2..];
         for index in 0..self.threads.len() {
             let thread = &mut self.threads[index];
             let own;
@@ -187,7 +191,12 @@ impl Kernel {
                 self.wake(tid, Resume::Retry);
             }
         }
+        self.poll_results = results;
         Ok(())
+    }
+
+    fn is_isolated(&self) -> bool {
+        self.options.machine.schedule() == Schedule::Parallel
     }
 
     /// Reads stdout and stderr, where selected. Returns the number of bytes.

@@ -1,6 +1,7 @@
 //! Interval timers, POSIX timers and timerfds. The real kernel never arms one.
 
 use std::os::fd::{AsFd as _, OwnedFd};
+use std::rc::Rc;
 
 use nix::libc;
 use nix::sys::signal::{Signal, kill};
@@ -133,7 +134,7 @@ impl Kernel {
     }
 
     /// Returns a copy of a timerfd, unless all its descriptors have been closed.
-    fn timerfd(&mut self, index: usize) -> Option<OwnedFd> {
+    fn timerfd(&mut self, index: usize) -> Option<Rc<OwnedFd>> {
         let Timer { pid, notification: Notification::File { id, fd }, .. } = &mut self.timers[index] else {
             return None;
         };

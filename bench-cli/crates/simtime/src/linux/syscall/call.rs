@@ -1,6 +1,7 @@
 //! What a handler can do: read arguments, inject calls, and wait.
 
 use std::os::fd::OwnedFd;
+use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
@@ -129,7 +130,7 @@ impl<'a> Call<'a> {
     }
 
     /// Returns a copy of one of the process's descriptors.
-    pub fn descriptor(&mut self, fd: i32) -> Result<OwnedFd, SyscallError> {
+    pub fn descriptor(&mut self, fd: i32) -> Result<Rc<OwnedFd>, SyscallError> {
         let copy = match self.process().descriptors.copy(fd) {
             // The leader has exited.
             Err(Errno::ESRCH | Errno::EBADF)

@@ -1,6 +1,7 @@
 //! Reads and writes, which block on pipes and sockets.
 
 use std::os::fd::OwnedFd;
+use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -53,7 +54,7 @@ fn remainder(buffers: &[Iovec], mut transferred: u64) -> Option<Iovec> {
 /// A copy of the descriptor that a call uses.
 struct OpenFile {
     fd: i32,
-    copy: OwnedFd,
+    copy: Rc<OwnedFd>,
     stat: Stat,
     flags: OFlags,
 }
@@ -90,6 +91,18 @@ impl OpenFile {
     }
 }
 
+/// Handles the calls that may close or replace standard input, of which the tracer keeps a copy.
+pub fn close_stdin(call: &mut Call) -> SyscallResult {
+    // Processes may share their descriptor table.
+    call.kernel.processes.iter_mut().for_each(|process| process.descriptors.forget());
+    Ok(Action::Native)
+}
+
+/// Translates the flags of `preadv2` and `pwritev2` into those of `recv` and `send`.
+fn to_msg_flags(flags: i32) -> i32 {
+    if flags & libc::RWF_NOWAIT != 0 { libc::MSG_DONTWAIT } else { 0 }
+}
+
 pub fn read(call: &mut Call, fd: i32, buf: u64, count: u64) -> SyscallResult {
     receive(call, fd, Buffers::Single(buf, count), 0)
 }
@@ -116,12 +129,7 @@ pub fn preadv2(
     flags: i32,
 ) -> SyscallResult {
     match offset {
-        -1 => receive(
-            call,
-            fd,
-            Buffers::Vector(iov, iovcnt),
-            if flags & libc::RWF_NOWAIT != 0 { libc::MSG_DONTWAIT } else { 0 },
-        ),
+        -1 => receive(call, fd, Buffers::Vector(iov, iovcnt), to_msg_flags(flags)),
         _ => preadv(call, fd, iov, iovcnt, offset),
     }
 }
@@ -139,6 +147,9 @@ pub fn receive(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> Sy
     let interest = [(fd, READABLE)];
     if call.pending().is_reading_pipe && call.is_ready(&interest)? {
         return Ok(Action::Native);
+    }
+    if fd == 0 {
+        call.process().descriptors.keep(fd);
     }
     let file = OpenFile::new(call, fd)?;
     if file.is_on_disk() || file.flags.contains(OFlags::WRONLY) {
@@ -185,12 +196,7 @@ pub fn pwritev2(
     flags: i32,
 ) -> SyscallResult {
     match offset {
-        -1 => send(
-            call,
-            fd,
-            Buffers::Vector(iov, iovcnt),
-            if flags & libc::RWF_NOWAIT != 0 { libc::MSG_DONTWAIT } else { 0 },
-        ),
+        -1 => send(call, fd, Buffers::Vector(iov, iovcnt), to_msg_flags(flags)),
         _ => file::modify(call, fd),
     }
 }

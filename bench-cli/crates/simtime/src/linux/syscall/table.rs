@@ -169,6 +169,8 @@ impl Table {
         self.emulate(&[pwrite64, pwritev, ftruncate], file::modify);
         self.emulate(&[copy_file_range], file::copy_file_range);
         self.emulate_unless(&[renameat, renameat2, truncate, unlinkat], file::count_output, unless_counted);
+        self.emulate_unless(&[close, close_range], io::close_stdin, |_| Pass::UnlessEqual(0, 0));
+        self.emulate_unless(&[dup3], io::close_stdin, |_| Pass::UnlessEqual(1, 0));
         self.emulate(&[flock], file::flock);
         self.emulate(&[fcntl], file::fcntl);
 
@@ -180,7 +182,7 @@ impl Table {
         ]);
         // Descriptors. If one of these blocks after all, the watchdog ends the simulation.
         self.pass(&[
-            close, close_range, dup, dup3, epoll_create1, epoll_ctl, eventfd2, getpeername, getsockname,
+            dup, epoll_create1, epoll_ctl, eventfd2, getpeername, getsockname,
             inotify_add_watch, inotify_init1, inotify_rm_watch, ioctl, listen, lseek, pipe2, sendfile,
             setsockopt, shutdown, socket, socketpair, splice, tee, vmsplice,
         ]);
@@ -218,8 +220,9 @@ impl Table {
         self.emulate(&[access, readlink], file::with_path::<0>);
         self.emulate(&[mkdir, utime, utimes], file::mkdir);
         self.emulate_unless(&[rename, unlink], file::count_output, unless_counted);
+        self.emulate_unless(&[dup2], io::close_stdin, |_| Pass::UnlessEqual(1, 0));
         self.pass(&[
-            arch_prctl, chmod, chown, dup2, epoll_create, eventfd, fork, futimesat, getdents, inotify_init, lchown,
+            arch_prctl, chmod, chown, epoll_create, eventfd, fork, futimesat, getdents, inotify_init, lchown,
             link, map_shadow_stack, mknod, pipe, rmdir, symlink, vfork,
         ]);
     }

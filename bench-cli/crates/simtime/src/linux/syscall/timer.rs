@@ -1,6 +1,7 @@
 //! Interval timers, POSIX timers and timerfds.
 
 use std::os::fd::OwnedFd;
+use std::rc::Rc;
 
 use bytemuck::Zeroable as _;
 use nix::errno::Errno;
@@ -180,7 +181,7 @@ pub fn timerfd_create(call: &mut Call, clockid: i32, _flags: i32) -> SyscallResu
     Ok(Action::Return(fd.into()))
 }
 
-fn timerfd(call: &mut Call, fd: i32) -> Result<(usize, OwnedFd), SyscallError> {
+fn timerfd(call: &mut Call, fd: i32) -> Result<(usize, Rc<OwnedFd>), SyscallError> {
     call.kernel.expire_timers();
     let file = call.descriptor(fd)?;
     Ok((call.kernel.find_timerfd(&file).ok_or(Errno::EINVAL)?, file))

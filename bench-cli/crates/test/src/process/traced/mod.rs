@@ -5,12 +5,12 @@
 //! Once the network has chosen a node's next message, nothing can overtake it, so the node can handle it
 //! ahead of the clock, in parallel with other nodes. The number of threads does not affect the run.
 
+mod affinity;
 mod timed_program;
 mod workers;
 
 use std::collections::VecDeque;
 use std::process::{Command, ExitStatus};
-use std::sync::mpsc::Receiver;
 
 use node::Time;
 use rustix::process::Signal;
@@ -32,14 +32,11 @@ pub fn on_machine<T>(mut attempt: impl FnMut(&Machine) -> T) -> T {
 }
 
 /// The driver's handle to a program that a worker thread executes in simulated time.
-#[derive(Debug)]
 pub struct SimulatedProcess {
     worker: Worker,
     /// The program's unread output, each piece with the time at which it becomes readable.
     outbox: VecDeque<(Time, Output)>,
-    /// The pending results of the actions sent to the worker thread.
-    ahead: Vec<Receiver<Result<Activity, Error>>>,
-    /// The earliest time at which the program's own timer, or an action in `ahead`, can have a visible
+    /// The earliest time at which the program's own timer, or a queued action, can have a visible
     /// effect.
     next_wake: Time,
     /// The ID of the last message delivered ahead of the clock.
@@ -60,7 +57,6 @@ impl SimulatedProcess {
             next_wake: start.at,
             worker: workers.start(command, start)?,
             outbox: VecDeque::new(),
-            ahead: Vec::new(),
             given: None,
             is_stdout_ignored: false,
             status: None,
@@ -80,7 +76,7 @@ impl SimulatedProcess {
         first: Time,
         action: impl FnOnce(&mut TimedProgram) -> Result<Activity, Error> + Send + 'static,
     ) {
-        self.ahead.push(self.worker.act(action));
+        self.worker.act(action);
         self.next_wake = self.next_wake.min(first);
     }
 
@@ -100,7 +96,7 @@ impl SimulatedProcess {
 
     /// Lets an idle program run its timers up to `until`. No message may arrive before that time.
     pub fn advance(&mut self, until: Time) {
-        if self.ahead.is_empty() && self.next_wake < until {
+        if self.worker.is_idle() && self.next_wake < until {
             self.advance_to(until);
         }
     }
@@ -141,9 +137,8 @@ impl SimulatedProcess {
 
     /// Blocks until the worker thread has finished all queued actions, and records their results.
     fn collect(&mut self) -> Result<(), Error> {
-        for result in self.ahead.drain(..) {
-            let ended = |_| Err(Error::NotSimulated("the thread that executes it has ended".to_owned()));
-            let Activity { written, next_wake, status, unread } = result.recv().unwrap_or_else(ended)?;
+        while let Some(reply) = self.worker.next_reply() {
+            let Activity { written, next_wake, status, unread } = reply?;
             let is_read = |output: &Output| !(self.is_stdout_ignored && output.stream == Stream::Stdout);
             self.outbox.extend(written.into_iter().filter(|(_, output)| is_read(output)));
             (self.next_wake, self.status, self.unread) = (next_wake, status, unread);

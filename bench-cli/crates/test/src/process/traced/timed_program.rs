@@ -121,12 +121,16 @@ impl TimedProgram {
                 self.now = self.now + HANDLING_TIME;
             }
         }
-        Ok(Activity {
+        Ok(self.activity(written))
+    }
+
+    pub(super) fn activity(&self, written: Vec<(Time, Output)>) -> Activity {
+        Activity {
             written,
             next_wake: self.next_wake(),
             status: self.program.status(),
             unread: self.inbox.iter().map(|(_, text)| text.len()).sum::<usize>() + self.program.unread(),
-        })
+        }
     }
 
     /// Returns how many messages to write to stdin now: one, or all that queued up during a pause. As with a

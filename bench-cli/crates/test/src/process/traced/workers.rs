@@ -1,129 +1,217 @@
 //! The threads that execute simulated programs. With ptrace, only the thread that started a program can trace
 //! it.
+//!
+//! The driver's own thread is always one of them, and for the runs of a sweep or a search the only one. It
+//! executes its programs' actions when it needs their results, or would otherwise wait for another thread.
 
-use std::collections::HashMap;
+use std::cell::RefCell;
+use std::collections::{HashMap, VecDeque};
 use std::process::Command;
+use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc::{Receiver, Sender, channel, sync_channel};
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 
+use rustc_hash::FxBuildHasher;
 use simtime::{Error, Schedule};
 
-use super::timed_program::{Start, TimedProgram};
-use crate::parallel::cores;
+use super::affinity::{self, Core, Pinned};
+use super::timed_program::{Activity, Start, TimedProgram};
+use crate::parallel;
+use crate::process::orphans;
 
-/// The pool of threads that execute the simulated programs of one run.
-#[derive(Debug, Default)]
-pub struct Workers {
-    threads: Vec<(Sender<WorkerTask>, JoinHandle<()>)>,
-    /// How many programs have been started.
-    started: usize,
-    /// The first thread's index into the allowed cores, modulo their number. Later threads take the next
-    /// cores.
-    first_core: Option<usize>,
+/// The shares of the programs that the driver's thread and each other thread execute. The driver has the
+/// harness to run, too.
+const DRIVER_SHARE: usize = 2;
+const THREAD_SHARE: usize = 3;
+
+type Reply = Result<Activity, Error>;
+type Action = Box<dyn FnOnce(&mut TimedProgram) -> Reply + Send>;
+
+enum Job {
+    Start(Box<(Command, Start)>, Sender<Reply>),
+    Act(Action),
+    Kill,
 }
 
-/// A job that a worker thread runs on its programs.
-type WorkerTask = Box<dyn FnOnce(&mut WorkerPrograms) + Send>;
+/// The programs of one thread, and the jobs that wait for them.
+#[derive(Default)]
+struct Executor {
+    programs: HashMap<usize, (TimedProgram, Sender<Reply>), FxBuildHasher>,
+    queue: VecDeque<(usize, Job)>,
+}
 
-/// The programs of one worker thread, keyed by the order in which they were started.
-type WorkerPrograms = HashMap<usize, TimedProgram>;
+impl Executor {
+    /// Executes the oldest job of `preferred`, or else the oldest of all. Returns false if there is none.
+    fn step(&mut self, preferred: usize) -> bool {
+        let index = self.queue.iter().position(|(id, _)| *id == preferred).unwrap_or(0);
+        let Some((id, job)) = self.queue.remove(index) else { return false };
+        // Sending fails only after the run has ended.
+        match job {
+            Job::Start(arguments, replies) => match TimedProgram::start(arguments.0, arguments.1) {
+                Ok(program) => {
+                    let _ = replies.send(Ok(program.activity(Vec::new())));
+                    self.programs.insert(id, (program, replies));
+                }
+                Err(error) => drop(replies.send(Err(error))),
+            },
+            Job::Act(action) => {
+                if let Some((program, replies)) = self.programs.get_mut(&id) {
+                    let _ = replies.send(action(program));
+                }
+            }
+            // The tuple drops the program first, so the closed channel tells that it has exited.
+            Job::Kill => drop(self.programs.remove(&id)),
+        }
+        true
+    }
+}
 
-/// A handle to a program on its worker thread. Dropping the handle kills the program, and waits for its exit.
-#[derive(Debug)]
-pub(super) struct Worker {
-    jobs: Sender<WorkerTask>,
-    program: usize,
+/// The driver's connection to another thread.
+#[derive(Clone)]
+struct Remote {
+    jobs: Sender<(usize, Job)>,
+    /// The program whose reply the driver waits for.
+    awaited: Arc<AtomicUsize>,
+}
+
+/// The threads that execute the simulated programs of one run.
+#[derive(Default)]
+pub struct Workers {
+    local: Rc<RefCell<Executor>>,
+    remotes: Vec<(Remote, JoinHandle<()>)>,
+    /// The cores for threads that have not been spawned yet.
+    spare_cores: Vec<Core>,
+    /// Holds the driver's thread on its core, from the first program's start.
+    pinned: Option<Pinned>,
+    /// How many programs have been started.
+    started: usize,
 }
 
 impl Workers {
-    /// Starts a program, assigning threads round-robin. Uses one thread per core, or a single one in
-    /// lockstep.
+    /// Starts a program on one of the threads.
     pub(super) fn start(&mut self, command: Command, start: Start) -> Result<Worker, Error> {
-        let program = self.started;
-        self.started += 1;
-        let threads = if start.machine.schedule() == Schedule::Lockstep { 1 } else { cores().get() };
-        if self.threads.len() < threads {
-            let (jobs, received) = channel::<WorkerTask>();
-            let core_index = *self.first_core.get_or_insert_with(next_core_offset) + self.threads.len();
-            let execute = move || {
-                pin_to_core(core_index);
-                let mut programs = WorkerPrograms::new();
-                received.into_iter().for_each(|job| job(&mut programs));
-            };
-            let thread = std::thread::Builder::new().name("nodes".to_owned()).spawn(execute);
-            self.threads.push((jobs, thread.map_err(Error::Start)?));
+        if self.pinned.is_none() {
+            let has_siblings = orphans::is_marked() || parallel::is_worker_thread();
+            let is_serial = has_siblings || start.machine.schedule() == Schedule::Lockstep;
+            let max_threads = if is_serial { 1 } else { parallel::cores().get().min(start.competitors) };
+            self.spare_cores = affinity::lease(max_threads);
+            self.pinned = Some(Pinned::new(self.spare_cores.pop()));
         }
-        let jobs = &self.threads[program % self.threads.len()].0;
-        let started = send(jobs, move |programs| {
-            TimedProgram::start(command, start).map(|started| drop(programs.insert(program, started)))
-        });
-        started.recv().expect("a thread that has just been started")?;
-        Ok(Worker { jobs: jobs.clone(), program })
+        let id = self.started;
+        self.started += 1;
+        let remote = self.assign(id)?;
+        let (sender, replies) = channel();
+        let mut worker = Worker { id, local: Rc::clone(&self.local), remote, replies, pending: 1 };
+        worker.submit(Job::Start(Box::new((command, start)), sender));
+        worker.next_reply().transpose().map(|_| worker)
     }
+
+    /// Chooses the thread of a program. `None` stands for the driver's own.
+    fn assign(&mut self, id: usize) -> Result<Option<Remote>, Error> {
+        let others = self.remotes.len() + self.spare_cores.len();
+        // Round robin over all threads, in which the driver's sits out the last rounds of each cycle.
+        let slot = id % (DRIVER_SHARE + THREAD_SHARE * others);
+        let index = match slot.checked_sub(DRIVER_SHARE * (others + 1)) {
+            Some(rest) => rest % others,
+            None if slot.is_multiple_of(others + 1) => return Ok(None),
+            None => slot % (others + 1) - 1,
+        };
+        if index == self.remotes.len() {
+            self.remotes.push(spawn(self.spare_cores.pop()).map_err(Error::Start)?);
+        }
+        Ok(Some(self.remotes[index].0.clone()))
+    }
+}
+
+fn spawn(core: Option<Core>) -> std::io::Result<(Remote, JoinHandle<()>)> {
+    let (jobs, received) = channel();
+    let remote = Remote { jobs, awaited: Arc::default() };
+    let awaited = Arc::clone(&remote.awaited);
+    let execute = move || {
+        let _pinned = Pinned::new(core);
+        let mut executor = Executor::default();
+        while let Ok(job) = received.recv() {
+            executor.queue.push_back(job);
+            loop {
+                executor.queue.extend(received.try_iter());
+                if !executor.step(awaited.load(Ordering::Relaxed)) {
+                    break;
+                }
+            }
+        }
+    };
+    Ok((remote, std::thread::Builder::new().name("nodes".to_owned()).spawn(execute)?))
 }
 
 impl Drop for Workers {
     fn drop(&mut self) {
-        for (jobs, thread) in self.threads.drain(..) {
-            drop(jobs);
+        for (remote, thread) in self.remotes.drain(..) {
+            drop(remote);
             // If the thread panicked, its message has already been printed.
             let _ = thread.join();
         }
     }
 }
 
+/// A handle to a program on its thread. Dropping the handle kills the program, and waits for its exit.
+pub(super) struct Worker {
+    id: usize,
+    local: Rc<RefCell<Executor>>,
+    remote: Option<Remote>,
+    replies: Receiver<Reply>,
+    /// How many replies have not been taken.
+    pending: usize,
+}
+
 impl Worker {
-    /// Queues `action` on the program's thread, and returns a receiver for the result.
-    pub(super) fn act<T: Send + 'static>(
-        &self,
-        action: impl FnOnce(&mut TimedProgram) -> T + Send + 'static,
-    ) -> Receiver<T> {
-        let program = self.program;
-        send(&self.jobs, move |programs| {
-            action(programs.get_mut(&program).expect("a program that has been started"))
-        })
+    /// Queues `action`. [`Worker::next_reply`] returns its result.
+    pub(super) fn act(&mut self, action: impl FnOnce(&mut TimedProgram) -> Reply + Send + 'static) {
+        self.pending += 1;
+        self.submit(Job::Act(Box::new(action)));
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.pending == 0
+    }
+
+    /// Waits for the result of the oldest action. Returns `None` if all results have been taken.
+    pub(super) fn next_reply(&mut self) -> Option<Reply> {
+        self.pending = self.pending.checked_sub(1)?;
+        let ended = || Err(Error::NotSimulated("the thread that executes it has ended".to_owned()));
+        Some(self.receive().unwrap_or_else(ended))
+    }
+
+    fn submit(&self, job: Job) {
+        match &self.remote {
+            // If the thread has ended, the channel of replies is closed, too.
+            Some(remote) => drop(remote.jobs.send((self.id, job))),
+            None => self.local.borrow_mut().queue.push_back((self.id, job)),
+        }
+    }
+
+    /// Returns the next reply, or `None` once the program is gone. Executes local jobs while there is none.
+    fn receive(&self) -> Option<Reply> {
+        loop {
+            match self.replies.try_recv() {
+                Ok(reply) => return Some(reply),
+                Err(TryRecvError::Disconnected) => return None,
+                Err(TryRecvError::Empty) => {}
+            }
+            if let Some(remote) = &self.remote {
+                remote.awaited.store(self.id, Ordering::Relaxed);
+            }
+            if !self.local.borrow_mut().step(self.id) {
+                return self.replies.recv().ok();
+            }
+        }
     }
 }
 
 impl Drop for Worker {
     fn drop(&mut self) {
-        let program = self.program;
-        // An error means that the thread has ended, and the program with it.
-        let _ = send(&self.jobs, move |programs| drop(programs.remove(&program))).recv();
+        self.submit(Job::Kill);
+        while self.receive().is_some() {}
     }
 }
-
-/// Queues `job` on a worker thread, and returns a receiver for the result.
-fn send<T: Send + 'static>(
-    jobs: &Sender<WorkerTask>,
-    job: impl FnOnce(&mut WorkerPrograms) -> T + Send + 'static,
-) -> Receiver<T> {
-    let (sender, result) = sync_channel(1);
-    // If nobody waits for the result, the run has ended.
-    let _ = jobs.send(Box::new(move |programs| drop(sender.send(job(programs)))));
-    result
-}
-
-/// Returns a number that differs between runs and between processes, so that parallel runs start on different
-/// cores.
-fn next_core_offset() -> usize {
-    static RUNS: AtomicUsize = AtomicUsize::new(0);
-    std::process::id() as usize + RUNS.fetch_add(1, Ordering::Relaxed)
-}
-
-/// Pins this thread, and the programs that it will start, to one of its allowed cores. Tracer and tracee take
-/// turns, which is a fifth faster on a single core. On failure, the affinity stays unchanged.
-#[cfg(target_os = "linux")]
-fn pin_to_core(core_index: usize) {
-    use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
-
-    let Ok(allowed) = sched_getaffinity(None) else { return };
-    let allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|&core| allowed.is_set(core)).collect();
-    let mut one = CpuSet::new();
-    one.set(allowed[core_index % allowed.len()]);
-    let _ = sched_setaffinity(None, &one);
-}
-
-#[cfg(not(target_os = "linux"))]
-fn pin_to_core(_core_index: usize) {}
