@@ -66,6 +66,10 @@ pub struct Kernel {
     /// A counter that grows whenever a file descriptor's readiness may have changed, for example because a
     /// thread ran or the tracer did I/O. A poll result is valid as long as the counter stays the same.
     pub epoch: u64,
+    /// `epoch` and `sequence` at the last poll of the descriptors. While both stay, so does its result.
+    polled_at: Option<(u64, u64)>,
+    /// Reused by each poll.
+    poll_results: Vec<bool>,
     root: Pid,
     /// The simulated time that the caller last passed to `run`. `clock` may be slightly ahead, since each
     /// clock read advances it.
@@ -129,6 +133,8 @@ impl Kernel {
             refusal: None,
             status: None,
             epoch: 0,
+            polled_at: None,
+            poll_results: Vec::new(),
             root,
             sequence: 0,
             decisions: 0,

@@ -1,6 +1,7 @@
 //! The interface for system call handlers: reading arguments, injecting other calls, and blocking the thread.
 
 use std::os::fd::OwnedFd;
+use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
@@ -131,7 +132,7 @@ impl<'a> Call<'a> {
     }
 
     /// Returns a copy of one of the process's descriptors.
-    pub fn descriptor(&mut self, fd: i32) -> Result<OwnedFd, SyscallError> {
+    pub fn descriptor(&mut self, fd: i32) -> Result<Rc<OwnedFd>, SyscallError> {
         let copy = match self.process().descriptors.copy(fd) {
             // The main thread has exited, so reach the file descriptor table through the calling thread.
             Err(Errno::ESRCH | Errno::EBADF)
