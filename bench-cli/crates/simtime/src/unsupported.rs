@@ -31,6 +31,10 @@ impl Program {
         Err(check().expect_err("there is no simulation here"))
     }
 
+    pub fn request_thread_dump(&mut self) {
+        match *self {}
+    }
+
     pub fn kill_after(&mut self, _: Option<u64>) {
         match *self {}
     }

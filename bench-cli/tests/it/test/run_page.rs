@@ -72,7 +72,7 @@ fn a_run_can_be_explored_by_clicks_search_and_playback() {
         const pixels = $("view").getContext("2d").getImageData(0, 0, $("view").width, $("view").height).data;
         seen.colours = new Set(new Uint32Array(pixels.buffer)).size;
         seen.wider = document.documentElement.scrollWidth > innerWidth;
-        seen.marked = data.marks.some(([, at]) => y(at) > HEAD && y(at) < $("view").clientHeight);
+        seen.marked = state.chosen === data.decisive && visible().includes(state.chosen);
         seen.areas = [...new Set(data.areas.map((area) => area.kind))].sort();
 
         const shown = visible().filter((i) => state.about[i]);
@@ -85,7 +85,7 @@ fn a_run_can_be_explored_by_clicks_search_and_playback() {
         // A request and its reply do not overlap, even without latency.
         press("Escape");
         const isAnswered = (i, j) => messages.from[j] === messages.to[i] && messages.to[j] === messages.from[i]
-          && [ended[i], sent[j], ended[j]].every((time) => Math.abs(time - sent[i]) < 1000);
+          && [ended[i], sent[j], ended[j]].every((time) => Math.abs(realTime(time) - realTime(sent[i])) < 1000);
         const pair = visible().flatMap((i) => visible().map((j) => [i, j])).find((pair) => isAnswered(...pair));
         seen.apart = pair.every((i) => {
           point("pointermove", ...along(line(i), 0.5));
@@ -104,7 +104,7 @@ fn a_run_can_be_explored_by_clicks_search_and_playback() {
 
         const row = document.querySelector("tr[data-at]");
         row.click();
-        seen.row = state.now === Number(row.dataset.at) && y(state.now) > 0 && y(state.now) < $("view").clientHeight;
+        seen.row = state.now === position(Number(row.dataset.at)) && y(state.now) > 0 && y(state.now) < $("view").clientHeight;
 
         const begin = state.now;
         press(" ");
@@ -156,16 +156,36 @@ fn a_small_run_is_shown_whole() {
         &place.path("store/latest/run.html"),
         r#"
         seen.followed = $("follow").value;
-        const isRequest = (i) => lanes[messages.from[i]].kind === "client" && sent[i] < 5e6;
+        const isRequest = (i) => lanes[messages.from[i]].kind === "client" && realTime(sent[i]) < 5e6;
         const requests = [...texts.keys()].filter(isRequest);
         seen.requests = requests.length;
-        seen.first = sent[requests[0]];
+        seen.first = realTime(sent[requests[0]]);
+        seen.rows = new Set(sent).size === count;
         seen.in_view = requests.every((i) => y(sent[i]) > HEAD && y(ended[i]) < $("view").clientHeight);
         "#,
     ) else {
         return;
     };
-    assert_eq!(seen, json!({"followed": "", "requests": 3, "first": 0, "in_view": true}));
+    assert_eq!(seen, json!({"followed": "", "requests": 3, "first": 0, "rows": true, "in_view": true}));
+}
+
+#[test]
+fn a_large_run_has_a_small_page_and_a_diagram() {
+    let mut journal = Journal::default();
+    for at in 1..2000 {
+        let body = format!(r#"{{"n":{at},"text":"{}"}}"#, "x".repeat(10_000));
+        let link = (Address::Node(NodeId(0)), Address::Node(NodeId(1)));
+        journal.deliver(link, (Time::from_nanos(at), Time::from_nanos(at)), body.into(), None);
+    }
+    let mut history = History::new(WorkloadKind::Echo);
+    history.set_nodes(&["n0".to_owned(), "n1".to_owned()], 1);
+    let sent = Some(&Traffic::of(&history, &journal));
+    let page =
+        RunPage { title: "", validity: Validity::Valid, history: &history, stories: &[], sent, problems: "" };
+    let files = std::collections::BTreeMap::from_iter(page.files());
+    assert!(files["run.html"].len() < 15_000_000);
+    assert!(files["messages.svg"].contains("60 of 1999 messages"));
+    assert!(!files.contains_key("explanation.html"));
 }
 
 /// A node's output must not be able to inject HTML or scripts into the page.

@@ -136,15 +136,22 @@ fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) ->
     };
     let accepted =
         if possible.len() == 1 { total.to_string() } else { list(possible.iter()).replace(" and ", " or ") };
+    let events = |function| {
+        history.events().iter().filter(move |event| event.function == function && event.kind == OpType::Ok)
+    };
     let name = match () {
+        () if events(Function::Read).all(|event| int(&event.value) == Some(0)) => "sum-always-zero",
         () if !missing.is_empty() => "sum-without-some",
         () if history.workload() == WorkloadKind::GCounter && Some(&value) > possible.last() => {
             "sum-too-large"
         }
         () if sums.len() > 1 && final_reads(history).all(|(_, event)| int(&event.value) == Some(value)) => {
-            "sum-of-all"
+            let has_shrunk =
+                events(Function::Add).any(|event| int(&event.value).is_some_and(i64::is_negative));
+            if has_shrunk { "sum-of-all" } else { "sum-of-all-growing" }
         }
         () if final_reads(history).count() > wrong.len() => "sum-of-others",
+        () if sums.len() == 1 => "sum-of-one",
         () => "sum",
     };
     let added = |op: &Op| int(&op.value).unwrap_or_default();

@@ -99,6 +99,11 @@ impl Program {
         self.0.outputs_left = outputs;
     }
 
+    /// Sends SIGQUIT to the processes that handle it. Go and the JVM print their stacks when they next run.
+    pub fn request_thread_dump(&mut self) {
+        self.0.request_thread_dump();
+    }
+
     /// Returns the exit status of the first process, if it has ended.
     pub fn status(&self) -> Option<ExitStatus> {
         self.0.status

@@ -5,12 +5,13 @@ use std::fmt::Write as _;
 use std::mem::discriminant;
 
 use bench_harness::address::Service;
-use bench_harness::checker::counterexample::list;
+use bench_harness::checker::counterexample::{Counterexample, list};
 use bench_harness::checker::{Report, Validity};
 use bench_harness::history::History;
 use serde_json::Value as Json;
 
-use super::failures::{Failures, failures, silenced};
+use super::failures::{Failures, failures};
+use super::silence;
 use super::stack_trace::ErrorReport;
 use crate::process::output_tail::OutputTail;
 use crate::wire::protocol_error::ProtocolError;
@@ -24,8 +25,15 @@ const MAX_QUOTED_CHARS: usize = 200;
 type NodeTails = [(String, OutputTail)];
 
 /// Describes the likely root causes of a failure, one per paragraph: errors that nodes printed, protocol
-/// errors and unterminated lines, or else nodes that stopped answering. Empty if there are none.
-pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, ProtocolError)]) -> String {
+/// errors and unterminated lines, or else nodes that stopped answering. The text is empty if there are none.
+///
+/// In a run that is not valid, silent nodes become a counterexample, and the text has only their stacks.
+pub fn cause(
+    history: &History,
+    report: &Report,
+    nodes: &NodeTails,
+    refused: &[(String, ProtocolError)],
+) -> (Option<Counterexample>, String) {
     let mut paragraphs = Vec::new();
     let errors = nodes.iter().filter_map(|(name, tail)| Some((name, ErrorReport::first(&tail.stderr)?)));
     let errors: Vec<_> = errors.collect();
@@ -47,24 +55,26 @@ pub fn cause(history: &History, nodes: &NodeTails, refused: &[(String, ProtocolE
     for (name, tail) in nodes.iter().filter(|(_, tail)| !tail.unfinished.is_empty()) {
         paragraphs.push(format!("{name} {}", tail.silence().unwrap_or_default()));
     }
-    let silenced = silenced(history);
-    if let (true, Some((_, since))) = (paragraphs.is_empty(), silenced.first()) {
-        let names = list(silenced.iter().map(|(name, _)| name));
-        paragraphs.push(format!(
-            "{names} answered nothing from {since:.1} s on, but did not exit. Look for a handler that holds \
-             a lock while it waits for an answer or for another lock."
-        ));
+    let Some(stopped) = paragraphs.is_empty().then(|| silence::counterexample(history)).flatten() else {
+        return (None, paragraphs.join("\n\n"));
+    };
+    let stacks = silence::stacks(nodes);
+    match report.validity() {
+        Validity::Valid => {
+            (None, [stopped.headline, stopped.advice, stacks].join("\n").trim_end().to_owned())
+        }
+        _ => (Some(stopped), stacks),
     }
-    paragraphs.join("\n\n")
 }
 
 /// Describes the operations that failed, and quotes the last lines of a node that failed. Empty if nothing
 /// failed.
 pub fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String {
     let mut text = String::new();
-    let mut suspect = None;
+    let (mut suspect, mut first_failed) = (None, None);
     for Failures { function, count, first, error, misunderstood } in failures(history) {
         let name = history.node_of(first);
+        first_failed = first_failed.or_else(|| nodes.iter().find(|(node, _)| *node == name));
         let total = report.stats.by_function.iter().find(|(of, _)| *of == function);
         let total = total.map_or(0, |(_, outcomes)| outcomes.count());
         let _ = writeln!(
@@ -107,7 +117,7 @@ pub fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String
         );
     }
     let failed = nodes.iter().find(|(_, tail)| ErrorReport::first(&tail.stderr).is_some()).or(suspect);
-    let first = nodes.first().filter(|_| report.workload.stories.is_empty());
+    let first = first_failed.or(nodes.first()).filter(|_| report.workload.stories.is_empty());
     if report.validity() != Validity::Valid
         && let Some((name, OutputTail { stdout, stderr, .. })) = failed.or(first)
     {
@@ -165,7 +175,7 @@ mod tests {
         history.set_nodes(&["n0".to_owned()], 1);
         let report = verdict::check(&history, &Settings::default());
         let nodes = [("n0".to_owned(), tail)];
-        [cause(&history, &nodes, refused), diagnose(&history, &report, &nodes)]
+        [cause(&history, &report, &nodes, refused).1, diagnose(&history, &report, &nodes)]
     }
 
     fn stdout(text: &str) -> OutputTail {

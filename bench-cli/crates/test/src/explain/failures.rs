@@ -8,9 +8,9 @@ use bench_harness::edn::Value;
 use bench_harness::history::{Function, History, Op, OpType, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultPeriod;
-use bench_harness::settings::Fault;
+use bench_harness::settings::{Fault, WorkloadKind};
 
-/// A group of failed operations with the same function and the same error, ignoring quoted text.
+/// A group of failed operations with the same function and the same error, ignoring its text.
 pub(crate) struct Failures {
     pub(crate) function: Function,
     pub(crate) count: u64,
@@ -43,6 +43,12 @@ pub(crate) fn failures(history: &History) -> Vec<Failures> {
     let (faults, never_succeeded) = (timeline::periods(history), never_succeeded(history));
     for event in history.events().iter().filter(|event| matches!(event.kind, OpType::Fail | OpType::Info)) {
         let (Some(failure), Process::Client(_)) = (&event.failure, event.process) else { continue };
+        let name = error_name(failure.cause());
+        if name.is_some_and(|name| is_expected(history.workload(), name))
+            && !never_succeeded.contains(&event.function)
+        {
+            continue;
+        }
         let (error, misunderstood) = if let Some((request, problems)) = failure.malformed_reply() {
             (format!("answered {request} with a malformed reply: {problems}"), Some(request.to_owned()))
         } else if event.is_time_out() {
@@ -57,28 +63,22 @@ pub(crate) fn failures(history: &History) -> Vec<Failures> {
         } else {
             (format!("crashed its client: {}", problem(event)), None)
         };
-        let kind = error.split('"').next().unwrap_or_default().to_owned();
+        let kind = name.or_else(|| error.split('"').next()).unwrap_or_default().to_owned();
         let new = Failures { function: event.function, count: 0, first: event.process, error, misunderstood };
         failures.entry((event.function, kind)).or_insert(new).count += 1;
     }
     failures.into_values().collect()
 }
 
-/// Returns the nodes that stopped answering for good without a nemesis fault to explain it, each with the
-/// time of its last reply in seconds.
-pub(crate) fn silenced(history: &History) -> Vec<(&str, f64)> {
-    /// The number of timeouts in a row after which a node counts as silent.
-    const MIN_TIMEOUTS: usize = 2;
-    let faults = timeline::periods(history);
-    let completions = || history.events().iter().filter(|event| event.kind != OpType::Invoke);
-    let silenced = history.nodes().iter().filter_map(|node| {
-        let mut own = completions().filter(|event| history.node_of(event.process) == **node).rev().peekable();
-        let is_silence = |event: &&Op| event.is_time_out() && fault_during(&faults, history, event).is_none();
-        let unanswered = std::iter::from_fn(|| own.next_if(is_silence)).count();
-        let last = own.next().filter(|event| unanswered >= MIN_TIMEOUTS && !event.is_time_out())?;
-        Some((node.as_str(), last.time as f64 / 1e9))
-    });
-    silenced.collect()
+/// Returns the name of an error reply such as `[:abort "text"]`.
+fn error_name(error: &Value) -> Option<&str> {
+    let Value::Vector(parts) = error else { return None };
+    if let Value::Keyword(name) = parts.first()? { Some(name) } else { None }
+}
+
+/// Returns whether an error is the right reply of a correct node.
+fn is_expected(workload: WorkloadKind, error: &str) -> bool {
+    workload == WorkloadKind::LinKv && ["key-does-not-exist", "precondition-failed"].contains(&error)
 }
 
 /// Returns whether the nemesis had `node` paused at or after `since`, in nanoseconds of the history's clock.
@@ -89,7 +89,7 @@ pub fn was_stopped(history: &History, node: &str, since: u64) -> bool {
 }
 
 /// Returns the first fault that affected the node during the operation whose completion is `end`.
-fn fault_during(faults: &[FaultPeriod], history: &History, end: &Op) -> Option<Fault> {
+pub(super) fn fault_during(faults: &[FaultPeriod], history: &History, end: &Op) -> Option<Fault> {
     let (began, node) = (history.began(end.invocation), history.node_of(end.process));
     let meets =
         |period: &&FaultPeriod| began <= period.ended && period.began <= end.time && period.hits(&node);
@@ -108,9 +108,9 @@ fn fault_clause(fault: Fault) -> &'static str {
 #[cfg(test)]
 mod tests {
     use bench_harness::history;
-    use bench_harness::settings::WorkloadKind;
 
     use super::*;
+    use crate::explain::silence::{counterexample, silenced};
 
     /// Builds an echo history on two nodes. Each event is a time in seconds and the rest of its EDN line.
     fn history(events: &[(u64, &str)]) -> History {
@@ -167,7 +167,8 @@ mod tests {
     #[test]
     fn a_node_that_answers_nothing_more_is_found() {
         let events = [(1, ASKED), (2, ANSWERED), (3, ASKED), (8, SILENT), (9, ASKED), (14, SILENT)];
-        assert_eq!(silenced(&history(&events)), [("n0", 2.0)]);
+        let story = counterexample(&history(&events)).expect("a silent node");
+        assert_eq!(story.headline, "Node stuck: n0 stopped answering; no client got a reply after 2.000 s.");
         assert_eq!(silenced(&history(&events[..4])), [], "one answer may be lost");
         assert_eq!(silenced(&history(&events[2..])), [], "it never answered");
         let recovered = [&events[..], &[(15, ASKED), (16, ANSWERED)]].concat();

@@ -10,6 +10,7 @@ use bench_harness::plural::{count, were};
 use bench_harness::settings::WorkloadKind;
 use serde_json::Value as Json;
 
+use super::silence::STOPPED;
 use super::{StoryLine, performer, spread};
 use crate::explain::early_end;
 use crate::store::journal::{Journal, Message, plain};
@@ -19,12 +20,12 @@ const MAX_EXCERPT_CHARS: usize = 100;
 
 /// Returns advice on a counterexample, including what the journal reveals about its cause.
 pub fn advice(history: &History, story: &Counterexample, journal: Option<&Journal>) -> String {
-    let Some(journal) = journal else { return story.advice.clone() };
+    let Some(journal) = journal.filter(|_| story.kind != STOPPED) else { return story.advice.clone() };
     let cause = match history.workload() {
         _ if !journal.is_complete() => None,
         WorkloadKind::Broadcast | WorkloadKind::GSet => spread::in_words(history, story, journal),
         WorkloadKind::LinKv => performer::in_words(history, story, journal),
-        _ => None,
+        _ => performer::of_duplicate(history, story, journal),
     };
     cause.unwrap_or_else(|| {
         let sent = in_words(history, story, journal).unwrap_or_default();
@@ -64,15 +65,13 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
     }
     // For each node, the first delivered message with the value, or else an undelivered one.
     let mut first: BTreeMap<NodeId, &Message> = BTreeMap::new();
-    let mut senders = Vec::new();
     let time = |message: &Message| message.delivered.unwrap_or(u64::MAX);
     for message in journal.of_story(history, story).filter(is_between_nodes) {
         let Address::Node(dest) = message.dest else { continue };
-        senders.push(message.src);
         let earliest = first.entry(dest).or_insert(message);
         *earliest = std::cmp::min_by_key(*earliest, message, |message| time(message));
     }
-    if senders.is_empty() {
+    if first.is_empty() {
         let is_known = journal.is_complete() && !journal.mentions(&story.subjects);
         return is_known.then(|| format!("No message has {what} in it."));
     }
@@ -83,12 +82,18 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
         let (src, dest) = (name(message.src), name(dest));
         match message.delivered {
             Some(at) => arrived.push((at, format!("{dest} at {:.3} s from {src}", at as f64 / 1e9))),
+            None if journal
+                .about(&story.subjects)
+                .any(|it| it.dest == message.dest && it.delivered.is_some()) => {}
             None => lost.push(format!("from {src} to {dest}")),
         }
     }
     arrived.sort_unstable();
     let never = (0..names.len() as u32).map(NodeId);
-    let never = never.filter(|node| !first.contains_key(node) && !senders.contains(node));
+    // These are claims about the whole run, so messages after the counterexample count, too.
+    let all: Vec<&Message> = journal.about(&story.subjects).collect();
+    let is_involved = |node: NodeId| all.iter().any(|it| it.src == node || it.dest == Address::Node(node));
+    let never = never.filter(|node| !is_involved(*node));
     let never: Vec<&str> = never.filter(|_| journal.is_complete()).map(name).collect();
     let mut sentences = Vec::new();
     if !arrived.is_empty() {
@@ -130,6 +135,7 @@ pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Jou
         StoryLine { remark: last.remark(story), ..row(history.nodes(), &story.subjects, last.message) }
     });
     let (subjects, overwritten) = match (history.workload(), &*story.subjects) {
+        _ if story.kind == STOPPED => return Vec::new(),
         // These workloads only append, so a write that removes a value is a bug.
         (WorkloadKind::Broadcast | WorkloadKind::GSet, all @ [_])
         | (WorkloadKind::Kafka | WorkloadKind::TxnListAppend, all @ [_, _]) => {
@@ -172,6 +178,7 @@ fn row(names: &[String], values: &[Json], message: &Message) -> StoryLine {
     StoryLine {
         began: message.sent,
         ended: message.delivered,
+        link: Some((message.src, message.dest)),
         who: format!("{} → {}", names[message.src.index()], address(names, message.dest)),
         what: excerpt(&message.body),
         answer: message.reply.as_ref().map_or(String::new(), excerpt),

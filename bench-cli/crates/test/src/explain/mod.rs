@@ -3,6 +3,7 @@
 //! - [`text`] shows a checker's counterexample as a timeline. `messages`, `spread` and `performer` add what
 //!   the journal reveals, and `page` and `picture` render HTML.
 //! - [`diagnosis`], [`failures`] and [`stack_trace`] describe failed operations and the nodes' own errors.
+//! - `silence` finds nodes that stopped answering, and where their threads wait.
 //! - [`early_end`] and [`retries`] recognise runs that were too short, and premature retransmissions.
 
 pub mod diagnosis;
@@ -14,11 +15,13 @@ mod performer;
 mod picture;
 pub mod problems;
 pub mod retries;
+pub(crate) mod silence;
 mod spread;
 pub mod stack_trace;
 
 use std::fmt::Write as _;
 
+use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::{Counterexample, Diagram, WitnessOp, list};
 use bench_harness::history::{History, OpType};
 use bench_harness::nemesis::timeline;
@@ -53,6 +56,8 @@ struct StoryLine {
     what: String,
     answer: String,
     remark: String,
+    /// For a message, its sender and receiver.
+    link: Option<(NodeId, Address)>,
 }
 
 impl StoryLine {
@@ -66,6 +71,7 @@ impl StoryLine {
             what: moment.request.clone(),
             answer: moment.answer.clone(),
             remark: moment.remark.clone(),
+            link: None,
         }
     }
 
@@ -93,9 +99,19 @@ impl StoryLine {
     }
 }
 
-/// Returns the time of a counterexample's earliest operation or message, in nanoseconds.
-pub(crate) fn begin(history: &History, story: &Counterexample, journal: Option<&Journal>) -> u64 {
-    proofs(history, story, journal).iter().map(|row| row.began).min().unwrap_or_default()
+/// Returns the time of a counterexample's decisive event, in nanoseconds: the message that the advice is about,
+/// or else the first operation with a remark, or else the earliest operation. A message comes with its link.
+pub(crate) fn decisive(
+    history: &History,
+    story: &Counterexample,
+    journal: Option<&Journal>,
+) -> (u64, Option<(NodeId, Address)>) {
+    let rows = proofs(history, story, journal);
+    let (operations, messages) = rows.split_at(story.moments.len());
+    let decisive = messages.iter().chain(operations).find(|row| !row.remark.is_empty());
+    decisive
+        .or_else(|| rows.iter().min_by_key(|row| row.began))
+        .map_or((0, None), |row| (row.began, row.link))
 }
 
 /// Returns rows for a counterexample's operations, and for the messages that show where a value was lost.

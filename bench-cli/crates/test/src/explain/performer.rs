@@ -48,6 +48,47 @@ fn performed<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) ->
     Some(Performed { node: name(place.index()), place, at, asked, function })
 }
 
+/// Returns the name of the node that performed an operation.
+pub(super) fn node<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) -> Option<&'a str> {
+    performed(history, journal, moment).map(|performed| performed.node)
+}
+
+/// Says which of two operations were forwarded, and where to.
+fn forwarding(operations: [&Performed<'_>; 2]) -> String {
+    let mut sentences =
+        Vec::from_iter(operations.into_iter().filter_map(|Performed { node, asked, function, .. }| {
+            Some(format!("{} forwarded the {function} to {node}. ", (*asked)?))
+        }));
+    sentences.dedup();
+    sentences.concat()
+}
+
+/// Explains who assigned the same offset or id twice. Returns `None` unless a request was forwarded.
+pub(super) fn of_duplicate(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
+    let what = match story.kind.as_str() {
+        "inconsistent-offsets" => "offset",
+        "same-id" | "same-id-elsewhere" => "id",
+        _ => return None,
+    };
+    let [one, other] = &story.moments[..] else { return None };
+    let overlap = history.began(other.operation) <= history.event(one.operation).time;
+    let (one, other) = (performed(history, journal, one)?, performed(history, journal, other)?);
+    if [&one, &other].iter().any(|it| it.function == "poll") || one.asked.or(other.asked).is_none() {
+        return None;
+    }
+    let (forwarded, node) = (forwarding([&one, &other]), one.node);
+    Some(if node != other.node {
+        format!("{forwarded}{node} and {} both assigned this {what}. Only one node may decide.", other.node)
+    } else if overlap {
+        format!(
+            "{forwarded}{node} assigned this {what} twice, to two requests that it handled at the same time. \
+             Check what concurrent handlers in {node} share, and how they lock it."
+        )
+    } else {
+        format!("{forwarded}{node} assigned this {what} twice. Check how {node} computes the next {what}.")
+    })
+}
+
 /// Explains which node used a stale register value or lost a write, with advice.
 pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
     let [.., before, last] = &story.moments[..] else { return None };
@@ -59,12 +100,7 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
         true => "old-value",
         false => "old-value-elsewhere",
     };
-    let mut words = String::new();
-    for Performed { node, asked, function, .. } in [&before, &last] {
-        if let Some(asked) = asked {
-            words += &format!("{asked} forwarded the {function} to {node}. ");
-        }
-    }
+    let mut words = forwarding([&before, &last]);
     let is_question =
         |message: &&Message| message.src == last.place && message.sent <= last.at && !message.is_answer();
     let asked = journal.messages().iter().filter(is_question).map(|message| message.sent).max();
@@ -84,6 +120,26 @@ mod tests {
 
     use crate::explain::tests::{history, journal};
     use crate::explain::text;
+
+    #[test]
+    fn an_offset_is_assigned_by_the_node_that_the_send_was_forwarded_to() {
+        let history = history(
+            WorkloadKind::Kafka,
+            &[
+                (0, 0, "invoke", "send", r#"[[:send "1" 7]]"#),
+                (1, 1, "invoke", "send", r#"[[:send "1" 8]]"#),
+                (5, 1, "ok", "send", r#"[[:send "1" [0 8]]]"#),
+                (6, 0, "ok", "send", r#"[[:send "1" [0 7]]]"#),
+            ],
+        );
+        let stories = verdict::check(&history, &Settings::default()).workload.stories;
+        let journal = journal(&[(1, 0, 4, r#"{"type":"send_ok","in_reply_to":1}"#.to_owned())]);
+        let told = text(&history, &stories, Some(&journal));
+        assert!(
+            told.contains("n0 forwarded the send to n1. n1 assigned this offset twice, to two"),
+            "{told}"
+        );
+    }
 
     /// n0 acknowledges the write of 2 after that of 1, and then n1 answers a read with 1.
     #[test]

@@ -9,6 +9,8 @@ use bench_harness::checker::{Validity, missing_values};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::{Fault, Settings, WorkloadKind};
 
+use super::performer;
+use super::silence::STOPPED;
 use crate::output::wrap;
 use crate::page::{self, RunPage, Traffic};
 use crate::runner::{Measurements, TestConfig, TestResult, message_storm};
@@ -32,9 +34,14 @@ const ERROR_WORDS: [&str; 12] = [
 /// Returns the explanation of a run, causes first. It is empty if nothing is wrong.
 pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
     let traffic = excess_traffic_warning(&config.settings, result, measured).unwrap_or_default();
-    let causes = [&traffic, &result.cause].map(|text| wrap::message(text, super::width()));
+    let wrapped = |text: &str| wrap::message(text, super::width());
     let anomalies = super::text(&result.history, &result.stories, Some(&result.journal));
-    let details = [anomalies, logged_errors(result), result.diagnosis.trim_end().to_owned()];
+    let causes = match result.stories.first() {
+        // The cause holds the stacks of the silent nodes, which are evidence for the anomaly.
+        Some(first) if first.kind == STOPPED => [anomalies, result.cause.clone(), wrapped(&traffic)],
+        _ => [wrapped(&traffic), wrapped(&result.cause), anomalies],
+    };
+    let details = [logged_errors(result), result.diagnosis.trim_end().to_owned()];
     let all = causes.into_iter().chain(details).chain(result.overlooked.clone());
     all.filter(|paragraph| !paragraph.is_empty()).collect()
 }
@@ -76,7 +83,9 @@ pub fn warnings(config: &TestConfig, result: &TestResult, measured: &Measurement
 fn logged_errors(result: &TestResult) -> String {
     let first = result.stories.first().filter(|_| result.cause.is_empty());
     let witnesses = first.map_or(&[][..], |anomaly| &anomaly.moments);
-    let nodes: BTreeSet<_> = witnesses.iter().map(|op| result.history.node_at(op.operation)).collect();
+    let asked = witnesses.iter().map(|op| result.history.node_at(op.operation));
+    let deciders = witnesses.iter().filter_map(|op| performer::node(&result.history, &result.journal, op));
+    let nodes: BTreeSet<_> = asked.chain(deciders.map(Cow::Borrowed)).collect();
     let last_error = |node: &Cow<'_, str>| {
         let log = std::fs::read(result.directory.join(format!("node-logs/{node}.log"))).ok()?;
         // Some libraries log every message as JSON, which may contain any word.

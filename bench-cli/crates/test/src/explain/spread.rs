@@ -20,35 +20,66 @@ pub(crate) struct LastMessage<'a> {
     has_value: bool,
     /// Whether the message arrived before the node's last read.
     has_arrived: bool,
+    /// When the sender got the value.
+    since: u64,
 }
 
 /// Returns, for each node that lacks the value, the last message to it that contained the value, or else the
-/// last one from a node that has the value. Messages with the value come first.
+/// one that shows where a sender dropped the value. Messages with the value come first.
 pub(crate) fn last_messages<'a>(
     history: &'a History,
     story: &'a Counterexample,
     journal: &'a Journal,
 ) -> Vec<LastMessage<'a>> {
-    if !journal.is_complete() {
+    if !journal.is_complete() || story.lacking.is_empty() {
         return Vec::new();
     }
     let lacking: Vec<(NodeId, u64)> = story.lacking_nodes(history).collect();
+    let add = story.moments[0].operation;
+    let added = history.began(add);
+    // The last successful read may be long before the end, so search the whole rest of the run.
+    let carriers: Vec<&Message> = journal.about(&story.subjects).filter(|it| it.sent >= added).collect();
     let lacks = |node: NodeId| lacking.iter().any(|(other, _)| *other == node);
     let has_arrived = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
     let last = |&(node, read): &(NodeId, u64)| {
         let is_to_node = |message: &&Message| message.dest == Address::Node(node);
-        let with = journal.of_story(history, story).filter(is_to_node);
-        let with = with.max_by_key(|message| (has_arrived(message, read), message.sent));
+        let with = carriers.iter().copied().filter(is_to_node);
+        let with = with.max_by_key(|it| (has_arrived(it, read), it.delivered.is_some(), it.sent));
         let is_other =
             |message: &&Message| !message.is_answer() && !lacks(message.src) && message.sent < read;
-        let without = || journal.messages().iter().filter(is_to_node).rfind(is_other);
-        let message = with.or_else(without)?;
+        let others = || journal.messages().iter().filter(is_to_node).filter(is_other);
+        let src = with.or_else(|| others().next_back())?.src;
+        let received =
+            carriers.iter().filter(|it| it.dest == Address::Node(src)).filter_map(|it| it.delivered);
+        let is_origin = history.node_named(&history.node_at(add)) == Some(src);
+        let since = received.min().filter(|_| !is_origin).unwrap_or(added);
+        // The value was dropped when a pending answer arrived, or else left out of the next message.
+        let before = others().rfind(|it| it.src == src && it.sent <= since);
+        let message = with
+            .or_else(|| before.filter(|before| is_answered_after(journal, before, since)))
+            .or_else(|| others().find(|it| it.src == src && it.sent > since))
+            .or(before)?;
         let (has_value, has_arrived) = (with.is_some(), has_arrived(message, read));
-        Some(LastMessage { message, node: &history.nodes()[node.index()], has_value, has_arrived })
+        Some(LastMessage { message, node: &history.nodes()[node.index()], has_value, has_arrived, since })
     };
     let mut all: Vec<LastMessage<'_>> = lacking.iter().filter_map(last).collect();
     all.sort_by_key(|last| !last.has_value);
     all
+}
+
+/// Returns whether the reply to `request` arrived at or after `time`.
+fn is_answered_after(journal: &Journal, request: &Message, time: u64) -> bool {
+    let field = |message: &Message, name: &str| {
+        serde_json::from_str::<serde_json::Value>(&message.body).ok()?.get(name).cloned()
+    };
+    let id = field(request, "msg_id");
+    let answer = journal.messages().iter().find(|answer| {
+        (answer.dest, Address::Node(answer.src)) == (Address::Node(request.src), request.dest)
+            && answer.is_answer()
+            && request.delivered.is_some_and(|at| at <= answer.sent)
+            && (id.is_none() || id == field(answer, "in_reply_to"))
+    });
+    answer.is_some_and(|answer| answer.delivered.is_some_and(|at| at >= time))
 }
 
 impl LastMessage<'_> {
@@ -56,7 +87,10 @@ impl LastMessage<'_> {
     pub(crate) fn remark(&self, story: &Counterexample) -> String {
         let (LastMessage { node, message, .. }, value) = (self, &story.subjects[0]);
         match message.delivered {
-            _ if !self.has_value => format!("last message to {node}, without {value}"),
+            _ if !self.has_value && message.sent > self.since => {
+                format!("next message to {node}, without {value}")
+            }
+            _ if !self.has_value => format!("last message to {node} before {value}"),
             Some(_) if self.has_arrived => format!("arrived, so {node} lost it"),
             Some(_) => "arrived after the last read".to_owned(),
             None if story.kind == early_end::TOO_SHORT => "still on its way at the end".to_owned(),
@@ -87,16 +121,9 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
         return forgotten(&origin, added);
     }
     let all = last_messages(history, story, journal);
-    let LastMessage { message, node, has_value, has_arrived } = all.first()?;
+    let LastMessage { message, node, has_value, has_arrived, since } = all.first()?;
     let src = &history.nodes()[message.src.index()];
     let sent = seconds(message.sent);
-    // Whether the reply to the last message arrived only after the value had been added.
-    let is_unanswered = journal.messages().iter().any(|answer| {
-        (answer.dest, Address::Node(answer.src)) == (Address::Node(message.src), message.dest)
-            && answer.is_answer()
-            && message.delivered.is_some_and(|at| at <= answer.sent)
-            && answer.delivered.is_some_and(|at| at >= added)
-    });
     Some(match message.lost {
         _ if *has_value && *has_arrived => forgotten(node, message.sent).unwrap_or_else(|| {
             format!(
@@ -116,12 +143,12 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
             )
         }
         _ if *has_value => return None,
-        _ if message.sent > added => format!(
+        _ if message.sent > *since => format!(
             "{src} never sent {value} to {node}, although it sent {node} other messages later. Check \
              when {src} omits a value that {node} needs."
         ),
-        _ if is_unanswered => format!(
-            "{src} never sent {value} to {node}. It got {value} before {node} had answered its last message. Look at \
+        _ if is_answered_after(journal, message, *since) => format!(
+            "{src} never sent {value} to {node}. It got {value} before {node} had answered its message of {sent}. Look at \
              what {src} forgets when that answer arrives."
         ),
         _ => format!(
@@ -157,17 +184,21 @@ mod tests {
         for (sent, value, expected) in [
             (20, 7, "← arrived, so n1 lost it"),
             (20, 7, "n1 got 7 from n0, and did not keep it."),
-            (5, 6, "← last message to n1, without 7"),
+            (5, 6, "← last message to n1 before 7"),
             (5, 6, "n0 never sent 7 to n1, and sent n1 nothing after receiving 7."),
-            (8, 6, "It got 7 before n1 had answered its last message."),
+            (8, 6, "It got 7 before n1 had answered its message of 0.008 s."),
             (20, 8, "n0 never sent 7 to n1, although it sent n1 other messages later."),
         ] {
             let message = format!(r#"{{"type":"merge","value":[{value}]}}"#);
             let answer = r#"{"type":"merge_ok","in_reply_to":1}"#.to_owned();
-            let journal = journal(&[(0, 1, sent, message), (1, 0, sent + 1, answer)]);
+            let mut messages = vec![(0, 1, sent, message), (1, 0, sent + 1, answer)];
+            // A much later message is no evidence.
+            messages.extend((sent > 5).then(|| (0, 1, 80, r#"{"type":"merge","value":[9]}"#.to_owned())));
+            let journal = journal(&messages);
             let told = text(&history, &stories, Some(&journal)).replace('\n', " ");
             let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
             assert!(told.contains(expected), "{expected}: {told}");
+            assert!(!told.contains("0.080 s"), "{told}");
         }
     }
 }

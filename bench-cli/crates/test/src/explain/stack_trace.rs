@@ -3,10 +3,15 @@
 use std::fmt;
 
 /// Substrings that identify stack frames in runtimes and libraries, as opposed to the node's own code.
-const LIBRARIES: [&str; 20] = [
+const LIBRARIES: [&str; 27] = [
     // Go
     "/pkg/mod/",
     "/src/bufio/",
+    "/src/context/",
+    "/src/io/",
+    "/src/os/",
+    "/src/syscall/",
+    "/src/time/",
     "/src/encoding/",
     "/src/internal/",
     "/src/log/",
@@ -22,6 +27,8 @@ const LIBRARIES: [&str; 20] = [
     "at jdk.",
     "at kotlin",
     "at scala.",
+    "at sun.",
+    "at com.sun.",
     // Node.js
     "node:",
     "/node_modules/",
@@ -152,6 +159,11 @@ fn top_location<'a>(stack: impl Iterator<Item = &'a &'a str> + Clone) -> Option<
     let mut locations = stack.filter_map(|line| Some((line, location(line)?)));
     let is_own = |(line, _): &(&&str, String)| !LIBRARIES.iter().any(|part| line.contains(part));
     locations.clone().find(is_own).or_else(|| locations.next()).map(|(_, location)| location)
+}
+
+/// Returns the `file:line` of a stack frame in the node's own code.
+pub(super) fn own_location(line: &str) -> Option<String> {
+    location(line).filter(|_| !LIBRARIES.iter().any(|part| line.contains(part)))
 }
 
 /// Extracts `file:line` from a stack frame.

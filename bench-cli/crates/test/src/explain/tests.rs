@@ -138,6 +138,10 @@ fn advice_fits_the_cause() {
             ),
             "Other nodes read the right sum at the same time.",
         ),
+        (
+            told(WorkloadKind::GCounter, &[&add[..], &read(0, "0, :final? true")].concat()),
+            "Every read returned 0.",
+        ),
         (txn("[[:r 1 nil] [:w 2 3]]", "[[:r 1 nil] [:w 2 3]]"), "Nothing to compare:"),
     ] {
         assert!(told.contains(advice), "{told}");
@@ -162,7 +166,7 @@ fn a_wrong_sum_begins_with_the_addition_that_explains_it() {
         let stories = verdict::check(&history, &Settings::default()).workload.stories;
         let told = text(&history, &stories, None);
         assert!(told.contains(&format!("add 5             ok  ← {remark}\n")), "{told}");
-        assert_eq!(begin(&history, &stories[0], None), 10_000_000);
+        assert_eq!(decisive(&history, &stories[0], None).0, 10_000_000);
     }
 }
 

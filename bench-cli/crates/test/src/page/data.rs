@@ -3,6 +3,8 @@
 //! Times are in microseconds. A body often shares a long prefix with an earlier one from the same sender, so
 //! only the rest after that prefix is written.
 
+use std::ops::Range;
+
 use bench_harness::address::{Address, ClientId, NodeId};
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::checker::set_full;
@@ -19,13 +21,14 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use crate::explain;
-use crate::store::journal::{COUNTERS, Journal, Message, plain};
+use crate::store::journal::{COUNTERS, Journal, LogLine, Message, plain};
 
 /// The maximum number of messages on a page. A browser opens a page of this size in a second.
 const MAX_MESSAGES: usize = 150_000;
-/// Once the encoded bodies reach this size, further bodies are cut to [`TRUNCATED_BODY_BYTES`].
-const MAX_TEXT_BYTES: usize = 48 << 20;
-const TRUNCATED_BODY_BYTES: usize = 200;
+/// With these limits and 4 MB of columns, a page stays below 15 MB. Each part is cut around the decisive message.
+const MAX_TEXT_BYTES: usize = 6 << 20;
+const MAX_OPERATIONS: usize = 50_000;
+const MAX_LOG_BYTES: usize = 2 << 20;
 /// Longer bodies are always truncated. A read of 4,000 values fits.
 const MAX_BODY_BYTES: usize = 20 << 10;
 
@@ -46,15 +49,19 @@ struct Data {
     follow: String,
     /// The time at which the diagram opens.
     at: u64,
+    /// The index of the message that is selected at first.
+    decisive: Option<usize>,
+    /// Lines of stderr: lane, time and text.
+    logs: Vec<(usize, u64, String)>,
     /// The names of fields, such as `msg_id`, whose numbers the search ignores.
     counters: [&'static str; COUNTERS.len()],
-    /// The number of messages omitted because of [`MAX_MESSAGES`].
+    /// The number of messages omitted to keep the page small.
     left_out: usize,
     /// Whether the page has every message of the run, with no body truncated.
     is_complete: bool,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 struct Lane {
     name: String,
     kind: &'static str,
@@ -80,47 +87,142 @@ struct Messages {
 }
 
 /// A message between two lanes. Times are in nanoseconds.
-struct ShownMessage<'a> {
-    from: usize,
-    to: usize,
-    sent: u64,
+pub(super) struct ShownMessage<'a> {
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) sent: u64,
     end: Option<u64>,
-    lost: Option<Loss>,
-    body: std::borrow::Cow<'a, str>,
+    pub(super) lost: Option<Loss>,
+    pub(super) body: std::borrow::Cow<'a, str>,
 }
 
-/// Renders the two `<script>` elements that `draw.js` reads: `#data` with JSON, and `#texts` with the bodies.
-pub(super) fn scripts(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> Markup {
-    let lanes = Lanes::new(history, journal);
-    let mut messages = journal
-        .map_or_else(|| history_messages(history, &lanes), |journal| journal_messages(journal, &lanes));
-    messages.sort_by_key(|message| message.sent);
+/// A run's messages in their lanes, and the place at which diagrams of the run open.
+pub(super) struct Scene<'a> {
+    lanes: Lanes,
+    /// Sorted by send time.
+    pub(super) messages: Vec<ShownMessage<'a>>,
+    /// The values whose messages are highlighted.
+    pub(super) follow: Vec<String>,
+    /// The time at which diagrams open, in nanoseconds.
+    pub(super) at: u64,
+    /// The index of the message that the first counterexample is about.
+    decisive: Option<usize>,
+}
+
+impl<'a> Scene<'a> {
+    pub(super) fn new(
+        history: &History,
+        stories: &[Counterexample],
+        journal: Option<&'a Journal>,
+    ) -> Scene<'a> {
+        let lanes = Lanes::new(history, journal);
+        let mut messages = journal
+            .map_or_else(|| history_messages(history, &lanes), |journal| journal_messages(journal, &lanes));
+        messages.sort_by_key(|message| message.sent);
+        let Some(story) = stories.first() else {
+            let (follow, at) = slowest_value(history).unzip();
+            let (follow, at) = (follow.into_iter().collect(), at.unwrap_or_default());
+            return Scene { lanes, messages, follow, at, decisive: None };
+        };
+        let (at, link) = explain::decisive(history, story, journal);
+        let decisive = messages.iter().position(|message| match link {
+            Some((src, dest)) => {
+                (message.sent, message.from, Some(message.to)) == (at, src.index(), lanes.address_lane(dest))
+            }
+            None => message.sent >= at && lanes.all[message.from].kind == "client",
+        });
+        Scene { lanes, messages, follow: story.subjects.iter().map(plain).collect(), at, decisive }
+    }
+
+    pub(super) fn lane_name(&self, lane: usize) -> &str {
+        &self.lanes.all[lane].name
+    }
+
+    /// Returns the indices of up to `max` messages around the opening time.
+    pub(super) fn window(&self, max: usize) -> Range<usize> {
+        around(&self.messages, max, |message| message.sent < self.at)
+    }
+}
+
+/// Returns up to `max` indices of `items`, centred on the first item that is not `is_before`.
+fn around<T>(items: &[T], max: usize, is_before: impl Fn(&T) -> bool) -> Range<usize> {
+    let first = items.partition_point(is_before).saturating_sub(max / 2).min(items.len().saturating_sub(max));
+    first..items.len().min(first + max)
+}
+
+/// Renders the two `<script>` elements that `axis.js` reads: `#data` with JSON, and `#texts` with the bodies.
+pub(super) fn scripts(
+    scene: &Scene<'_>,
+    history: &History,
+    stories: &[Counterexample],
+    journal: Option<&Journal>,
+) -> Markup {
+    let Scene { lanes, messages, at, .. } = scene;
     let last_event = history.events().last().map_or(0, |event| event.time);
     let end = messages.iter().filter_map(|message| message.end).fold(last_event, u64::max);
-    let (follow, at) = first_view(history, stories, journal);
-    let mut data = Data {
-        end: end / 1000,
-        operations: operations(history, &lanes, end),
-        marks: marks(history, stories, &lanes),
-        areas: timeline::periods(history).iter().map(|period| area(history, period, end)).collect(),
-        follow,
-        at: at / 1000,
-        counters: COUNTERS,
-        left_out: messages.len().saturating_sub(MAX_MESSAGES),
-        ..Data::default()
+    let mut window = scene.window(MAX_MESSAGES);
+    let (columns, text) = loop {
+        match encode(&messages[window.clone()], lanes, end) {
+            Ok(encoded) => break encoded,
+            Err(fitting) => window = scene.window(fitting.min(window.len() * 3 / 4)),
+        }
     };
-    data.is_complete = journal.is_some_and(Journal::is_complete) && data.left_out == 0;
-    let first = messages.partition_point(|message| message.sent < at).min(data.left_out);
+    let operations = operations(history, lanes, end);
+    let is_whole = |message: &ShownMessage<'_>| message.body.len() <= MAX_BODY_BYTES;
+    let left_out = messages.len() - window.len();
+    let data = Data {
+        lanes: lanes.all.clone(),
+        end: end / 1000,
+        messages: columns,
+        operations: operations[around(&operations, MAX_OPERATIONS, |op| op[1] < at / 1000)].to_vec(),
+        marks: marks(history, stories, lanes),
+        areas: timeline::periods(history).iter().map(|period| area(history, period, end)).collect(),
+        follow: scene.follow.join(" "),
+        at: at / 1000,
+        decisive: scene.decisive.filter(|index| window.contains(index)).map(|index| index - window.start),
+        logs: journal.map(|journal| logs(journal, *at)).unwrap_or_default(),
+        counters: COUNTERS,
+        left_out,
+        is_complete: journal.is_some_and(Journal::is_complete)
+            && left_out == 0
+            && messages.iter().all(is_whole),
+    };
+    let json = serde_json::to_string(&data).unwrap_or_default().replace('<', "\\u003c");
+    // Only `<` can end a script element or start a comment in it. JSON never contains a raw U+0001, so that
+    // stands in for `<`, and `axis.js` changes it back.
+    let text = text.replace('<', "\u{1}");
+    html! {
+        script type="application/json" id="data" { (PreEscaped(json)) }
+        script type="text/plain" id="texts" { (PreEscaped(text)) }
+    }
+}
+
+/// Encodes the lines of stderr around the time `at` that fit into [`MAX_LOG_BYTES`].
+fn logs(journal: &Journal, at: u64) -> Vec<(usize, u64, String)> {
+    // The longest JSON escape takes six bytes.
+    let escaped =
+        |byte: u8| if byte < b' ' || byte == b'<' { 6 } else { 1 + usize::from(b"\"\\".contains(&byte)) };
+    let size = |line: &LogLine| 20 + line.text.bytes().map(escaped).sum::<usize>();
+    let mut lines = journal.logs();
+    while lines.len() > MAX_LOG_BYTES / 20 || lines.iter().map(size).sum::<usize>() > MAX_LOG_BYTES {
+        lines = &lines[around(lines, lines.len() * 3 / 4, |line| line.at < at)];
+    }
+    lines.iter().map(|line| (line.node.index(), line.at / 1000, line.text.clone())).collect()
+}
+
+/// Encodes messages as columns and bodies. If the bodies exceed [`MAX_TEXT_BYTES`], returns how many fitted.
+fn encode(messages: &[ShownMessage<'_>], lanes: &Lanes, end: u64) -> Result<(Messages, String), usize> {
+    let mut columns = Messages::default();
     let mut text = String::new();
     // The latest body for each sender and power of two of its length. It usually has the same message type,
     // and therefore a long common prefix.
     let mut similar: Vec<(usize, &str)> = vec![(0, ""); lanes.all.len() * usize::BITS as usize];
     let mut last_sent = 0;
-    for (index, message) in messages.iter().skip(first).take(MAX_MESSAGES).enumerate() {
-        let whole = &*message.body;
-        let max_bytes = if text.len() < MAX_TEXT_BYTES { MAX_BODY_BYTES } else { TRUNCATED_BODY_BYTES };
-        let body = &whole[..whole.floor_char_boundary(max_bytes)];
-        data.is_complete &= body.len() == whole.len();
+    for (index, message) in messages.iter().enumerate() {
+        if text.len() > MAX_TEXT_BYTES {
+            return Err(index);
+        }
+        let body = &message.body[..message.body.floor_char_boundary(MAX_BODY_BYTES)];
         let length = body.len().max(1).ilog2() as usize;
         let similar = &mut similar[message.from * usize::BITS as usize + length];
         let (earlier, last) = std::mem::replace(similar, (index, body));
@@ -133,7 +235,6 @@ pub(super) fn scripts(history: &History, stories: &[Counterexample], journal: Op
         }
         text.push('\n');
         let sent = message.sent / 1000;
-        let columns = &mut data.messages;
         columns.after.push(sent - last_sent);
         columns.took.push((message.end.unwrap_or(end) / 1000).saturating_sub(sent));
         columns.from.push(message.from);
@@ -143,15 +244,7 @@ pub(super) fn scripts(history: &History, stories: &[Counterexample], journal: Op
         columns.same.push(if same.is_ascii() { same.len() } else { same.encode_utf16().count() });
         last_sent = sent;
     }
-    data.lanes = lanes.all;
-    let json = serde_json::to_string(&data).unwrap_or_default().replace('<', "\\u003c");
-    // Only `<` can end a script element or start a comment in it. JSON never contains a raw U+0001, so that
-    // stands in for `<`, and `draw.js` changes it back.
-    let text = text.replace('<', "\u{1}");
-    html! {
-        script type="application/json" id="data" { (PreEscaped(json)) }
-        script type="text/plain" id="texts" { (PreEscaped(text)) }
-    }
+    Ok((columns, text))
 }
 
 /// Encodes a fault period for `draw.js`. `end` is the end of the run, in nanoseconds.
@@ -313,19 +406,14 @@ fn marks(history: &History, stories: &[Counterexample], lanes: &Lanes) -> Vec<(u
     moments.filter_map(mark).collect()
 }
 
-/// Returns the initial search and the time, in nanoseconds, at which the diagram opens: those of the first
-/// counterexample, or else of the value that took longest to reach all nodes.
-fn first_view(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> (String, u64) {
-    if let Some(story) = stories.first() {
-        let followed: Vec<String> = story.subjects.iter().map(plain).collect();
-        return (followed.join(" "), explain::begin(history, story, journal));
-    }
+/// Returns the value that took longest to reach all nodes, and when it was added, in nanoseconds.
+fn slowest_value(history: &History) -> Option<(String, u64)> {
     if history.workload().has_stable_latencies()
         && let Some(slowest) = set_full::check(history).worst_stale.first()
     {
         let is_added = |event: &&Op| event.value == OpValue::Element(slowest.element);
         let at = history.events().iter().find(is_added).map_or(0, |event| event.time);
-        return (plain(&json::from_edn(&history.edn(slowest.element))), at);
+        return Some((plain(&json::from_edn(&history.edn(slowest.element))), at));
     }
-    (String::new(), 0)
+    None
 }

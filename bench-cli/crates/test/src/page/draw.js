@@ -1,21 +1,5 @@
-"use strict";
-// Draws the visible part of the message diagram. Times are in microseconds, positions in pixels.
-const $ = (id) => document.getElementById(id);
-const data = JSON.parse($("data").textContent);
-const { lanes, messages } = data;
-const count = messages.after.length;
-const sent = new Float64Array(count);
-const ended = new Float64Array(count);
-const texts = new Array(count);
-{
-  const rests = $("texts").textContent.replaceAll("\u0001", "<").split("\n");
-  let time = 0;
-  for (let i = 0; i < count; i++) {
-    sent[i] = time += messages.after[i];
-    ended[i] = time + messages.took[i];
-    texts[i] = (texts[i - messages.back[i]] ?? "").slice(0, messages.same[i]) + rests[i];
-  }
-}
+// Draws the visible part of the message diagram. Runs after axis.js and shares its globals.
+
 // The latest end time in each block of messages, so that `between` can skip blocks with nothing in flight.
 const BLOCK = 256;
 const blocks = new Float64Array(Math.ceil(count / BLOCK));
@@ -30,7 +14,7 @@ const HEAD = 26,
   LEFT = 58;
 // The y coordinate of time 0, just below the lane names.
 const TOP = HEAD + 16;
-const seconds = (time, digits = 3) => `${(time / 1e6).toFixed(digits)} s`;
+const seconds = (time, digits = 3) => `${(realTime(time) / 1e6).toFixed(digits)} s`;
 const firstTime = () => $("scroll").scrollTop / state.scale;
 const y = (time) => TOP + (time - firstTime()) * state.scale;
 const timeAt = (place) => firstTime() + (place - TOP) / state.scale;
@@ -240,7 +224,7 @@ function tip(path, ends) {
 }
 
 // Draws the labels that fit, in order of priority: counterexample, faults, selected messages, the rest.
-function drawLabels(pen, shown, width, height) {
+function drawLabels(pen, shown, logs, width, height) {
   const taken = [];
   const place = (text, x, y, colour, isNeeded, align = "left") => {
     const wide = pen.measureText(text).width;
@@ -282,7 +266,12 @@ function drawLabels(pen, shown, width, height) {
     place(label(i), x, Math.max(HEAD + 8, Math.min(height - 8, middle)), colours.ink, true, "center");
     named.add(`${messages.from[i]} ${label(i)}`);
   }
-  if (shown.length > 150) return;
+  const labelLogs = () => {
+    for (const [lane, at, text] of logs.length > 150 ? [] : logs) {
+      place(text.length > 48 ? `${text.slice(0, 48)}…` : text, xs[lane] + 7, y(at), colours.stopped, false);
+    }
+  };
+  if (shown.length > 150) return labelLogs();
   for (const i of shown) {
     const kind = kindOf(i);
     if (kind === "clients" && unit < 40) continue;
@@ -297,9 +286,27 @@ function drawLabels(pen, shown, width, height) {
       return place(label(i), x, above + (bend(ends) > 0 ? 8 : -8), colours[kind], false, "center");
     });
   }
+  labelLogs();
+}
+
+// Draws a dot for each line of stderr, and returns the visible lines.
+function drawLogs(pen, height) {
+  const [from, to] = [timeAt(HEAD), state.playing ? state.now : timeAt(height)];
+  const shown = data.logs.filter(([, at]) => from <= at && at <= to);
+  pen.fillStyle = colours.stopped;
+  for (const [lane, at] of shown) pen.fillRect(xs[lane] - 2.5, y(at) - 2.5, 5, 5);
+  return shown;
 }
 
 function drawTimes(pen, height) {
+  if (isOrdered) {
+    Object.assign(pen, { textAlign: "right", fillStyle: colours.muted });
+    const step = Math.ceil(16 / (ROW * state.scale)) * ROW;
+    for (let at = 0; at <= data.end && y(at) < height; at += step) {
+      if (at === 0 || seconds(at) !== seconds(at - step)) pen.fillText(seconds(at), LEFT - 4, y(at));
+    }
+    return;
+  }
   const steps = [1, 2, 5]
     .flatMap((digit) => [...Array(9).keys()].map((power) => digit * 10 ** power))
     .sort((a, b) => a - b);
@@ -355,7 +362,7 @@ function draw() {
     pen.fill();
   });
   drawTimes(pen, height);
-  drawLabels(pen, state.playing ? [] : shown, width, height);
+  drawLabels(pen, state.playing ? [] : shown, drawLogs(pen, height), width, height);
   drawHead(pen, width);
   drawMap(height);
 }

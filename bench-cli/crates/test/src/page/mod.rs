@@ -1,11 +1,13 @@
 //! `run.html`: the verdict of one run, a diagram of its messages over time, and message statistics.
 //!
-//! The page is self-contained. [`data`] encodes the run for the scripts: `draw.js` draws the visible part of
+//! The page is self-contained. [`data`] encodes the run for the scripts: `axis.js` decodes it,
+//! `draw.js` draws the visible part of
 //! the diagram into the elements of [`view`], and `view.js` handles input. Everything else, including the
 //! statistics of [`sent`], is static HTML that can be read without JavaScript.
 
 mod data;
 mod sent;
+mod svg;
 mod view;
 
 use bench_harness::checker::Validity;
@@ -13,6 +15,7 @@ use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
 use maud::{DOCTYPE, PreEscaped, html};
 
+use self::data::Scene;
 pub use self::sent::Traffic;
 use crate::explain;
 use crate::output::html;
@@ -39,33 +42,34 @@ pub struct RunPage<'a> {
 }
 
 impl RunPage<'_> {
-    /// Returns the names and contents of `run.html` and of three legacy files that redirect or link to it.
-    pub fn files(&self) -> [(&'static str, String); 4] {
+    /// Returns the names and contents of `run.html`, `messages.svg`, and the files that redirect to the page:
+    /// `timeline.html` and, unless the run is valid, `explanation.html`.
+    pub fn files(&self) -> Vec<(&'static str, String)> {
         let redirect = html! {
             (DOCTYPE)
             meta http-equiv="refresh" content={ "0; url=" (FILE) };
             a href=(FILE) { (FILE) " shows this run" }
         };
-        let svg_link = html! {
-            svg xmlns="http://www.w3.org/2000/svg" width="400" height="60" font-family="sans-serif" {
-                rect width="400" height="60" fill="white" {}
-                a href=(FILE) {
-                    text x="20" y="36" fill="#005a92" text-decoration="underline" {
-                        (FILE) " shows the messages of this run"
-                    }
-                }
-            }
-        };
-        [
-            (FILE, self.html()),
-            ("explanation.html", redirect.clone().into_string()),
-            ("timeline.html", redirect.into_string()),
-            ("messages.svg", svg_link.into_string()),
-        ]
+        let (redirect, scene) = (redirect.into_string(), self.scene());
+        let mut files = vec![
+            (FILE, self.render(&scene)),
+            ("messages.svg", svg::diagram(&scene).into_string()),
+            ("timeline.html", redirect.clone()),
+        ];
+        files.extend((self.validity != Validity::Valid).then_some((explain::EXPLANATION_FILE, redirect)));
+        files
     }
 
     /// Renders `run.html`.
     pub fn html(&self) -> String {
+        self.render(&self.scene())
+    }
+
+    fn scene(&self) -> Scene<'_> {
+        Scene::new(self.history, self.stories, self.sent.map(|sent| sent.journal))
+    }
+
+    fn render(&self, scene: &Scene<'_>) -> String {
         let RunPage { title, history, stories, sent, problems, .. } = *self;
         let journal = sent.map(|sent| sent.journal);
         let body = html! {
@@ -100,8 +104,8 @@ impl RunPage<'_> {
             }
         };
         let scripts = html! {
-            (data::scripts(history, stories, journal))
-            script { (PreEscaped(include_str!("draw.js"))) (PreEscaped(include_str!("view.js"))) }
+            (data::scripts(scene, history, stories, journal))
+            script { (PreEscaped(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("view.js")))) }
         };
         html::document(title, None, body, scripts)
     }

@@ -169,6 +169,17 @@ function showAnswers() {
   });
 }
 
+// Lists the last lines of stderr up to the current time.
+function showLogs() {
+  const next = data.logs.findIndex(([, at]) => at > state.now);
+  const end = next < 0 ? data.logs.length : next;
+  const lines = data.logs.slice(Math.max(0, end - 6), end);
+  $("logs").hidden = lines.length === 0;
+  $("logs").lastChild.textContent = lines
+    .map(([lane, at, text]) => `${seconds(at)} ${lanes[lane].name}: ${text}`)
+    .join("\n");
+}
+
 const LOSS_REASONS = [
   "",
   "lost at random",
@@ -185,7 +196,7 @@ function choose(i) {
   const head = document.createElement("p");
   const name = document.createElement("strong");
   name.textContent = `${from} → ${to}`;
-  const took = `${((ended[i] - sent[i]) / 1000).toFixed(1)} ms`;
+  const took = `${((realTime(ended[i]) - realTime(sent[i])) / 1000).toFixed(1)} ms`;
   head.append(
     name,
     document.createElement("br"),
@@ -220,6 +231,7 @@ function refresh() {
     isDue = false;
     $("clock").textContent = seconds(state.now);
     showAnswers();
+    showLogs();
     draw();
   });
 }
@@ -385,7 +397,7 @@ document.addEventListener("click", (event) => {
   const row = event.target.closest?.("tr[data-at]");
   if (!row) return;
   pause();
-  const time = Number(row.dataset.at);
+  const time = position(Number(row.dataset.at));
   state.now = time;
   show(time, 0.3);
   choose(sent.findIndex((other, i) => other === time && (!state.about || state.about[i])));
@@ -410,7 +422,7 @@ new ResizeObserver(refresh).observe($("scroll"));
 if (data.left_out > 0) {
   const note = document.createElement("p");
   note.className = "note";
-  note.textContent = `Showing ${count} of ${count + data.left_out} messages.`;
+  note.textContent = `Showing ${count} of ${count + data.left_out} messages, from ${seconds(sent[0])} to ${seconds(sent.at(-1))}.`;
   $("run").append(note);
 }
 
@@ -424,16 +436,24 @@ function begin() {
     /* Not valid percent-encoding: use the fragment as it is. */
   }
   // A small run, such as a shrunk counterexample, is readable without fading any messages.
-  const isSmall = !hash && count > 0 && count <= 60;
+  const isSmall = !hash && isOrdered;
   follow(isSmall ? "" : hash || data.follow);
-  const from = hash && state.about.indexOf(1) >= 0 ? sent[state.about.indexOf(1)] : data.at;
-  const first = isSmall ? (sent.find((time) => time >= from) ?? from) : from;
+  const first = hash && state.about.indexOf(1) >= 0 ? sent[state.about.indexOf(1)] : data.at;
+  // The message that the explanation is about, or else the request of its decisive operation.
+  if (data.decisive !== null && !hash) {
+    if (state.about) state.about[data.decisive] = 1;
+    choose(data.decisive);
+  }
+  const height = $("scroll").clientHeight - HEAD;
+  if (isOrdered) {
+    state.scale = Math.max(18, Math.min(40, (height * 0.9 * ROW) / data.end)) / ROW;
+    state.now = state.chosen < 0 ? first : sent[state.chosen];
+    show(state.now, 0.4);
+    return refresh();
+  }
   const shown = [];
   for (let i = 0; i < count && shown.length < 40; i++) {
-    if (sent[i] < first || (state.about && !state.about[i]) || (!isSmall && kindOf(i) === "clients")) continue;
-    // A gap of over a second, such as the recovery period, ends the initial view.
-    if (isSmall && shown.length > 0 && sent[i] - ended[shown.at(-1)] > 1e6) break;
-    shown.push(i);
+    if (sent[i] >= first && (!state.about || state.about[i]) && kindOf(i) !== "clients") shown.push(i);
   }
   // A run without a journal has no messages between nodes, so frame the counterexample's operations.
   const proofs =
@@ -451,12 +471,11 @@ function begin() {
     if (kindOf(i) !== "clients" && messages.lost[i] === 0) near.push(ended[i] - sent[i]);
   }
   const usual = near.sort((a, b) => a - b)[near.length >> 1];
-  const span = usual > 0 && !isSmall ? Math.max(4 * usual, Math.min(20 * usual, last - first)) : last - first;
-  const height = $("scroll").clientHeight - HEAD;
+  const span = usual > 0 ? Math.max(4 * usual, Math.min(20 * usual, last - first)) : last - first;
   state.scale = Math.min(2, (height * 0.8) / span);
   zoom(1);
-  state.now = Math.min(last, first + span);
-  show(first, 0.08);
+  state.now = state.chosen < 0 ? Math.min(last, first + span) : first;
+  show(first, state.chosen < 0 ? 0.08 : 0.3);
   refresh();
 }
 begin();

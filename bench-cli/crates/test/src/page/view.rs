@@ -40,6 +40,7 @@ pub(super) fn section() -> Markup {
                     div id="message" aria-live="polite" {
                         p class="note screen" { "Click a message to read it." }
                     }
+                    div id="logs" hidden { strong { "Latest lines on stderr" } pre {} }
                     div class="wide" {
                         table {
                             caption { "Latest reply of each node" }
@@ -49,11 +50,12 @@ pub(super) fn section() -> Markup {
                 }
             }
             p class="note" {
-                "Time runs down. "
+                span id="axis" { "Time runs down." } " "
                 b class="nodes" { "Between nodes" } ", "
                 b class="services" { "with services" } ", "
                 b class="clients" { "with clients" } ", "
-                b class="lost" { "✕ lost" } ". Bars are operations. "
+                b class="lost" { "✕ lost" } ", "
+                b class="logs" { "▪ stderr" } ". Bars are operations. "
                 span class="screen" {
                     "Keys: space plays, ← and → step, ↑ and ↓ scroll, + and − zoom, / searches, "
                     "Esc shows everything."

@@ -4,7 +4,7 @@ use std::fmt;
 use std::io;
 
 use rustix::io::Errno;
-use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
+use rustix::process::{Pid, Signal, getpgid, kill_process, kill_process_group, test_kill_process_group};
 
 use super::guard;
 
@@ -28,6 +28,25 @@ impl ProcessGroup {
             Ok(()) | Err(Errno::SRCH | Errno::PERM) => Ok(()),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// Sends SIGQUIT to the processes that handle it, such as Go and the JVM. Others would dump core.
+    ///
+    /// # Errors
+    /// If the system has no `/proc`.
+    pub(crate) fn request_thread_dump(&self) -> io::Result<()> {
+        let handler = |entry: std::fs::DirEntry| {
+            let pid = Pid::from_raw(entry.file_name().to_str()?.parse().ok()?)?;
+            getpgid(Some(pid)).ok().filter(|group| *group == self.0)?;
+            let status = std::fs::read_to_string(entry.path().join("status")).ok()?;
+            let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"))?;
+            let caught = u64::from_str_radix(caught.trim(), 16).ok()?;
+            (caught & (1 << (Signal::QUIT.as_raw() - 1)) != 0).then_some(pid)
+        };
+        for pid in std::fs::read_dir("/proc")?.flatten().filter_map(handler) {
+            kill_process(pid, Signal::QUIT)?;
+        }
+        Ok(())
     }
 
     /// Returns whether the group still has a process. Zombies count.

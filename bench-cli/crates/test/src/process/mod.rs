@@ -199,6 +199,14 @@ impl NodeProcess {
         self.stdout.take_lines(usize::MAX)
     }
 
+    /// Returns the new lines on stdout that are not messages, and copies them to the node's log if possible.
+    pub(crate) fn log_stdout(&mut self, now: Time) -> Vec<String> {
+        let mut lines = self.read_stdout(now);
+        lines.retain(|line| !line.starts_with('{'));
+        let _ = lines.iter().try_for_each(|line| self.log.write(format!("{line}\n").as_bytes()).map(drop));
+        lines
+    }
+
     /// Returns whether the node has written more than [`MAX_LINE_BYTES`] bytes without a newline.
     pub(crate) fn has_endless_line(&self) -> bool {
         self.stdout.lines.unfinished().len() > MAX_LINE_BYTES
@@ -255,6 +263,7 @@ impl NodeProcess {
             unfinished,
             stderr: self.stderr.last.join(),
             refused: self.refused.clone(),
+            thread_dump: Vec::new(),
         }
     }
 

@@ -24,6 +24,8 @@ pub struct OutputTail {
     pub stderr: String,
     /// The protocol error after which stdout was no longer read, if there was one.
     pub(crate) refused: Option<ProtocolError>,
+    /// What a node that had stopped answering printed on SIGQUIT.
+    pub(crate) thread_dump: Vec<String>,
 }
 
 impl OutputTail {

@@ -93,9 +93,9 @@ impl RealProcess {
         self.child.try_wait().ok()?
     }
 
-    /// Sends a signal to the program and its child processes.
+    /// Sends a signal to the program and its child processes. SIGQUIT goes only to those that handle it.
     pub(crate) fn signal(&self, signal: Signal) -> io::Result<()> {
-        self.group.signal(signal)
+        if signal == Signal::QUIT { self.group.request_thread_dump() } else { self.group.signal(signal) }
     }
 }
 

@@ -267,7 +267,7 @@ fn run_once(
     store.link_latest()?;
     log.quiet_line(&text)?;
     let nodes: Vec<(String, OutputTail)> = spec.names.iter().cloned().zip(stats.output_tails).collect();
-    let cause = diagnosis::cause(&history, &nodes, log.refused());
+    let (stopped, cause) = diagnosis::cause(&history, &report, &nodes, log.refused());
     let diagnosis = diagnosis::diagnose(&history, &report, &nodes);
     log.quiet_line(&format!("{cause}\n{diagnosis}"))?;
     let explain = |story: Counterexample| match log.refused() {
@@ -277,7 +277,7 @@ fn run_once(
             ..story
         },
     };
-    let stories = report.workload.stories.iter().cloned().map(explain).collect();
+    let stories = stopped.into_iter().chain(report.workload.stories.iter().cloned().map(explain)).collect();
     Ok(TestResult {
         validity: report.validity(),
         results,

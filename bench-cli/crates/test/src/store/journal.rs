@@ -27,6 +27,17 @@ pub struct Journal {
     bytes: usize,
     /// Whether messages are missing because a protocol error stopped the reading of a node's stdout.
     has_gaps: bool,
+    logs: Vec<LogLine>,
+    /// How many more bytes of stderr may be recorded.
+    log_room: usize,
+}
+
+/// The beginning of a line that a node wrote to stderr. Its time is on the same clock as those of messages.
+#[derive(Clone, Debug)]
+pub(crate) struct LogLine {
+    pub(crate) node: NodeId,
+    pub(crate) at: u64,
+    pub(crate) text: String,
 }
 
 /// A recorded message. By default, its sender is a node.
@@ -57,6 +68,29 @@ impl Message {
 }
 
 impl Journal {
+    /// Creates an empty journal. `with_logs` makes it record stderr, which only the page shows.
+    pub(crate) fn new(with_logs: bool) -> Journal {
+        Journal { log_room: if with_logs { MAX_BYTES / 4 } else { 0 }, ..Journal::default() }
+    }
+
+    /// Records lines of a node's stderr, while there is room.
+    pub(crate) fn log(&mut self, node: NodeId, at: Time, lines: &[String]) {
+        const MAX_LINE_BYTES: usize = 240;
+        for line in lines {
+            if self.log_room == 0 {
+                return;
+            }
+            let text = line[..line.floor_char_boundary(MAX_LINE_BYTES)].to_owned();
+            self.log_room = self.log_room.saturating_sub(OVERHEAD + text.len());
+            self.logs.push(LogLine { node, at: at.as_nanos(), text });
+        }
+    }
+
+    /// Returns the lines of all nodes' stderr, in time order.
+    pub(crate) fn logs(&self) -> &[LogLine] {
+        &self.logs
+    }
+
     /// Records a delivered message, with the reply if it went to a service. Does nothing if the journal is
     /// full.
     pub fn deliver(
@@ -115,6 +149,7 @@ impl Journal {
         self.others.retain_mut(|message| thread(&mut message.src) && thread(&mut message.dest));
         sort_and_rebase(&mut self.messages, run);
         sort_and_rebase(&mut self.others, run);
+        self.logs.iter_mut().for_each(|line| line.at = run.relative(Time::from_nanos(line.at)));
     }
 
     /// Returns the messages between clients and nodes, and the lost replies of services, in the order sent.
@@ -258,6 +293,14 @@ pub const COUNTERS: [&str; 12] = [
 /// Formats a JSON value, without quotes if it is a string, so that `3` and `"3"` compare equal.
 pub fn plain(value: &Json) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Returns whether the JSON text `body` contains all `values`, as [`plain`] formats them.
+pub(crate) fn mentions_all(body: &str, values: &[String]) -> bool {
+    values.is_empty()
+        || values.iter().all(|value| body.contains(value))
+            && serde_json::from_str(body)
+                .is_ok_and(|body| values.iter().all(|value| has(&body, value, false)))
 }
 
 /// Returns an object's fields except [`COUNTERS`], or an array's items with empty names.

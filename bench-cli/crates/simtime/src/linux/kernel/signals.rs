@@ -2,6 +2,7 @@
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
@@ -53,6 +54,16 @@ impl Kernel {
         thread.is_signalled = true;
         if matches!(thread.state, State::Blocked(_) | State::Throttled(_)) {
             self.unblock(tid);
+        }
+    }
+
+    /// Sends SIGQUIT to the processes that have a handler for it.
+    pub fn request_thread_dump(&mut self) {
+        self.epoch += 1;
+        for process in &mut self.processes {
+            if procfs::signals(process.pid).caught.contains(libc::SIGQUIT) {
+                process.has_new_signals |= kill(process.pid, Signal::SIGQUIT).is_ok();
+            }
         }
     }
 

@@ -180,12 +180,15 @@ impl SimulatedProcess {
         self.collect()
     }
 
-    /// Pauses the program on SIGSTOP, and resumes it on SIGCONT. Ignores other signals; drop the handle to
-    /// kill.
+    /// Pauses the program on SIGSTOP, and resumes it on SIGCONT. SIGQUIT requests a thread dump. Ignores
+    /// other signals; drop the handle to kill.
     pub(crate) fn signal(&mut self, now: Time, signal: Signal) -> Result<(), Error> {
         let is_paused = signal == Signal::STOP;
         if is_paused || signal == Signal::CONT {
             self.act(now, move |program| program.pause(now, is_paused));
+            self.collect()?;
+        } else if signal == Signal::QUIT {
+            self.act(now, move |program| program.request_thread_dump(now));
             self.collect()?;
         }
         Ok(())

@@ -151,6 +151,13 @@ impl TimedProgram {
         self.advance(self.now)
     }
 
+    /// Makes the program print the stacks of its threads at `at`, if its runtime can.
+    pub(super) fn request_thread_dump(&mut self, at: Time) -> Result<Activity, Error> {
+        self.program.request_thread_dump();
+        self.timer = Some((at, at));
+        self.advance(at)
+    }
+
     fn next_wake(&self) -> Time {
         if self.is_paused || self.program.status().is_some() {
             return Time::NEVER;

@@ -8,6 +8,7 @@ mod crash_point;
 mod delivery;
 mod lifecycle;
 mod node_output;
+mod thread_dump;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -66,9 +67,12 @@ pub(super) fn drive(
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);
-    let output_tails = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
-    driver.kill_all();
+    let mut output_tails: Vec<_> = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
     let now = driver.now();
+    if outcome.is_ok() {
+        driver.dump_threads(&mut output_tails);
+    }
+    driver.kill_all();
     let Driver { mut run, lateness, mut journal, .. } = driver;
     journal.complete(&mut run, now, |Body(text)| text);
     let counts = run.message_counts();
@@ -175,7 +179,8 @@ impl<'a> Driver<'a> {
             launches: launch::schedule(count, spec.seed),
             starts: 0,
             lateness: Vec::new(),
-            journal: Journal::default(),
+            // The runs of a sweep do without stderr on their pages.
+            journal: Journal::new(!crate::process::orphans::is_marked()),
             flood: FloodGuard::new(count),
             log,
             logged: 0,

@@ -37,6 +37,7 @@ impl Driver<'_> {
     pub(super) fn read_stderr(&mut self, node: NodeId) -> Result<(), RunError> {
         let (write, lines) = self.nodes.process(node).read_stderr(self.clock.now())?;
         self.flood.count_stderr(&self.names, node, &lines)?;
+        self.journal.log(node, self.clock.now(), &lines);
         if self.log.verbosity.stderr && write == LogWrite::Complete {
             for line in lines {
                 self.log.line(&format!("{} stderr: {line}", self.names.of(node)))?;

@@ -1,0 +1,56 @@
+//! Asks nodes that stopped answering for the stacks of their threads, once the run is over.
+
+use std::time::Duration;
+
+use bench_harness::address::NodeId;
+use rustix::process::Signal;
+
+use super::Driver;
+use crate::explain::silence::silenced;
+use crate::process::output_tail::OutputTail;
+
+/// The number of nodes that are asked. All run the same program, so more would only repeat the stacks.
+const MAX_NODES: usize = 2;
+/// How long a runtime may take to begin its dump.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// The pause in the output after which a dump counts as complete.
+const QUIET: Duration = Duration::from_millis(100);
+const MAX_LINES: usize = 200_000;
+
+impl Driver<'_> {
+    /// Adds thread dumps to the `tails` of silent nodes. A Go program exits after its dump.
+    pub(super) fn dump_threads(&mut self, tails: &mut [OutputTail]) {
+        for silence in silenced(self.run.history()).into_iter().take(MAX_NODES) {
+            let node = silence.node;
+            if self.nodes.has_started(node) {
+                tails[node.index()].thread_dump = self.thread_dump(node);
+            }
+        }
+    }
+
+    /// Sends SIGQUIT, and returns what the node then writes. The run is over, so errors only end the dump.
+    fn thread_dump(&mut self, node: NodeId) -> Vec<String> {
+        let (mut now, mut lines) = (self.now(), Vec::new());
+        let process = self.nodes.process(node);
+        if process.signal(now, Signal::QUIT).is_err() {
+            return lines;
+        }
+        let end = now + TIMEOUT;
+        while now < end && lines.len() < MAX_LINES {
+            now = now + QUIET;
+            match process.simulated().map(|simulated| simulated.run(now)) {
+                Some(Ok(_)) => {}
+                Some(Err(_)) => break,
+                None => std::thread::sleep(QUIET),
+            }
+            let before = lines.len();
+            // Go writes its dump to stderr, and the JVM to stdout.
+            lines.extend(process.read_stderr(now).map(|(_, lines)| lines).unwrap_or_default());
+            lines.extend(process.log_stdout(now));
+            if before > 0 && lines.len() == before {
+                break;
+            }
+        }
+        lines
+    }
+}
