@@ -33,6 +33,11 @@ impl Program {
         Err(check().expect_err("there is no simulation here"))
     }
 
+    /// Asks the runtime to print the stacks of its threads.
+    pub fn request_thread_dump(&mut self) {
+        match *self {}
+    }
+
     /// Limits how many more outputs the program may make before it is killed.
     pub fn kill_after(&mut self, _: Option<u64>) {
         match *self {}
