@@ -23,6 +23,7 @@
 //! | `kernel` | Threads, processes, signals and timers. One thread runs at a time; all others are held in a ptrace-stop. |
 //! | `clock`, `image` | The clock is a page of shared memory. At `execve`, the vDSO is patched to read it. |
 //! | `tracee`, `memory`, `descriptor`, `procfs` | Access to a traced thread. |
+//! | `sites`, `breakpoints` | The places at which a thread can be stalled, and the breakpoints for stalls and coverage. |
 //! | `runtimes` | Shortcuts for language runtimes. |
 //! | `arch` | Registers and machine code. |
 //! | `sys` | All unsafe code. |
@@ -35,6 +36,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")), allow(dead_code))]
+mod coverage;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")), allow(dead_code))]
 mod machine;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #[path = "linux/mod.rs"]
@@ -42,9 +45,12 @@ mod platform;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
 #[path = "unsupported.rs"]
 mod platform;
+mod stall;
 
+pub use coverage::Coverage;
 pub use machine::{Machine, Schedule};
 pub use platform::{Program, check, has_fixed_addresses};
+pub use stall::{Location, ParseLocationError, Site, Stall, StallEvent};
 
 /// The most processor time that a thread may use without a traced system call. After that, it probably spins
 /// on a variable that only another thread can change.
@@ -70,6 +76,11 @@ pub struct Options {
     pub index: usize,
     /// Delays each `execve`. Without it, programs start in no time.
     pub startup_time: Option<StartupTime>,
+    /// Whether [`Program::add_stall`] will be used. Go then gets two processors unless `GOMAXPROCS` is set, so
+    /// that other goroutines run during a stall.
+    pub has_stalls: bool,
+    /// Collects the program's sites, and which of them it reaches.
+    pub coverage: Option<Coverage>,
 }
 
 /// Where a program writes.

@@ -2,7 +2,7 @@
 
 use std::process::{Command, ExitStatus};
 
-use crate::{Error, Options, Output};
+use crate::{Error, Options, Output, Stall, StallEvent};
 
 /// Uninhabited: no program can be started.
 #[derive(Debug)]
@@ -32,6 +32,18 @@ impl Program {
     }
 
     pub fn kill_after(&mut self, _: Option<u64>) {
+        match *self {}
+    }
+
+    pub fn add_stall(&mut self, _: usize, _: Stall) {
+        match *self {}
+    }
+
+    pub fn take_stall_events(&mut self) -> Vec<StallEvent> {
+        match *self {}
+    }
+
+    pub fn set_wall_clock_offset(&mut self, _: i64) {
         match *self {}
     }
 

@@ -47,7 +47,7 @@ impl Clock {
         ftruncate(&file, SHARED_SIZE)?;
         fcntl_add_seals(&file, SealFlags::SHRINK)?;
         let clock = Clock { shared: SharedWords::map(&file)?, file };
-        clock.word(EPOCH).store(REALTIME_OFFSET - MONOTONIC_OFFSET, Relaxed);
+        clock.set_wall_clock_offset(0);
         clock.advance_to(now);
         Ok(clock)
     }
@@ -63,6 +63,17 @@ impl Clock {
 
     pub fn now(&self) -> u64 {
         self.word(MONOTONIC).load(Relaxed).saturating_sub(MONOTONIC_OFFSET)
+    }
+
+    /// Returns `CLOCK_REALTIME` minus the simulated time.
+    pub fn realtime_offset(&self) -> u64 {
+        self.word(EPOCH).load(Relaxed).wrapping_add(MONOTONIC_OFFSET)
+    }
+
+    /// Moves `CLOCK_REALTIME` this far from its usual value, but not before 1970 or as far the other way.
+    pub fn set_wall_clock_offset(&self, nanos: i64) {
+        const USUAL: i64 = (REALTIME_OFFSET - MONOTONIC_OFFSET) as i64;
+        self.word(EPOCH).store((USUAL + nanos.clamp(-USUAL, USUAL)) as u64, Relaxed);
     }
 
     pub fn advance_to(&self, time: u64) {

@@ -1,7 +1,9 @@
 //! The memory of a traced process.
 
+use std::fs::File;
 use std::io::{IoSlice, IoSliceMut};
 use std::marker::PhantomData;
+use std::os::unix::fs::FileExt as _;
 
 use bytemuck::Pod;
 use nix::errno::Errno;
@@ -103,6 +105,32 @@ impl Memory {
             &[IoSlice::new(bytes)],
             &[RemoteIoVec { base: to.0 as usize, len: bytes.len() }],
         )
+    }
+
+    /// Applies many small changes to code, with one write for each page.
+    pub fn patch_code(self, mut patches: Vec<(u64, &[u8])>) -> nix::Result<()> {
+        /// Up to this many patches, ptrace is cheaper than opening the file.
+        const MAX_SINGLE_PATCHES: usize = 4;
+        let is_bulk = patches.len() > MAX_SINGLE_PATCHES;
+        let file =
+            is_bulk.then(|| File::options().write(true).open(format!("/proc/{}/mem", self.0)).ok()).flatten();
+        patches.sort_unstable();
+        for page in patches.chunk_by(|a, b| a.0 / PAGE_SIZE == b.0 / PAGE_SIZE) {
+            if let (Some(file), Some(&(start, _)), Some((last, bytes))) = (&file, page.first(), page.last())
+                && let Ok(mut code) =
+                    self.read_slice(Ptr::<u8>::new(start), (last - start) as usize + bytes.len())
+            {
+                for (address, bytes) in page {
+                    code[(address - start) as usize..][..bytes.len()].copy_from_slice(bytes);
+                }
+                // Hardened kernels refuse this write.
+                if file.write_all_at(&code, start).is_ok() {
+                    continue;
+                }
+            }
+            page.iter().try_for_each(|(address, bytes)| self.write_code(*address, bytes))?;
+        }
+        Ok(())
     }
 
     /// Writes to memory that the process itself may only execute.

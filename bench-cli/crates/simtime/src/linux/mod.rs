@@ -1,6 +1,7 @@
 //! [`Program`] on Linux.
 
 mod arch;
+mod breakpoints;
 mod clock;
 mod descriptor;
 mod filter;
@@ -9,6 +10,7 @@ mod kernel;
 mod memory;
 mod procfs;
 mod runtimes;
+mod sites;
 mod stdio;
 mod sys;
 mod syscall;
@@ -21,7 +23,7 @@ use std::process::{Command, ExitStatus};
 use nix::sys::personality::{self, Persona};
 
 use self::kernel::Kernel;
-use crate::{Error, Options, Output};
+use crate::{Error, Options, Output, Stall, StallEvent};
 
 /// A program under a simulated clock. Dropping it kills it.
 ///
@@ -97,6 +99,27 @@ impl Program {
     /// standard output, or a change of a file. `None` removes the limit.
     pub fn kill_after(&mut self, outputs: Option<u64>) {
         self.0.outputs_left = outputs;
+    }
+
+    /// Queues a stall, which needs [`Options::has_stalls`]. `index` identifies it in its [`StallEvent`].
+    ///
+    /// Stalls at one location begin in the order of their start times. Threads are stalled for at most half of
+    /// any second in total; further stalls are postponed.
+    pub fn add_stall(&mut self, index: usize, stall: Stall) {
+        if self.0.options.has_stalls {
+            self.0.stalls.add(index, stall);
+        }
+    }
+
+    /// Returns the stalls that have begun since the last call.
+    pub fn take_stall_events(&mut self) -> Vec<StallEvent> {
+        std::mem::take(&mut self.0.stall_events)
+    }
+
+    /// Sets how far the program's `CLOCK_REALTIME` is ahead of the machine's. That moves absolute timers on this
+    /// clock, so [`Program::next_deadline`] may change.
+    pub fn set_wall_clock_offset(&mut self, nanos: i64) {
+        self.0.set_wall_clock_offset(nanos);
     }
 
     /// Returns the exit status of the first process, if it has ended.

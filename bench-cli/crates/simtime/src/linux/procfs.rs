@@ -100,6 +100,22 @@ pub fn shared_mapping(tid: Pid, address: u64) -> Option<(FileId, u64)> {
     })
 }
 
+/// Returns the files with executable mappings, and the address at which each begins.
+pub fn modules(tid: Pid) -> Vec<(PathBuf, u64)> {
+    let bytes = fs::read(format!("/proc/{tid}/maps")).unwrap_or_default();
+    let (maps, mut base) = (String::from_utf8_lossy(&bytes), None);
+    let modules = maps.lines().filter_map(|line| {
+        let mut fields = line.split(' ');
+        let (range, permissions, offset) = (fields.next()?, fields.next()?, fields.next()?);
+        let path = &line[line.find('/')?..];
+        if hex(offset)? == 0 {
+            base = hex(range.split_once('-')?.0);
+        }
+        Some((path.into(), base.filter(|_| permissions.contains('x'))?))
+    });
+    modules.collect()
+}
+
 pub fn descriptor_path(tid: Pid, fd: i32) -> PathBuf {
     format!("/proc/{tid}/fd/{fd}").into()
 }

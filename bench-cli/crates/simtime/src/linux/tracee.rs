@@ -134,6 +134,19 @@ pub fn step_syscall(tid: Pid) -> Result<(), TraceError> {
     }
 }
 
+/// Executes one instruction that is not a system call. Signals stay pending meanwhile.
+pub fn step_instruction(tid: Pid) -> Result<(), TraceError> {
+    with_signals_blocked(tid, || {
+        // A trap while SIGTRAP is blocked would reset its disposition.
+        sys::set_signal_mask(tid, !Sigset::from_signals(&[libc::SIGTRAP]))?;
+        ptrace::step(tid, None)?;
+        match expect_stop(tid)? {
+            Stop::Signal(libc::SIGTRAP) => Ok(()),
+            stop => Err(unexpected(stop)),
+        }
+    })
+}
+
 fn unexpected(stop: Stop) -> TraceError {
     TraceError::Unsupported(format!("it was stopped from outside ({stop:?})"))
 }

@@ -24,6 +24,11 @@ pub const TRAP_NUMBER: i64 = 0x5151;
 
 pub const SYSCALL_INSTRUCTION: &[u8] = &[0x0f, 0x05];
 
+/// `int3`.
+pub const BREAKPOINT: [u8; 1] = [0xcc];
+/// The `si_code` of the SIGTRAP that [`BREAKPOINT`] raises.
+pub const BREAKPOINT_CODE: i32 = libc::SI_KERNEL;
+
 /// The call that makes reads of the time stamp counter raise SIGSEGV. Children inherit the setting.
 pub const TRAP_COUNTER: (Sysno, [u64; 6]) =
     (Sysno::prctl, [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64, 0, 0, 0, 0]);
@@ -83,6 +88,11 @@ impl Registers {
 
     pub fn with_instruction_pointer(self, rip: u64) -> Registers {
         Registers(user_regs_struct { rip, ..self.0 })
+    }
+
+    /// Moves a thread that has executed [`BREAKPOINT`] back to its address.
+    pub fn before_breakpoint(self) -> Registers {
+        self.with_instruction_pointer(self.0.rip.wrapping_sub(BREAKPOINT.len() as u64))
     }
 
     /// Replaces the system call at whose entry the thread is stopped.

@@ -1,7 +1,9 @@
 //! How processes and threads are created, call `execve`, and end.
 
+use std::cell::RefCell;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
+use std::rc::Rc;
 
 use nix::libc;
 use nix::sys::ptrace;
@@ -13,6 +15,7 @@ use super::Kernel;
 use super::stops::Next;
 use super::thread::{FutexKey, Resume, State, Thread, Wait};
 use super::timers::Notification;
+use crate::platform::breakpoints::Breakpoints;
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::DescriptorTable;
 use crate::platform::memory::{Memory, Ptr};
@@ -40,6 +43,8 @@ pub struct Process {
     pub children_cpu_time: u64,
     pub next_timer_id: i32,
     pub go: Option<GoRuntime>,
+    /// Shared with the parent after `vfork`, as the memory is.
+    pub breakpoints: Option<Rc<RefCell<Breakpoints>>>,
 }
 
 impl Process {
@@ -56,6 +61,7 @@ impl Process {
             children_cpu_time: 0,
             next_timer_id: 0,
             go: None,
+            breakpoints: None,
         }
     }
 }
@@ -87,7 +93,13 @@ impl Kernel {
         }
         let Process { code, segv_action, .. } = *self.process(pid);
         let descriptors = DescriptorTable::new(child).inspect_err(|_| self.kill_process(child))?;
+        let breakpoints = self
+            .process(pid)
+            .breakpoints
+            .as_ref()
+            .map(|parent| if is_vfork { Rc::clone(parent) } else { Rc::new(RefCell::clone(parent)) });
         let id = self.add_process(Process {
+            breakpoints,
             parent: Some(pid),
             code,
             segv_action,
@@ -126,6 +138,7 @@ impl Kernel {
         let code = image::prepare(pid, &self.clock, random, profile)?.code;
         let process = self.process(pid);
         (process.code, process.segv_action, process.go) = (code, None, GoRuntime::detect(pid));
+        self.load_breakpoints(pid)?;
         let startup = self.options.startup_time.as_ref().and_then(|startup_time| {
             let executable = std::fs::read_link(format!("/proc/{pid}/exe")).ok()?;
             Some(startup_time(&executable, self.stdio.has_written_stdout).as_nanos() as u64)

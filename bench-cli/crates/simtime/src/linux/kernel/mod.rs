@@ -6,9 +6,12 @@ mod polling;
 mod progress;
 mod scheduler;
 mod signals;
+mod stall_queue;
+mod stalls;
 mod stops;
 pub mod thread;
 pub mod timers;
+mod wall_clock;
 
 use std::collections::HashSet;
 use std::io;
@@ -26,6 +29,7 @@ use syscalls::Sysno;
 use self::ids::Ids;
 pub use self::lifecycle::Process;
 use self::progress::BusyPeriod;
+use self::stall_queue::StallQueue;
 pub use self::stops::Next;
 use self::thread::Thread;
 use self::timers::Timer;
@@ -37,7 +41,7 @@ use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
 use super::{runtimes, sys};
 use crate::machine::FileId;
-use crate::{Error, Options};
+use crate::{Error, Options, StallEvent};
 
 /// The simulated kernel of one program.
 pub struct Kernel {
@@ -60,6 +64,8 @@ pub struct Kernel {
     /// How many outputs the program may still make before it is killed.
     pub outputs_left: Option<u64>,
     pub refusal: Option<Refusal>,
+    pub stalls: StallQueue,
+    pub stall_events: Vec<StallEvent>,
     /// The exit status of the first process.
     pub status: Option<ExitStatus>,
     /// Counts whatever may have changed the state of a descriptor: a thread has run, or the tracer did I/O.
@@ -95,7 +101,7 @@ impl Kernel {
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
         let is_go = runtimes::is_go(command.get_program().as_ref());
         let profile = Profile { is_go, counts_outputs: options.counts_outputs };
-        runtimes::set_environment(&mut command);
+        runtimes::set_environment(&mut command, options.has_stalls);
         sys::trace(&mut command);
         // Files get their timestamps from the coarse clock.
         let real = clock_gettime(ClockId::RealtimeCoarse);
@@ -123,6 +129,8 @@ impl Kernel {
             has_signalfd: false,
             outputs_left: None,
             refusal: None,
+            stalls: StallQueue::default(),
+            stall_events: Vec::new(),
             status: None,
             epoch: 0,
             root,

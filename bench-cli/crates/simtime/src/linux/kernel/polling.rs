@@ -61,7 +61,7 @@ impl Kernel {
     pub fn yield_thread(&mut self, tid: Pid, resume: Resume) {
         let polls = &mut self.thread(tid).polls;
         let step = polls.step();
-        if polls.steps == MAX_SMALL_STEPS + 1 {
+        if polls.steps == MAX_SMALL_STEPS + 1 && !self.has_stalled_thread() {
             self.options.machine.add_poller(self.options.index);
         }
         self.add_cpu_time(tid, step);

@@ -139,7 +139,7 @@ impl Kernel {
         match self.thread(tid).state {
             State::Blocked(_) => self.wake(tid, Resume::Retry),
             State::Throttled(resume) => self.wake(tid, resume),
-            State::Starting => self.wake(tid, Resume::Continue),
+            State::Starting | State::Stalled => self.wake(tid, Resume::Continue),
             _ => {}
         }
     }
@@ -204,7 +204,7 @@ impl Kernel {
 }
 
 /// The finalizer of SplitMix64. Each decision is a hash of the time, so an extra one does not shift the others.
-fn mix(value: u64) -> u64 {
+pub(super) fn mix(value: u64) -> u64 {
     let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     value ^ (value >> 31)

@@ -7,6 +7,7 @@ use nix::unistd::Pid;
 
 use super::Kernel;
 use super::progress::processor_time;
+use super::stalls::Trap;
 use super::thread::{PendingCall, Resume, State};
 use crate::LONGEST_COMPUTATION;
 use crate::platform::arch::Registers;
@@ -35,11 +36,20 @@ impl Kernel {
         let pid = thread.pid;
         self.charged_until = self.clock.now();
         self.switch_to(tid);
+        self.arm_stalls(tid)?;
         let mut next = self.prepare_resume(tid, resume)?;
         while let Next::Resume(signal) = next {
             self.epoch += 1;
             sys::resume(tid, signal)?;
             let mut stop = self.wait_for_stop(pid, tid)?;
+            while stop == Some(Stop::Signal(libc::SIGTRAP)) {
+                match self.on_trap(tid)? {
+                    Trap::Foreign => break,
+                    Trap::Stalled => return Ok(()),
+                    Trap::Passed => sys::resume(tid, 0)?,
+                }
+                stop = self.wait_for_stop(pid, tid)?;
+            }
             if stop == Some(Stop::Vanished) && tid != pid {
                 stop = Some(tracee::expect_stop(pid)?);
                 self.become_leader(tid);

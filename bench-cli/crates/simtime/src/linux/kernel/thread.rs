@@ -38,6 +38,8 @@ pub struct Thread {
     pub affinity: u64,
     /// The descriptor of its last `epoll_wait`, which need not be validated again.
     pub last_epoll_fd: Option<i32>,
+    /// The site at which the thread was stalled, until it runs again.
+    pub stalled_at: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -48,6 +50,8 @@ pub enum State {
     Blocked(Wait),
     /// The thread polls, and is held for a time step or until input arrives.
     Throttled(Resume),
+    /// Held at a breakpoint until its deadline. Signals stay pending, as for a thread that has lost its processor.
+    Stalled,
     /// The process is held before its first instruction, for the time that it would take to start.
     Starting,
     /// The thread waits until this child calls `execve` or exits.
@@ -112,6 +116,8 @@ pub struct PendingCall {
     pub is_first_attempt: bool,
     /// When the call times out.
     pub deadline: Option<u64>,
+    /// Whether the deadline is an absolute time of `CLOCK_REALTIME`.
+    pub follows_wall_clock: bool,
     /// The signal mask that replaces the thread's during the call.
     pub sigmask: Option<Sigset>,
     /// The bytes that a read or write has already transferred.
@@ -136,6 +142,7 @@ impl PendingCall {
             registers,
             is_first_attempt: true,
             deadline: None,
+            follows_wall_clock: false,
             sigmask: None,
             transferred: 0,
             has_slept: false,
@@ -165,6 +172,7 @@ impl Thread {
             cpu_time: 0,
             affinity: ALL_CPUS,
             last_epoll_fd: None,
+            stalled_at: None,
         }
     }
 

@@ -30,6 +30,8 @@ pub struct Timer {
     pub missed: u64,
     /// While its signal is pending, a timer only counts overruns, so it need not expire before this time.
     pub deferred_until: u64,
+    /// Whether the timer was set to an absolute time of `CLOCK_REALTIME`.
+    pub follows_wall_clock: bool,
 }
 
 /// What happens when a timer expires.
@@ -63,7 +65,16 @@ pub struct PosixTimer {
 
 impl Timer {
     pub fn new(pid: Pid, clock: Clock, notification: Notification) -> Timer {
-        Timer { pid, clock, notification, expires: NEVER, interval: 0, missed: 0, deferred_until: 0 }
+        Timer {
+            pid,
+            clock,
+            notification,
+            expires: NEVER,
+            interval: 0,
+            missed: 0,
+            deferred_until: 0,
+            follows_wall_clock: false,
+        }
     }
 
     /// Returns the interval and the time until the next expiration, which is 0 only for a disarmed timer.

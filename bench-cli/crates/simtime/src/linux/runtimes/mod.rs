@@ -10,7 +10,7 @@
 //! - Standard input is made non-blocking if the program reads it through `os.Stdin`. The runtime then waits for
 //!   it with epoll, holds no processor, and its reads need not be traced.
 
-mod pclntab;
+pub mod pclntab;
 
 use std::fs::File;
 use std::io::Read as _;
@@ -43,8 +43,10 @@ const ENVIRONMENT: [(&str, &str); 3] = [
 ];
 
 /// Adds the variables of [`ENVIRONMENT`] that the user has not set.
-pub fn set_environment(command: &mut Command) {
+pub fn set_environment(command: &mut Command, has_stalls: bool) {
     for (name, value) in ENVIRONMENT {
+        // A stalled goroutine keeps its processor, so the others need a second one.
+        let value = if has_stalls && name == "GOMAXPROCS" { "2" } else { value };
         if std::env::var_os(name).is_none() && command.get_envs().all(|(set, _)| set != name) {
             command.env(name, value);
         }

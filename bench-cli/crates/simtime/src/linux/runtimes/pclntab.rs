@@ -1,12 +1,14 @@
-//! Finds functions in `.gopclntab`, the table that Go executables keep even when they are stripped.
+//! Finds functions and lines in `.gopclntab`, the table that Go executables keep even when they are stripped.
 
 use std::collections::HashMap;
+use std::ffi::CStr;
 use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
+use gimli::{EndianSlice, LittleEndian, Reader as _};
 use object::{Object as _, ObjectSection as _, ReadCache};
 
 /// The magic numbers of the formats of Go 1.18 and 1.20, which agree in all that is read here.
@@ -53,28 +55,115 @@ impl Functions {
 fn parse(file: File) -> Option<Functions> {
     let cache = ReadCache::new(file);
     let elf = object::File::parse(&cache).ok()?;
-    let section =
-        elf.section_by_name(".gopclntab").or_else(|| elf.section_by_name(".data.rel.ro.gopclntab"))?;
-    let table = section.data().ok()?;
-    let u32_at = |offset: usize| Some(u32::from_le_bytes(*table.get(offset..)?.first_chunk()?));
-    let header = |index: usize| Some(usize::from_le_bytes(*table.get(8 + 8 * index..)?.first_chunk()?));
-    u32_at(0).filter(|magic| MAGICS.contains(magic))?;
-    let (count, names, entries) = (header(0)?, header(3)?, header(7)?);
-    // The header lacks the start of the text if that needs a relocation.
-    let text = match header(2)? {
-        0 => elf.section_by_name(".text")?.address(),
-        start => start as u64,
-    };
     let mut functions = Functions { entry: elf.entry(), ..Functions::default() };
-    for entry in (entries..).step_by(8).take(count) {
-        let name = u32_at(entries + u32_at(entry + 4)? as usize + 4)? as usize;
-        let ranges = match table.get(names.checked_add(name)?..)?.split(|byte| *byte == 0).next()? {
+    for function in Pclntab::new(&elf)?.functions() {
+        let ranges = match function.name {
             b"runtime.futex" | b"runtime.usleep" => &mut functions.parks,
             b"runtime.netpoll" => &mut functions.netpoll,
             b"internal/poll.(*FD).Read" => &mut functions.poll_read,
             _ => continue,
         };
-        ranges.0.push(text + u64::from(u32_at(entry)?)..text + u64::from(u32_at(entry + 8)?));
+        ranges.0.push(function.range);
     }
     Some(functions)
+}
+
+/// The table, with the offsets of its parts as in the runtime's `pcHeader`.
+pub struct Pclntab<'a> {
+    bytes: &'a [u8],
+    text: u64,
+    /// The unit of address deltas.
+    quantum: u64,
+    count: usize,
+    names: usize,
+    units: usize,
+    files: usize,
+    values: usize,
+    entries: usize,
+}
+
+pub struct Function<'a> {
+    pub name: &'a [u8],
+    pub range: Range<u64>,
+    /// The offset of the runtime's `_func`.
+    record: usize,
+}
+
+/// Offsets in `_func`.
+const NAME: usize = 4;
+const PCFILE: usize = 20;
+const PCLN: usize = 24;
+const UNIT: usize = 32;
+
+impl<'a> Pclntab<'a> {
+    pub fn new(elf: &object::File<'a, &'a ReadCache<File>>) -> Option<Pclntab<'a>> {
+        let section =
+            elf.section_by_name(".gopclntab").or_else(|| elf.section_by_name(".data.rel.ro.gopclntab"))?;
+        let bytes = section.data().ok()?;
+        let header = |index: usize| Some(usize::from_le_bytes(*bytes.get(8 + 8 * index..)?.first_chunk()?));
+        let bounded = |index| header(index).filter(|value| *value <= bytes.len());
+        bytes.first_chunk().filter(|magic| MAGICS.contains(&u32::from_le_bytes(**magic)))?;
+        // The header lacks the start of the text if that needs a relocation.
+        let text = match header(2)? {
+            0 => elf.section_by_name(".text")?.address(),
+            start => start as u64,
+        };
+        Some(Pclntab {
+            bytes,
+            text,
+            quantum: bytes[6].into(),
+            count: bounded(0)?,
+            names: bounded(3)?,
+            units: bounded(4)?,
+            files: bounded(5)?,
+            values: bounded(6)?,
+            entries: bounded(7)?,
+        })
+    }
+
+    fn word(&self, offset: usize) -> Option<usize> {
+        Some(u32::from_le_bytes(*self.bytes.get(offset..)?.first_chunk()?) as usize)
+    }
+
+    fn string(&self, offset: usize) -> Option<&'a [u8]> {
+        CStr::from_bytes_until_nul(self.bytes.get(offset..)?).ok().map(CStr::to_bytes)
+    }
+
+    pub fn functions(&self) -> impl Iterator<Item = Function<'a>> {
+        (self.entries..).step_by(8).take(self.count).map_while(|entry| {
+            let record = self.entries + self.word(entry + 4)?;
+            let range = self.text + self.word(entry)? as u64..self.text + self.word(entry + 8)? as u64;
+            Some(Function { name: self.string(self.names + self.word(record + NAME)?)?, range, record })
+        })
+    }
+
+    /// Returns the source file of each stretch of a function. Inlined code has its own file.
+    pub fn files(&self, function: &Function) -> Vec<(Range<u64>, &'a [u8])> {
+        let file = |(range, index)| {
+            let index = self.word(function.record + UNIT)? + usize::try_from(index).ok()?;
+            Some((range, self.string(self.files + self.word(self.units + 4 * index)?)?))
+        };
+        self.decode(function, PCFILE).unwrap_or_default().into_iter().filter_map(file).collect()
+    }
+
+    pub fn lines(&self, function: &Function) -> Vec<(Range<u64>, i32)> {
+        self.decode(function, PCLN).unwrap_or_default()
+    }
+
+    /// Decodes pairs of varints: a zigzag-encoded change of the value, and the length of its stretch.
+    fn decode(&self, function: &Function, field: usize) -> Option<Vec<(Range<u64>, i32)>> {
+        let offset = self.word(function.record + field).filter(|offset| *offset != 0)?;
+        let mut reader = EndianSlice::new(self.bytes.get(self.values + offset..)?, LittleEndian);
+        let (mut address, mut value, mut stretches) = (function.range.start, -1_i32, Vec::new());
+        loop {
+            let change = reader.read_uleb128_u32().ok()?;
+            if change == 0 && !stretches.is_empty() {
+                return Some(stretches);
+            }
+            value = value.wrapping_add((change >> 1) as i32 ^ -((change & 1) as i32));
+            let end = address + u64::from(reader.read_uleb128_u32().ok()?) * self.quantum;
+            stretches.push((address..end, value));
+            address = end;
+        }
+    }
 }

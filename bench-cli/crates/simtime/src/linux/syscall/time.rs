@@ -71,10 +71,11 @@ pub fn timer_clock(call: &mut Call, clockid: i32) -> Result<Clock, SyscallError>
 }
 
 /// Converts a relative or absolute time of a clock into simulated time.
-pub fn expiration(call: &Call, clock: Clock, time: u64, is_absolute: bool) -> Result<u64, SyscallError> {
+pub fn expiration(call: &mut Call, clock: Clock, time: u64, is_absolute: bool) -> Result<u64, SyscallError> {
     let offset = clock
-        .offset()
+        .offset(&call.kernel.clock)
         .ok_or_else(|| unsupported(format_args!("calls {} with a CPU-time clock", call.name())))?;
+    call.pending().follows_wall_clock = is_absolute && clock == Clock::Realtime;
     Ok(if is_absolute { time.saturating_sub(offset) } else { call.now().saturating_add(time) })
 }
 
@@ -86,7 +87,7 @@ fn read(call: &mut Call, clock: Clock) -> u64 {
     match clock {
         Clock::ProcessCpu(pid) => call.kernel.process(pid).cpu_time,
         Clock::ThreadCpu(tid) => call.kernel.thread(tid).cpu_time,
-        Clock::Realtime | Clock::Monotonic => now + clock.offset().unwrap_or_default(),
+        Clock::Realtime | Clock::Monotonic => now + clock.offset(&call.kernel.clock).unwrap_or_default(),
     }
 }
 

@@ -27,8 +27,9 @@ fn set(
     let old = get(call, index);
     let timer = &mut call.kernel.timers[index];
     (timer.expires, timer.interval, timer.missed, timer.deferred_until) = (expires, interval, 0, 0);
+    timer.follows_wall_clock = is_absolute && clock == Clock::Realtime;
     // A periodic timer that starts before simulated time 0 keeps its phase, and counts what it has missed.
-    let before_start = clock.offset().unwrap_or_default().saturating_sub(value);
+    let before_start = clock.offset(&call.kernel.clock).unwrap_or_default().saturating_sub(value);
     if is_absolute && value != 0 && interval != 0 && before_start != 0 {
         let periods = before_start.div_ceil(interval);
         timer.expires = periods * interval - before_start;
@@ -186,7 +187,7 @@ fn timerfd(call: &mut Call, fd: i32) -> Result<(usize, OwnedFd), SyscallError> {
     Ok((call.kernel.find_timerfd(&file).ok_or(Errno::EINVAL)?, file))
 }
 
-/// Ignores `TFD_TIMER_CANCEL_ON_SET`, since the clock is never set.
+/// Ignores `TFD_TIMER_CANCEL_ON_SET`: a jump of the wall clock only moves the timer.
 pub fn timerfd_settime(
     call: &mut Call,
     fd: i32,

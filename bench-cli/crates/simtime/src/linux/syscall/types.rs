@@ -7,7 +7,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::unistd::Pid;
 
-use crate::platform::clock::{MONOTONIC_OFFSET, REALTIME_OFFSET, SECOND};
+use crate::platform::clock::{self, MONOTONIC_OFFSET, SECOND};
 
 /// The kernel-internal error numbers that request a restart of the call. Programs never see them.
 pub const RESTART_CODES: RangeInclusive<i64> = 512..=516;
@@ -56,9 +56,9 @@ pub enum Clock {
 
 impl Clock {
     /// Returns the clock's value at simulated time 0, or `None` for a CPU-time clock.
-    pub fn offset(self) -> Option<u64> {
+    pub fn offset(self, simulated: &clock::Clock) -> Option<u64> {
         match self {
-            Clock::Realtime => Some(REALTIME_OFFSET),
+            Clock::Realtime => Some(simulated.realtime_offset()),
             Clock::Monotonic => Some(MONOTONIC_OFFSET),
             Clock::ProcessCpu(_) | Clock::ThreadCpu(_) => None,
         }

@@ -1,0 +1,72 @@
+//! Which sites the programs of a search have reached.
+
+use std::collections::{BTreeMap, HashSet};
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::stall::{Location, Place, Site};
+
+/// Longer than a handler needs to start, in nanoseconds.
+const MIN_STALL: u64 = 100_000;
+/// Python hands over its interpreter lock only after another thread has waited for 5 ms.
+const MIN_PYTHON_STALL: u64 = 6_000_000;
+
+/// The sites of all programs that were started with it, and which of them a thread has reached. Clones share
+/// their state.
+///
+/// Measuring coverage changes neither a program's output nor its simulated times.
+#[derive(Clone, Default)]
+pub struct Coverage(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    /// The sites of each executable or library.
+    modules: Vec<Arc<[Site]>>,
+    reached: HashSet<Location>,
+}
+
+impl Coverage {
+    /// Returns all sites, sorted by location, and whether each was reached.
+    pub fn sites(&self) -> Vec<(Site, bool)> {
+        let state = self.state();
+        let sites = state.modules.iter().flat_map(|sites| sites.iter());
+        let sorted: BTreeMap<_, _> = sites.map(|site| (&site.location, site)).collect();
+        sorted.into_values().map(|site| (site.clone(), state.reached.contains(&site.location))).collect()
+    }
+
+    /// Returns the number of sites that were reached.
+    pub fn reached_count(&self) -> usize {
+        self.state().reached.len()
+    }
+
+    /// Returns the shortest stall that lets another thread overtake, in nanoseconds. It depends on the runtime,
+    /// which is known once a program has run.
+    pub fn min_stall(&self) -> u64 {
+        let is_python =
+            |sites: &Arc<[Site]>| matches!(**sites, [Site { location: Location(Place::Symbol(_)), .. }]);
+        if self.state().modules.iter().any(is_python) { MIN_PYTHON_STALL } else { MIN_STALL }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds the sites of a module. Returns for each whether it has yet to be reached.
+    pub(crate) fn add_module(&self, sites: &Arc<[Site]>) -> Vec<bool> {
+        let mut state = self.state();
+        if !state.modules.iter().any(|known| Arc::ptr_eq(known, sites)) {
+            state.modules.push(Arc::clone(sites));
+        }
+        sites.iter().map(|site| !state.reached.contains(&site.location)).collect()
+    }
+
+    pub(crate) fn reach(&self, location: &Location) {
+        self.state().reached.insert(location.clone());
+    }
+}
+
+impl fmt::Debug for Coverage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Coverage").field("reached", &self.reached_count()).finish_non_exhaustive()
+    }
+}

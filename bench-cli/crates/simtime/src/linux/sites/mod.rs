@@ -1,0 +1,241 @@
+//! Finds the sites of an executable or library: the places at which a thread can be stalled.
+//!
+//! They are the lines of the user's own code if there is a line table, else atomic instructions. An interpreter
+//! has no code of the user, so Python's only site is its unlock function, and other runtimes have none.
+
+mod dwarf;
+mod functions;
+mod go;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fs::File;
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+
+use object::{Object as _, ObjectSection as _, ObjectSymbol as _, ReadCache};
+
+use super::arch::{BREAKPOINT, Disassembler};
+use crate::stall::{Location, Place, Site};
+
+const PYTHON_UNLOCK: &str = "PyThread_release_lock";
+/// An executable that imports one of these has its interpreter in `libpython`.
+const PYTHON_MAINS: [&str; 2] = ["Py_BytesMain", "Py_Main"];
+/// Programs that only start or interpret the user's code, wherever they are installed.
+const LAUNCHERS: [&str; 14] = [
+    "bash", "beam.smp", "bun", "cargo", "deno", "dotnet", "erlexec", "java", "mise", "perl", "ruby", "rustc",
+    "rustup", "uv",
+];
+const SYSTEM_FOLDERS: [&str; 6] = ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/libexec"];
+/// More machine code than this is a runtime such as Node.js, whose name many nodes share.
+const MAX_TEXT_SIZE: u64 = 16 << 20;
+
+type Elf<'a> = object::File<'a, &'a ReadCache<File>>;
+
+/// The bytes that a breakpoint replaces.
+pub type Original = [u8; BREAKPOINT.len()];
+
+/// The sites of one file. Addresses are those of the file, before relocation.
+#[derive(Default)]
+pub struct SiteTable {
+    pub entry: u64,
+    pub sites: Arc<[Site]>,
+    /// The instructions of each site.
+    pub instructions: Vec<Vec<(u64, Original)>>,
+    /// Whether the sites are in `libpython`.
+    pub needs_libpython: bool,
+    by_address: HashMap<u64, usize>,
+    by_number: HashMap<u64, Vec<usize>>,
+}
+
+struct Function {
+    name: String,
+    range: Range<u64>,
+}
+
+/// The address at which a line's instructions begin or continue.
+struct Row {
+    address: u64,
+    path: Rc<Path>,
+    line: u32,
+}
+
+/// The section `.text`.
+struct Text<'a> {
+    address: u64,
+    bytes: &'a [u8],
+}
+
+impl SiteTable {
+    /// Reads a file once for all programs. `path` may be a link in `/proc`.
+    pub fn from_file(path: &Path) -> Option<Arc<SiteTable>> {
+        /// Path, inode number and change time.
+        type Version = (PathBuf, u64, i64, i64);
+        static CACHE: LazyLock<Mutex<HashMap<Version, Option<Arc<SiteTable>>>>> =
+            LazyLock::new(Mutex::default);
+        let file = File::open(path).ok()?;
+        let metadata = file.metadata().ok()?;
+        let path = std::fs::read_link(path).unwrap_or_else(|_| path.to_owned());
+        let version = (path.clone(), metadata.ino(), metadata.ctime(), metadata.ctime_nsec());
+        let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+        cache.entry(version).or_insert_with(|| parse(file, &path).map(Arc::new)).clone()
+    }
+
+    fn new(entry: u64, text: &Text, found: Vec<(Site, Vec<u64>)>) -> SiteTable {
+        let mut table = SiteTable { entry, ..SiteTable::default() };
+        let mut sites = Vec::new();
+        for (site, addresses) in found {
+            let instructions: Vec<(u64, Original)> = addresses
+                .into_iter()
+                .filter_map(|address| {
+                    let bytes = text.bytes.get(address.checked_sub(text.address)? as usize..)?;
+                    Some((address, *bytes.first_chunk()?))
+                })
+                // A program's own breakpoint must reach the program.
+                .filter(|(_, original)| *original != BREAKPOINT)
+                .collect();
+            if !instructions.is_empty() {
+                table.by_address.extend(instructions.iter().map(|(address, _)| (*address, sites.len())));
+                table.by_number.entry(number(&site.location)).or_default().push(sites.len());
+                table.instructions.push(instructions);
+                sites.push(site);
+            }
+        }
+        SiteTable { sites: sites.into(), ..table }
+    }
+
+    pub fn site_at(&self, address: u64) -> Option<usize> {
+        self.by_address.get(&address).copied()
+    }
+
+    /// Returns the index of a site. A line may be named by any suffix of its path.
+    pub fn find(&self, location: &Location) -> Option<usize> {
+        let candidates = self.by_number.get(&number(location))?.iter().copied();
+        candidates.clone().find(|index| self.sites[*index].location == *location).or_else(|| {
+            let Place::Line { path, .. } = &location.0 else { return None };
+            candidates.clone().find(|index| {
+                self.sites[*index].source.as_ref().is_some_and(|(full, _)| full.ends_with(path))
+            })
+        })
+    }
+}
+
+/// Returns the part of a location that does not depend on how its path is abbreviated.
+fn number(location: &Location) -> u64 {
+    match location.0 {
+        Place::Line { line, .. } => line.into(),
+        Place::Offset { offset, .. } => offset,
+        Place::Symbol(_) => 0,
+    }
+}
+
+fn parse(file: File, path: &Path) -> Option<SiteTable> {
+    let name = path.file_name()?.to_string_lossy();
+    let name = name.trim_end_matches(" (deleted)");
+    let cache = ReadCache::new(file);
+    let elf = object::File::parse(&cache).ok()?;
+    let section = elf.section_by_name(".text").filter(|text| text.size() <= MAX_TEXT_SIZE);
+    let section = section.filter(|_| !LAUNCHERS.contains(&name))?;
+    let text = Text { address: section.address(), bytes: section.data().ok()? };
+    let symbol = |name| elf.dynamic_symbols().find(|symbol| symbol.name() == Ok(name));
+    let found = if let Some(unlock) = symbol(PYTHON_UNLOCK).filter(|symbol| symbol.is_definition()) {
+        let location = Location(Place::Symbol(PYTHON_UNLOCK.to_owned()));
+        vec![(Site { location, source: None, function: PYTHON_UNLOCK.to_owned() }, vec![unlock.address()])]
+    } else if PYTHON_MAINS.into_iter().any(|name| symbol(name).is_some()) {
+        return Some(SiteTable { needs_libpython: true, ..SiteTable::default() });
+    } else if SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder)) {
+        return None;
+    } else if let Some((functions, rows)) = go::read(&elf) {
+        lines(&text, &functions, rows)
+    } else {
+        let functions = functions::read(&elf);
+        let lines = lines(&text, &functions, dwarf::read(&elf));
+        if lines.is_empty() { atomics(&text, &functions, name) } else { lines }
+    };
+    Some(SiteTable::new(elf.entry(), &text, found)).filter(|table| !table.sites.is_empty())
+}
+
+/// Groups rows by line. Drops those that are not at the start of an instruction.
+fn lines(text: &Text, functions: &[Function], mut rows: Vec<Row>) -> Vec<(Site, Vec<u64>)> {
+    struct Line<'a> {
+        function: &'a str,
+        /// The number of lines since the start of the function.
+        distance: u32,
+        addresses: Vec<u64>,
+    }
+    rows.sort_by_key(|row| row.address);
+    // Of several rows for an address, the last one describes the instruction.
+    rows.dedup_by(|later, earlier| {
+        let is_same = later.address == earlier.address;
+        if is_same {
+            std::mem::swap(later, earlier);
+        }
+        is_same
+    });
+    let mut disassembler = Disassembler::new(text.bytes, text.address);
+    let mut lines: BTreeMap<(&Path, u32), Line> = BTreeMap::new();
+    for Function { name, range } in functions {
+        let index = |address| rows.partition_point(|row| row.address < address);
+        let rows = &rows[index(range.start)..index(range.end.max(range.start))];
+        let Some(first) = rows.first() else { continue };
+        let instructions = disassembler.instructions(range.clone());
+        for row in rows {
+            if instructions.binary_search_by_key(&row.address, |instruction| instruction.address).is_err() {
+                continue;
+            }
+            // An inlined line is in several functions. Its own is the one that starts closest above it.
+            let is_own = first.address == range.start && first.path == row.path;
+            let distance = row.line.checked_sub(first.line).filter(|_| is_own).unwrap_or(u32::MAX);
+            let new = Line { function: name, distance, addresses: Vec::new() };
+            let line = lines.entry((&row.path, row.line)).or_insert(new);
+            if distance < line.distance {
+                (line.function, line.distance) = (name, distance);
+            }
+            line.addresses.push(row.address);
+        }
+    }
+    let paths: BTreeSet<&Path> = lines.keys().map(|(path, _)| *path).collect();
+    let suffixes: HashMap<_, _> = paths.iter().map(|path| (*path, unique_suffix(path, &paths))).collect();
+    let sites = lines.into_iter().map(|((path, line), Line { function, addresses, .. })| {
+        let location = Location(Place::Line { path: suffixes[path].clone(), line });
+        let function = functions::demangle(function);
+        (Site { location, source: Some((path.to_owned(), line)), function }, addresses)
+    });
+    sites.collect()
+}
+
+/// Returns the fewest last components of `path` with which no other path ends.
+fn unique_suffix(path: &Path, paths: &BTreeSet<&Path>) -> String {
+    let suffixes = path.ancestors().skip(1).filter_map(|folder| path.strip_prefix(folder).ok());
+    let mut unique =
+        suffixes.filter(|suffix| paths.iter().filter(|path| path.ends_with(suffix)).count() == 1);
+    unique.next().unwrap_or(path).to_string_lossy().into_owned()
+}
+
+fn atomics(text: &Text, functions: &[Function], module: &str) -> Vec<(Site, Vec<u64>)> {
+    let mut disassembler = Disassembler::new(text.bytes, text.address);
+    let mut sites = BTreeMap::new();
+    for Function { name, range } in functions {
+        let instructions = disassembler.instructions(range.clone());
+        for offset in instructions.iter().filter(|found| found.is_atomic).map(|found| found.address) {
+            let location = Location(Place::Offset { module: module.to_owned(), offset });
+            let site = Site { location, source: None, function: functions::demangle(name) };
+            sites.insert(offset, (site, vec![offset]));
+        }
+    }
+    sites.into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_is_abbreviated_as_far_as_it_stays_unique() {
+        let paths = ["/a/main.go", "/a/raft/log.go", "/a/kv/log.go", "kv/log.go"].map(Path::new);
+        let suffixes = paths.map(|path| unique_suffix(path, &paths.into()));
+        assert_eq!(suffixes, ["main.go", "raft/log.go", "a/kv/log.go", "kv/log.go"]);
+    }
+}
