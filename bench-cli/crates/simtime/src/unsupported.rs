@@ -2,7 +2,7 @@
 
 use std::process::{Command, ExitStatus};
 
-use crate::{Error, Options, Output};
+use crate::{Error, Options, Output, Stall, StallEvent};
 
 /// A stand-in for a simulated program. It has no values, since no program can be simulated on this system.
 #[derive(Debug)]
@@ -40,6 +40,21 @@ impl Program {
 
     /// Limits how many more outputs the program may make before it is killed.
     pub fn kill_after(&mut self, _: Option<u64>) {
+        match *self {}
+    }
+
+    /// Queues a stall.
+    pub fn add_stall(&mut self, _: usize, _: Stall) {
+        match *self {}
+    }
+
+    /// Returns the stalls that have begun.
+    pub fn take_stall_events(&mut self) -> Vec<StallEvent> {
+        match *self {}
+    }
+
+    /// Offsets the wall clock.
+    pub fn set_wall_clock_offset(&mut self, _: i64) {
         match *self {}
     }
 

@@ -6,9 +6,12 @@ mod polling;
 mod progress;
 mod scheduler;
 mod signals;
+mod stall_queue;
+mod stalls;
 mod stops;
 pub mod thread;
 pub mod timers;
+mod wall_clock;
 
 use std::collections::HashSet;
 use std::io;
@@ -26,6 +29,7 @@ use syscalls::Sysno;
 use self::ids::Ids;
 pub use self::lifecycle::Process;
 use self::progress::BusyPeriod;
+use self::stall_queue::StallQueue;
 pub use self::stops::Next;
 use self::thread::Thread;
 use self::timers::Timer;
@@ -37,7 +41,7 @@ use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
 use super::{runtimes, sys};
 use crate::machine::FileId;
-use crate::{Error, Options};
+use crate::{Error, Options, StallEvent};
 
 /// The simulated kernel of one program.
 pub struct Kernel {
@@ -61,6 +65,8 @@ pub struct Kernel {
     /// How many more stdout writes and file changes the program may make before it is killed.
     pub outputs_left: Option<u64>,
     pub refusal: Option<Refusal>,
+    pub stalls: StallQueue,
+    pub stall_events: Vec<StallEvent>,
     /// The exit status of the first process.
     pub status: Option<ExitStatus>,
     /// A counter that grows whenever a file descriptor's readiness may have changed, for example because a
@@ -103,7 +109,7 @@ impl Kernel {
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
         let is_go = runtimes::is_go(command.get_program().as_ref());
         let profile = Profile { is_go, counts_outputs: options.counts_outputs };
-        runtimes::set_environment(&mut command);
+        runtimes::set_environment(&mut command, options.has_stalls);
         sys::trace(&mut command);
         // Record the real start time from the coarse clock, which Linux also uses for file timestamps.
         let real = clock_gettime(ClockId::RealtimeCoarse);
@@ -131,6 +137,8 @@ impl Kernel {
             has_signalfd: false,
             outputs_left: None,
             refusal: None,
+            stalls: StallQueue::default(),
+            stall_events: Vec::new(),
             status: None,
             epoch: 0,
             polled_at: None,

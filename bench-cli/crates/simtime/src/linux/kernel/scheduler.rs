@@ -139,7 +139,7 @@ impl Kernel {
         match self.thread(tid).state {
             State::Blocked(_) => self.wake(tid, Resume::Retry),
             State::Throttled(resume) => self.wake(tid, resume),
-            State::Starting => self.wake(tid, Resume::Continue),
+            State::Starting | State::Stalled => self.wake(tid, Resume::Continue),
             _ => {}
         }
     }
@@ -218,7 +218,7 @@ impl Kernel {
 
 /// Hashes a value with SplitMix64's finalizer. Scheduling decisions hash the seed and the time instead of
 /// drawing from a generator, so an extra decision does not change those at later times.
-fn mix(value: u64) -> u64 {
+pub(super) fn mix(value: u64) -> u64 {
     let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     value ^ (value >> 31)

@@ -39,6 +39,8 @@ pub struct Thread {
     pub affinity: u64,
     /// The file descriptor of the thread's last `epoll_wait`, cached as known to be an epoll instance.
     pub last_epoll_fd: Option<i32>,
+    /// The site at which the thread was stalled, until it runs again.
+    pub stalled_at: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -49,6 +51,8 @@ pub enum State {
     Blocked(Wait),
     /// The thread is busy-waiting, and is paused until its time step has passed or input arrives.
     Throttled(Resume),
+    /// Held at a breakpoint until its deadline. Signals stay pending, as for a thread that has lost its processor.
+    Stalled,
     /// The process is held before its first instruction, for the time that it would take to start.
     Starting,
     /// The thread waits until this child calls `execve` or exits.
@@ -114,6 +118,8 @@ pub struct PendingCall {
     pub is_first_attempt: bool,
     /// When the call times out.
     pub deadline: Option<u64>,
+    /// Whether the deadline is an absolute time of `CLOCK_REALTIME`.
+    pub follows_wall_clock: bool,
     /// The signal mask that replaces the thread's during the call.
     pub sigmask: Option<Sigset>,
     /// The bytes that a read or write has already transferred.
@@ -139,6 +145,7 @@ impl PendingCall {
             registers,
             is_first_attempt: true,
             deadline: None,
+            follows_wall_clock: false,
             sigmask: None,
             transferred: 0,
             has_slept: false,
@@ -168,6 +175,7 @@ impl Thread {
             cpu_time: 0,
             affinity: ALL_CPUS,
             last_epoll_fd: None,
+            stalled_at: None,
         }
     }
 

@@ -28,9 +28,10 @@ fn set(
     let old = get(call, index);
     let timer = &mut call.kernel.timers[index];
     (timer.expires, timer.interval, timer.missed, timer.deferred_until) = (expires, interval, 0, 0);
+    timer.follows_wall_clock = is_absolute && clock == Clock::Realtime;
     // If a periodic timer's absolute start lies before simulated time 0, count the expirations up to time 0
     // as missed, and schedule the next one in the same phase.
-    let before_start = clock.offset().unwrap_or_default().saturating_sub(value);
+    let before_start = clock.offset(&call.kernel.clock).unwrap_or_default().saturating_sub(value);
     if is_absolute && value != 0 && interval != 0 && before_start != 0 {
         let periods = before_start.div_ceil(interval);
         timer.expires = periods * interval - before_start;
@@ -188,7 +189,7 @@ fn timerfd(call: &mut Call, fd: i32) -> Result<(usize, Rc<OwnedFd>), SyscallErro
     Ok((call.kernel.find_timerfd(&file).ok_or(Errno::EINVAL)?, file))
 }
 
-/// Emulates `timerfd_settime`. Ignores `TFD_TIMER_CANCEL_ON_SET`, since the simulated clock cannot be set.
+/// Ignores `TFD_TIMER_CANCEL_ON_SET`: a jump of the wall clock only moves the timer.
 pub fn timerfd_settime(
     call: &mut Call,
     fd: i32,
