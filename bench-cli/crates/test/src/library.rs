@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::Parser;
 use tempfile::TempDir;
@@ -54,11 +54,15 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
     }
     let bin = bin.as_ref();
     let flags = Flags::try_parse_from(arguments(bin, flags)).map_err(NodeFailure::new)?;
-    let search = flags.args.search(bin).map_err(NodeFailure::new)?;
-    flags.args.warnings(&search).iter().for_each(|warning| errln!("warning: {warning}"));
-    let result = search.run(&mut |_| ()).map_err(NodeFailure::new)?;
+    let explorer = flags.args.explorer(bin).map_err(NodeFailure::new)?;
+    let search = &explorer.search;
+    flags.args.warnings(search).iter().for_each(|warning| errln!("warning: {warning}"));
+    let result = explorer.run(&mut |_| ()).map_err(NodeFailure::new)?.result;
     match (result.found, result.signal) {
         (Some(found), _) => {
+            if let Some(report) = found.smallest.failure.report() {
+                return Err(NodeFailure::from_run(report, report.case.config.directory.clone()));
+            }
             let plan = search.plan(&found.smallest, Path::new("."));
             let command = plan.cases[0].command(PROGRAM);
             run_plan(plan)?;
@@ -91,7 +95,7 @@ fn run_plan(mut plan: TestPlan) -> Result<(), NodeFailure> {
     let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
     let running = thread.spawn(move || plan.run(&mut ())).map_err(NodeFailure::new)?;
     let report = running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-    report.failure().map_or(Ok(()), |run| Err(NodeFailure::from_run(run, folder)))
+    report.failure().map_or(Ok(()), |run| Err(NodeFailure::from_run(run, folder.keep())))
 }
 
 /// Why a node failed a test, as text for people.
@@ -104,7 +108,7 @@ impl NodeFailure {
         NodeFailure(format!("{error:#}"))
     }
 
-    fn from_run(run: &RunReport, folder: TempDir) -> NodeFailure {
+    fn from_run(run: &RunReport, folder: PathBuf) -> NodeFailure {
         // Without a challenge, the explanation itself begins with what went wrong.
         let verdict = run.case.challenge.map(|_| run.sentence()).unwrap_or_default();
         let mut paragraphs = vec![verdict, run.explanation.trim().to_owned()];
@@ -123,7 +127,7 @@ impl NodeFailure {
             "{}{}\n{advice}\nThe files of the run: {}",
             fallback.unwrap_or_default(),
             paragraphs.join("\n\n"),
-            folder.keep().display()
+            folder.display()
         ))
     }
 }

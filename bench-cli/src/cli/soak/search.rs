@@ -13,7 +13,7 @@ use bench_test::options::usage::{PROGRAM, UsageError};
 use bench_test::plan::{Observer, RunReport, TestCase};
 use bench_test::process::program::Unrunnable;
 use bench_test::runner::{ExecutedRun, RunError, TestConfig};
-use bench_test::search::{FailedTrial, Search, SearchResult, SearchStage, ShrunkFailure};
+use bench_test::search::{Exploration, Explorer, FailedTrial, Progress, SearchResult, SearchStage};
 use bench_test::{errln, outln};
 use indicatif::{ProgressBar, ProgressStyle};
 
@@ -23,34 +23,32 @@ use crate::cli::{signals, usage};
 
 /// Searches, and prints the smallest run that fails.
 pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
-    let search = args.search(bin)?;
+    let explorer = args.explorer(bin)?;
+    let search = &explorer.search;
     if let Some(problem) = Unrunnable::of_file(bin) {
         let advice = usage::advice(&bin.to_string_lossy(), &search.node.args);
         let plain = || format!("--bin {} {problem}. To fix it: {}", bin.display(), problem.remedy);
         return Err(UsageError::new(advice.unwrap_or_else(plain)).into());
     }
-    args.warnings(&search).iter().for_each(|warning| errln!("warning: {warning}"));
-    outln!("Searching runs of {} with {}.", search.settings.workload, faults(&search.settings));
+    args.warnings(search).iter().for_each(|warning| errln!("warning: {warning}"));
+    outln!("Searching runs of {} with {}.", search.settings.workload, faults(&explorer));
     let style = ProgressStyle::with_template("runs: {pos}, {elapsed}{wide_msg}");
     let bar = ProgressBar::no_length().with_style(style.expect("the template is well-formed"));
     let started = Instant::now();
-    let ended = search.run(&mut |step| match step {
-        SearchStage::Search => bar.inc(1),
-        SearchStage::Reduce(failing) => {
-            bar.set_message(format!("; one fails, making it smaller: {}", size(failing.failure.operations)));
-        }
+    let ended = explorer.run(&mut |progress| match progress {
+        Progress::Stage(SearchStage::Search) => bar.inc(1),
+        Progress::Stage(SearchStage::Reduce(failing)) => bar.set_message(format!("; shrinking a failure: {}", size(failing))),
+        Progress::RealTime(reason) => bar.suspend(|| {
+            outln!("Searching in real time, since {reason}");
+            outln!("That is slower, has no stalls or aimed faults, and a failure may not repeat.");
+        }),
     });
     bar.finish_and_clear();
-    let SearchResult { passed, unsteady, found, signal } = ended.map_err(|error| match error {
-        RunError::NotSimulated(_) => {
-            anyhow!(
-                "{error}\nA search needs many runs. To try some in real time: {}",
-                real_time_command(&search)
-            )
-        }
+    let Exploration { result, coverage, has_stall_points, fallback } = ended.map_err(|error| match error {
         RunError::Launch { .. } if !error.is_runners() => UsageError::new(error.to_string()).into(),
-        _ => error.into(),
+        _ => anyhow::Error::from(error),
     })?;
+    let SearchResult { passed, unsteady, found, signal } = result;
     if unsteady > 0 {
         outln!(
             "WARN {} failed, and passed when repeated: the node depends on more than the seed.",
@@ -59,15 +57,26 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     }
     let took = humantime::format_duration(Duration::from_secs(started.elapsed().as_secs()));
     let Some(found) = found else {
-        outln!("{} passed in {took}: {}.", count(passed as usize, "run"), tried(&search));
+        outln!("{} passed in {took}: {}.", count(passed as usize, "run"), tried(&explorer));
+        if let Some(coverage) = coverage {
+            outln!("{coverage}");
+        } else if !has_stall_points && fallback.is_none() {
+            outln!("This node's runtime has no stall points, so races between its threads were not searched.");
+        }
         return Ok(signal.map_or(ExitCode::SUCCESS, |_| ExitCode::from(signals::INTERRUPTED)));
     };
+    if let Some(report) = found.first.failure.report() {
+        outln!("Run {} failed after {took}:\n", passed + 1);
+        print_explanation(report);
+        outln!("\n{}", report.repeat_advice(&invocation::program()));
+        return Ok(ExitCode::FAILURE);
+    }
     outln!(
         "Run {} failed. The smallest run found that fails in the same way, after {took}:",
         passed + unsteady + 1
     );
-    outln!("{}\n", sizes(&found));
-    let mut printer = FailurePrinter { found: &found, spinner: ProgressBar::hidden() };
+    outln!("{} (at first {})\n", size(&found.smallest), size(&found.first));
+    let mut printer = FailurePrinter { spinner: ProgressBar::hidden() };
     let report = search.plan(&found.smallest, Path::new(".")).run(&mut printer);
     if let Some(name) = &args.challenge
         && let Some(latency) = slower(&found.smallest.trial.settings, &search.settings)
@@ -81,27 +90,26 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     Ok(run.signal.map_or(ExitCode::FAILURE, |_| ExitCode::from(signals::INTERRUPTED)))
 }
 
-/// Returns a command that tests the node with several seeds in real time.
-fn real_time_command(search: &Search) -> String {
-    let config = TestConfig { clock: ClockKind::Real, ..search.spec(&search.draw(0), Path::new(".")) };
-    TestCase { count: 20, ..TestCase::new(config) }.command(PROGRAM)
+fn print_explanation(report: &RunReport) {
+    let verdict = report.case.challenge.map(|_| report.sentence());
+    let paragraphs = verdict.iter().chain([&report.explanation]).filter(|text| !text.is_empty());
+    outln!("{}", paragraphs.map(String::as_str).collect::<Vec<_>>().join("\n\n"));
+    print_page(report);
 }
 
 /// Prints the final run of the smallest failing trial.
-struct FailurePrinter<'a> {
-    found: &'a ShrunkFailure,
+struct FailurePrinter {
     spinner: ProgressBar,
 }
 
-impl Observer for FailurePrinter<'_> {
+impl Observer for FailurePrinter {
     fn clock_decided(&mut self, _config: &TestConfig, fallback: Option<&str>) {
         fallback.inspect(|reason| outln!("Nodes run in real time, since {reason}\n"));
     }
 
-    fn run_judged(&mut self, report: &RunReport, run: &ExecutedRun) {
-        outln!("{}", report.explanation);
-        print_page(report);
-        if !self.found.is_like_run(&run.result) {
+    fn run_judged(&mut self, report: &RunReport, _run: &ExecutedRun) {
+        print_explanation(report);
+        if !report.verdict.blames_node() {
             outln!("\nWARN This run failed twice, and then passed: the node depends on more than the seed.");
         }
         self.spinner = spinner(CHECKING_REPETITION);
@@ -120,8 +128,10 @@ fn slower(run: &Settings, challenge: &Settings) -> Option<String> {
 }
 
 /// Describes the faults that the search may inject.
-fn faults(settings: &Settings) -> String {
+fn faults(explorer: &Explorer) -> String {
+    let settings = &explorer.search.settings;
     let mut kinds: Vec<String> = settings.nemesis.faults.kinds().map(|kind| kind.name().to_owned()).collect();
+    kinds.extend(explorer.has_clock_faults.then(|| "clock".to_owned()));
     let messages = settings.message_faults;
     for (part, name) in [(messages.loss, "lost"), (messages.duplication, "repeated")] {
         if part > 0.0 {
@@ -134,25 +144,19 @@ fn faults(settings: &Settings) -> String {
     }
 }
 
-fn tried(search: &Search) -> String {
-    format!("up to {}, with {}", count(search.settings.node_count, "node"), faults(&search.settings))
+fn tried(explorer: &Explorer) -> String {
+    format!("up to {}, with {}", count(explorer.search.settings.node_count, "node"), faults(explorer))
 }
 
-fn size(operations: usize) -> String {
-    count(operations, "operation")
-}
-
-/// Describes the size of the failing run after and before shrinking.
-fn sizes(found: &ShrunkFailure) -> String {
-    let words = |failing: &FailedTrial| {
-        let nodes = count(failing.trial.settings.node_count, "node");
-        // A crash ends the run before its operations are counted.
-        if failing.failure.is_crash() {
-            return format!("{nodes}, a crash");
-        }
-        format!("{nodes}, {}, {}", size(failing.failure.operations), count(failing.failure.faults, "fault"))
-    };
-    format!("{} (at first {})", words(&found.smallest), words(&found.first))
+fn size(FailedTrial { trial, failure }: &FailedTrial) -> String {
+    let mut parts = vec![count(trial.settings.node_count, "node")];
+    // A crash ends a seeded run before its operations are counted.
+    if !failure.is_crash() || failure.operations > 0 {
+        parts.extend([count(failure.operations, "operation"), count(failure.faults, "fault")]);
+    }
+    parts.extend((failure.stalls() > 0).then(|| count(failure.stalls(), "stall")));
+    parts.extend(failure.is_crash().then(|| "a crash".to_owned()));
+    parts.join(", ")
 }
 
 #[cfg(test)]

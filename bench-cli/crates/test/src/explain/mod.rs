@@ -9,6 +9,7 @@
 pub mod diagnosis;
 pub mod early_end;
 pub mod failures;
+pub mod injections;
 mod messages;
 mod page;
 mod performer;

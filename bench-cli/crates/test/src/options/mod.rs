@@ -11,6 +11,7 @@ pub mod list;
 mod no_effect;
 pub mod node;
 mod node_args;
+pub(crate) mod replay;
 pub mod search_args;
 pub mod setting_table;
 pub mod settings_args;

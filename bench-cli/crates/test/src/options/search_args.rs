@@ -1,5 +1,6 @@
 //! The flags of `bench-cli soak --bin`.
 
+use super::value_list::ValueList;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,7 +17,7 @@ use super::usage::UsageError;
 use crate::challenge::{self, Challenge};
 use crate::parallel::cores;
 use crate::runner::DATA_VARIABLE;
-use crate::search::Search;
+use crate::search::{Explorer, Search};
 
 /// The duration of a search without `--for` and `--runs`.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);
@@ -57,18 +58,40 @@ pub struct SearchArgs {
 /// Removes the default from a setting's help, since the search draws the settings that no flag fixes.
 fn without_default(arg: Arg) -> Arg {
     match SettingDef::named(arg.get_id().as_str()) {
+        Some(setting) if setting.name == "nemesis" => {
+            let parser = |text: &str| setting.parse_list(&without_clock(text).0).map(|_| ValueList(text.to_owned()));
+            let help = "Faults that the node must tolerate: partition, kill, pause, clock; separate several by commas";
+            arg.value_parser(parser).help(help).long_help(None).requires("bin")
+        }
         Some(setting) => arg.help(setting.help).long_help(None).requires("bin"),
         None => arg,
     }
 }
 
+/// Removes `clock`, which only a search can inject, from a list of faults. Also returns whether it was there.
+fn without_clock(faults: &str) -> (String, bool) {
+    let (clock, others): (Vec<&str>, Vec<&str>) =
+        faults.split([',', '+']).partition(|name| name.trim().eq_ignore_ascii_case("clock"));
+    (if others.is_empty() { "none".to_owned() } else { others.join(",") }, !clock.is_empty())
+}
+
 impl SearchArgs {
+    pub fn explorer(&self, bin: &Path) -> anyhow::Result<Explorer> {
+        let (mut args, mut has_clock_faults) = (self.clone(), false);
+        if let Some(ValueList(faults)) = args.settings.given.get_mut("nemesis") {
+            (*faults, has_clock_faults) = without_clock(faults);
+        }
+        let search = args.search(bin)?;
+        let challenge = self.challenge.as_deref().map(Challenge::from_names).transpose()?.map(|all| all[0]);
+        Ok(Explorer { search, challenge, has_clock_faults })
+    }
+
     pub fn jobs(&self) -> NonZeroUsize {
         self.jobs.unwrap_or_else(cores)
     }
 
     /// Builds the search that these flags describe.
-    pub fn search(&self, bin: &Path) -> anyhow::Result<Search> {
+    fn search(&self, bin: &Path) -> anyhow::Result<Search> {
         let node = self.node_flags.command(bin, &self.trailing_args);
         if std::env::var_os(DATA_VARIABLE).is_some() || node.env.iter().any(|(name, _)| name == DATA_VARIABLE)
         {

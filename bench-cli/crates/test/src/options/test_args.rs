@@ -1,5 +1,7 @@
 //! The flags of `bench-cli test`, which are those of `maelstrom test`.
 
+use std::sync::Arc;
+use super::replay::PlanFile;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -67,7 +69,10 @@ impl<E: Into<anyhow::Error>> From<E> for EarlyExit {
 impl Invocation {
     /// Parses the arguments that follow `test`.
     pub fn parse(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
-        let (name, arguments) = split_challenge(arguments);
+        let (replay, _) = split_flag(arguments, "--replay");
+        let replay = replay.map(|path| PlanFile::read(path.as_ref())).transpose()?;
+        let stored = replay.as_ref().map_or(Ok(Vec::new()), PlanFile::flags)?;
+        let (name, arguments) = split_flag(&[&stored, arguments].concat(), "--challenge");
         let stages = match name.as_deref() {
             None => vec![None],
             Some(name) if name.eq_ignore_ascii_case("list") => {
@@ -92,7 +97,8 @@ impl Invocation {
             ensure_supported_latency(&config.settings)?;
             let typed = arguments.iter().map(|word| word.to_string_lossy().into_owned());
             let name = stage.map(Stage::flags).into_iter().chain(typed).collect::<Vec<_>>().join(" ");
-            Ok(TestCase { name, challenge, config, count: args.test_count, strict: args.strict })
+            let scenario = replay.as_ref().map(|file| file.scenario(&config)).transpose()?.map(Arc::new);
+            Ok(TestCase { name, challenge, config, count: args.test_count, strict: args.strict, scenario })
         };
         let cases: Vec<_> = stages.into_iter().map(case).collect::<Result<_, EarlyExit>>()?;
         let warnings = args.warnings(&matches, &cases);
@@ -101,11 +107,11 @@ impl Invocation {
     }
 }
 
-/// Takes the last `--challenge` out of the arguments, so that `--challenge list` needs no `--bin`.
-fn split_challenge(arguments: &[OsString]) -> (Option<String>, Vec<OsString>) {
+/// Takes the last occurrence of `flag` out of the arguments, for the flags that decide how the rest is parsed.
+fn split_flag(arguments: &[OsString], flag: &str) -> (Option<String>, Vec<OsString>) {
     let mut rest = arguments.to_vec();
     let own = arguments.split(|word| word == "--").next().unwrap_or_default();
-    let is_flag = |word: &OsString| word.to_string_lossy().split('=').next() == Some("--challenge");
+    let is_flag = |word: &OsString| word.to_string_lossy().split('=').next() == Some(flag);
     let Some(index) = own.iter().rposition(is_flag) else { return (None, rest) };
     let flag = rest.remove(index).to_string_lossy().into_owned();
     let name = match flag.split_once('=') {
@@ -149,7 +155,7 @@ pub struct TestArgs {
     /// Run a challenge, such as 3d, or several: 3b,3c; `list` shows all
     ///
     /// The challenges are those of Gossip Glomers, with their official flags. Flags next to it override them.
-    // Only for the help: `split_challenge` takes it out of the arguments.
+    // Only for the help: `split_flag` takes it out of the arguments.
     #[arg(long, value_name = "NAME")]
     _challenge: Option<String>,
     /// Your node, a program
@@ -204,6 +210,9 @@ pub struct TestArgs {
     /// Run the nodes in real time, not in simulated time
     #[arg(long)]
     real_time: bool,
+    /// Follow the plan in this file, which soak wrote: its flags, operations, faults and stalls
+    #[arg(long = "replay", value_name = "FILE", conflicts_with_all = ["max_operations", "kill_after_output"])]
+    _replay: Option<PathBuf>,
     /// Also fail on anomalies that Maelstrom's checker overlooks
     #[arg(long, hide_short_help = true)]
     strict: bool,

@@ -1,5 +1,10 @@
 //! One configuration to test, and the command line that repeats it.
 
+use crate::options::replay;
+use std::path::Path;
+use std::sync::Arc;
+
+use bench_harness::scenario::Scenario;
 use bench_harness::settings::{NodeCommand, Settings, node_names};
 
 use crate::challenge::{Challenge, Stage, maelstrom_defaults};
@@ -21,12 +26,14 @@ pub struct TestCase {
     pub count: u64,
     /// Whether an anomaly that Maelstrom's checker overlooks fails the run.
     pub strict: bool,
+    /// Replaces the generated operations and faults.
+    pub scenario: Option<Arc<Scenario>>,
 }
 
 impl TestCase {
     /// Returns a single run without a challenge.
     pub fn new(config: TestConfig) -> TestCase {
-        TestCase { name: String::new(), challenge: None, config, count: 1, strict: false }
+        TestCase { name: String::new(), challenge: None, config, count: 1, strict: false, scenario: None }
     }
 
     pub fn challenge_name(&self) -> Option<&'static str> {
@@ -48,11 +55,31 @@ impl TestCase {
 
     /// Returns the shell command for the runs of this case. `program` is the name of bench-cli in it.
     pub fn command(&self, program: &str) -> String {
-        let TestConfig { settings, names, node, seed, clock, max_operations, output_kill, .. } = &self.config;
+        self.command_with(program, self.flags())
+    }
+
+    /// Returns the shell command that replays the plan in `file`.
+    pub fn replay_command(&self, program: &str, file: &Path) -> String {
+        self.command_with(program, vec!["--replay".to_owned(), file.display().to_string()])
+    }
+
+    fn command_with(&self, program: &str, flags: Vec<String>) -> String {
+        let node = &self.config.node;
+        let words = ["test".to_owned(), "--bin".to_owned(), node.bin.display().to_string()];
+        command_line(program, words.into_iter().chain(flags).collect(), node)
+    }
+
+    /// Returns the content of the plan file, if this case has a scenario.
+    pub(super) fn plan_text(&self) -> Option<String> {
+        Some(replay::plan_text(&shell::join(&self.flags()), self.scenario.as_ref()?, &self.config.names))
+    }
+
+    /// Returns the flags of `test` that describe the runs, without those for the node.
+    fn flags(&self) -> Vec<String> {
+        let TestConfig { settings, names, seed, clock, max_operations, output_kill, .. } = &self.config;
         let (node_count, workload) = (settings.node_count, settings.workload);
-        let mut words = vec!["test".to_owned()];
+        let mut words = Vec::new();
         let mut flag = |name: &str, value: String| words.extend([name.to_owned(), value]);
-        flag("--bin", node.bin.display().to_string());
         if let Some((challenge, _)) = self.challenge {
             flag("--challenge", challenge.name.to_owned());
         }
@@ -76,7 +103,7 @@ impl TestCase {
         flag("--seed", seed.to_string());
         words.extend(self.strict.then(|| "--strict".to_owned()));
         words.extend((*clock == ClockKind::Real).then(|| "--real-time".to_owned()));
-        command_line(program, words, node)
+        words
     }
 
     /// Returns the `soak` command that holds the node to the same faults and guarantees as this case.

@@ -10,7 +10,7 @@ pub use self::case::TestCase;
 use self::disk::DiskWatch;
 pub use self::disk::Keep;
 pub use self::report::{CRASHED_STATUS, RunReport, TestReport, Verdict};
-use crate::runner::{self, ExecutedRun, Repetition, TestConfig};
+use crate::runner::{self, ExecutedRun, Repetition, RunControl, TestConfig};
 use crate::store;
 
 /// The runs of one test command.
@@ -72,9 +72,11 @@ impl TestPlan {
     fn run_one(&self, case: &TestCase, config: &TestConfig, observer: &mut dyn Observer) -> RunReport {
         observer.run_started(config);
         let started = Instant::now();
-        let run = runner::execute(config, &mut |fallback| observer.clock_decided(config, fallback));
+        let control = RunControl { scenario: case.scenario.clone(), ..RunControl::default() };
+        let run = runner::execute(config, &control, &mut |fallback| observer.clock_decided(config, fallback));
         let mut report = RunReport::new(case, &run);
         let discarded = report.directory.take_if(|_| !self.keep.keeps(report.verdict));
+        report.write_plan();
         if discarded.is_none() && (report.verdict != Verdict::Passed || self.pages_for_passing_runs) {
             report.write_page(&run);
         }

@@ -1,5 +1,6 @@
 //! The outcome of a test plan: one verdict per run, and everything that its views show.
 
+use bench_harness::scenario::Scenario;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -11,10 +12,10 @@ use serde::Serialize;
 
 use super::TestCase;
 use crate::challenge::ChallengeVerdict;
-use crate::explain::problems;
+use crate::explain::{injections, problems};
 use crate::options::usage::PROGRAM;
 use crate::page;
-use crate::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, TestResult};
+use crate::runner::{ExecutedRun, FAILED_STATUS, PLAN_FILE, Repetition, RunError, TestResult};
 
 /// Maelstrom's exit status for a run that ended without results.
 pub const CRASHED_STATUS: u8 = 255;
@@ -83,6 +84,10 @@ pub struct RunReport {
     pub page: Option<Result<PathBuf, String>>,
     /// Why the run fell back to real time.
     pub fallback: Option<String>,
+    /// The stalls and message faults that took effect, in words.
+    injections: String,
+    /// The file with the run's plan, if it followed one.
+    plan: Option<PathBuf>,
     /// Whether the seed repeats a failure.
     pub repetition: Option<Repetition>,
     /// The signal that ended the run, or the check of its repetition.
@@ -113,7 +118,7 @@ impl Witness {
 }
 
 impl RunReport {
-    pub(super) fn new(case: &TestCase, run: &ExecutedRun) -> RunReport {
+    pub(crate) fn new(case: &TestCase, run: &ExecutedRun) -> RunReport {
         let mut report = RunReport {
             case: TestCase { config: run.spec.clone(), count: 1, ..case.clone() },
             verdict: Verdict::Passed,
@@ -126,6 +131,8 @@ impl RunReport {
             directory: None,
             page: None,
             fallback: run.fallback.clone(),
+            injections: String::new(),
+            plan: None,
             repetition: None,
             signal: None,
             elapsed: Duration::ZERO,
@@ -133,6 +140,9 @@ impl RunReport {
         match &run.result {
             Ok(result) => report.judge(run, result),
             Err(error) => report.abort(error),
+        }
+        if let Some(scenario) = &case.scenario {
+            report.describe_injections(scenario, run);
         }
         report
     }
@@ -165,6 +175,31 @@ impl RunReport {
         }
     }
 
+    fn describe_injections(&mut self, scenario: &Scenario, run: &ExecutedRun) {
+        let history = run.result.as_ref().ok().map(|result| &result.history);
+        self.injections = injections::describe(scenario, &run.injections, &run.spec.names, history);
+        if self.verdict != Verdict::Passed && !self.injections.is_empty() {
+            self.explanation = format!("{}\n\n{}", self.explanation, self.injections);
+        }
+        let has_begun = |index: &usize| run.injections.stalls.iter().any(|(_, stall)| stall.index == *index);
+        if let Some(index) = (0..scenario.stalls.len()).find(|index| !has_begun(index)) {
+            let location = &scenario.stalls[index].location;
+            self.warnings.push(format!(
+                "WARN No thread reached the stall at {location}. If the code has moved, correct the line in the plan."
+            ));
+        }
+    }
+
+    /// Saves the plan in the run's folder, where the repeat command finds it.
+    pub(super) fn write_plan(&mut self) {
+        let (Some(text), Some(directory)) = (self.case.plan_text(), &self.directory) else { return };
+        let file = directory.join(PLAN_FILE);
+        match std::fs::write(&file, text) {
+            Ok(()) => self.plan = Some(file),
+            Err(error) => self.warnings.push(format!("WARN {} cannot be written: {error}", file.display())),
+        }
+    }
+
     fn abort(&mut self, error: &RunError) {
         self.verdict = match error {
             RunError::Interrupted(signal) => {
@@ -182,9 +217,9 @@ impl RunReport {
         self.headline = self.explanation.lines().next().unwrap_or_default().to_owned();
     }
 
-    pub(super) fn write_page(&mut self, run: &ExecutedRun) {
+    pub(crate) fn write_page(&mut self, run: &ExecutedRun) {
         let Ok(result) = &run.result else { return };
-        let written = problems::write_page(&self.sentence(), &self.command(PROGRAM), result);
+        let written = problems::write_page(&self.sentence(), &self.command(PROGRAM), &self.injections, result);
         self.page = Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));
     }
 
@@ -228,6 +263,9 @@ impl RunReport {
     /// Returns the command that repeats this run. One of several stages is spelled out in flags, since
     /// `--challenge` would run the others, too.
     pub fn command(&self, program: &str) -> String {
+        if let Some(plan) = &self.plan {
+            return self.case.replay_command(program, plan);
+        }
         let challenge = self.case.challenge.filter(|_| self.case.stage_number().is_none());
         TestCase { challenge, ..self.case.clone() }.command(program)
     }

@@ -16,6 +16,7 @@
 //! [`probe`] uses the same loop for short trial runs, such as checking that a node answers `init`.
 
 mod clock;
+mod control;
 mod crash_point;
 mod driver;
 pub mod error;
@@ -41,6 +42,8 @@ use bench_harness::{history, results, verdict};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use simtime::Machine;
 
+use self::control::Recording;
+pub use self::control::{Injections, PLAN_FILE, RunControl};
 pub use self::crash_point::CrashPoint;
 pub use self::error::RunError;
 pub use self::lateness::Lateness;
@@ -122,7 +125,6 @@ pub struct TestResult {
 }
 
 /// A run that has ended, with or without results.
-#[derive(Debug)]
 pub struct ExecutedRun {
     /// The configuration, with the clock that was actually used.
     pub spec: TestConfig,
@@ -130,6 +132,8 @@ pub struct ExecutedRun {
     pub fallback: Option<String>,
     pub result: Result<TestResult, RunError>,
     pub measurements: Measurements,
+    pub injections: Injections,
+    control: RunControl,
     /// The first warning in the run's log, unless the result's `cause` covers it.
     pub warning: Option<String>,
     /// The run's directory, or `None` if the run ended before its history was written.
@@ -142,25 +146,26 @@ pub struct ExecutedRun {
 /// If the node cannot be run or dies, if files cannot be written, or if the run is interrupted. The store
 /// then has the history until that moment, but no `results.edn`.
 pub fn run(spec: &TestConfig) -> Result<TestResult, RunError> {
-    execute(spec, &mut |_| ()).result
+    execute(spec, &RunControl::default(), &mut |_| ()).result
 }
 
 /// Executes one run as [`run`] does, and reports which clock was used.
 ///
 /// If `spec` asks for simulated time, calls `on_clock` once the clock is final: with `None` for simulated
 /// time, or with the reason for falling back. The run's log reaches the terminal only after that call.
-pub fn execute(spec: &TestConfig, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
+pub fn execute(spec: &TestConfig, control: &RunControl, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
     let (mut spec, mut fallback, mut output) = (spec.clone(), None, RunOutput::default());
-    let attempt = if spec.output_kill.is_none() { Attempt::First } else { Attempt::Only };
+    let needs_tracer = spec.output_kill.is_some() || control.scenario.is_some();
+    let attempt = if needs_tracer || control.keeps_clock { Attempt::Only } else { Attempt::First };
     let mut result =
-        traced::on_machine(|machine| run_once(&spec, attempt, machine, &mut || on_clock(None), &mut output));
+        traced::on_machine(|machine| run_once(&spec, control, attempt, machine, &mut || on_clock(None), &mut output));
     if let (Err(RunError::NotSimulated(reason)), Attempt::First) = (&result, attempt) {
         on_clock(Some(reason));
         (spec.clock, fallback) = (ClockKind::Real, Some(reason.clone()));
-        result = run_once(&spec, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut output);
+        result = run_once(&spec, control, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut output);
     }
-    let RunOutput { directory, measurements, warning } = output;
-    ExecutedRun { spec, fallback, result, measurements, warning, directory }
+    let RunOutput { directory, measurements, injections, warning } = output;
+    ExecutedRun { spec, fallback, result, measurements, injections, control: control.clone(), warning, directory }
 }
 
 /// Executes one run as [`run`] does, but never falls back to real time.
@@ -168,9 +173,7 @@ pub fn execute(spec: &TestConfig, on_clock: &mut dyn FnMut(Option<&str>)) -> Exe
 /// # Errors
 /// As for [`run`], and if the nodes cannot run in simulated time.
 pub fn run_without_fallback(spec: &TestConfig) -> Result<TestResult, RunError> {
-    traced::on_machine(|machine| {
-        run_once(spec, Attempt::Only, machine, &mut || (), &mut RunOutput::default())
-    })
+    execute(spec, &RunControl { keeps_clock: true, ..RunControl::default() }, &mut |_| ()).result
 }
 
 /// What a run yields besides its result.
@@ -179,6 +182,7 @@ struct RunOutput {
     /// Set as soon as the history is written.
     directory: Option<PathBuf>,
     measurements: Measurements,
+    injections: Injections,
     warning: Option<String>,
 }
 
@@ -208,6 +212,7 @@ fn ensure_exact(
 /// back, and sets `directory` once the history is written.
 fn run_once(
     spec: &TestConfig,
+    control: &RunControl,
     attempt: Attempt<'_>,
     machine: &Machine,
     on_simulated: &mut dyn FnMut(),
@@ -216,7 +221,7 @@ fn run_once(
     raise_file_limit();
     let store = Store::create(&spec.directory, spec.settings.workload)?;
     crate::store::settings::write(&store, spec)?;
-    let spec = &with_data_folder(spec, &store)?;
+    let spec = &with_data_folder(spec, control, &store)?;
     let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;
     let is_simulated = spec.clock == ClockKind::Simulated;
     // A supervising sweep reads these lines to track the run's phase, so do not hold them back from it.
@@ -228,9 +233,11 @@ fn run_once(
         store.write(FALLBACK_FILE, reason)?;
         log.quiet_line(&format!("Nodes run in real time, since {reason}"))?;
     }
-    let mut history = History::default();
+    let mut recording = Recording::default();
     let signals = CaughtSignals::catch()?;
-    let mut outcome = driver::drive(spec, &store, &mut log, &mut history, None, machine);
+    let mut outcome = driver::drive(spec, control, &store, &mut log, &mut recording, None, machine);
+    let history = recording.history;
+    output.injections = recording.injections;
     orphans::end_run(store.path());
     if machine.needs_lockstep() {
         // `on_machine` will repeat the run in lockstep, so discard this outcome.
@@ -300,9 +307,9 @@ fn run_once(
 }
 
 /// Points [`DATA_VARIABLE`] at a new, empty directory if nodes may be killed and the user has not set it.
-fn with_data_folder(spec: &TestConfig, store: &Store) -> Result<TestConfig, RunError> {
+fn with_data_folder(spec: &TestConfig, control: &RunControl, store: &Store) -> Result<TestConfig, RunError> {
     let mut spec = spec.clone();
-    let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill) || spec.output_kill.is_some();
+    let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill) || spec.output_kill.is_some() || control.kills_nodes();
     let is_given = spec.node.env.iter().any(|(name, _)| name == DATA_VARIABLE);
     if is_killed && !is_given && std::env::var_os(DATA_VARIABLE).is_none() {
         let folder = store.file("data");

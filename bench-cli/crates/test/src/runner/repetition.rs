@@ -68,18 +68,18 @@ impl ExecutedRun {
 
     fn compare(&self, first: &Path, store: &Store, machine: &Machine) -> Result<Repetition, RunError> {
         let verbosity = Verbosity { silent: true, ..Verbosity::default() };
-        let spec = with_data_folder(&TestConfig { verbosity, ..self.spec.clone() }, store)?;
+        let spec = with_data_folder(&TestConfig { verbosity, ..self.spec.clone() }, &self.control, store)?;
         let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
-        let mut history = History::default();
+        let mut recording = super::Recording::default();
         let deadline = Instant::now() + MAX_DURATION;
-        let again = driver::drive(&spec, store, &mut log, &mut history, Some(deadline), machine);
+        let again = driver::drive(&spec, &self.control, store, &mut log, &mut recording, Some(deadline), machine);
         orphans::end_run(store.path());
         let is_cut = match &again {
             Err(RunError::Interrupted(signal)) => return Ok(Repetition::Interrupted(*signal)),
             Err(RunError::NotSimulated(_)) => return Ok(Repetition::Differs),
             again => again.as_ref().is_err_and(RunError::is_runners),
         };
-        store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
+        store.write_with(HISTORY_FILE, |out| history::file::write_edn(&recording.history, out))?;
         Ok(match overlap(&first.join(HISTORY_FILE), &store.file(HISTORY_FILE))? {
             Overlap::Whole | Overlap::Prefix if is_cut => Repetition::Unchecked,
             Overlap::Whole if again.is_ok() == self.result.is_ok() => Repetition::Exact,

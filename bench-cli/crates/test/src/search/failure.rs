@@ -1,13 +1,20 @@
 //! Classifies failed runs, so that shrinking can tell whether a smaller run fails in the same way.
 
-use bench_harness::checker::Validity;
+use std::sync::Arc;
+
+use bench_harness::checker::{Stats, Validity};
 use bench_harness::edn::Value;
 use bench_harness::history::{Op, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
+use bench_harness::scenario::Scenario;
 use bench_harness::settings::Settings;
 
-use crate::runner::{RunError, TestResult};
+use super::explorer::Candidate;
+use super::recorded;
+use crate::challenge::{Challenge, Stage};
+use crate::plan::{RunReport, TestCase};
+use crate::runner::{ExecutedRun, RunError, TestResult};
 use crate::store::journal::Message;
 
 /// How a run failed.
@@ -18,6 +25,14 @@ pub struct Failure {
     pub operations: usize,
     /// The number of partitions, kills and pauses that the nemesis injected.
     pub faults: usize,
+    /// The plan that the run followed, if any.
+    pub(super) scenario: Option<Arc<Scenario>>,
+    /// What took effect in the run, as a plan.
+    pub(super) recorded: Option<Arc<Scenario>>,
+    /// The challenge, if only its own requirements failed the run.
+    pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
+    /// The report of a run in real time, which cannot be repeated.
+    pub(super) report: Option<Arc<RunReport>>,
 }
 
 /// The class of a failure, which shrinking must preserve.
@@ -33,6 +48,8 @@ pub(super) enum FailureKind {
     Crash,
     /// A node could not be set up.
     SetUp,
+    /// There is no anomaly, but `test` fails the run, for example because requests never succeed.
+    Verdict,
 }
 
 /// Returns whether the run may have failed only for lack of time: a set's messages were still in flight at
@@ -43,10 +60,65 @@ pub(super) fn needs_more_time(run: &TestResult) -> bool {
         || run.history.workload().is_set() && run.journal.messages().iter().any(is_on_its_way)
 }
 
+/// An operation that fails this often without one success does not fail by chance.
+const MIN_HOPELESS_INVOCATIONS: u64 = 40;
+
+fn never_succeeds(result: &TestResult) -> bool {
+    let outcomes = Stats::of(&result.history).by_function;
+    outcomes.iter().all(|(_, outcomes)| outcomes.ok == 0)
+        || outcomes.iter().any(|(_, outcomes)| outcomes.ok == 0 && outcomes.count() >= MIN_HOPELESS_INVOCATIONS)
+}
+
 impl Failure {
+    fn new(kind: FailureKind) -> Failure {
+        Failure { kind, operations: 0, faults: 0, scenario: None, recorded: None, challenge: None, report: None }
+    }
+
+    /// Returns how a run of a search failed, if it did.
+    pub(super) fn from_candidate(candidate: &Candidate, case: &TestCase, run: &ExecutedRun) -> Option<Failure> {
+        let Some(mut failure) = Failure::from_run(&run.result, &run.spec.settings) else {
+            let result = run.result.as_ref().ok().filter(|_| candidate.is_full_test)?;
+            let is_failed = RunReport::new(case, run).verdict.blames_node();
+            let failure = Failure {
+                operations: run.measurements.operations as usize,
+                faults: timeline::periods(&result.history).len(),
+                challenge: case.challenge,
+                ..Failure::new(FailureKind::Verdict)
+            };
+            return (is_failed && (case.challenge.is_some() || never_succeeds(result))).then_some(failure);
+        };
+        let recorded = match &candidate.scenario {
+            Some(scenario) => {
+                (failure.operations, failure.faults) = (scenario.operations.len(), run.injections.faults.len());
+                Some(recorded::effective(scenario, &run.injections))
+            }
+            None => run.result.as_ref().ok().map(|result| recorded::from_history(&result.history, &run.spec)),
+        };
+        Some(Failure { scenario: candidate.scenario.clone(), recorded: recorded.map(Arc::new), ..failure })
+    }
+
+    /// Returns the number of stalls in the run's plan.
+    pub fn stalls(&self) -> usize {
+        self.scenario.as_ref().map_or(0, |scenario| scenario.stalls.len())
+    }
+
+    /// Returns the report of a run in real time. Other runs are repeated for their report.
+    pub fn report(&self) -> Option<&RunReport> {
+        self.report.as_deref()
+    }
+
+    pub(super) fn is_overlooked(&self) -> bool {
+        self.kind == FailureKind::Overlooked
+    }
+
+    /// Returns whether a smaller run could fail in the same way. The verdict of a whole test needs that test.
+    pub(super) fn can_shrink(&self) -> bool {
+        self.kind != FailureKind::Verdict
+    }
+
     /// Classifies a run. Returns `None` if it passed, or if its failure says nothing about the node.
     pub(super) fn from_run(run: &Result<TestResult, RunError>, settings: &Settings) -> Option<Failure> {
-        let of_kind = |kind| Some(Failure { kind, operations: 0, faults: 0 });
+        let of_kind = |kind| Some(Failure::new(kind));
         let finished = match run {
             Ok(finished) if finished.validity == Validity::Invalid || finished.overlooked.is_some() => {
                 finished
@@ -69,7 +141,7 @@ impl Failure {
             // A type of operation never succeeded, which may be chance.
             () => return None,
         };
-        Some(Failure { kind, operations, faults })
+        Some(Failure { operations, faults, ..Failure::new(kind) })
     }
 
     /// Returns whether a node crashed, or could not be set up.

@@ -1,43 +1,42 @@
-//! Searches for a run in which a node program fails, using simulated time.
+//! Searches for a run in which a node fails, and shrinks that run.
 //!
-//! A [`Trial`] is a run that `bench-cli test` can reproduce. Mild trials come first, so that the first
-//! failure tends to be simple. A failing trial is then shrunk for as long as it fails in the same way.
+//! [`Explorer`] has the loop. It draws three kinds of run, each of which `bench-cli test` can repeat:
+//!
+//! | module | runs | finds |
+//! |---|---|---|
+//! | `trial` | random settings and a seed, mild ones first | protocol errors |
+//! | `stalls` | a plan that holds threads at lines of the node's code | races |
+//! | `aimed` | a plan with faults at rare messages and early outputs | consensus and recovery bugs |
 
+mod aimed;
+mod coverage;
+mod execute;
+mod explorer;
 mod failure;
+mod knowledge;
+mod minimise;
+mod recorded;
 pub mod shrink;
+mod stalls;
 mod trial;
 
-use crate::plan::{Keep, TestCase, TestPlan};
 use std::collections::BTreeSet;
-use std::io;
 use std::num::NonZeroUsize;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bench_harness::results::Plots;
 use bench_harness::settings::{NodeCommand, Settings, node_names};
-use rustix::fs::statvfs;
 use rustix::process::Signal;
-use tempfile::TempDir;
 
+pub use self::coverage::LineCoverage;
+pub use self::explorer::{Exploration, Explorer, Progress};
 pub use self::failure::Failure;
-use self::shrink::reduce;
 pub use self::trial::Trial;
 use crate::options::engine::ClockKind;
-use crate::parallel::in_parallel;
-use crate::runner;
-use crate::runner::{CaughtSignals, RunError, TestConfig, TestResult};
+use crate::plan::{Keep, TestCase, TestPlan};
+use crate::runner::{RunError, TestConfig, TestResult};
 use crate::store::log::Verbosity;
-
-/// The time limit for shrinking a failure.
-const MAX_SHRINK_TIME: Duration = Duration::from_secs(60);
-
-/// Shrinking may exceed the time limit, so that it has at least the limit divided by this number.
-const SHRINK_TIME_DIVISOR: u32 = 6;
-
-/// The number of seeds tried per candidate in each shrinking pass. The cheap first pass removes whatever is
-/// irrelevant to the failure.
-const SEEDS_PER_PASS: [u64; 2] = [3, 16];
 
 /// The configuration of a search for a failing run.
 #[derive(Clone, Debug)]
@@ -97,130 +96,30 @@ pub enum SearchStage<'a> {
     Reduce(&'a FailedTrial),
 }
 
-#[derive(Debug)]
-enum TrialOutcome {
-    Passed,
-    /// The trial failed, but did not fail in the same way when repeated.
-    Flaky,
-    Failed(Box<FailedTrial>),
-}
-
 impl Search {
-    /// Runs trials until one fails, and shrinks that trial. Calls `watch` after each trial.
+    /// Runs trials until one fails, and shrinks it. Calls `watch` after each run.
     ///
     /// # Errors
-    /// If the program cannot be launched or simulated, or if the runner itself fails.
+    /// If the program cannot be run, or the runner fails.
     pub fn run(&self, watch: &mut dyn FnMut(SearchStage<'_>)) -> Result<SearchResult, RunError> {
-        // Catch signals between runs as well as during them.
-        let signals = CaughtSignals::catch()?;
-        let began = Instant::now();
-        let continues = |limit: Option<Duration>| {
-            signals.arrived().is_none() && limit.is_none_or(|limit| began.elapsed() < limit)
-        };
-        let numbers = 0..self.runs.unwrap_or(u64::MAX);
-        let trials = numbers.take_while(|_| continues(self.time)).map(|number| self.draw(number));
-        let (mut passed, mut unsteady) = (0, 0);
-        let first = self.first_failing(trials, None, &mut |verdict| {
-            match verdict {
-                TrialOutcome::Passed => passed += 1,
-                TrialOutcome::Flaky => unsteady += 1,
-                TrialOutcome::Failed(_) => {}
+        let explorer = Explorer { search: self.clone(), challenge: None, has_clock_faults: false };
+        let exploration = explorer.run(&mut |progress| {
+            if let Progress::Stage(stage) = progress {
+                watch(stage);
             }
-            watch(SearchStage::Search);
-        })?;
-        let searched = began.elapsed();
-        let remaining = self.time.map(|time| time.saturating_sub(searched).max(time / SHRINK_TIME_DIVISOR));
-        let limit = searched + remaining.map_or(MAX_SHRINK_TIME, |time| time.min(MAX_SHRINK_TIME));
-        let found = first.map(|first| {
-            let smallest = self.shrink(&first, &|| continues(Some(limit)), watch);
-            ShrunkFailure { first, smallest }
         });
-        Ok(SearchResult { passed, unsteady, found, signal: signals.arrived() })
-    }
-
-    fn shrink(
-        &self,
-        first: &FailedTrial,
-        continues: &(dyn Fn() -> bool + Sync),
-        watch: &mut dyn FnMut(SearchStage<'_>),
-    ) -> FailedTrial {
-        SEEDS_PER_PASS.into_iter().fold(first.clone(), |smallest, seeds| {
-            reduce(
-                smallest,
-                |failing| self.shrink_candidates(failing),
-                |next: Trial, smallest| {
-                    let trials = next.variants(seeds).take_while(|_| continues());
-                    let mut watch = |_: &TrialOutcome| watch(SearchStage::Reduce(smallest));
-                    // A runner error counts as not reproducing the failure.
-                    self.first_failing(trials, Some(&first.failure), &mut watch).ok()?
-                },
-            )
-        })
-    }
-
-    /// Runs trials in parallel, and returns the first that fails. If `other` is given, only failures like it
-    /// count.
-    fn first_failing(
-        &self,
-        trials: impl Iterator<Item = Trial> + Send,
-        other: Option<&Failure>,
-        watch: &mut dyn FnMut(&TrialOutcome),
-    ) -> Result<Option<FailedTrial>, RunError> {
-        let mut first = Ok(None);
-        in_parallel(
-            self.jobs.get(),
-            trials,
-            |trial| self.check(trial, other),
-            |checked| {
-                match checked {
-                    Ok(verdict) => {
-                        watch(&verdict);
-                        if let TrialOutcome::Failed(failing) = verdict {
-                            first = Ok(Some(*failing));
-                        }
-                    }
-                    Err(RunError::Interrupted(_)) => return false,
-                    Err(error) => first = Err(error),
-                }
-                matches!(first, Ok(None))
-            },
-        );
-        first
-    }
-
-    fn check(&self, trial: Trial, other: Option<&Failure>) -> Result<TrialOutcome, RunError> {
-        let Some(failure) =
-            self.failure(&trial)?.filter(|found| other.is_none_or(|other| found.is_like(other)))
-        else {
-            return Ok(TrialOutcome::Passed);
-        };
-        // Repeat the trial: a failure that the seed does not reproduce is useless to the user.
-        let again = self.failure(&trial)?.filter(|again| again.is_like(&failure));
-        Ok(again.map_or(TrialOutcome::Flaky, |failure| {
-            TrialOutcome::Failed(Box::new(FailedTrial { trial, failure }))
-        }))
-    }
-
-    /// Runs a trial, and returns its failure, if any.
-    fn failure(&self, trial: &Trial) -> Result<Option<Failure>, RunError> {
-        let folder = scratch_folder()?;
-        let spec = self.spec(trial, folder.path());
-        let run = runner::run_without_fallback(&spec);
-        // With more latency than the node must tolerate, running out of time is not a failure.
-        let is_slower = trial.settings.latency.mean > self.settings.latency.mean;
-        if is_slower && run.as_ref().is_ok_and(failure::needs_more_time) {
-            return Ok(None);
-        }
-        match Failure::from_run(&run, &spec.settings) {
-            None => run.map(|_| None),
-            failure => Ok(failure),
-        }
+        exploration.map(|exploration| exploration.result)
     }
 
     /// Returns the plan that runs a failing trial once more, to keep its files in `directory`.
     pub fn plan(&self, failed: &FailedTrial, directory: &Path) -> TestPlan {
-        let strict = failed.failure.kind == failure::FailureKind::Overlooked;
-        let case = TestCase { strict, ..TestCase::new(self.spec(&failed.trial, directory)) };
+        let failure = &failed.failure;
+        let case = TestCase {
+            strict: failure.is_overlooked(),
+            challenge: failure.challenge,
+            scenario: failure.scenario.clone(),
+            ..TestCase::new(self.spec(&failed.trial, directory))
+        };
         TestPlan { cases: vec![case], pages_for_passing_runs: false, keep: Keep::All }
     }
 
@@ -239,16 +138,6 @@ impl Search {
             plots: Plots::Skipped,
         }
     }
-}
-
-/// Creates a temporary directory for a run, in `/dev/shm` if that has room. Nodes that call `fsync` run 2.5
-/// times as fast there.
-fn scratch_folder() -> io::Result<TempDir> {
-    const MEMORY: &str = "/dev/shm";
-    const ENOUGH: u64 = 1 << 30;
-    let is_roomy = statvfs(MEMORY).is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) > ENOUGH);
-    let in_memory = is_roomy.then(|| tempfile::tempdir_in(MEMORY).ok()).flatten();
-    in_memory.map_or_else(tempfile::tempdir, Ok)
 }
 
 impl ShrunkFailure {

@@ -91,7 +91,7 @@ impl Search {
         self.normalise(trial)
     }
 
-    fn allows_faults(&self) -> bool {
+    pub(super) fn allows_faults(&self) -> bool {
         !self.settings.nemesis.faults.is_empty() || self.settings.message_faults.any()
     }
 
@@ -126,7 +126,7 @@ impl Search {
     }
 
     /// Applies the fixed settings to a trial, and adjusts the settings that depend on others.
-    fn normalise(&self, mut trial: Trial) -> Trial {
+    pub(super) fn normalise(&self, mut trial: Trial) -> Trial {
         if trial.settings.latency.mean.is_zero() {
             trial.settings.latency.distribution = LatencyDistribution::Constant;
         }
@@ -226,8 +226,12 @@ impl Trial {
 }
 
 /// Returns whether the `key_count` setting applies to this workload.
-fn has_keys(settings: &Settings) -> bool {
+pub(super) fn has_keys(settings: &Settings) -> bool {
     SettingDef::named("key_count").is_some_and(|setting| setting.scope.includes(settings))
+}
+
+pub(super) fn choose<T: Copy>(rng: &mut RngStream, choices: &[T]) -> T {
+    choices[rng.index(choices.len())]
 }
 
 /// Picks one of the first `level + 1` choices at random. `choices` is ordered from mild to harsh.

@@ -14,8 +14,9 @@ use std::process::{Command, ExitStatus};
 
 use node::Time;
 use rustix::process::Signal;
-use simtime::{Error, Machine, Output, Schedule, Stream};
+use simtime::{Error, Machine, Output, Schedule, Stall, Stream};
 
+pub(crate) use self::timed_program::StallLog;
 pub use self::timed_program::Start;
 use self::timed_program::{Activity, TimedProgram};
 use self::workers::Worker;
@@ -172,6 +173,17 @@ impl SimulatedProcess {
     /// this.
     pub fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), Error> {
         self.act(self.next_wake, move |program| program.kill_after(outputs));
+        self.collect()
+    }
+
+    /// Queues stalls, each with its index in the scenario.
+    pub(crate) fn add_stalls(&mut self, stalls: Vec<(usize, Stall)>) -> Result<(), Error> {
+        self.act(self.next_wake, move |program| Ok(program.add_stalls(stalls)));
+        self.collect()
+    }
+
+    pub(crate) fn set_wall_clock_offset(&mut self, now: Time, nanos: i64) -> Result<(), Error> {
+        self.act(now, move |program| program.set_wall_clock_offset(now, nanos));
         self.collect()
     }
 

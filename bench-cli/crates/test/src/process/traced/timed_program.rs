@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::path::Path;
 use std::process::{Command, ExitStatus};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
@@ -15,7 +15,7 @@ use bench_harness::network::delays::{HostDelays, RecentDeliveries, StageDelays};
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::Noise;
 use node::Time;
-use simtime::{Error, Machine, Options, Output, Program};
+use simtime::{Coverage, Error, Machine, Options, Output, Program, Stall, StallEvent};
 
 use crate::process::startup;
 
@@ -43,6 +43,8 @@ pub(super) struct TimedProgram {
     delays: &'static HostDelays,
     stages: &'static StageDelays,
     rng: RngStream,
+    node: NodeId,
+    stall_log: StallLog,
 }
 
 /// The parameters for starting a program in simulated time.
@@ -60,6 +62,23 @@ pub struct Start {
     pub(crate) noise: Noise,
     /// Whether to count the program's outputs, as a crash point requires.
     pub(crate) counts_outputs: bool,
+    pub(crate) has_stalls: bool,
+    pub(crate) stall_log: StallLog,
+    pub(crate) coverage: Option<Coverage>,
+}
+
+/// The stalls of a run, which outlive the processes that they held.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct StallLog(Arc<Mutex<Vec<(NodeId, StallEvent)>>>);
+
+impl StallLog {
+    fn add(&self, node: NodeId, stall: StallEvent) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).push((node, stall));
+    }
+
+    pub(crate) fn take(&self) -> Vec<(NodeId, StallEvent)> {
+        std::mem::take(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    }
 }
 
 /// A program's output and state after it has been advanced.
@@ -77,12 +96,13 @@ pub(super) struct Activity {
 
 impl TimedProgram {
     pub(super) fn start(command: Command, start: Start) -> Result<TimedProgram, Error> {
-        let Start { node, machine, competitors, at, seed, noise, counts_outputs } = start;
+        let Start { node, machine, competitors, at, seed, noise, counts_outputs, has_stalls, stall_log, coverage } = start;
         let startup_time = Arc::new(move |executable: &Path, is_answering: bool| {
             startup::delay(executable, if is_answering { 1 } else { competitors }, seed)
         });
         let (now, index) = (at.as_nanos(), node.index());
-        let options = Options { now, seed, counts_outputs, machine, index, startup_time: Some(startup_time) };
+        let startup_time = Some(startup_time as _);
+        let options = Options { now, seed, counts_outputs, machine, index, startup_time, has_stalls, coverage };
         let delays = HostDelays::of(noise);
         let program = Program::with_options(command, options)?;
         let ready_at = program.next_deadline().map_or(at, Time::from_nanos);
@@ -97,6 +117,8 @@ impl TimedProgram {
             delays,
             stages: delays.stages(Time::ZERO, &RecentDeliveries::default()),
             rng: RngStream::new(seed, Purpose::Stdin),
+            node,
+            stall_log,
         })
     }
 
@@ -162,6 +184,18 @@ impl TimedProgram {
         self.advance(at)
     }
 
+    pub(super) fn add_stalls(&mut self, stalls: Vec<(usize, Stall)>) -> Activity {
+        stalls.into_iter().for_each(|(index, stall)| self.program.add_stall(index, stall));
+        self.activity(Vec::new())
+    }
+
+    /// Offsets the wall clock at `at`, and wakes the program, since its timers may have moved.
+    pub(super) fn set_wall_clock_offset(&mut self, at: Time, nanos: i64) -> Result<Activity, Error> {
+        self.program.set_wall_clock_offset(nanos);
+        self.timer = Some((at, at));
+        self.advance(at)
+    }
+
     fn next_wake(&self) -> Time {
         if self.is_paused || self.program.status().is_some() {
             return Time::NEVER;
@@ -176,6 +210,7 @@ impl TimedProgram {
             self.last_written = self.last_written.max(at);
             written.push((self.last_written, output));
         }
+        self.program.take_stall_events().into_iter().for_each(|stall| self.stall_log.add(self.node, stall));
         self.timer = self.program.next_deadline().map(Time::from_nanos).map(|deadline| match self.timer {
             Some((before, wake)) if before == deadline && wake > self.now => (before, wake),
             _ => (deadline, self.delays.timer.after(deadline.max(self.now), &mut self.rng)),

@@ -62,7 +62,7 @@ impl Driver<'_> {
         let faults = self.spec.settings.nemesis.faults;
         let may_be_stopped =
             faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
-        if may_be_stopped || !self.is_parallel() {
+        if may_be_stopped || self.control.scenario.is_some() || !self.is_parallel() {
             return;
         }
         let quiet_until = self.run.quiet_until(self.clock.now());

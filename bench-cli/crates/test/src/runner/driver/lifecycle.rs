@@ -23,7 +23,7 @@ impl Driver<'_> {
         let host = match self.clock {
             Clock::Real(_) => Host::Real,
             Clock::Simulated(_) => {
-                let (noise, counts_outputs) = (self.spec.settings.noise, self.has_crash_point(node));
+                let (noise, counts_outputs) = (self.spec.settings.noise, self.crash_point(node).is_some());
                 let count = self.spec.names.len();
                 let competitors = if self.starts > count as u64 { 1 } else { count };
                 let start = Start {
@@ -34,6 +34,9 @@ impl Driver<'_> {
                     seed,
                     noise,
                     counts_outputs,
+                    has_stalls: self.control.scenario.as_ref().is_some_and(|scenario| !scenario.stalls.is_empty()),
+                    stall_log: self.stall_log.clone(),
+                    coverage: self.control.coverage.clone(),
                 };
                 Host::Simulated { workers: self.nodes.workers(), start }
             }
@@ -64,7 +67,9 @@ impl Driver<'_> {
                 ProcessAction::Kill => killed.push(node),
                 ProcessAction::Start => {
                     self.nodes.kill(std::mem::take(&mut killed).into_iter());
+                    self.restarts[node.index()] += 1;
                     self.launch(node)?;
+                    self.arm_restarted(node)?;
                 }
                 ProcessAction::Pause => self.signal(now, node, Signal::STOP)?,
                 ProcessAction::Resume => self.signal(now, node, Signal::CONT)?,
@@ -89,7 +94,7 @@ impl Driver<'_> {
     /// Fails if one of `nodes` has exited, unless it was killed at its crash point.
     pub(super) fn check_alive(&mut self, nodes: impl IntoIterator<Item = NodeId>) -> Result<(), RunError> {
         for node in nodes {
-            if self.has_crash_point(node) && self.nodes.process(node).is_killed() {
+            if self.crash_point(node).is_some() && self.nodes.process(node).is_killed() {
                 self.handle_crash_point(node)?;
             } else if let Some(end) = self.nodes.process(node).end() {
                 // The node's last lines may still be in the pipes.

@@ -4,12 +4,15 @@
 //! [`lifecycle`] starts and stops processes, [`delivery`] writes to them, [`node_output`] reads from them,
 //! and [`crash_point`] kills one between two outputs.
 
-mod crash_point;
+mod injection;
 mod delivery;
 mod lifecycle;
 mod node_output;
 mod thread_dump;
 
+use bench_harness::scenario::Scenario;
+use super::control::{Recording, RunControl};
+use crate::process::traced::StallLog;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -53,20 +56,25 @@ pub(super) struct DriverStats {
 
 /// Drives a whole run, and kills all nodes before returning.
 ///
-/// Stores the run's history in `history`, even on failure. Fails if the real time passes `deadline`.
+/// Fills `recording`, even on failure. Fails if the real time passes `deadline`.
 pub(super) fn drive(
     spec: &TestConfig,
+    control: &RunControl,
     store: &Store,
     log: &mut Log,
-    history: &mut History,
+    recording: &mut Recording,
     deadline: Option<Instant>,
     machine: &Machine,
 ) -> Result<DriverStats, RunError> {
     let mut driver = Driver::new(spec, store, log, machine, Some(CaughtSignals::catch()?))?;
-    driver.deadline = deadline;
+    (driver.deadline, driver.control) = (deadline, control.clone());
+    if let Some(scenario) = &control.scenario {
+        driver.run.follow(Scenario::clone(scenario));
+    }
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);
+    recording.injections = driver.injections();
     let mut output_tails: Vec<_> = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
     let now = driver.now();
     if outcome.is_ok() {
@@ -76,7 +84,7 @@ pub(super) fn drive(
     let Driver { mut run, lateness, mut journal, .. } = driver;
     journal.complete(&mut run, now, |Body(text)| text);
     let counts = run.message_counts();
-    *history = run.into_history();
+    recording.history = run.into_history();
     Ok(DriverStats {
         counts,
         lateness: Lateness::from_samples(lateness),
@@ -141,6 +149,12 @@ struct Driver<'a> {
     launches: Vec<(Duration, NodeId)>,
     /// The number of processes started so far, including restarts.
     starts: u64,
+    /// How often each node has been restarted.
+    restarts: Vec<u32>,
+    /// The offset of each node's wall clock in milliseconds, which outlives its process.
+    wall_clock_offsets: Vec<Option<i64>>,
+    control: RunControl,
+    stall_log: StallLog,
     /// For each delayed message, how long after its due time it was delivered.
     lateness: Vec<Duration>,
     journal: Journal,
@@ -178,6 +192,10 @@ impl<'a> Driver<'a> {
             nodes: Nodes::new(count),
             launches: launch::schedule(count, spec.seed),
             starts: 0,
+            restarts: vec![0; count],
+            wall_clock_offsets: vec![None; count],
+            control: RunControl::default(),
+            stall_log: StallLog::default(),
             lateness: Vec::new(),
             // The runs of a sweep do without stderr on their pages.
             journal: Journal::new(!crate::process::orphans::is_marked()),
@@ -219,25 +237,27 @@ impl<'a> Driver<'a> {
             }
             let now = self.now();
             self.run.handle_timeout(now);
+            let begins = set_up.is_none() && *self.run.phase() == RunPhase::Main;
+            if begins {
+                set_up = Some(now.saturating_since(start));
+                self.arm_all()?;
+            }
             self.apply_process_actions()?;
+            self.apply_clock_changes()?;
             self.deliver(now)?;
             self.log_events()?;
             let event = match self.run.phase() {
                 RunPhase::Failed(error) => return Err(self.set_up_error(error.clone())),
                 phase if should_stop(phase) => return Ok(set_up.unwrap_or_default()),
                 RunPhase::Done => break,
-                RunPhase::Main if set_up.is_none() => {
-                    set_up = Some(now.saturating_since(start));
-                    self.arm_crash_point(true)?;
-                    OPERATIONS_BEGIN
-                }
+                RunPhase::Main if begins => OPERATIONS_BEGIN,
                 RunPhase::Recovery(_) => RECOVERY_BEGINS,
                 RunPhase::Final { .. } => "Clients perform their last operations, for up to 10 s",
                 _ => announced,
             };
             if event != announced {
                 if let RunPhase::Recovery(_) = self.run.phase() {
-                    self.arm_crash_point(false)?;
+                    self.disarm_crash_points()?;
                 }
                 announced = event;
                 self.log.line(event)?;

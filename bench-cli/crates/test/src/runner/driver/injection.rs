@@ -1,0 +1,100 @@
+//! The faults that only the tracer can inject: crash points, stalls and clock jumps.
+
+use bench_harness::address::NodeId;
+use bench_harness::run::RunPhase;
+use simtime::Stall;
+
+use super::Driver;
+use crate::process::traced::SimulatedProcess;
+use crate::runner::control::Injections;
+use crate::runner::error::RunError;
+
+impl Driver<'_> {
+    /// Returns after how many outputs the node's current process is to be killed.
+    pub(super) fn crash_point(&self, node: NodeId) -> Option<u64> {
+        let by_flag = self.spec.output_kill.as_ref().filter(|kill| kill.node == self.names.of(node));
+        by_flag.map(|kill| kill.outputs).or_else(|| self.run.crash_point(node, self.restarts[node.index()]))
+    }
+
+    /// Arms all crash points and stalls. Call this before the first operation is delivered.
+    pub(super) fn arm_all(&mut self) -> Result<(), RunError> {
+        self.names.nodes().try_for_each(|node| self.arm(node, self.crash_point(node)))
+    }
+
+    /// Prepares a restarted process. Only a scenario has crash points after a restart.
+    pub(super) fn arm_restarted(&mut self, node: NodeId) -> Result<(), RunError> {
+        let is_main = matches!(self.run.phase(), RunPhase::Main);
+        self.arm(node, self.run.crash_point(node, self.restarts[node.index()]).filter(|_| is_main))?;
+        self.set_wall_clock(node)
+    }
+
+    fn arm(&mut self, node: NodeId, crash_point: Option<u64>) -> Result<(), RunError> {
+        if crash_point.is_some() {
+            self.with_simulated(node, |process| process.kill_after(crash_point))?;
+        }
+        let Some(scenario) = self.control.scenario.clone() else { return Ok(()) };
+        let (origin, is_restart) = (self.origin(), self.restarts[node.index()] > 0);
+        let mut stalls = Vec::new();
+        for (index, planned) in scenario.stalls.iter().enumerate().filter(|(_, stall)| stall.node == node) {
+            let from = origin + planned.from.as_nanos() as u64;
+            // An earlier stall belonged to the previous process.
+            if let (Ok(location), false) = (planned.location.parse(), is_restart && from < self.now().as_nanos()) {
+                stalls.push((index, Stall { location, from, duration: planned.duration.as_nanos() as u64 }));
+            }
+        }
+        if stalls.is_empty() { Ok(()) } else { self.with_simulated(node, |process| process.add_stalls(stalls)) }
+    }
+
+    /// Cancels the crash points, so that the final reads find all nodes alive.
+    pub(super) fn disarm_crash_points(&mut self) -> Result<(), RunError> {
+        for node in self.names.nodes() {
+            if self.crash_point(node).is_some() {
+                self.with_simulated(node, |process| process.kill_after(None))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Cleans up after a node that reached its crash point. The harness restarts it as after any other kill.
+    pub(super) fn handle_crash_point(&mut self, node: NodeId) -> Result<(), RunError> {
+        self.read_stderr(node)?;
+        self.run.handle_killed(self.now(), node);
+        self.nodes.kill(std::iter::once(node));
+        Ok(())
+    }
+
+    pub(super) fn apply_clock_changes(&mut self) -> Result<(), RunError> {
+        while let Some((node, offset_ms)) = self.run.poll_clock_change() {
+            self.wall_clock_offsets[node.index()] = Some(offset_ms);
+            self.set_wall_clock(node)?;
+        }
+        Ok(())
+    }
+
+    fn set_wall_clock(&mut self, node: NodeId) -> Result<(), RunError> {
+        let (Some(offset_ms), now) = (self.wall_clock_offsets[node.index()], self.now()) else { return Ok(()) };
+        self.with_simulated(node, |process| process.set_wall_clock_offset(now, offset_ms.saturating_mul(1_000_000)))
+    }
+
+    /// Applies `action` to the node's process, unless it is dead or runs in real time.
+    fn with_simulated(
+        &mut self,
+        node: NodeId,
+        action: impl FnOnce(&mut SimulatedProcess) -> Result<(), simtime::Error>,
+    ) -> Result<(), RunError> {
+        let Some((_, process)) = self.nodes.simulated().find(|(other, _)| *other == node) else { return Ok(()) };
+        action(process).map_err(|error| RunError::of_node(self.names.of(node), error))
+    }
+
+    /// Returns the simulated time at which the history's clock started, in nanoseconds.
+    fn origin(&self) -> u64 {
+        self.now().as_nanos() - self.run.relative(self.now())
+    }
+
+    pub(super) fn injections(&self) -> Injections {
+        let mut stalls = self.stall_log.take();
+        stalls.iter_mut().for_each(|(_, stall)| stall.at = stall.at.saturating_sub(self.origin()));
+        stalls.sort_by_key(|(_, stall)| (stall.at, stall.index));
+        Injections { faults: self.run.fired_faults().to_vec(), stalls }
+    }
+}

@@ -1,0 +1,105 @@
+//! Executes the runs of a search in scratch folders, and judges them.
+
+use std::io;
+use std::sync::Arc;
+
+use rustix::fs::statvfs;
+use tempfile::TempDir;
+
+use super::explorer::{Candidate, Session};
+use super::failure::{self, Failure};
+use super::knowledge::{MessageCounts, count_message_types};
+use super::FailedTrial;
+use crate::options::engine::ClockKind;
+use crate::parallel::in_parallel;
+use crate::plan::{RunReport, TestCase};
+use crate::runner::{self, RunControl, RunError};
+
+/// The outcome of one candidate.
+pub(super) struct Checked {
+    pub(super) failure: Option<Failure>,
+    /// Whether the run failed, but passed when it was repeated.
+    pub(super) is_flaky: bool,
+    pub(super) message_types: MessageCounts,
+}
+
+impl Session<'_> {
+    /// Runs candidates in parallel, and returns the first that fails, in the way of `like` if that is given.
+    pub(super) fn first_failing(
+        &self,
+        candidates: impl Iterator<Item = Candidate> + Send,
+        like: Option<&Failure>,
+        watch: &mut dyn FnMut(&Checked),
+    ) -> Result<Option<FailedTrial>, RunError> {
+        let mut first = Ok(None);
+        in_parallel(
+            self.jobs(),
+            candidates.take_while(|_| self.may_continue()),
+            |candidate| self.check(&candidate, like).map(|checked| (candidate.trial, checked)),
+            |outcome| {
+                match outcome {
+                    Ok((trial, checked)) => {
+                        watch(&checked);
+                        first = Ok(checked.failure.map(|failure| FailedTrial { trial, failure }));
+                    }
+                    Err(RunError::Interrupted(_)) => return false,
+                    Err(error) => first = Err(error),
+                }
+                matches!(first, Ok(None))
+            },
+        );
+        first
+    }
+
+    fn check(&self, candidate: &Candidate, like: Option<&Failure>) -> Result<Checked, RunError> {
+        let mut checked = self.execute(candidate)?;
+        checked.failure.take_if(|found| like.is_some_and(|like| !found.is_like(like)));
+        // A failure that does not repeat is useless to the user. While shrinking, the final run checks that.
+        if let Some(failure) = checked.failure.as_ref().filter(|_| like.is_none() && !self.is_real_time)
+            && !self.execute(candidate)?.failure.is_some_and(|again| again.is_like(failure))
+        {
+            (checked.failure, checked.is_flaky) = (None, true);
+        }
+        Ok(checked)
+    }
+
+    fn execute(&self, candidate: &Candidate) -> Result<Checked, RunError> {
+        let folder = if self.is_real_time { tempfile::tempdir() } else { scratch_folder() }?;
+        let mut config = self.search.spec(&candidate.trial, folder.path());
+        if self.is_real_time {
+            config.clock = ClockKind::Real;
+        }
+        let control =
+            RunControl { scenario: candidate.scenario.clone(), coverage: self.coverage.clone(), keeps_clock: true };
+        let run = runner::execute(&config, &control, &mut |_| ());
+        let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
+        let mut failure = Failure::from_candidate(candidate, &case, &run);
+        // With more latency than the node must tolerate, running out of time is not a failure.
+        let is_slower = candidate.trial.settings.latency.mean > self.search.settings.latency.mean;
+        failure.take_if(|_| is_slower && run.result.as_ref().is_ok_and(failure::needs_more_time));
+        if let Some(failure) = failure.as_mut().filter(|_| self.is_real_time) {
+            // No seed repeats this run, so its own files are all that the user gets.
+            let mut report = RunReport::new(&TestCase { strict: failure.is_overlooked(), ..case }, &run);
+            report.write_page(&run);
+            report.repetition = Some(run.check_repetition());
+            failure.report = Some(Arc::new(report));
+            let _kept = folder.keep();
+        }
+        let message_types = match run.result {
+            Ok(result) if self.coverage.is_some() => count_message_types(&result.journal),
+            Err(error) if failure.is_none() => return Err(error),
+            _ => MessageCounts::new(),
+        };
+        Ok(Checked { failure, is_flaky: false, message_types })
+    }
+}
+
+/// Creates a folder for the files of a run, in memory if there is room: nodes that sync their files run 2.5
+/// times as fast there.
+fn scratch_folder() -> io::Result<TempDir> {
+    const MEMORY: &str = "/dev/shm";
+    const MIN_FREE_BYTES: u64 = 1 << 30;
+    let has_room = statvfs(MEMORY).is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) > MIN_FREE_BYTES);
+    let in_memory = has_room.then(|| tempfile::tempdir_in(MEMORY).ok()).flatten();
+    in_memory.map_or_else(tempfile::tempdir, Ok)
+}

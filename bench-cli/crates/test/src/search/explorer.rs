@@ -1,0 +1,221 @@
+//! The search loop: draws runs in batches until one fails, and then shrinks that run.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bench_harness::scenario::Scenario;
+use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings};
+use simtime::Coverage;
+
+use super::coverage::LineCoverage;
+use super::knowledge::Knowledge;
+use super::{FailedTrial, Failure, Search, SearchResult, SearchStage, ShrunkFailure, Trial};
+use crate::challenge::{Challenge, Stage};
+use crate::runner::{CaughtSignals, RunError};
+
+const MAX_SHRINK_TIME: Duration = Duration::from_secs(60);
+/// Shrinking gets at least this fraction (one over) of the search's time, even after that has run out.
+const SHRINK_TIME_DIVISOR: u32 = 6;
+
+/// Each batch is drawn from what the earlier ones showed, and is twice as large, up to the maximum. Fixed
+/// sizes keep the result independent of `--jobs`.
+const FIRST_BATCH: u64 = 4;
+const MAX_BATCH: u64 = 128;
+
+/// One in this many runs is the challenge itself.
+const CHALLENGE_PERIOD: u64 = 64;
+/// The first runs keep to the challenge's latency, so that a failure which needs no slower network comes first.
+const RUNS_AT_CHALLENGE_LATENCY: u64 = 48;
+
+/// Real-time runs mostly sleep, so each core takes several short ones.
+const REAL_TIME_JOBS_PER_CORE: usize = 4;
+const REAL_TIME_LIMIT: Duration = Duration::from_secs(5);
+
+/// A [`Search`], with the options that its public fields do not have.
+#[derive(Clone, Debug)]
+pub struct Explorer {
+    pub search: Search,
+    pub challenge: Option<&'static Challenge>,
+    /// Whether wall clocks may differ and jump.
+    pub has_clock_faults: bool,
+}
+
+#[derive(Debug)]
+pub struct Exploration {
+    pub result: SearchResult,
+    /// `None` if the node has no line table.
+    pub coverage: Option<LineCoverage>,
+    /// Whether the node has stall points, without which races stay hidden.
+    pub has_stall_points: bool,
+    /// Why the search ran in real time, if it did.
+    pub fallback: Option<String>,
+}
+
+/// What an [`Explorer`] reports while it works.
+pub enum Progress<'a> {
+    Stage(SearchStage<'a>),
+    /// The search continues in real time, for this reason.
+    RealTime(&'a str),
+}
+
+/// One run of a search.
+#[derive(Clone, Debug)]
+pub(super) struct Candidate {
+    pub(super) trial: Trial,
+    pub(super) scenario: Option<Arc<Scenario>>,
+    /// Whether the run is long and calm enough for the whole verdict of `test`, and not only its anomalies.
+    pub(super) is_full_test: bool,
+    pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
+}
+
+impl Candidate {
+    pub(super) fn seeded(trial: Trial) -> Candidate {
+        Candidate { trial, scenario: None, is_full_test: false, challenge: None }
+    }
+
+    pub(super) fn planned(trial: Trial, scenario: Scenario) -> Candidate {
+        let trial = Trial { operations: None, output_kill: None, ..trial };
+        Candidate { scenario: Some(Arc::new(scenario)), ..Candidate::seeded(trial) }
+    }
+}
+
+/// The state of a running search.
+pub(super) struct Session<'a> {
+    pub(super) search: &'a Search,
+    pub(super) coverage: Option<Coverage>,
+    pub(super) is_real_time: bool,
+    signals: CaughtSignals,
+    deadline: Option<Instant>,
+}
+
+impl Session<'_> {
+    pub(super) fn may_continue(&self) -> bool {
+        self.signals.arrived().is_none() && self.deadline.is_none_or(|deadline| Instant::now() < deadline)
+    }
+
+    pub(super) fn jobs(&self) -> usize {
+        self.search.jobs.get() * if self.is_real_time { REAL_TIME_JOBS_PER_CORE } else { 1 }
+    }
+}
+
+impl Explorer {
+    pub fn run(&self, watch: &mut dyn FnMut(Progress<'_>)) -> Result<Exploration, RunError> {
+        let (search, coverage) = (&self.search, Coverage::default());
+        let mut session = Session {
+            search,
+            coverage: Some(coverage.clone()),
+            is_real_time: false,
+            // Catch signals between runs as well as during them.
+            signals: CaughtSignals::catch()?,
+            deadline: search.time.map(|time| Instant::now() + time),
+        };
+        let mut knowledge = Knowledge::default();
+        let mut result = SearchResult { passed: 0, unsteady: 0, found: None, signal: None };
+        let (mut first, mut fallback) = (None, None);
+        while first.is_none() && session.may_continue() {
+            let numbers = self.next_batch(result.passed + result.unsteady, session.is_real_time);
+            if numbers.is_empty() {
+                break;
+            }
+            let known = knowledge.clone();
+            let candidates = numbers.map(|number| self.draw(number, &known, session.is_real_time));
+            let outcome = session.first_failing(candidates, None, &mut |checked| {
+                result.passed += u64::from(checked.failure.is_none() && !checked.is_flaky);
+                result.unsteady += u64::from(checked.is_flaky);
+                knowledge.count_messages(&checked.message_types);
+                watch(Progress::Stage(SearchStage::Search));
+            });
+            match outcome {
+                Err(RunError::NotSimulated(reason)) if !session.is_real_time => {
+                    watch(Progress::RealTime(&reason));
+                    (session.is_real_time, fallback) = (true, Some(reason));
+                }
+                outcome => first = outcome?,
+            }
+            knowledge.update_sites(&coverage);
+        }
+        let found = first.map(|first| self.shrink(&mut session, first, &mut |stage| watch(Progress::Stage(stage))));
+        Ok(Exploration {
+            result: SearchResult { found, signal: session.signals.arrived(), ..result },
+            coverage: LineCoverage::new(&coverage.sites()).filter(|_| fallback.is_none()),
+            has_stall_points: knowledge.has_sites(),
+            fallback,
+        })
+    }
+
+    fn next_batch(&self, start: u64, is_real_time: bool) -> Range<u64> {
+        // Real-time runs learn nothing from each other.
+        let size = if is_real_time { u64::MAX } else { (start + FIRST_BATCH).min(MAX_BATCH) };
+        start..start.saturating_add(size).min(self.search.runs.unwrap_or(u64::MAX))
+    }
+
+    fn shrink(&self, session: &mut Session<'_>, first: FailedTrial, watch: &mut dyn FnMut(SearchStage<'_>)) -> ShrunkFailure {
+        let remaining = session.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+        let budget = remaining.max(self.search.time.map(|time| time / SHRINK_TIME_DIVISOR));
+        session.deadline = Some(Instant::now() + budget.map_or(MAX_SHRINK_TIME, |time| time.min(MAX_SHRINK_TIME)));
+        session.coverage = None;
+        let can_shrink = !session.is_real_time && Failure::can_shrink(&first.failure);
+        let smallest = if can_shrink { session.shrink(&first, watch) } else { first.clone() };
+        ShrunkFailure { first, smallest }
+    }
+
+    /// Draws run `number`. Runs with stalls, runs with aimed faults and purely random runs take turns.
+    fn draw(&self, number: u64, known: &Knowledge, is_real_time: bool) -> Candidate {
+        if number == 0 || (self.challenge.is_some() && number.is_multiple_of(CHALLENGE_PERIOD)) {
+            return self.full_test(number);
+        }
+        let mut candidate = match number % 4 {
+            _ if is_real_time => Candidate::seeded(self.short(self.search.draw(number))),
+            _ if number < FIRST_BATCH => Candidate::seeded(self.search.draw(number)),
+            0 if known.has_sites() => self.search.draw_stalls(number, known),
+            1 | 2 if self.has_faults() => self.draw_aimed_faults(number, known),
+            2 if known.has_sites() => self.search.draw_stalls(number, known),
+            _ => Candidate::seeded(self.search.draw(number)),
+        };
+        if self.challenge.is_some() && number < RUNS_AT_CHALLENGE_LATENCY {
+            let (latency, official) = (&mut candidate.trial.settings.latency, self.search.settings.latency);
+            *latency = Latency { mean: latency.mean.min(official.mean), ..official };
+        }
+        candidate
+    }
+
+    fn has_faults(&self) -> bool {
+        self.search.allows_faults() || self.has_clock_faults
+    }
+
+    /// Returns a stage of the challenge, or else a calm run that is long enough to elect a leader.
+    fn full_test(&self, number: u64) -> Candidate {
+        let search = &self.search;
+        let challenge = self.challenge.map(|challenge| {
+            let stages = challenge.stages;
+            (challenge, &stages[stages.len() - 1 - (number / CHALLENGE_PERIOD) as usize % stages.len()])
+        });
+        let mut trial = search.draw(number);
+        trial.output_kill = None;
+        trial.settings = match challenge {
+            Some((_, stage)) => {
+                let official = stage.settings();
+                let allowed = official.nemesis.faults.kinds().filter(|kind| search.settings.nemesis.faults.contains(*kind));
+                Settings { nemesis: Nemesis { faults: Faults::of(allowed), ..official.nemesis }, ..official }
+            }
+            None => Settings {
+                time_limit: Duration::from_secs(10),
+                node_count: search.settings.node_count.min(3),
+                message_faults: MessageFaults::default(),
+                ..trial.settings
+            },
+        };
+        Candidate { is_full_test: true, challenge, ..Candidate::seeded(search.normalise(trial)) }
+    }
+
+    /// Adapts a trial to real time, which has neither crash points nor modelled noise.
+    fn short(&self, mut trial: Trial) -> Trial {
+        if trial.output_kill.take().is_some() {
+            trial.settings.nemesis.faults = self.search.settings.nemesis.faults;
+        }
+        trial.settings.time_limit = trial.settings.time_limit.min(REAL_TIME_LIMIT);
+        trial.settings.noise = Noise::Idle;
+        self.search.normalise(trial)
+    }
+}

@@ -1,0 +1,133 @@
+//! Shrinks a failing run: first its settings, and then its plan, by deleting and simplifying entries.
+
+use std::time::Duration;
+
+use bench_harness::scenario::{Scenario, Trigger};
+use bench_harness::settings::{LatencyDistribution, Noise, Settings};
+
+use super::explorer::{Candidate, Session};
+use super::shrink::reduce;
+use super::{FailedTrial, SearchStage, Trial};
+
+/// How many seeds a simpler trial gets to fail. The first pass removes what does not matter at all.
+const SEEDS_PER_PASS: [u64; 2] = [3, 16];
+/// A run of this size needs no plan: its seed is the shorter way to repeat it.
+const MAX_SEEDED_OPERATIONS: usize = 20;
+const MAX_SEEDED_FAULTS: usize = 3;
+
+type Watch<'a> = &'a mut dyn FnMut(SearchStage<'_>);
+
+impl Session<'_> {
+    pub(super) fn shrink(&self, first: &FailedTrial, watch: Watch<'_>) -> FailedTrial {
+        let mut smallest = first.clone();
+        for seeds in SEEDS_PER_PASS {
+            if smallest.failure.scenario.is_some() {
+                break;
+            }
+            smallest = self.shrink_settings(smallest, seeds, watch);
+            let failure = &smallest.failure;
+            if let Some(recorded) = &failure.recorded
+                && (failure.operations > MAX_SEEDED_OPERATIONS || failure.faults > MAX_SEEDED_FAULTS)
+            {
+                let planned = Candidate::planned(smallest.trial.clone(), Scenario::clone(recorded));
+                self.improve(&mut smallest, [planned], watch);
+            }
+        }
+        while self.shrink_plan(&mut smallest, watch) {}
+        smallest
+    }
+
+    fn shrink_settings(&self, failed: FailedTrial, seeds: u64, watch: Watch<'_>) -> FailedTrial {
+        reduce(
+            failed,
+            |failed| self.search.shrink_candidates(failed),
+            |simpler: Trial, smallest| {
+                let mut smallest = smallest.clone();
+                self.improve(&mut smallest, simpler.variants(seeds).map(Candidate::seeded), watch).then_some(smallest)
+            },
+        )
+    }
+
+    /// Replaces `smallest` by the first candidate that fails in the same way. Returns whether there is one.
+    fn improve(
+        &self,
+        smallest: &mut FailedTrial,
+        candidates: impl IntoIterator<Item = Candidate, IntoIter: Send>,
+        watch: Watch<'_>,
+    ) -> bool {
+        let mut watch = |_: &_| watch(SearchStage::Reduce(smallest));
+        // A runner error counts as not reproducing the failure.
+        let found = self.first_failing(candidates.into_iter(), Some(&smallest.failure), &mut watch).ok().flatten();
+        found.map(|found| *smallest = found).is_some()
+    }
+
+    /// Makes one pass over a plan. Returns whether it got smaller.
+    fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
+        let Some(before) = smallest.failure.scenario.clone() else { return false };
+        if let Some(effective) = smallest.failure.recorded.clone().filter(|effective| *effective != before) {
+            self.improve(smallest, [Candidate::planned(smallest.trial.clone(), Scenario::clone(&effective))], watch);
+        }
+        self.delete_entries(smallest, |scenario| &mut scenario.stalls, watch);
+        self.delete_entries(smallest, |scenario| &mut scenario.faults, watch);
+        self.delete_entries(smallest, |scenario| &mut scenario.operations, watch);
+        while self.improve(smallest, self.simplifications(smallest), watch) {}
+        smallest.failure.scenario != Some(before)
+    }
+
+    /// Deletes chunks of one list, from halves down to single entries (delta debugging). It works from the end,
+    /// where entries cannot have caused the failure.
+    fn delete_entries<T>(&self, smallest: &mut FailedTrial, list: fn(&mut Scenario) -> &mut Vec<T>, watch: Watch<'_>) {
+        let current = |failed: &FailedTrial| failed.failure.scenario.as_deref().cloned().unwrap_or_default();
+        let mut size = list(&mut current(smallest)).len();
+        while size > 0 && self.may_continue() {
+            let mut end = list(&mut current(smallest)).len();
+            while end > 0 {
+                let (scenario, trial, mut tried) = (current(smallest), smallest.trial.clone(), 0);
+                let candidates = (1..=end).rev().step_by(size).map(|end| {
+                    let mut scenario = scenario.clone();
+                    list(&mut scenario).drain(end.saturating_sub(size)..end);
+                    Candidate::planned(trial.clone(), scenario)
+                });
+                let mut count = |_: &_| {
+                    tried += 1;
+                    watch(SearchStage::Reduce(smallest));
+                };
+                let Ok(Some(found)) = self.first_failing(candidates, Some(&smallest.failure), &mut count) else { break };
+                (*smallest, end) = (found, end.saturating_sub(tried * size));
+            }
+            size /= 2;
+        }
+    }
+
+    /// Returns the plan on a calmer network, and the plan without its idle beginning.
+    fn simplifications(&self, failed: &FailedTrial) -> Vec<Candidate> {
+        let scenario = failed.failure.scenario.as_deref().cloned().unwrap_or_default();
+        let changes: [fn(&mut Settings); 3] = [
+            |settings| settings.latency.mean = Duration::ZERO,
+            |settings| settings.latency.distribution = LatencyDistribution::Constant,
+            |settings| settings.noise = Noise::Idle,
+        ];
+        let calmer = changes.into_iter().filter_map(|change| {
+            let mut trial = failed.trial.clone();
+            change(&mut trial.settings);
+            let trial = self.search.normalise(trial);
+            (trial != failed.trial).then(|| Candidate::planned(trial, scenario.clone()))
+        });
+        let earlier = without_idle_start(&scenario).map(|earlier| Candidate::planned(failed.trial.clone(), earlier));
+        calmer.chain(earlier).collect()
+    }
+}
+
+/// Moves all entries forward, so that the first operation is at time 0. Returns `None` if it is already.
+fn without_idle_start(scenario: &Scenario) -> Option<Scenario> {
+    let idle = scenario.operations.first().map(|operation| operation.at).filter(|at| !at.is_zero())?;
+    let mut scenario = scenario.clone();
+    let triggers = scenario.faults.iter_mut().filter_map(|fault| match &mut fault.trigger {
+        Trigger::At(time) | Trigger::Message { from: time, .. } => Some(time),
+        Trigger::Output { .. } => None,
+    });
+    let operations = scenario.operations.iter_mut().map(|operation| &mut operation.at);
+    let stalls = scenario.stalls.iter_mut().map(|stall| &mut stall.from);
+    triggers.chain(operations).chain(stalls).for_each(|time| *time = time.saturating_sub(idle));
+    Some(scenario)
+}

@@ -1,0 +1,63 @@
+//! Turns what happened in a run into a scenario, whose entries can then be deleted one by one.
+
+use std::time::Duration;
+
+use bench_harness::address::NodeId;
+use bench_harness::history::{History, OpType, Process};
+use bench_harness::nemesis::timeline;
+use bench_harness::scenario::{FaultAction, PlannedFault, PlannedOperation, Scenario, Target, Trigger};
+use bench_harness::settings::Fault;
+
+use crate::runner::{Injections, TestConfig};
+
+/// The downtime of a node after `--kill-after-output`.
+const CRASH_DOWNTIME: Duration = Duration::from_millis(100);
+
+/// Returns `scenario` without the faults and stalls that never took effect.
+pub(super) fn effective(scenario: &Scenario, injections: &Injections) -> Scenario {
+    let faults = scenario.faults.iter().enumerate();
+    let faults = faults.filter(|(index, _)| injections.faults.iter().any(|fired| fired.index == *index));
+    let stalls = scenario.stalls.iter().enumerate();
+    let stalls = stalls.filter(|(index, _)| injections.stalls.iter().any(|(_, stall)| stall.index == *index));
+    Scenario {
+        operations: scenario.operations.clone(),
+        faults: faults.map(|(_, fault)| fault.clone()).collect(),
+        stalls: stalls.map(|(_, stall)| stall.clone()).collect(),
+    }
+}
+
+/// Approximates a seeded run. Latencies are drawn anew, and a partition becomes a split in two.
+pub(super) fn from_history(history: &History, config: &TestConfig) -> Scenario {
+    let clients = config.settings.client_count();
+    let invocations = history.events().iter().filter(|event| event.kind == OpType::Invoke && !event.is_final);
+    let operations = invocations.filter_map(|event| {
+        let Process::Client(process) = event.process else { return None };
+        let (at, client) = (Duration::from_nanos(event.time), process as usize % clients);
+        Some(PlannedOperation { at, client, function: event.function, value: event.value.clone() })
+    });
+    let id = |name: &String| config.names.iter().position(|other| other == name).map(|index| NodeId(index as u32));
+    let end = history.events().last().map_or(0, |event| event.time);
+    let mut faults = Vec::new();
+    for period in timeline::periods(history) {
+        let duration = Duration::from_nanos(period.ended.min(end).saturating_sub(period.began));
+        let side: Vec<NodeId> = period.nodes.iter().filter_map(id).collect();
+        let targets = side.iter().map(|node| Target::Node(*node));
+        let actions = match period.fault {
+            Fault::Kill if config.output_kill.is_some() => Vec::new(),
+            Fault::Kill => targets.map(|node| FaultAction::Kill { node, duration }).collect(),
+            Fault::Pause => targets.map(|node| FaultAction::Pause { node, duration }).collect(),
+            Fault::Partition if side.is_empty() => Vec::new(),
+            Fault::Partition => vec![FaultAction::Partition { side, duration }],
+        };
+        let trigger = Trigger::At(Duration::from_nanos(period.began));
+        faults.extend(actions.into_iter().map(|action| PlannedFault { trigger: trigger.clone(), action }));
+    }
+    faults.extend(config.output_kill.as_ref().and_then(|kill| {
+        let node = id(&kill.node)?;
+        let action = FaultAction::Kill { node: Target::Node(node), duration: CRASH_DOWNTIME };
+        Some(PlannedFault { trigger: Trigger::Output { node, start: 0, outputs: kill.outputs }, action })
+    }));
+    let mut scenario = Scenario { operations: operations.collect(), faults, stalls: Vec::new() };
+    scenario.sort();
+    scenario
+}
