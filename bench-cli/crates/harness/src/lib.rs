@@ -19,7 +19,8 @@
 //! 5. [`payload`] (message bodies), [`nemesis`] (faults), [`checker`] (checkers that workloads share)
 //! 6. [`generator`] (what happens when), [`services`] (`lin-kv` and others), [`results`] (`results.edn`)
 //! 7. [`workload`] (each workload's clients and checker)
-//! 8. [`run`] (the state machine), [`verdict`] (runs all checkers)
+//! 8. [`scenario`] (a run as an explicit plan)
+//! 9. [`run`] (the state machine), [`verdict`] (runs all checkers)
 
 pub mod address;
 pub mod checker;
@@ -38,6 +39,7 @@ pub mod plural;
 pub mod results;
 pub mod rng_streams;
 pub mod run;
+pub mod scenario;
 pub mod services;
 pub mod settings;
 pub mod verdict;

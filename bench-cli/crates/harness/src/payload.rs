@@ -1,5 +1,7 @@
 //! Message bodies: the interface to a driver's message type, and the validation of replies.
 
+use std::borrow::Cow;
+
 use serde_json::Value as Json;
 
 use crate::address::NodeId;
@@ -29,6 +31,11 @@ pub trait Payload: Clone {
     /// slower. `None` makes the caller fall back to it.
     fn elements(&self, _msg_id: u64, _field: &str) -> Option<Vec<Element>> {
         None
+    }
+
+    /// Returns the body's `type`. Only runs that follow a scenario call this, but for every message.
+    fn kind(&self) -> Option<Cow<'_, str>> {
+        Some(self.body().get("type")?.as_str()?.to_owned().into())
     }
 
     /// Returns the body as a JSON object, for a service to handle.

@@ -6,7 +6,7 @@ use crate::edn::Value;
 use crate::history::{Function, History, Op, Process};
 use crate::settings::Fault;
 
-/// An event at which the nemesis started a fault, or ended all faults of one kind.
+/// An event at which the nemesis started a fault, or ended faults of one kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FaultChange {
     /// The time of the change, in nanoseconds on the history's clock.
@@ -40,20 +40,32 @@ impl FaultPeriod {
 /// Returns the starts and ends of faults in time order. Omits faults that affected no node, as can happen in
 /// a small cluster.
 pub fn changes(history: &History) -> Vec<FaultChange> {
+    completions(history).filter_map(change).collect()
+}
+
+fn completions(history: &History) -> impl Iterator<Item = &Op> {
     let is_done =
         |(index, event): &(u32, &Op)| event.process == Process::Nemesis && event.invocation != *index;
-    (0..).zip(history.events()).filter(is_done).filter_map(|(_, event)| change(event)).collect()
+    (0..).zip(history.events()).filter(is_done).map(|(_, event)| event)
 }
 
 /// Returns the period of each fault, ordered by start time.
 pub fn periods(history: &History) -> Vec<FaultPeriod> {
     let mut periods: Vec<FaultPeriod> = Vec::new();
-    for FaultChange { time, fault, begins, nodes } in changes(history) {
+    for event in completions(history) {
+        let Some(FaultChange { time, fault, begins, nodes }) = change(event) else { continue };
         if begins {
             periods.push(FaultPeriod { fault, nodes, began: time, ended: u64::MAX });
         } else {
-            let own = periods.iter_mut().filter(|period| period.fault == fault);
-            own.for_each(|period| period.ended = period.ended.min(time));
+            // Jepsen's results list all nodes. A scenario restarts and resumes one node at a time.
+            let listed = event.value.edn().entries().unwrap_or_default();
+            let is_listed = |period: &FaultPeriod| {
+                listed.is_empty() || listed.iter().any(|(node, _)| period.hits(&name(node)))
+            };
+            let own = periods
+                .iter_mut()
+                .filter(|period| period.fault == fault && period.ended > time && is_listed(period));
+            own.for_each(|period| period.ended = time);
         }
     }
     periods
@@ -95,7 +107,9 @@ fn smaller_side(result: &Value) -> Option<Vec<String>> {
         }
     }
     let smallest = sides.values().min_by_key(|side| side.len())?;
-    Some(if sides.len() == 2 { smallest.iter().cloned().collect() } else { Vec::new() })
+    // Links that are cut in one direction do not make sides.
+    let is_split = sides.len() == 2 && sides.iter().all(|(dropped, side)| sides.get(side) == Some(dropped));
+    Some(if is_split { smallest.iter().cloned().collect() } else { Vec::new() })
 }
 
 /// Returns a node's name from an EDN string or symbol.

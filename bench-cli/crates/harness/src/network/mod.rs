@@ -9,6 +9,8 @@
 pub mod counts;
 pub mod delays;
 pub mod latency;
+pub(crate) mod planned;
+pub(crate) mod stable_streams;
 
 #[cfg(test)]
 mod tests;
@@ -20,6 +22,7 @@ use rustc_hash::FxHashSet;
 
 use self::counts::MessageCounts;
 use self::delays::DeliveryTiming;
+use self::planned::PlannedTraffic;
 use crate::address::{Address, NodeId};
 use crate::rng_streams::{Purpose, RngStream};
 use crate::settings::{Latency, MessageFaults};
@@ -54,7 +57,7 @@ pub struct Lost<M> {
 /// The reason why a message was not delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
-    /// The network dropped the message at random (see [`MessageFaults::loss`]).
+    /// The network dropped the message at random (see [`MessageFaults::loss`]), or as a scenario planned.
     Chance,
     /// A partition separated the receiver from the sender.
     Partition,
@@ -82,6 +85,8 @@ pub struct Network<M> {
     counts: MessageCounts,
     /// The messages dropped since the last call of [`Network::drain_lost`].
     lost: Vec<Lost<M>>,
+    /// `None` unless the run follows a scenario.
+    planned: Option<Box<PlannedTraffic<M>>>,
 }
 
 /// A node's inbound queue and its delivery thread.
@@ -94,7 +99,7 @@ struct Inbox<M> {
     is_paused: bool,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct InFlight<M> {
     deadline: Time,
     id: u64,
@@ -119,6 +124,7 @@ impl<M: Clone> Network<M> {
             next_id: 0,
             counts: MessageCounts::default(),
             lost: Vec::new(),
+            planned: None,
         }
     }
 
@@ -126,6 +132,10 @@ impl<M: Clone> Network<M> {
     pub fn take_lost(&mut self, now: Time) -> Vec<Lost<M>> {
         for dest in (0..self.inboxes.len() as u32).map(NodeId) {
             self.empty(now, dest, Loss::Ended);
+        }
+        let held = self.planned.as_mut().map(|planned| std::mem::take(&mut planned.held));
+        for (dest, message) in held.unwrap_or_default() {
+            self.lose(now, dest, [message], Loss::Ended);
         }
         self.drain_lost()
     }
@@ -189,7 +199,12 @@ impl<M: Clone> Network<M> {
             Address::Client(_) => now,
             Address::Node(_) | Address::Service(_) => self.latency.after(now, &mut self.rng),
         };
-        let message = InFlight { deadline, id, src, sent: now, payload };
+        self.insert(now, dest, InFlight { deadline, id, src, sent: now, payload });
+    }
+
+    #[inline]
+    fn insert(&mut self, now: Time, dest: NodeId, message: InFlight<M>) {
+        let InFlight { deadline, id, .. } = message;
         let inbox = &mut self.inboxes[dest.index()];
         if inbox.taken.is_some() || inbox.is_paused {
             let key = (deadline, id);
@@ -288,6 +303,7 @@ impl<M: Clone> Network<M> {
 
     fn is_cut_off(&self, node: NodeId, message: &InFlight<M>) -> bool {
         matches!(message.src, Address::Node(src) if self.cut_links.contains(&(src, node)))
+            && self.planned.as_ref().is_none_or(|planned| !planned.spared.contains(&message.id))
     }
 
     /// Hands a message to the node's delivery thread, and schedules the thread's wake-up.
@@ -295,7 +311,13 @@ impl<M: Clone> Network<M> {
         let wakes_from = after_whole_millis(now, message.deadline);
         let sleeps = wakes_from > now;
         let at = match self.timing.overshoot {
-            Some(overshoot) if sleeps => overshoot.after(wakes_from, &mut self.overshoot_rng),
+            Some(overshoot) if sleeps => {
+                if let Some(planned) = &mut self.planned {
+                    self.overshoot_rng =
+                        planned.streams.next(Purpose::Overshoot, now, (message.src, node), "");
+                }
+                overshoot.after(wakes_from, &mut self.overshoot_rng)
+            }
             _ => wakes_from,
         };
         self.wake_ups.set(node.index(), (at, message.id));

@@ -68,6 +68,12 @@ impl<P: Payload> Run<P> {
         self.clients[client.0 as usize].is_open = false;
     }
 
+    /// Stops waiting for the reply to a client's outstanding request, if it has one.
+    pub(super) fn abandon_request(&mut self, client: ClientId) {
+        let client = &mut self.clients[client.0 as usize];
+        client.expired = client.waiting_for.take().or(client.expired);
+    }
+
     /// Returns the index of the thread that owns `client`, or `None` for an unknown or a set-up client.
     pub fn thread_of(&self, client: ClientId) -> Option<usize> {
         match self.clients.get(client.0 as usize)?.owner {

@@ -17,7 +17,7 @@ use crate::payload::Payload;
 use crate::settings::Fault;
 
 /// The delay before a node that was killed at a crash point is restarted.
-const RESTART_DELAY: Duration = Duration::from_millis(100);
+pub(super) const RESTART_DELAY: Duration = Duration::from_millis(100);
 
 /// What the driver must do to a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub enum ProcessAction {
 
 /// The state of a node's process, as the nemesis knows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ProcessState {
+pub(super) enum ProcessState {
     Running,
     Paused,
     Dead,
@@ -45,7 +45,7 @@ enum ProcessState {
 pub(super) struct NemesisState {
     processes: Vec<ProcessState>,
     /// The actions that the driver has not polled yet.
-    actions: VecDeque<(NodeId, ProcessAction)>,
+    pub(super) actions: VecDeque<(NodeId, ProcessAction)>,
     /// The `start` operation in progress, if any.
     starting: Option<Starting>,
     /// The time at which to restart nodes killed at a crash point, or [`Time::NEVER`].
@@ -90,7 +90,7 @@ impl NemesisState {
         self.starting.is_none()
     }
 
-    fn state(&mut self, node: NodeId) -> &mut ProcessState {
+    pub(super) fn state(&mut self, node: NodeId) -> &mut ProcessState {
         &mut self.processes[node.index()]
     }
 }
@@ -109,6 +109,9 @@ impl<P: Payload> Run<P> {
 
     /// Records that the driver killed a node at a crash point, and schedules the node's restart.
     pub fn handle_killed(&mut self, now: Time, node: NodeId) {
+        if self.is_following {
+            return self.handle_planned_crash(now, node);
+        }
         *self.nemesis.state(node) = ProcessState::Dead;
         self.network.kill(now, node);
         let results = self.results_value([(node, "killed")]);
@@ -139,6 +142,10 @@ impl<P: Payload> Run<P> {
 
     /// Heals all faults one after the other, as Jepsen does. Returns whether healing is complete.
     pub(super) fn end_faults(&mut self, now: Time) -> bool {
+        if self.is_following {
+            // Each planned fault has ended by itself.
+            return true;
+        }
         let faults = self.settings.nemesis.faults;
         self.nemesis.last.get_or_insert_with(|| {
             let ends = [
@@ -155,7 +162,7 @@ impl<P: Payload> Run<P> {
         false
     }
 
-    fn nodes(&self) -> impl Iterator<Item = NodeId> + use<P> {
+    pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> + use<P> {
         (0..self.names.len() as u32).map(NodeId)
     }
 
@@ -210,6 +217,9 @@ impl<P: Payload> Run<P> {
     /// Handles a restarted node's reply to `init`. `is_ok` is false after an error or a timeout.
     pub(super) fn handle_restart_answer(&mut self, now: Time, node: NodeId, client: ClientId, is_ok: bool) {
         self.close_client(client);
+        if self.is_following {
+            return self.finish_planned_restart(node, is_ok);
+        }
         if let Some(starting) = &mut self.nemesis.starting {
             starting.left -= 1;
             if !is_ok {
@@ -233,18 +243,22 @@ impl<P: Payload> Run<P> {
         for (dest, sources) in &grudge {
             self.network.cut_links.extend(sources.iter().map(|src| (*src, *dest)));
         }
-        let isolated = Value::Vector(vec![Value::keyword("isolated"), self.grudge_value(&grudge)]);
-        self.record_fault(now, Function::StartPartition, Value::keyword(kind.name()), isolated.into());
+        self.record_partition(now, Value::keyword(kind.name()), &grudge);
     }
 
-    fn stop_partition(&mut self, now: Time) {
+    pub(super) fn record_partition(&mut self, now: Time, kind: Value, grudge: &Grudge) {
+        let isolated = Value::Vector(vec![Value::keyword("isolated"), self.grudge_value(grudge)]);
+        self.record_fault(now, Function::StartPartition, kind, isolated.into());
+    }
+
+    pub(super) fn stop_partition(&mut self, now: Time) {
         self.network.cut_links.clear();
         let healed = Value::keyword("network-healed");
         self.record_fault(now, Function::StopPartition, Value::Nil, healed.into());
     }
 
     /// Records a nemesis operation that completes instantly.
-    fn record_fault(&mut self, now: Time, function: Function, before: Value, after: OpValue) {
+    pub(super) fn record_fault(&mut self, now: Time, function: Function, before: Value, after: OpValue) {
         let time = self.relative(now);
         let invocation =
             self.history.invoke(time, Process::Nemesis, Invocation::new(function, before.into()));
@@ -262,7 +276,7 @@ impl<P: Payload> Run<P> {
 
     /// Builds the value of a nemesis completion. Jepsen records a map from each node to the result of the
     /// database's function, which in Maelstrom is a keyword (jepsen-io/maelstrom#102).
-    fn results_value(&self, results: impl IntoIterator<Item = (NodeId, &'static str)>) -> OpValue {
+    pub(super) fn results_value(&self, results: impl IntoIterator<Item = (NodeId, &'static str)>) -> OpValue {
         let entry = |(node, result): (NodeId, &'static str)| {
             (Value::Str(self.names[node.index()].clone()), Value::keyword(result))
         };

@@ -6,6 +6,7 @@
 
 mod clients;
 mod faults;
+mod follow;
 mod operations;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ use node::Time;
 use self::clients::{Client, Owner, Timeout};
 use self::faults::NemesisState;
 pub use self::faults::ProcessAction;
+use self::follow::Progress;
 use self::operations::Thread;
 use crate::address::{Address, ClientId, NodeId};
 use crate::generator::Generator;
@@ -135,6 +137,10 @@ pub struct Run<P> {
     wake: Time,
     /// Time zero of the history: when the last node answered `init`.
     origin: Time,
+    seed: u64,
+    /// Whether a scenario replaces the generator. If not, `progress` is empty.
+    is_following: bool,
+    progress: Progress,
 }
 
 impl<P: Payload> Run<P> {
@@ -167,6 +173,9 @@ impl<P: Payload> Run<P> {
             phase: RunPhase::Init(nodes),
             wake: Time::NEVER,
             origin: Time::ZERO,
+            seed,
+            is_following: false,
+            progress: Progress::default(),
             settings,
             names,
         }
@@ -228,6 +237,10 @@ impl<P: Payload> Run<P> {
     /// Handles the start or restart of a node's process, and sends it `init`. On its first start, the node
     /// also receives the messages already queued for it.
     pub fn handle_started(&mut self, now: Time, node: NodeId) {
+        if self.is_following && self.is_dead(node) {
+            // The scenario has killed the node again before the driver could start it.
+            return;
+        }
         let owner = if matches!(self.phase, RunPhase::Init(_)) {
             self.network.resume(now, node);
             Owner::Init(node)
@@ -239,6 +252,9 @@ impl<P: Payload> Run<P> {
         let names = std::mem::take(&mut self.names);
         self.call(now, client, node, "init", |msg_id| P::init(node, &names, msg_id));
         self.names = names;
+        if self.is_following && matches!(owner, Owner::Restart(_)) {
+            self.handle_planned_restart(now, node, client);
+        }
     }
 
     /// Routes a message that a node or a service has sent.
@@ -253,6 +269,9 @@ impl<P: Payload> Run<P> {
         dest: Address,
         payload: P,
     ) -> Result<(), Undeliverable> {
+        if self.is_following {
+            return self.route_planned(now, src, dest, payload);
+        }
         match dest {
             Address::Node(dest) => self.network.send(now, src, dest, payload),
             Address::Client(dest) => {
@@ -267,6 +286,9 @@ impl<P: Payload> Run<P> {
     /// Performs the restarts, request timeouts, operations and faults that are due by `now`.
     pub fn handle_timeout(&mut self, now: Time) {
         if self.next_timeout() <= now {
+            if self.is_following {
+                self.apply_effects(now);
+            }
             self.restart(now);
             self.expire(now);
             self.advance(now);
@@ -275,19 +297,21 @@ impl<P: Payload> Run<P> {
 
     /// Removes and returns the next message that is due at a node by `now`.
     pub fn poll_delivery(&mut self, now: Time) -> Option<Delivery<P>> {
-        self.network.poll_delivery(now)
+        if self.is_following { self.poll_planned_delivery(now) } else { self.network.poll_delivery(now) }
     }
 
-    /// Peeks at the message that `node` is certain to receive next. See [`Network::next_delivery`].
+    /// Peeks at the message that `node` is certain to receive next. See [`Network::next_delivery`]. With a
+    /// scenario nothing is certain, since any message may trigger a fault.
     pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &P)> {
-        self.network.next_delivery(node)
+        if self.is_following { None } else { self.network.next_delivery(node) }
     }
 
     /// Returns a time before which nodes receive only messages that are already in flight, whatever they send
     /// now.
     pub fn quiet_until(&mut self, now: Time) -> Time {
-        let is_planned =
-            matches!(self.phase, RunPhase::Main | RunPhase::Recovery(_)) && self.free_threads > 0;
+        let is_planned = matches!(self.phase, RunPhase::Main | RunPhase::Recovery(_))
+            && self.free_threads > 0
+            && !self.is_following;
         // In other phases, or with all threads busy, a reply can trigger the next request immediately.
         if is_planned { self.next_timeout().min(now + self.settings.latency.shortest()) } else { now }
     }
@@ -311,7 +335,8 @@ impl<P: Payload> Run<P> {
     }
 
     fn next_timeout(&mut self) -> Time {
-        self.next_expiry().min(self.wake).min(self.nemesis.next_restart())
+        let fault = if self.is_following { self.next_effect() } else { self.nemesis.next_restart() };
+        self.next_expiry().min(self.wake).min(fault)
     }
 
     /// Suspends delivery to a node that is not reading its input.

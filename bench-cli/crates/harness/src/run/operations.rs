@@ -39,6 +39,14 @@ impl Thread {
             next_final: None,
         }
     }
+
+    pub(super) fn is_free(&self) -> bool {
+        self.pending.is_none()
+    }
+
+    pub(super) fn client(&self) -> Option<ClientId> {
+        self.client.map(|(client, _)| client)
+    }
 }
 
 impl Threads for Vec<Thread> {
@@ -51,7 +59,7 @@ impl Threads for Vec<Thread> {
     }
 
     fn is_free(&self, thread: usize) -> bool {
-        self[thread].pending.is_none()
+        self[thread].is_free()
     }
 }
 
@@ -68,6 +76,7 @@ impl<P: Payload> Run<P> {
         self.wake = Time::NEVER;
         match self.phase {
             RunPhase::Init(_) | RunPhase::SetUp(_) | RunPhase::Done | RunPhase::Failed(_) => None,
+            RunPhase::Main if self.is_following => self.operate_planned(now).then_some(RunPhase::Draining),
             RunPhase::Main => self.operate(now).then_some(RunPhase::Draining),
             RunPhase::Draining => {
                 let is_busy = self.free_threads < self.threads.len()
@@ -102,7 +111,7 @@ impl<P: Payload> Run<P> {
     /// Returns whether a run without further operations must still wait for its time limit, and if so
     /// schedules the wake-up.
     fn must_sleep(&mut self, now: Time) -> bool {
-        if self.generator.has_operations() {
+        if self.is_following || self.generator.has_operations() {
             return false;
         }
         let end = self.generator.start_limit(now);
@@ -170,7 +179,7 @@ impl<P: Payload> Run<P> {
         self.next_thread = if is_nemesis { 0 } else { self.next_thread + 1 };
     }
 
-    fn begin(&mut self, now: Time, thread: usize, operation: Invocation) {
+    pub(super) fn begin(&mut self, now: Time, thread: usize, operation: Invocation) {
         let process = self.threads[thread].process;
         let step = self.workload.begin(process, &operation);
         let invocation = self.history.invoke(self.relative(now), Process::Client(process), operation);

@@ -24,6 +24,8 @@ use crate::address::{Address, NodeId, Service};
 use crate::json::Object;
 use crate::network::counts::MessageCounts;
 use crate::network::delays::DeliveryTiming;
+use crate::network::planned::Fate;
+use crate::network::stable_streams::StableStreams;
 use crate::network::{Delivery, Lost, Network};
 use crate::payload::Payload;
 use crate::rng_streams::{Purpose, RngStream};
@@ -113,13 +115,45 @@ pub struct Services<P> {
     /// The services' queues, modelled as a separate network whose nodes are the services. It is never
     /// partitioned.
     network: Network<P>,
+    /// The source of the stores' random choices if the run follows a scenario.
+    streams: Option<StableStreams>,
 }
 
 impl<P: Payload> Services<P> {
     pub fn new(latency: Latency, timing: DeliveryTiming, seed: u64) -> Services<P> {
         let mut rng = RngStream::new(seed, Purpose::Services);
         let network = Network::new(Service::ALL.len(), latency, timing, rng.bits());
-        Services { stores: Stores::new(rng), network }
+        Services { stores: Stores::new(rng), network, streams: None }
+    }
+
+    /// Makes each request's random choices independent of the other requests.
+    pub(crate) fn stabilise(&mut self, seed: u64) {
+        // The queues have the numbers of nodes, so they need a seed of their own.
+        let seed = RngStream::new(seed, Purpose::Services).bits();
+        self.network.stabilise(seed);
+        self.streams = Some(StableStreams::new(seed));
+    }
+
+    /// See [`Network::send_planned`].
+    pub(crate) fn send_planned(
+        &mut self,
+        now: Time,
+        (src, service): (Address, Service),
+        kind: &str,
+        payload: P,
+        fate: Fate,
+    ) {
+        self.network.send_planned(now, (src, NodeId(service as u32)), kind, payload, fate);
+    }
+
+    /// See [`Network::next_release`].
+    pub(crate) fn next_release(&self) -> Time {
+        self.network.next_release()
+    }
+
+    /// See [`Network::release`].
+    pub(crate) fn release(&mut self, now: Time) {
+        self.network.release(now);
     }
 
     /// Returns the counts of messages sent to services. The nodes' network counts the replies.
@@ -161,6 +195,10 @@ impl<P: Payload> Services<P> {
     pub fn poll(&mut self, now: Time) -> Option<Served<P>> {
         let Delivery { src, dest, payload, sent, .. } = self.network.poll_delivery(now)?;
         let service = Service::ALL[dest.index()];
+        if let Some(streams) = &mut self.streams {
+            self.stores.rng =
+                streams.next(Purpose::Services, now, (src, dest), &payload.kind().unwrap_or_default());
+        }
         let answer = self.stores.handle(service, src, payload.body()).map(|answer| P::of_service(&answer));
         Some(Served { service, src, payload, sent, answer })
     }

@@ -177,6 +177,19 @@ impl Payload for Body {
         if is_answer { elements.collect() } else { None }
     }
 
+    fn kind(&self) -> Option<Cow<'_, str>> {
+        #[derive(Deserialize)]
+        struct Typed<'a> {
+            #[serde(borrow)]
+            r#type: Cow<'a, str>,
+        }
+        match serde_json::from_str::<Typed<'_>>(&self.0) {
+            Ok(body) => Some(body.r#type),
+            // serde rejects a repeated key, which Maelstrom accepts.
+            Err(_) => Some(self.body().get("type")?.as_str()?.to_owned().into()),
+        }
+    }
+
     /// Parses the body. Returns an empty object if the text is not a JSON object.
     fn body(&self) -> Object {
         if let Ok(Json::Object(body)) = first_value(&self.0) { body } else { Object::new() }
@@ -273,6 +286,14 @@ mod tests {
         assert_eq!(answers(r#"{"in_reply_to":1,"in_reply_to":7}"#), Some(7));
         assert_eq!(answers(r#"{"type":"gossip"}"#), None);
         assert_eq!(answers(r#"{"in_reply_to":"7"}"#), None);
+    }
+
+    #[test]
+    fn the_kind_is_the_outermost_type() {
+        let kind = |body: &str| Body::from(body).kind().map(Cow::into_owned);
+        assert_eq!(kind(r#"{"entry":{"type":"write"},"type":"append"}"#).as_deref(), Some("append"));
+        assert_eq!(kind(r#"{"type":"a","type":"b"}"#).as_deref(), Some("b"));
+        assert_eq!(kind(r#"{"type":1}"#), None);
     }
 
     #[test]

@@ -4,6 +4,7 @@ mod failures;
 mod faults;
 mod messages;
 mod phases;
+mod scenarios;
 
 use std::time::Duration;
 

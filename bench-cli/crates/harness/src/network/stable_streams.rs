@@ -1,0 +1,56 @@
+//! Random streams that depend on a message's attributes instead of its position in the run.
+
+use node::Time;
+use rustc_hash::FxHashMap;
+
+use crate::address::{Address, NodeId};
+use crate::rng_streams::{Purpose, RngStream};
+
+/// Gives each message a stream of its own, so that adding or removing other messages does not change its
+/// random choices.
+#[derive(Debug)]
+pub(crate) struct StableStreams {
+    seed: u64,
+    millisecond: u64,
+    /// How often each hash has occurred in this millisecond, which tells equal messages apart.
+    repeats: FxHashMap<u64, u64>,
+}
+
+impl StableStreams {
+    pub(crate) fn new(seed: u64) -> StableStreams {
+        StableStreams { seed, millisecond: 0, repeats: FxHashMap::default() }
+    }
+
+    /// Returns the stream for the next message of type `kind` on a link in the millisecond of `now`.
+    pub(crate) fn next(
+        &mut self,
+        purpose: Purpose,
+        now: Time,
+        link: (Address, NodeId),
+        kind: &str,
+    ) -> RngStream {
+        let millisecond = now.as_nanos() / 1_000_000;
+        if std::mem::replace(&mut self.millisecond, millisecond) != millisecond {
+            self.repeats.clear();
+        }
+        let src = match link.0 {
+            Address::Node(node) => u64::from(node.0),
+            Address::Service(service) => (1 << 32) + service as u64,
+            // A client's number depends on earlier crashes.
+            Address::Client(_) => u64::MAX,
+        };
+        let attributes = [purpose as u64, millisecond, src, u64::from(link.1.0)];
+        let hash = attributes.into_iter().chain(kind.bytes().map(u64::from)).fold(mix(self.seed, 0), mix);
+        let repeats = self.repeats.entry(hash).or_default();
+        *repeats += 1;
+        RngStream::new(mix(hash, *repeats), purpose)
+    }
+}
+
+/// Adds a word to a hash with SplitMix64's finaliser. A change here changes what committed scenarios do.
+fn mix(hash: u64, word: u64) -> u64 {
+    let bits = (hash ^ word).wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    bits ^ (bits >> 31)
+}

@@ -1,0 +1,207 @@
+//! Performs the scenario's faults on links and processes, and records them as nemesis operations.
+//!
+//! Every operation completes instantly, so that overlapping faults still form a sequential nemesis process.
+
+use std::time::Duration;
+
+use node::Time;
+
+use crate::address::{ClientId, NodeId};
+use crate::edn::Value;
+use crate::function::Function;
+use crate::nemesis::partition::Grudge;
+use crate::nemesis::targets::Targets;
+use crate::payload::Payload;
+use crate::run::faults::ProcessState;
+use crate::run::{ProcessAction, Run};
+
+/// One direction of a link: `(sender, receiver)`.
+pub(super) type Link = (NodeId, NodeId);
+
+/// A scheduled consequence of a fault.
+#[derive(Debug)]
+pub(super) enum Effect {
+    Heal(Vec<Link>),
+    Kill(NodeId, Duration),
+    Restart(NodeId),
+    Pause(NodeId, Duration),
+    Resume(NodeId),
+    Clock(NodeId, i64),
+}
+
+/// The state of a node's faults.
+#[derive(Clone, Debug, Default)]
+pub(super) struct NodeState {
+    pub(super) boot: Boot,
+    pub(super) restarts: u32,
+    /// The number of messages that the current process has sent in the main phase.
+    pub(super) sent: u64,
+    /// The end of the last pause, if the current process has been paused.
+    pub(super) paused_until: Option<Time>,
+    /// The end of the last kill, if the node is dead.
+    dead_until: Option<Time>,
+    /// The history index of the completion of the last `start`.
+    start_event: u32,
+}
+
+/// The progress of a restart.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Boot {
+    /// No restart is in progress.
+    #[default]
+    Done,
+    /// The driver has yet to start the process.
+    Launching,
+    /// This client waits for the reply to `init`.
+    Init(ClientId),
+}
+
+impl<P: Payload> Run<P> {
+    pub(super) fn apply(&mut self, now: Time, effect: Effect) {
+        match effect {
+            Effect::Heal(links) => self.heal(now, &links),
+            Effect::Kill(node, duration) => {
+                if !self.is_dead(node) {
+                    self.nemesis.actions.push_back((node, ProcessAction::Kill));
+                }
+                self.mark_killed(now, node, duration);
+            }
+            Effect::Restart(node) => self.restart_node(now, node),
+            Effect::Pause(node, duration) => self.pause_node(now, node, duration),
+            Effect::Resume(node) => self.resume_node(now, node),
+            Effect::Clock(node, offset_ms) => self.progress.clock_changes.push_back((node, offset_ms)),
+        }
+    }
+
+    /// Returns the links between `side` and the other nodes, in both directions.
+    pub(super) fn links_around(&self, side: &[NodeId]) -> Vec<Link> {
+        let others = self.nodes().filter(|node| !side.contains(node));
+        others.flat_map(|other| side.iter().flat_map(move |&node| [(node, other), (other, node)])).collect()
+    }
+
+    pub(super) fn cut(&mut self, now: Time, mut links: Vec<Link>, duration: Duration) {
+        links.retain(|(src, dest)| src != dest);
+        let mut is_changed = false;
+        for &link in &links {
+            *self.progress.cuts.entry(link).or_default() += 1;
+            is_changed |= self.network.cut_links.insert(link);
+        }
+        if is_changed {
+            self.record_cuts(now);
+        }
+        self.progress.schedule(now + duration, Effect::Heal(links));
+    }
+
+    fn heal(&mut self, now: Time, links: &[Link]) {
+        let cuts = &mut self.progress.cuts;
+        for link in links {
+            cuts.entry(*link).and_modify(|faults| *faults -= 1);
+        }
+        cuts.retain(|_, faults| *faults > 0);
+        if cuts.len() == self.network.cut_links.len() {
+            return;
+        }
+        // A history can only heal the whole network, so the remaining cuts start again.
+        self.stop_partition(now);
+        if !self.progress.cuts.is_empty() {
+            self.network.cut_links.extend(self.progress.cuts.keys());
+            self.record_cuts(now);
+        }
+    }
+
+    /// Records a partition that consists of all cut links.
+    fn record_cuts(&mut self, now: Time) {
+        let dropped =
+            |dest| self.nodes().filter(|&src| self.progress.cuts.contains_key(&(src, dest))).collect();
+        let grudge: Grudge = self.nodes().map(|dest| (dest, dropped(dest))).collect();
+        self.record_partition(now, Value::Nil, &grudge);
+    }
+
+    /// Notes that a node is dead for at least `duration`.
+    pub(super) fn mark_killed(&mut self, now: Time, node: NodeId, duration: Duration) {
+        let before = std::mem::replace(self.nemesis.state(node), ProcessState::Dead);
+        if before == ProcessState::Paused {
+            // Otherwise the pause would never end in the history.
+            self.record_process(now, Function::Resume, node, "resumed");
+        }
+        if before != ProcessState::Dead {
+            self.network.kill(now, node);
+            self.record_process(now, Function::Kill, node, "killed");
+        }
+        self.set_boot(node, Boot::Done);
+        let state = &mut self.progress.nodes[node.index()];
+        state.dead_until = state.dead_until.max(Some(now + duration));
+        self.progress.schedule(now + duration, Effect::Restart(node));
+    }
+
+    fn restart_node(&mut self, now: Time, node: NodeId) {
+        let state = &mut self.progress.nodes[node.index()];
+        if state.dead_until.take_if(|until| *until <= now).is_none() {
+            return;
+        }
+        *state = NodeState {
+            boot: Boot::Launching,
+            restarts: state.restarts + 1,
+            start_event: self.history.next_index() + 1,
+            ..NodeState::default()
+        };
+        *self.nemesis.state(node) = ProcessState::Running;
+        self.nemesis.actions.push_back((node, ProcessAction::Start));
+        self.record_process(now, Function::Start, node, "started");
+    }
+
+    /// Handles a restarted process, to which `client` has sent `init`. Requests to the dead process are lost,
+    /// so their clients stop waiting, as after a connection reset.
+    pub(in crate::run) fn handle_planned_restart(&mut self, now: Time, node: NodeId, client: ClientId) {
+        self.set_boot(node, Boot::Init(client));
+        for thread in (node.index()..self.threads.len()).step_by(self.names.len()) {
+            if let Some(client) = self.threads[thread].client() {
+                self.abandon_request(client);
+                self.complete_timeout(now, thread);
+            }
+        }
+    }
+
+    /// Ends a restart. `is_ok` is false if `init` failed or timed out.
+    pub(in crate::run) fn finish_planned_restart(&mut self, node: NodeId, is_ok: bool) {
+        self.set_boot(node, Boot::Done);
+        if !is_ok {
+            let result = self.results_value([(node, "init-failed")]);
+            self.history.set_value(self.progress.nodes[node.index()].start_event, result);
+        }
+    }
+
+    /// Changes the progress of a restart, and abandons an earlier `init`.
+    fn set_boot(&mut self, node: NodeId, boot: Boot) {
+        if let Boot::Init(client) = std::mem::replace(&mut self.progress.nodes[node.index()].boot, boot) {
+            self.abandon_request(client);
+        }
+    }
+
+    fn pause_node(&mut self, now: Time, node: NodeId, duration: Duration) {
+        if self.is_dead(node) {
+            return;
+        }
+        if std::mem::replace(self.nemesis.state(node), ProcessState::Paused) == ProcessState::Running {
+            self.nemesis.actions.push_back((node, ProcessAction::Pause));
+            self.record_process(now, Function::Pause, node, "paused");
+        }
+        let state = &mut self.progress.nodes[node.index()];
+        state.paused_until = state.paused_until.max(Some(now + duration));
+        self.progress.schedule(now + duration, Effect::Resume(node));
+    }
+
+    fn resume_node(&mut self, now: Time, node: NodeId) {
+        let is_over = self.progress.nodes[node.index()].paused_until.is_some_and(|until| until <= now);
+        if is_over && *self.nemesis.state(node) == ProcessState::Paused {
+            *self.nemesis.state(node) = ProcessState::Running;
+            self.nemesis.actions.push_back((node, ProcessAction::Resume));
+            self.record_process(now, Function::Resume, node, "resumed");
+        }
+    }
+
+    fn record_process(&mut self, now: Time, function: Function, node: NodeId, result: &'static str) {
+        let results = self.results_value([(node, result)]);
+        self.record_fault(now, function, Targets::One.edn(), results);
+    }
+}

@@ -1,0 +1,172 @@
+//! Follows a [`Scenario`]: its operations and faults replace those of the generator.
+//!
+//! [`triggers`] decides when a fault fires, and [`actions`] performs it.
+
+mod actions;
+mod triggers;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use node::Time;
+
+use self::actions::{Boot, Effect, Link, NodeState};
+use super::{Run, RunPhase};
+use crate::address::NodeId;
+use crate::history::Invocation;
+use crate::payload::Payload;
+use crate::scenario::{FiredFault, PlannedFault, PlannedOperation, Scenario, Trigger};
+
+/// How long the main phase waits for a message or an output that a fault is aimed at, once nothing else is
+/// left to do.
+const TRIGGER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The progress of a run through its scenario.
+#[derive(Debug, Default)]
+pub(super) struct Progress {
+    /// Each thread's remaining operations, with their ranks in the order of all operations.
+    operations: Vec<VecDeque<(usize, PlannedOperation)>>,
+    /// The faults that wait for a time, with their indices in the scenario, earliest first.
+    timed: VecDeque<(Duration, usize, PlannedFault)>,
+    /// The faults that wait for a message or an output, with their indices in the scenario.
+    aimed: Vec<(usize, PlannedFault)>,
+    fired: Vec<FiredFault>,
+    /// The pending effects of fired faults, by time.
+    effects: BTreeMap<Time, Vec<Effect>>,
+    /// The number of active faults that cut each link.
+    cuts: BTreeMap<Link, usize>,
+    nodes: Vec<NodeState>,
+    clock_changes: VecDeque<(NodeId, i64)>,
+    /// The time since which only aimed faults are left.
+    idle_since: Option<Time>,
+}
+
+impl Progress {
+    fn schedule(&mut self, at: Time, effect: Effect) {
+        self.effects.entry(at).or_default().push(effect);
+    }
+}
+
+impl<P: Payload> Run<P> {
+    /// Replaces the generator's operations and faults with those of `scenario`. Call this before any node
+    /// starts.
+    ///
+    /// The main phase ends when the operations have completed and the faults have ended, whatever the time
+    /// limit. It waits two seconds for triggers that have not occurred. A fault that names a node outside the
+    /// cluster never fires, and client numbers wrap around.
+    pub fn follow(&mut self, scenario: Scenario) {
+        let Scenario { mut operations, faults, .. } = scenario;
+        let mut progress = Progress {
+            operations: vec![VecDeque::new(); self.threads.len()],
+            nodes: vec![NodeState::default(); self.names.len()],
+            ..Progress::default()
+        };
+        operations.sort_by_key(|operation| operation.at);
+        for (rank, operation) in operations.into_iter().enumerate() {
+            progress.operations[operation.client % self.threads.len()].push_back((rank, operation));
+        }
+        for (index, fault) in faults.into_iter().enumerate() {
+            match fault.trigger {
+                Trigger::At(time) => progress.timed.push_back((time, index, fault)),
+                Trigger::Message { .. } | Trigger::Output { .. } => progress.aimed.push((index, fault)),
+            }
+        }
+        progress.timed.make_contiguous().sort_by_key(|(time, ..)| *time);
+        self.progress = progress;
+        self.is_following = true;
+        self.network.stabilise(self.seed);
+        self.services.stabilise(self.seed);
+    }
+
+    /// Returns the scenario's faults that have fired, in that order.
+    pub fn fired_faults(&self) -> &[FiredFault] {
+        &self.progress.fired
+    }
+
+    /// Returns the next node whose wall clock the driver must change, with the fault's offset in
+    /// milliseconds. Poll together with [`Run::poll_process_action`].
+    pub fn poll_clock_change(&mut self) -> Option<(NodeId, i64)> {
+        self.progress.clock_changes.pop_front()
+    }
+
+    /// Returns the time of the next effect of a fired fault, or [`Time::NEVER`].
+    pub(super) fn next_effect(&self) -> Time {
+        let effect = self.progress.effects.keys().next().copied().unwrap_or(Time::NEVER);
+        effect.min(self.network.next_release()).min(self.services.next_release())
+    }
+
+    /// Applies the effects that are due.
+    pub(super) fn apply_effects(&mut self, now: Time) {
+        while let Some(due) = self.progress.effects.first_entry().filter(|entry| *entry.key() <= now) {
+            for effect in due.remove() {
+                self.apply(now, effect);
+            }
+        }
+        self.network.release(now);
+        self.services.release(now);
+    }
+
+    /// Fires the timed faults and invokes the operations that are due. Returns whether the scenario is over.
+    pub(super) fn operate_planned(&mut self, now: Time) -> bool {
+        self.apply_effects(now);
+        while self.next_timed_fault() <= now
+            && let Some((_, index, fault)) = self.progress.timed.pop_front()
+        {
+            self.fire_timed(now, index, &fault.action);
+            self.apply_effects(now);
+        }
+        self.wake = self.next_timed_fault();
+        while let Some((at, thread)) = self.next_operation() {
+            if at > now {
+                self.wake = self.wake.min(at);
+                break;
+            }
+            if let Some((_, operation)) = self.progress.operations[thread].pop_front() {
+                self.begin(now, thread, Invocation::new(operation.function, operation.value));
+            }
+        }
+        let is_busy = self.wake != Time::NEVER
+            || self.free_threads < self.threads.len()
+            || self.next_effect() != Time::NEVER
+            || self.progress.nodes.iter().any(|node| node.boot != Boot::Done);
+        if is_busy {
+            self.progress.idle_since = None;
+            return false;
+        }
+        let end = self.trigger_deadline(now);
+        if now < end {
+            self.wake = end;
+        }
+        now >= end
+    }
+
+    fn next_timed_fault(&self) -> Time {
+        self.progress.timed.front().map_or(Time::NEVER, |(time, ..)| self.origin + *time)
+    }
+
+    /// Returns the time and the thread of the earliest operation whose client can invoke it.
+    fn next_operation(&self) -> Option<(Time, usize)> {
+        let Progress { operations, nodes, .. } = &self.progress;
+        let is_ready = |thread: &usize| {
+            self.threads[*thread].is_free() && nodes[thread % nodes.len()].boot == Boot::Done
+        };
+        let first = |thread: usize| operations[thread].front().map(|(rank, next)| (*rank, next.at, thread));
+        let (_, at, thread) = (0..operations.len()).filter(is_ready).filter_map(first).min()?;
+        Some((self.origin + at, thread))
+    }
+
+    /// Returns the time at which an idle run gives up on the faults that have not fired.
+    fn trigger_deadline(&mut self, now: Time) -> Time {
+        let idle_since = *self.progress.idle_since.get_or_insert(now);
+        let earliest = self.progress.aimed.iter().map(|(_, fault)| match fault.trigger {
+            Trigger::Message { from, .. } => idle_since.max(self.origin + from),
+            Trigger::At(_) | Trigger::Output { .. } => idle_since,
+        });
+        earliest.max().map_or(now, |time| time + TRIGGER_TIMEOUT)
+    }
+
+    /// Returns whether faults can fire. They would break the set-up, and spoil the final reads.
+    fn is_armed(&self) -> bool {
+        self.phase == RunPhase::Main
+    }
+}

@@ -1,0 +1,222 @@
+//! Matches the scenario's faults against messages, outputs and times.
+
+use std::time::Duration;
+
+use node::Time;
+
+use super::actions::Effect;
+use crate::address::{Address, NodeId};
+use crate::network::Delivery;
+use crate::network::planned::Fate;
+use crate::payload::Payload;
+use crate::run::faults::RESTART_DELAY;
+use crate::run::{Run, Undeliverable};
+use crate::scenario::{Direction, FaultAction, FiredFault, PlannedFault, Target, Trigger};
+
+/// The time that a node gets to handle a triggering message before a kill or a pause.
+const HANDLING_TIME: Duration = Duration::from_millis(2);
+
+/// A message, as seen by the node that sends or receives it.
+#[derive(Clone, Copy, Debug)]
+struct Sighting<'a> {
+    subject: NodeId,
+    direction: Direction,
+    peer: Address,
+    kind: &'a str,
+}
+
+/// Returns the output count and the downtime if `fault` is a crash point of process `start` of `node`.
+fn as_crash_point(fault: &PlannedFault, node: NodeId, start: u32) -> Option<(u64, Duration)> {
+    let Trigger::Output { node: own, start: process, outputs } = fault.trigger else { return None };
+    let FaultAction::Kill { node: target, duration } = fault.action else { return None };
+    let is_own = (own, process) == (node, start) && [Target::Subject, Target::Node(node)].contains(&target);
+    is_own.then_some((outputs, duration))
+}
+
+impl<P: Payload> Run<P> {
+    /// Returns the output count at which the driver must kill process `start` of `node`, and then call
+    /// [`Run::handle_killed`]. The node's first process is 0.
+    pub fn crash_point(&self, node: NodeId, start: u32) -> Option<u64> {
+        self.first_crash_point(node, start).map(|(outputs, ..)| outputs)
+    }
+
+    /// Returns the output count, the position among the aimed faults, and the downtime.
+    fn first_crash_point(&self, node: NodeId, start: u32) -> Option<(u64, usize, Duration)> {
+        let all = self.progress.aimed.iter().enumerate().filter_map(|(position, (_, fault))| {
+            as_crash_point(fault, node, start).map(|(outputs, duration)| (outputs, position, duration))
+        });
+        all.min()
+    }
+
+    /// Records that the driver killed a node at a crash point, and schedules the restart.
+    pub(in crate::run) fn handle_planned_crash(&mut self, now: Time, node: NodeId) {
+        let mut downtime = RESTART_DELAY;
+        let start = self.progress.nodes[node.index()].restarts;
+        if let Some((_, position, duration)) = self.first_crash_point(node, start) {
+            let (index, _) = self.progress.aimed.remove(position);
+            self.note_fired(now, index, vec![node]);
+            downtime = duration;
+        }
+        self.mark_killed(now, node, downtime);
+    }
+
+    pub(super) fn fire_timed(&mut self, now: Time, index: usize, action: &FaultAction) {
+        if let Some(nodes) = self.resolve(action, None) {
+            self.fire(now, now, index, action, nodes);
+        }
+    }
+
+    /// Routes a message, and fires the faults that wait for its sending.
+    pub(in crate::run) fn route_planned(
+        &mut self,
+        now: Time,
+        src: Address,
+        dest: Address,
+        payload: P,
+    ) -> Result<(), Undeliverable> {
+        let kind = payload.kind().unwrap_or_default().into_owned();
+        let fire = |run: &mut Run<P>| {
+            let Address::Node(subject) = src else { return Fate::default() };
+            run.progress.nodes[subject.index()].sent += u64::from(run.is_armed());
+            run.fire_aimed(now, Sighting { subject, direction: Direction::Sends, peer: dest, kind: &kind })
+        };
+        match dest {
+            Address::Node(dest) => {
+                let fate = fire(self);
+                self.network.send_planned(now, (src, dest), &kind, payload, fate);
+            }
+            Address::Service(service) => {
+                let fate = fire(self);
+                self.services.send_planned(now, (src, service), &kind, payload, fate);
+            }
+            Address::Client(client) => {
+                match self.deliver_to_client(now, src, client, payload) {
+                    // A paused node cannot help answering late.
+                    Err(Undeliverable::Late { .. }) if self.was_paused(src) => {}
+                    result => result?,
+                }
+                fire(self);
+                self.advance(now);
+            }
+        }
+        Ok(())
+    }
+
+    fn was_paused(&self, address: Address) -> bool {
+        matches!(address, Address::Node(node) if self.progress.nodes[node.index()].paused_until.is_some())
+    }
+
+    /// Returns the next delivery, and fires the faults that wait for it.
+    pub(in crate::run) fn poll_planned_delivery(&mut self, now: Time) -> Option<Delivery<P>> {
+        loop {
+            let delivery = self.network.poll_delivery(now)?;
+            if self.progress.aimed.is_empty() {
+                return Some(delivery);
+            }
+            let kind = delivery.payload.kind().unwrap_or_default();
+            let (subject, peer) = (delivery.dest, delivery.src);
+            let fate =
+                self.fire_aimed(now, Sighting { subject, direction: Direction::Receives, peer, kind: &kind });
+            if let Some(delivery) = self.network.intercept(now, delivery, fate) {
+                return Some(delivery);
+            }
+        }
+    }
+
+    /// Fires all faults that wait for this message, and returns what they do to it.
+    fn fire_aimed(&mut self, now: Time, message: Sighting<'_>) -> Fate {
+        let mut fate = Fate::default();
+        if !self.is_armed() {
+            return fate;
+        }
+        let matching = self.progress.aimed.iter().enumerate().filter_map(|(position, (_, fault))| {
+            let nodes =
+                self.is_triggered(now, fault, message).then(|| self.resolve(&fault.action, Some(message)));
+            Some((position, nodes??))
+        });
+        let matching: Vec<(usize, Vec<NodeId>)> = matching.collect();
+        let is_cut = |run: &Run<P>| match message.peer {
+            Address::Node(peer) => run.network.cut_links.contains(&(message.subject, peer)),
+            Address::Client(_) | Address::Service(_) => false,
+        };
+        let was_cut = is_cut(self);
+        let stop_at = if message.direction == Direction::Receives { now + HANDLING_TIME } else { now };
+        for (removed, (position, nodes)) in matching.into_iter().enumerate() {
+            let (index, PlannedFault { action, .. }) = self.progress.aimed.remove(position - removed);
+            match action {
+                FaultAction::Delay(delay) => fate.delay = fate.delay.saturating_add(delay),
+                FaultAction::Drop => fate.is_dropped = true,
+                FaultAction::Duplicate => fate.duplicates += 1,
+                _ => {}
+            }
+            self.fire(now, stop_at, index, &action, nodes);
+            // The end of the main phase depends on the faults that are left.
+            self.wake = now;
+        }
+        Fate { is_spared: !was_cut && is_cut(self), ..fate }
+    }
+
+    fn is_triggered(&self, now: Time, fault: &PlannedFault, message: Sighting<'_>) -> bool {
+        match &fault.trigger {
+            Trigger::At(_) => false,
+            Trigger::Message { from, node, direction, kind } => {
+                (*direction, kind.as_str()) == (message.direction, message.kind)
+                    && node.is_none_or(|node| node == message.subject)
+                    && now >= self.origin + *from
+            }
+            &Trigger::Output { node, start, outputs } => {
+                let process = &self.progress.nodes[message.subject.index()];
+                (node, start, Direction::Sends) == (message.subject, process.restarts, message.direction)
+                    && process.sent >= outputs
+                    && as_crash_point(fault, node, start).is_none()
+            }
+        }
+    }
+
+    /// Returns the nodes that the action affects, or `None` if it cannot apply to this message.
+    fn resolve(&self, action: &FaultAction, message: Option<Sighting<'_>>) -> Option<Vec<NodeId>> {
+        if action.is_on_message() {
+            let Sighting { subject, direction, peer, .. } = message?;
+            return match (peer, direction) {
+                (Address::Node(peer), Direction::Sends) => Some(vec![subject, peer]),
+                (Address::Node(peer), Direction::Receives) => Some(vec![peer, subject]),
+                // Nodes may rely on services to get each message exactly once.
+                (Address::Service(_), _) if matches!(action, FaultAction::Delay(_)) => Some(vec![subject]),
+                _ => None,
+            };
+        }
+        let resolve = |target| match (target, message) {
+            (Target::Node(node), _) => (node.index() < self.names.len()).then_some(node),
+            (Target::Subject, Some(message)) => Some(message.subject),
+            (Target::Peer, Some(Sighting { peer: Address::Node(peer), .. })) => Some(peer),
+            (Target::Subject | Target::Peer, _) => None,
+        };
+        action.targets().into_iter().map(resolve).collect()
+    }
+
+    /// Starts a fault on its resolved `nodes`. Links are cut at once, and processes stop at `stop_at`.
+    fn fire(&mut self, now: Time, stop_at: Time, index: usize, action: &FaultAction, nodes: Vec<NodeId>) {
+        match *action {
+            FaultAction::Isolate { duration, .. } | FaultAction::Partition { duration, .. } => {
+                self.cut(now, self.links_around(&nodes), duration);
+            }
+            FaultAction::Cut { duration, .. } => self.cut(now, vec![(nodes[0], nodes[1])], duration),
+            FaultAction::Kill { duration, .. } => {
+                self.progress.schedule(stop_at, Effect::Kill(nodes[0], duration))
+            }
+            FaultAction::Pause { duration, .. } => {
+                self.progress.schedule(stop_at, Effect::Pause(nodes[0], duration));
+            }
+            FaultAction::Clock { offset_ms, .. } => {
+                self.progress.schedule(now, Effect::Clock(nodes[0], offset_ms))
+            }
+            FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => {}
+        }
+        self.note_fired(now, index, nodes);
+    }
+
+    fn note_fired(&mut self, now: Time, index: usize, nodes: Vec<NodeId>) {
+        self.progress.idle_since = None;
+        self.progress.fired.push(FiredFault { index, at: now.saturating_since(self.origin), nodes });
+    }
+}

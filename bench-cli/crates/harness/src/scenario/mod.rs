@@ -1,0 +1,216 @@
+//! A run as an explicit plan: its operations, faults and stalls. [`Run::follow`](crate::run::Run::follow)
+//! executes it.
+//!
+//! Entries do not depend on each other, so any subset of a scenario is a scenario. A correct node shows no
+//! anomaly in it, but a small one may prove nothing: a lone `cas` never succeeds, which Maelstrom's `:stats`
+//! rejects, and the verdict is unknown for a set without additions or for independent transactions.
+//!
+//! # Text format
+//!
+//! ```text
+//! # Comments begin with '#'. Lines that begin with "test " are skipped.
+//! 12ms  client 0  write [0 3]
+//! 40ms  stall n1 at main.go:30 for 4ms
+//! 1s  partition n0 n2 for 500ms
+//! after 1.2s when n1 sends append_entries  isolate it for 800ms
+//! after 2s when any node receives request_vote  delay the message by 300ms
+//! when n2 reaches output 3 after restart 1  kill it for 1ms
+//! ```
+//!
+//! Each line has one entry. Times count from the moment at which all nodes have answered `init`. A time or
+//! duration is a decimal number with the unit `s`, `ms`, `us` or `ns`. Keywords may have any letter case.
+//! A name, type or location that is not a plain word is written as a JSON string.
+//!
+//! | entry | meaning |
+//! |---|---|
+//! | `TIME client N FUNCTION [VALUE]` | an operation; the value is EDN, as in `history.edn` |
+//! | `TIME stall NODE at LOCATION for DURATION` | a thread is held at a line |
+//! | `TIME ACTION` | a fault at a time |
+//! | `[after TIME] when NODE sends TYPE ACTION` | a fault at the first such message; `NODE` may be `any node` |
+//! | `[after TIME] when NODE receives TYPE ACTION` | the same, at the receiver |
+//! | `when NODE reaches output N [after restart N] ACTION` | a fault at an output of one process |
+//!
+//! A `TARGET` is a node's name, `it` (the node after `when`) or `peer` (the other end of the message).
+//!
+//! | action | meaning |
+//! |---|---|
+//! | `isolate TARGET for DURATION` | cuts the node's links to all other nodes |
+//! | `partition NODE… for DURATION` | cuts the links between these nodes and the rest |
+//! | `cut from TARGET to TARGET for DURATION` | cuts one link in one direction |
+//! | `kill TARGET for DURATION` | kills the node, and restarts it after the duration |
+//! | `pause TARGET for DURATION` | suspends the node |
+//! | `clock TARGET +DURATION`, `clock TARGET -DURATION` | offsets the node's wall clock |
+//! | `delay the message by DURATION` | delays a message between two nodes, or a node and a service |
+//! | `drop the message`, `duplicate the message` | loses or repeats a message between two nodes |
+
+mod operations;
+mod read;
+#[cfg(test)]
+mod tests;
+mod words;
+mod write;
+
+use std::time::Duration;
+
+pub use self::read::ScenarioError;
+use crate::address::NodeId;
+use crate::function::Function;
+use crate::history::OpValue;
+
+/// Everything that clients and the nemesis do in a run's main phase. Times count from the history's origin.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Scenario {
+    pub operations: Vec<PlannedOperation>,
+    pub faults: Vec<PlannedFault>,
+    pub stalls: Vec<PlannedStall>,
+}
+
+impl Scenario {
+    /// Sorts each list by time, which is the order of the text format. Simultaneous entries keep their order.
+    pub fn sort(&mut self) {
+        self.operations.sort_by_key(|operation| operation.at);
+        self.faults.sort_by_key(|fault| fault.trigger.sort_key());
+        self.stalls.sort_by_key(|stall| stall.from);
+    }
+}
+
+/// A client operation.
+#[derive(Clone, Debug, PartialEq)]
+pub struct PlannedOperation {
+    /// The time of the invocation. It waits while the client is busy, or its restarted node has yet to answer
+    /// `init`.
+    pub at: Duration,
+    /// The client thread. Its node is `client % nodes`.
+    pub client: usize,
+    pub function: Function,
+    /// The invocation's value, as in the history.
+    pub value: OpValue,
+}
+
+/// A fault that fires at most once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlannedFault {
+    pub trigger: Trigger,
+    pub action: FaultAction,
+}
+
+/// The event at which a fault fires. One message can fire several faults.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Trigger {
+    At(Duration),
+    /// The first matching message to which the action can apply.
+    Message {
+        /// The earliest time of a match.
+        from: Duration,
+        /// The sender or receiver. `None` matches any node.
+        node: Option<NodeId>,
+        direction: Direction,
+        /// The body's `type`.
+        kind: String,
+    },
+    /// An output of one process. If the action kills that process, this is a crash point, and the driver
+    /// counts the outputs. Otherwise the run counts the messages that the process sends in the main phase.
+    Output {
+        node: NodeId,
+        /// The number of restarts before the process: 0 for the node's first process.
+        start: u32,
+        outputs: u64,
+    },
+}
+
+impl Trigger {
+    /// Returns the trigger's earliest time. Outputs have none, and come last.
+    fn sort_key(&self) -> Duration {
+        match *self {
+            Trigger::At(time) | Trigger::Message { from: time, .. } => time,
+            Trigger::Output { .. } => Duration::MAX,
+        }
+    }
+}
+
+/// The end of a message at which a trigger waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Direction {
+    Sends,
+    Receives,
+}
+
+/// The node that a fault affects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Target {
+    Node(NodeId),
+    /// The node that sent or received the triggering message.
+    Subject,
+    /// The other end of the triggering message. Only messages between two nodes have one.
+    Peer,
+}
+
+/// What a fault does. Overlapping faults add up: a link or a node recovers when its last fault ends.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FaultAction {
+    /// Cuts the links between one node and all others.
+    Isolate { node: Target, duration: Duration },
+    /// Cuts the links between `side` and the other nodes.
+    Partition { side: Vec<NodeId>, duration: Duration },
+    /// Cuts one link in one direction.
+    Cut { src: Target, dest: Target, duration: Duration },
+    /// Kills a node, and restarts it after `duration`.
+    Kill { node: Target, duration: Duration },
+    /// Suspends a node's process.
+    Pause { node: Target, duration: Duration },
+    /// Delays the triggering message, which must not be a client's. Later messages overtake it.
+    Delay(Duration),
+    /// Loses the triggering message, which must be between two nodes.
+    Drop,
+    /// Delivers the triggering message twice, which must be between two nodes.
+    Duplicate,
+    /// Offsets a node's wall clock. The run passes this on to the driver.
+    Clock { node: Target, offset_ms: i64 },
+}
+
+impl FaultAction {
+    /// Returns whether the action applies to the triggering message, and not to nodes.
+    pub fn is_on_message(&self) -> bool {
+        matches!(self, FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate)
+    }
+
+    /// Returns whether the action refers to a message or its ends, which [`Trigger::At`] does not have.
+    pub fn needs_message(&self) -> bool {
+        self.is_on_message() || self.targets().iter().any(|target| !matches!(target, Target::Node(_)))
+    }
+
+    /// Returns the nodes that the action names, in order.
+    pub fn targets(&self) -> Vec<Target> {
+        match self {
+            FaultAction::Isolate { node, .. }
+            | FaultAction::Kill { node, .. }
+            | FaultAction::Pause { node, .. }
+            | FaultAction::Clock { node, .. } => vec![*node],
+            FaultAction::Partition { side, .. } => side.iter().copied().map(Target::Node).collect(),
+            FaultAction::Cut { src, dest, .. } => vec![*src, *dest],
+            FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => Vec::new(),
+        }
+    }
+}
+
+/// A thread that is held at a line of the node's code. The driver performs it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlannedStall {
+    pub node: NodeId,
+    /// The earliest time at which a thread is held.
+    pub from: Duration,
+    /// The stall point, such as `main.go:30`.
+    pub location: String,
+    pub duration: Duration,
+}
+
+/// A planned fault whose trigger has occurred.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FiredFault {
+    /// The index in [`Scenario::faults`].
+    pub index: usize,
+    /// The time of the trigger.
+    pub at: Duration,
+    /// The action's targets. For an action on a message, those of its sender and receiver that are nodes.
+    pub nodes: Vec<NodeId>,
+}
