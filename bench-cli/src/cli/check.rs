@@ -9,6 +9,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
+use bench_harness::edn::Value;
 use bench_harness::settings::{Availability, ConsistencyModels, Settings, WorkloadKind};
 use bench_harness::{checker, results, verdict};
 use bench_test::output::terminal;
@@ -50,11 +51,23 @@ pub struct CheckArgs {
 /// # Errors
 /// If the results cannot be printed.
 pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
+    let print = |results: &Value| {
+        let text = terminal::with_unicode_escapes(&results.pretty()) + "\n";
+        terminal::write_to_stdout(text.as_bytes()).context("cannot print the results")
+    };
+    check(args, print).map(ExitCode::from)
+}
+
+/// Checks the history, passes its results to `on_results`, and explains them on stderr. Returns the exit status.
+pub(super) fn check(
+    args: &CheckArgs,
+    on_results: impl FnOnce(&Value) -> anyhow::Result<()>,
+) -> anyhow::Result<u8> {
     let run = match RecordedRun::read(&args.history, args.workload) {
         Ok(run) => run,
         Err(error) => {
             errln!("error: {error:#}");
-            return Ok(ExitCode::from(BAD_ARGUMENTS_STATUS));
+            return Ok(BAD_ARGUMENTS_STATUS);
         }
     };
     let settings = Settings {
@@ -70,8 +83,7 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         None => results::from_history(history, &report),
         Some(crash) => results::of_broken_run(history, &report, crash),
     };
-    terminal::write_to_stdout(format!("{}\n", results.pretty()).as_bytes())
-        .context("cannot print the results")?;
+    on_results(&results)?;
     let write_page = |validity, stories: &[Counterexample], problems: &str| {
         let Some(path) = &args.page else { return Ok(()) };
         let title = format!("{} in {}", history.workload(), args.history.display());
@@ -82,7 +94,7 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         // Anomalies are not explained: values that look lost may have been in flight.
         errln!("\nThe run broke: {crash}");
         write_page(Validity::Invalid, &[], crash)?;
-        return Ok(ExitCode::from(Validity::Invalid.exit_status()));
+        return Ok(Validity::Invalid.exit_status());
     }
     let mut stories = report.workload.stories.clone();
     if stories.is_empty() {
@@ -104,5 +116,5 @@ pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         errln!("\n{overlooked}");
     }
     write_page(report.validity(), &stories, overlooked.unwrap_or_default())?;
-    Ok(ExitCode::from(report.validity().exit_status()))
+    Ok(report.validity().exit_status())
 }

@@ -204,7 +204,8 @@ pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
         })
     });
     let text = serde_json::to_string_pretty(&all.collect::<Vec<_>>());
-    Ok(text.context("the differences cannot be written as JSON")? + "\n")
+    let text = text.context("the differences cannot be written as JSON")?;
+    Ok(bench_test::output::terminal::with_unicode_escapes(&text) + "\n")
 }
 
 fn cells(difference: &Difference) -> [String; COLUMNS] {

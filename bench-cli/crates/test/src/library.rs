@@ -7,10 +7,11 @@ use std::path::Path;
 use clap::Parser;
 use tempfile::TempDir;
 
+use crate::errln;
 use crate::options::search_args::SearchArgs;
 use crate::options::test_args::Invocation;
 use crate::options::usage::PROGRAM;
-use crate::plan::{Observer, RunReport, TestPlan, Verdict};
+use crate::plan::{Keep, RunReport, TestPlan};
 use crate::runner::Repetition;
 
 /// Without optimization, deeply nested replies need more stack than a test thread has.
@@ -29,7 +30,9 @@ const STACK_BYTES: usize = 16 << 20;
 /// with the files of the run.
 pub fn test_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
     let invocation = Invocation::parse(&arguments(bin.as_ref(), flags));
-    run_plan(invocation.map_err(|exit| NodeFailure(exit.text))?.plan)
+    let Invocation { plan, warnings, .. } = invocation.map_err(|exit| NodeFailure(exit.text))?;
+    warnings.iter().for_each(|warning| errln!("warning: {warning}"));
+    run_plan(plan)
 }
 
 /// Searches for a run that breaks a node, as `bench-cli soak` does with these flags. `--seed` selects the
@@ -52,6 +55,7 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
     let bin = bin.as_ref();
     let flags = Flags::try_parse_from(arguments(bin, flags)).map_err(NodeFailure::new)?;
     let search = flags.args.search(bin).map_err(NodeFailure::new)?;
+    flags.args.warnings(&search).iter().for_each(|warning| errln!("warning: {warning}"));
     let result = search.run(&mut |_| ()).map_err(NodeFailure::new)?;
     match (result.found, result.signal) {
         (Some(found), _) => {
@@ -65,33 +69,29 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
     }
 }
 
+/// Splits `flags` at white space. Quotes group words only in flags that need them, so that a node's arguments
+/// after `--` can contain JSON.
 fn arguments(bin: &Path, flags: &str) -> Vec<OsString> {
-    ["--bin".into(), bin.into()].into_iter().chain(flags.split_whitespace().map(OsString::from)).collect()
+    let plain = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+    let may_quote = flags.contains("--node-args") || flags.contains("--node-env");
+    let words = shlex::split(flags).filter(|_| may_quote).unwrap_or_else(|| plain(flags));
+    ["--bin".into(), bin.into()].into_iter().chain(words.into_iter().map(OsString::from)).collect()
 }
 
 /// Runs a plan silently in a temporary folder, which is kept only after a failure.
 fn run_plan(mut plan: TestPlan) -> Result<(), NodeFailure> {
     let folder = tempfile::tempdir().map_err(NodeFailure::new)?;
-    plan.pages_for_passing_runs = false;
+    if plan.keep == Keep::All {
+        plan.keep = Keep::Failed;
+    }
     for case in &mut plan.cases {
         case.config.directory = folder.path().to_owned();
         case.config.verbosity.silent = true;
     }
     let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
-    let running = thread.spawn(move || plan.run(&mut RemovePassingRuns)).map_err(NodeFailure::new)?;
+    let running = thread.spawn(move || plan.run(&mut ())).map_err(NodeFailure::new)?;
     let report = running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     report.failure().map_or(Ok(()), |run| Err(NodeFailure::from_run(run, folder)))
-}
-
-struct RemovePassingRuns;
-
-impl Observer for RemovePassingRuns {
-    fn run_finished(&mut self, report: &RunReport) {
-        if let (Verdict::Passed, Some(directory)) = (report.verdict, &report.directory) {
-            // The temporary folder is removed in any case.
-            let _ = std::fs::remove_dir_all(directory);
-        }
-    }
 }
 
 /// Why a node failed a test, as text for people.
@@ -105,8 +105,9 @@ impl NodeFailure {
     }
 
     fn from_run(run: &RunReport, folder: TempDir) -> NodeFailure {
-        let mut paragraphs = vec![run.explanation.trim().to_owned()];
-        paragraphs.extend(run.challenge.iter().map(ToString::to_string));
+        // Without a challenge, the explanation itself begins with what went wrong.
+        let verdict = run.case.challenge.map(|_| run.sentence()).unwrap_or_default();
+        let mut paragraphs = vec![verdict, run.explanation.trim().to_owned()];
         paragraphs.extend(run.page.iter().map(|page| match page {
             Ok(path) => format!("Message by message: {}", path.display()),
             Err(error) => error.clone(),

@@ -7,20 +7,29 @@ use std::time::{Duration, Instant};
 use anyhow::anyhow;
 use bench_harness::plural::count;
 use bench_harness::settings::{Latency, Settings};
+use bench_test::options::engine::ClockKind;
 use bench_test::options::search_args::SearchArgs;
-use bench_test::outln;
-use bench_test::plan::{Observer, RunReport};
+use bench_test::options::usage::{PROGRAM, UsageError};
+use bench_test::plan::{Observer, RunReport, TestCase};
+use bench_test::process::program::Unrunnable;
 use bench_test::runner::{ExecutedRun, RunError, TestConfig};
 use bench_test::search::{FailedTrial, Search, SearchResult, SearchStage, ShrunkFailure};
+use bench_test::{errln, outln};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::cli::output::invocation;
-use crate::cli::signals;
 use crate::cli::test::text::{CHECKING_REPETITION, print_page, spinner};
+use crate::cli::{signals, usage};
 
 /// Searches, and prints the smallest run that fails.
 pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let search = args.search(bin)?;
+    if let Some(problem) = Unrunnable::of_file(bin) {
+        let advice = usage::advice(&bin.to_string_lossy(), &search.node.args);
+        let plain = || format!("--bin {} {problem}. To fix it: {}", bin.display(), problem.remedy);
+        return Err(UsageError::new(advice.unwrap_or_else(plain)).into());
+    }
+    args.warnings(&search).iter().for_each(|warning| errln!("warning: {warning}"));
     outln!("Searching runs of {} with {}.", search.settings.workload, faults(&search.settings));
     let style = ProgressStyle::with_template("runs: {pos}, {elapsed}{wide_msg}");
     let bar = ProgressBar::no_length().with_style(style.expect("the template is well-formed"));
@@ -33,9 +42,13 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     });
     bar.finish_and_clear();
     let SearchResult { passed, unsteady, found, signal } = ended.map_err(|error| match error {
-        RunError::NotSimulated(_) => anyhow!(
-            "{error}\nA search needs many runs. To try some in real time: bench-cli test --test-count 20"
-        ),
+        RunError::NotSimulated(_) => {
+            anyhow!(
+                "{error}\nA search needs many runs. To try some in real time: {}",
+                real_time_command(&search)
+            )
+        }
+        RunError::Launch { .. } if !error.is_runners() => UsageError::new(error.to_string()).into(),
         _ => error.into(),
     })?;
     if unsteady > 0 {
@@ -66,6 +79,12 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let run = &report.runs[0];
     outln!("\n{}", run.repeat_advice(&invocation::program()));
     Ok(run.signal.map_or(ExitCode::FAILURE, |_| ExitCode::from(signals::INTERRUPTED)))
+}
+
+/// Returns a command that tests the node with several seeds in real time.
+fn real_time_command(search: &Search) -> String {
+    let config = TestConfig { clock: ClockKind::Real, ..search.spec(&search.draw(0), Path::new(".")) };
+    TestCase { count: 20, ..TestCase::new(config) }.command(PROGRAM)
 }
 
 /// Prints the final run of the smallest failing trial.

@@ -1,6 +1,7 @@
 //! A test as JSON lines or as a JUnit report.
 
 use bench_test::options::usage::PROGRAM;
+use bench_test::output::terminal;
 use bench_test::plan::{Observer, RunReport, TestPlan, Verdict};
 use bench_test::runner::{Repetition, TestConfig};
 use bench_test::{errln, out};
@@ -37,7 +38,11 @@ impl Observer for Warnings {
 }
 
 pub(super) fn json_lines(runs: &[RunReport]) -> String {
-    runs.iter().map(|run| format!("{}\n", json(run))).collect()
+    // The keys of a `Json` object are sorted, so the verdict is spliced in to come first.
+    let line = |run: &RunReport| {
+        format!("{{\"verdict\":{},{}\n", json!(run.sentence()), &json(run).to_string()[1..])
+    };
+    terminal::with_unicode_escapes(&runs.iter().map(line).collect::<String>())
 }
 
 fn json(run: &RunReport) -> Json {
@@ -47,6 +52,8 @@ fn json(run: &RunReport) -> Json {
         Some(Repetition::Unchecked | Repetition::Interrupted(_)) | None => None,
     };
     json!({
+        "passed": run.verdict == Verdict::Passed,
+        "challenge": run.case.challenge_name(),
         "test": run.case.name,
         "seed": run.case.config.seed,
         "seconds": run.elapsed.as_secs_f64(),
@@ -54,6 +61,7 @@ fn json(run: &RunReport) -> Json {
         "fault": (!run.headline.is_empty()).then_some(&run.headline),
         "operations": run.witnesses,
         "explanation": run.explanation,
+        "warnings": run.warnings,
         "directory": run.directory.as_ref().map(|path| path.display().to_string()),
         "repeat": run.command(PROGRAM),
         "repeats": repeats,
@@ -67,17 +75,23 @@ pub(super) fn junit(runs: &[RunReport]) -> String {
 }
 
 fn junit_case(run: &RunReport) -> TestCase {
+    // The serializer would drop control characters, which may be what is wrong with a reply.
+    let plain = |text: &str| terminal::plain(text).into_owned();
     let mut status = TestCaseStatus::success();
     if run.verdict != Verdict::Passed {
         status = TestCaseStatus::non_success(NonSuccessKind::Failure);
-        status.set_message(run.headline.as_str());
-        status.set_description(format!("{}\n\n{}", run.explanation, run.repeat_advice(PROGRAM)));
+        status.set_message(plain(&run.sentence()));
+        status.set_description(plain(
+            format!("{}\n\n{}", run.explanation, run.repeat_advice(PROGRAM)).trim_start(),
+        ));
     }
-    let mut case = TestCase::new(run.case.name.as_str(), status);
-    case.set_classname(PROGRAM).set_time(run.elapsed);
-    if let Some(reason) = &run.fallback {
-        case.set_system_out(format!("Nodes ran in real time, since {reason}"));
-    }
+    let challenge = run.case.challenge_name().map(|name| format!("challenge {name}, ")).unwrap_or_default();
+    let name = format!("{challenge}seed {}: {}", run.case.config.seed, run.case.name);
+    let fallback = run.fallback.iter().map(|reason| format!("Nodes ran in real time, since {reason}"));
+    let lines: Vec<String> =
+        [run.sentence()].into_iter().chain(fallback).chain(run.warnings.clone()).collect();
+    let mut case = TestCase::new(plain(&name), status);
+    case.set_classname(PROGRAM).set_time(run.elapsed).set_system_out(plain(&lines.join("\n")));
     case
 }
 

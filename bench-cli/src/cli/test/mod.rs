@@ -1,32 +1,49 @@
 //! `bench-cli test`: runs a node as `maelstrom test` does, with its flags, files and exit statuses.
 //!
-//! [`TestPlan::run`](bench_test::plan::TestPlan::run) does the work. `text` and `formats` print its report.
+//! [`TestPlan::run`](bench_test::plan::TestPlan::run) does the work. `brief` prints its report for a terminal,
+//! `text` for a pipe, and `formats` for programs.
 
+mod brief;
 mod formats;
 pub(super) mod text;
 
 use std::ffi::OsString;
+use std::io::IsTerminal as _;
+use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Once;
 
 use bench_test::options::test_args::{EarlyExit, Invocation, TestFormat};
-use bench_test::out;
+use bench_test::process::orphans;
 use bench_test::runner::probe;
 #[doc(hidden)]
 pub use bench_test::{NodeFailure, test_node};
+use bench_test::{errln, out};
 
 /// Runs the command with the arguments that follow its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     ExitCode::from(match Invocation::parse(&arguments.collect::<Vec<_>>()) {
-        Ok(Invocation { plan, format: TestFormat::Text }) => text::run(&plan),
-        Ok(Invocation { plan, format: TestFormat::Json }) => formats::run(plan, formats::json_lines),
-        Ok(Invocation { plan, format: TestFormat::Junit }) => formats::run(plan, formats::junit),
+        Ok(invocation) => run(invocation),
         Err(EarlyExit { text, status }) => {
             // Maelstrom prints errors on stdout, too.
             out!("{text}");
             status
         }
     })
+}
+
+fn run(Invocation { plan, format, is_quiet, warnings }: Invocation) -> u8 {
+    // A sweep has checked the flags and ended leftover nodes for all its runs.
+    if !orphans::is_marked() {
+        warnings.iter().for_each(|warning| errln!("warning: {warning}"));
+        orphans::end(Path::new(".")).iter().for_each(|message| errln!("{message}"));
+    }
+    match format {
+        TestFormat::Text if is_quiet || std::io::stdout().is_terminal() => brief::run(plan, is_quiet),
+        TestFormat::Text => text::run(&plan),
+        TestFormat::Json => formats::run(plan, formats::json_lines),
+        TestFormat::Junit => formats::run(plan, formats::junit),
+    }
 }
 
 /// Calls `show` if address randomisation keeps runs from repeating, at most once per process.

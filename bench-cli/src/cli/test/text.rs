@@ -1,5 +1,6 @@
-//! A test as text: Maelstrom's output, with explanations added.
+//! A test in a pipe: Maelstrom's output, with explanations added.
 
+use std::io::IsTerminal as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -8,15 +9,13 @@ use bench_harness::settings::WorkloadKind;
 use bench_report::plot;
 use bench_sweep::analysis::published;
 use bench_sweep::spec::Limits;
-use bench_test::challenge::{ChallengeOutcome, ChallengeVerdict};
-use bench_test::explain::problems;
+use bench_test::challenge::ChallengeOutcome;
 use bench_test::options::engine::ClockKind;
-use bench_test::output::terminal;
 use bench_test::page::Traffic;
 use bench_test::plan::{Observer, RunReport, TestCase, TestPlan, Verdict};
 use bench_test::process::orphans;
 use bench_test::runner::{ExecutedRun, RunError, TestConfig, TestResult};
-use bench_test::{errln, outln};
+use bench_test::{out, outln};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
 use super::with_address_notice;
@@ -28,32 +27,27 @@ pub(in crate::cli) const CHECKING_REPETITION: &str = "Checking that the seed rep
 
 /// Runs the plan, printing each run as it ends. Returns the exit status.
 pub(super) fn run(plan: &TestPlan) -> u8 {
-    // A sweep has done this for all its runs.
-    if !orphans::is_marked()
-        && let Some(message) = orphans::end(Path::new("."))
-    {
-        errln!("{message}");
-    }
-    let report = plan.run(&mut Printer { cases: plan.cases.len(), spinner: ProgressBar::hidden() });
-    if let Some(last) = report.runs.last() {
-        print_challenge_verdict(last);
-    }
-    report.exit_status()
+    plan.run(&mut Printer { cases: plan.cases.len(), runs_left: 0, spinner: ProgressBar::hidden() })
+        .exit_status()
 }
 
 struct Printer {
     cases: usize,
+    /// The runs of the current case that have not started.
+    runs_left: u64,
     spinner: ProgressBar,
 }
 
 impl Observer for Printer {
     fn case_started(&mut self, index: usize, case: &TestCase) {
+        self.runs_left = case.count;
         if let Some((_, stage)) = case.challenge.filter(|_| self.cases > 1) {
             outln!("Run {} of {}: {}", index + 1, self.cases, stage.flags());
         }
     }
 
     fn run_started(&mut self, config: &TestConfig) {
+        self.runs_left -= 1;
         // The log of a simulated run is held back until its clock is certain.
         if config.clock == ClockKind::Simulated && !config.verbosity.shows_traffic() {
             self.spinner = spinner("Running");
@@ -72,7 +66,7 @@ impl Observer for Printer {
     fn run_judged(&mut self, report: &RunReport, run: &ExecutedRun) {
         self.spinner.finish_and_clear();
         match &run.result {
-            Ok(result) => print_results(report, run, result),
+            Ok(result) => print_results(report, result),
             Err(RunError::Interrupted(_)) => print_interrupted(&run.spec),
             Err(_) => {}
         }
@@ -83,6 +77,11 @@ impl Observer for Printer {
 
     fn run_finished(&mut self, report: &RunReport) {
         self.spinner.finish_and_clear();
+        let is_last = is_last_of_challenge(report, self.runs_left);
+        // A sweep's log is no place for advice.
+        if let Some(advice) = soak_advice(report).filter(|_| is_last && !orphans::is_marked()) {
+            outln!("\n{advice}");
+        }
         let repeat = || outln!("\n{}", report.repeat_advice(&invocation::program()));
         let valid = || outln!("\n\nEverything looks good! ヽ(‘ー`)ノ");
         match report.verdict {
@@ -103,15 +102,35 @@ impl Observer for Printer {
                 repeat();
                 outln!("The run broke: {}", report.explanation);
             }
-            Verdict::NotStarted => {
-                let node = &report.case.config.node;
-                let advice = usage::advice(&node.bin.to_string_lossy(), &node.args);
-                outln!("The run broke: {}", advice.as_ref().unwrap_or(&report.explanation));
-            }
-            Verdict::RunnerFailed => outln!("The run broke: {}", report.explanation),
+            Verdict::NotStarted | Verdict::RunnerFailed => outln!("The run broke: {}", explanation(report)),
             Verdict::Interrupted => {}
         }
+        if is_last {
+            print_challenge_verdict(report);
+        }
     }
+}
+
+/// Returns whether no further run of the same challenge, or of a test without one, follows `report`.
+pub(super) fn is_last_of_challenge(report: &RunReport, runs_left: u64) -> bool {
+    let is_last_stage = report.case.stage_number().is_none_or(|(stage, stages)| stage == stages);
+    report.verdict != Verdict::Passed || runs_left == 0 && is_last_stage
+}
+
+/// Points to `soak` after a pass in simulated time, which has tried only one schedule of threads per run.
+pub(super) fn soak_advice(report: &RunReport) -> Option<String> {
+    (report.verdict == Verdict::Passed && report.case.config.clock == ClockKind::Simulated)
+        .then(|| format!("Races need soak: {}", report.case.soak_command(&invocation::program())))
+}
+
+/// Returns the run's explanation, or better advice if `--bin` got a whole command.
+pub(super) fn explanation(report: &RunReport) -> String {
+    let node = &report.case.config.node;
+    let advice = || usage::advice(&node.bin.to_string_lossy(), &node.args);
+    (report.verdict == Verdict::NotStarted)
+        .then(advice)
+        .flatten()
+        .unwrap_or_else(|| report.explanation.clone())
 }
 
 /// Shows on a terminal that silent work is in progress, until the spinner is dropped.
@@ -126,48 +145,47 @@ pub(in crate::cli) fn spinner(message: &'static str) -> ProgressBar {
 }
 
 /// Draws the plots of a run, and prints its results, explanation and warnings.
-fn print_results(report: &RunReport, run: &ExecutedRun, result: &TestResult) {
-    let workload = run.spec.settings.workload;
-    if run.spec.plots == Plots::Drawn
-        && let Err(error) = plot::store::write(&result.history, workload.name(), &result.directory)
-    {
-        outln!("WARN There are no plots of this run: {error:#}");
-    }
-    outln!("{}", abridged(&result.results.pretty(), &result.directory));
+fn print_results(report: &RunReport, result: &TestResult) {
+    draw_plots(report, result).iter().for_each(|warning| outln!("{warning}"));
+    outln!("{}", result.results.pretty());
     if !report.explanation.is_empty() {
         outln!("\n{}", report.explanation);
     }
     print_page(report);
-    if workload == WorkloadKind::Broadcast {
-        let traffic = Traffic::of(&result.history, &result.journal).in_words();
-        if !traffic.is_empty() {
-            outln!("\n{}", traffic.trim_end());
-        }
+    for paragraph in traffic(result).iter().chain(&report.warnings) {
+        outln!("\n{paragraph}");
     }
-    for warning in problems::warnings(&run.spec, result, &run.measurements) {
-        outln!("\n{warning}");
-    }
+}
+
+/// Draws the plots of a run whose files are kept. Returns a warning if that fails.
+pub(super) fn draw_plots(report: &RunReport, result: &TestResult) -> Option<String> {
+    let config = &report.case.config;
+    let directory = report.directory.as_ref().filter(|_| config.plots == Plots::Drawn)?;
+    let error = plot::store::write(&result.history, config.settings.workload.name(), directory).err()?;
+    Some(format!("WARN There are no plots of this run: {error:#}"))
+}
+
+/// Describes the most frequent messages of a broadcast that sends many.
+pub(super) fn traffic(result: &TestResult) -> Option<String> {
+    let words = || Traffic::of(&result.history, &result.journal).in_words().trim_end().to_owned();
+    (result.history.workload() == WorkloadKind::Broadcast).then(words).filter(|words| !words.is_empty())
 }
 
 pub(in crate::cli) fn print_page(report: &RunReport) {
-    match &report.page {
-        Some(Ok(path)) => outln!("\nMessage by message: {}", path.display()),
-        Some(Err(error)) => outln!("\nWARN {error}"),
-        None => {}
-    }
+    // `outln!` would wrap the path at a space.
+    page_line(report).iter().for_each(|line| out!("\n{line}\n"));
 }
 
-/// Cuts the middle out of long results on a terminal. Pipes get them whole, as from Maelstrom.
-fn abridged(results: &str, directory: &Path) -> String {
-    const HEAD: usize = 40;
-    const TAIL: usize = 5;
-    let lines: Vec<&str> = results.lines().collect();
-    if terminal::columns().is_none() || lines.len() <= HEAD + TAIL + 1 {
-        return results.to_owned();
-    }
-    let (head, tail) = (lines[..HEAD].join("\n"), lines[lines.len() - TAIL..].join("\n"));
-    let file = directory.join("results.edn");
-    format!("{head}\n … {} more lines are in {}\n{tail}", lines.len() - HEAD - TAIL, file.display())
+/// Names `run.html`. A terminal gets the shorter, relative path.
+pub(super) fn page_line(report: &RunReport) -> Option<String> {
+    let here = std::env::current_dir().ok().filter(|_| std::io::stdout().is_terminal());
+    Some(match report.page.as_ref()? {
+        Ok(path) => {
+            let relative: Option<&Path> = here.and_then(|here| path.strip_prefix(here).ok());
+            format!("Message by message: {}", relative.unwrap_or(path).display())
+        }
+        Err(error) => format!("WARN {error}"),
+    })
 }
 
 fn print_interrupted(config: &TestConfig) {
@@ -183,23 +201,21 @@ fn print_interrupted(config: &TestConfig) {
 }
 
 fn print_challenge_verdict(report: &RunReport) {
-    let Some((challenge, _)) = report.case.challenge else { return };
-    if let Some(verdict) = &report.challenge {
-        outln!("\n{verdict}");
-        print_ranking(verdict);
-    } else if report.signal.is_none()
-        && (report.verdict.blames_node() || report.verdict == Verdict::NotStarted)
-    {
-        outln!("\nChallenge {} is not passed.", challenge.name);
+    let Some(name) = report.case.challenge_name() else { return };
+    if report.signal.is_some() || report.verdict == Verdict::RunnerFailed {
+        return;
+    }
+    outln!("\n{}", report.sentence());
+    ranking(report).iter().for_each(|ranking| outln!("{ranking}"));
+    if report.verdict != Verdict::Passed {
+        // Scripts look for this line.
+        outln!("Challenge {name} is not passed.");
     }
 }
 
 /// Compares a passing run of 3d or 3e with published solutions.
-fn print_ranking(verdict: &ChallengeVerdict) {
-    if let ChallengeOutcome::Efficiency { msgs_per_op, .. } = verdict.outcome
-        && verdict.is_passed()
-        && let Ok(limits) = verdict.challenge.name.parse::<Limits>()
-    {
-        outln!("{}", published::compared(&limits, msgs_per_op));
-    }
+pub(super) fn ranking(report: &RunReport) -> Option<String> {
+    let verdict = report.challenge.as_ref().filter(|verdict| verdict.is_passed())?;
+    let ChallengeOutcome::Efficiency { msgs_per_op, .. } = verdict.outcome else { return None };
+    Some(published::compared(&verdict.challenge.name.parse::<Limits>().ok()?, msgs_per_op))
 }

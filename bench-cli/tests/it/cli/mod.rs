@@ -1,4 +1,4 @@
 //! What all commands share: help, usage errors and terminal output.
 
-mod terminal;
+pub(crate) mod terminal;
 mod usage;

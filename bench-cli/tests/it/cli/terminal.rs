@@ -97,7 +97,7 @@ fn a_flood_on_stderr_fills_neither_memory_nor_disk() {
 }
 
 /// Runs bench-cli on a pseudo-terminal that is `columns` wide, and returns its output.
-fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String {
+pub(crate) fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String {
     let script = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
     let sized = format!("stty cols {columns} rows 10; exec \"$0\" \"$@\"");
     let output = Command::new("python3")

@@ -100,7 +100,7 @@ fn invalid_flags_are_refused_with_a_hint() {
         assert!(status == 2 && text.contains(hint), "{words}: {status} {text}");
     }
     let (text, status) = run(&["soak", "--bin", "./missing", "-w", "echo"], folder.path());
-    assert!(status == 1 && text.contains("does not exist"), "{status} {text}");
+    assert!(status == 2 && text.contains("does not exist"), "{status} {text}");
     for (kill, hint) in [("n7:1", "there is no node \"n7\""), ("n1", "such as n1:57")] {
         let (text, status) =
             run(&["test", "-w", "echo", "--bin", "x", "--kill-after-output", kill], folder.path());

@@ -6,4 +6,5 @@ mod misbehaviour;
 mod protocol;
 mod run_page;
 mod simulated_time;
+mod verdict;
 mod workloads;

@@ -122,6 +122,18 @@ impl Challenge {
         })
     }
 
+    /// Looks up a list of challenges, such as `3b,3c`, and drops duplicates.
+    pub fn from_names(names: &str) -> Result<Vec<&'static Challenge>, UsageError> {
+        let mut challenges = Vec::new();
+        for name in names.split(',') {
+            let challenge = Challenge::from_name(name.trim())?;
+            if !challenges.contains(&challenge) {
+                challenges.push(challenge);
+            }
+        }
+        Ok(challenges)
+    }
+
     /// Returns one line per stage: the name of its challenge, and its flags.
     pub fn list() -> String {
         let lines = |challenge: &'static Challenge| {

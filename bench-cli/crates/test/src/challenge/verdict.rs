@@ -1,6 +1,7 @@
 //! Whether a valid run passes a challenge.
 
 use std::fmt;
+use std::time::Duration;
 
 use bench_harness::address::{Address, Service};
 use bench_harness::checker;
@@ -72,14 +73,50 @@ impl ChallengeVerdict {
 
 impl ChallengeOutcome {
     fn is_passed(&self) -> bool {
-        match *self {
-            ChallengeOutcome::NoFinalRead => false,
-            ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms } => {
-                msgs_per_op < limits.msgs_per_op
-                    && median_ms < limits.median_latency.as_millis() as f64
-                    && max_ms < limits.max_latency.as_millis() as f64
-            }
-            _ => true,
+        *self != ChallengeOutcome::NoFinalRead && self.limited_metrics().iter().all(Metric::is_within_limit)
+    }
+
+    fn limited_metrics(&self) -> Vec<Metric> {
+        let ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms } = *self else {
+            return Vec::new();
+        };
+        let latency = |name, value, limit: Duration| Metric {
+            name,
+            value,
+            text: format!("{name} {value} ms"),
+            limit: limit.as_millis() as f64,
+        };
+        let text = format!("{msgs_per_op:.2} msgs/op");
+        vec![
+            Metric { name: "msgs/op", value: msgs_per_op, text, limit: limits.msgs_per_op },
+            latency("median", median_ms, limits.median_latency),
+            latency("max", max_ms, limits.max_latency),
+        ]
+    }
+}
+
+/// A measurement and its exclusive upper bound.
+struct Metric {
+    name: &'static str,
+    value: f64,
+    /// The value with its name and unit.
+    text: String,
+    limit: f64,
+}
+
+impl Metric {
+    fn is_within_limit(&self) -> bool {
+        self.value < self.limit
+    }
+}
+
+impl fmt::Display for Metric {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Metric { name, value, text, limit } = self;
+        match value {
+            value if value.is_infinite() => write!(f, "{name} not measured (limit {limit})"),
+            value if value == limit => write!(f, "{text} (must be below {limit})"),
+            _ => write!(f, "{text} (limit {limit})"),
         }
     }
 }
@@ -113,7 +150,6 @@ fn log_cost(result: &TestResult, measured: &Measurements) -> ChallengeOutcome {
 impl fmt::Display for ChallengeVerdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = self.challenge.name;
-        let passed = if self.is_passed() { "is passed" } else { "is not passed" };
         match &self.outcome {
             ChallengeOutcome::Passed => write!(f, "Challenge {name} is passed."),
             ChallengeOutcome::PassedWithoutMessages => {
@@ -123,16 +159,17 @@ impl fmt::Display for ChallengeVerdict {
                 write!(f, "This run is valid, but it is not challenge {name}, which has {flags}.")
             }
             ChallengeOutcome::NoFinalRead => {
-                write!(
-                    f,
-                    "Challenge {name} is not passed: no last read succeeded, so the sum was not checked."
-                )
+                write!(f, "Challenge {name} failed: no last read succeeded, so the sum was not checked.")
             }
-            ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms } => write!(
-                f,
-                "Challenge {name} {passed}: {msgs_per_op:.2} msgs/op, median {median_ms} ms, max {max_ms} ms; \
-                 limits: {name} ({limits})"
-            ),
+            ChallengeOutcome::Efficiency { .. } => {
+                let is_passed = self.is_passed();
+                let metrics = self.outcome.limited_metrics();
+                // A failure lists only the metrics that caused it.
+                let shown = metrics.iter().filter(|metric| is_passed || !metric.is_within_limit());
+                let shown: Vec<String> = shown.map(ToString::to_string).collect();
+                let verb = if is_passed { "is passed" } else { "failed" };
+                write!(f, "Challenge {name} {verb}: {}", shown.join(", "))
+            }
             ChallengeOutcome::LogCost { msgs_per_op, lin_kv_per_op, median_ms, p95_ms } => write!(
                 f,
                 "Challenge {name} is passed: {msgs_per_op:.2} msgs/op, {lin_kv_per_op:.2} of them requests to \
@@ -167,8 +204,15 @@ mod tests {
     fn the_sentence_has_the_metrics_and_the_limits() {
         assert_eq!(
             verdict("3e", 40, Some(500)).to_string(),
-            "Challenge 3e is passed: 4.00 msgs/op, median 300 ms, max 500 ms; \
-             limits: 3e (msgs/op < 20.00, median < 1000 ms, max < 2000 ms)"
+            "Challenge 3e is passed: 4.00 msgs/op (limit 20), median 300 ms (limit 1000), max 500 ms (limit 2000)"
         );
+    }
+
+    #[test]
+    fn a_failure_names_only_the_missed_limits() {
+        let sentence = |messages, max| verdict("3d", messages, max).to_string();
+        assert_eq!(sentence(40, Some(1220)), "Challenge 3d failed: max 1220 ms (limit 600)");
+        assert_eq!(sentence(300, Some(500)), "Challenge 3d failed: 30.00 msgs/op (must be below 30)");
+        assert!(sentence(40, None).ends_with("max not measured (limit 600)"));
     }
 }

@@ -126,7 +126,7 @@ fn message_storm_warning(msgs_per_op: f64, nodes: usize) -> Option<String> {
 }
 
 /// Writes `run.html` into the folder of the run, and returns its path.
-pub fn write_page(title: &str, result: &TestResult) -> io::Result<PathBuf> {
+pub fn write_page(heading: &str, title: &str, result: &TestResult) -> io::Result<PathBuf> {
     let overlooked = result.overlooked.as_deref().unwrap_or_default();
     let problems = [&result.cause, &logged_errors(result), &result.diagnosis, overlooked].join("\n\n");
     let page = RunPage {
@@ -137,7 +137,7 @@ pub fn write_page(title: &str, result: &TestResult) -> io::Result<PathBuf> {
         sent: Some(&Traffic::of(&result.history, &result.journal)),
         problems: &problems,
     };
-    for (name, content) in page.files() {
+    for (name, content) in page.files_with_heading(heading) {
         std::fs::write(result.directory.join(name), content)?;
     }
     Ok(result.directory.join(page::FILE))

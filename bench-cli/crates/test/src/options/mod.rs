@@ -8,7 +8,9 @@
 pub mod durations;
 pub mod engine;
 pub mod list;
+mod no_effect;
 pub mod node;
+mod node_args;
 pub mod search_args;
 pub mod setting_table;
 pub mod settings_args;

@@ -4,10 +4,12 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bench_harness::settings::{Faults, NodeCommand, Settings, WorkloadKind};
+use bench_harness::settings::{Faults, Settings, WorkloadKind};
 use clap::{Arg, Args};
 
 use super::durations::DefaultUnit;
+use super::no_effect;
+use super::node_args::NodeArgs;
 use super::setting_table::SettingDef;
 use super::settings_args::{SettingsArgs, positive};
 use super::usage::UsageError;
@@ -45,7 +47,9 @@ pub struct SearchArgs {
     jobs: Option<NonZeroUsize>,
     /// Arguments of the node, after --
     #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "bin")]
-    node_args: Vec<String>,
+    trailing_args: Vec<String>,
+    #[command(flatten)]
+    node_flags: NodeArgs,
     #[command(flatten)]
     settings: SettingsArgs,
 }
@@ -65,7 +69,9 @@ impl SearchArgs {
 
     /// Builds the search that these flags describe.
     pub fn search(&self, bin: &Path) -> anyhow::Result<Search> {
-        if std::env::var_os(DATA_VARIABLE).is_some() {
+        let node = self.node_flags.command(bin, &self.trailing_args);
+        if std::env::var_os(DATA_VARIABLE).is_some() || node.env.iter().any(|(name, _)| name == DATA_VARIABLE)
+        {
             let problem =
                 format!("each run gives its nodes an empty folder in {DATA_VARIABLE}; unset that variable");
             return Err(UsageError::new(problem).into());
@@ -77,7 +83,7 @@ impl SearchArgs {
             settings.workload.validate(&settings)?;
         }
         Ok(Search {
-            node: NodeCommand { bin: bin.to_owned(), args: self.node_args.clone(), env: Vec::new() },
+            node,
             settings,
             fixed: SettingDef::ALL.iter().map(|setting| setting.name).filter(is_fixed).collect(),
             has_all_nodes: self.challenge.is_some(),
@@ -88,27 +94,44 @@ impl SearchArgs {
         })
     }
 
+    /// Returns a warning for each flag that has no effect on `search`.
+    pub fn warnings(&self, search: &Search) -> Vec<String> {
+        let mut warnings = no_effect::settings(&self.settings, &[&search.settings]);
+        warnings.extend(no_effect::node(&search.node));
+        warnings
+    }
+
     /// Returns the challenge's settings, or else those that the challenges for the workload have in common.
     fn base_settings(&self) -> anyhow::Result<Settings> {
         if let Some(name) = &self.challenge {
-            return Ok(Challenge::from_name(name)?.last_stage().settings());
+            let [challenge] = Challenge::from_names(name)?[..] else {
+                let problem =
+                    format!("soak searches one challenge at a time; run it once for each of {name}");
+                return Err(UsageError::new(problem).into());
+            };
+            return Ok(challenge.last_stage().settings());
         }
         let workload = self.settings.given.get("workload").ok_or_else(challenge::nothing_to_test)?;
-        let similar = match workload.0.parse()? {
-            WorkloadKind::GSet => WorkloadKind::Broadcast,
-            WorkloadKind::PnCounter => WorkloadKind::GCounter,
-            workload => workload,
-        };
-        let mut settings = challenge::maelstrom_defaults();
-        let stages =
-            Challenge::ALL.iter().flat_map(|challenge| challenge.stages).map(|stage| stage.settings());
-        for stage in stages.filter(|stage| stage.workload == similar) {
-            settings.nemesis.faults =
-                Faults::of(settings.nemesis.faults.kinds().chain(stage.nemesis.faults.kinds()));
-            settings.consistency_models = stage.consistency_models;
-        }
-        Ok(settings)
+        Ok(workload_settings(workload.0.parse()?))
     }
+}
+
+/// Returns the settings that a search of `workload` starts from: the faults and the consistency models of its
+/// challenges.
+pub(crate) fn workload_settings(workload: WorkloadKind) -> Settings {
+    let similar = match workload {
+        WorkloadKind::GSet => WorkloadKind::Broadcast,
+        WorkloadKind::PnCounter => WorkloadKind::GCounter,
+        workload => workload,
+    };
+    let mut settings = challenge::maelstrom_defaults();
+    let stages = Challenge::ALL.iter().flat_map(|challenge| challenge.stages).map(|stage| stage.settings());
+    for stage in stages.filter(|stage| stage.workload == similar) {
+        settings.nemesis.faults =
+            Faults::of(settings.nemesis.faults.kinds().chain(stage.nemesis.faults.kinds()));
+        settings.consistency_models = stage.consistency_models;
+    }
+    settings
 }
 
 #[cfg(test)]
@@ -131,7 +154,7 @@ mod tests {
     fn the_command_of_each_trial_repeats_it() {
         for flags in [
             "-w broadcast --nemesis kill,partition --loss 0.1 -- --fast -w",
-            "-w lin-kv --nemesis pause",
+            "-w lin-kv --nemesis pause --node-args -v --node-env A=b",
             "--challenge 6c --rate 50",
         ] {
             let search = searched(flags);

@@ -7,16 +7,19 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use bench_harness::network::latency;
 use bench_harness::results::Plots;
-use bench_harness::settings::{NodeCommand, Settings, node_names};
+use bench_harness::settings::{Noise, Settings, node_names};
 use clap::builder::Resettable;
-use clap::{Arg, ArgAction, Parser, ValueEnum};
+use clap::parser::ValueSource;
+use clap::{Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, ValueEnum};
 
 use super::engine::ClockKind;
+use super::no_effect;
+use super::node_args::NodeArgs;
 use super::setting_table::SettingDef;
 use super::settings_args::{self, SettingsArgs};
 use super::usage::random_seed;
 use crate::challenge::{self, Challenge, Stage, maelstrom_defaults};
-use crate::plan::{CRASHED_STATUS, TestCase, TestPlan};
+use crate::plan::{CRASHED_STATUS, Keep, TestCase, TestPlan};
 use crate::runner::{CrashPoint, TestConfig};
 use crate::store::log::Verbosity;
 use crate::text;
@@ -32,6 +35,10 @@ pub const BAD_ARGUMENTS_STATUS: u8 = 254;
 pub struct Invocation {
     pub plan: TestPlan,
     pub format: TestFormat,
+    /// Whether a passing test prints only its verdict and warnings.
+    pub is_quiet: bool,
+    /// One line for each flag that cannot take effect.
+    pub warnings: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -67,15 +74,18 @@ impl Invocation {
                 return Err(EarlyExit { text: Challenge::list(), status: 0 });
             }
             Some(name) => {
-                let challenge = Challenge::from_name(name)?;
-                challenge.stages.iter().map(|stage| Some((challenge, stage))).collect()
+                let stages = |challenge: &'static Challenge| {
+                    challenge.stages.iter().map(move |stage| Some((challenge, stage)))
+                };
+                Challenge::from_names(name)?.into_iter().flat_map(stages).collect()
             }
         };
         let words = std::iter::once("test".into()).chain(arguments.iter().cloned());
-        let args = TestArgs::try_parse_from(words).map_err(|error| EarlyExit {
+        let matches = TestArgs::command().try_get_matches_from(words).map_err(|error| EarlyExit {
             text: error.render().to_string(),
             status: if error.use_stderr() { BAD_ARGUMENTS_STATUS } else { 0 },
         })?;
+        let args = TestArgs::from_arg_matches(&matches)?;
         let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {
             let stage = challenge.map(|(_, stage)| stage);
             let config = args.config(stage)?;
@@ -84,8 +94,10 @@ impl Invocation {
             let name = stage.map(Stage::flags).into_iter().chain(typed).collect::<Vec<_>>().join(" ");
             Ok(TestCase { name, challenge, config, count: args.test_count, strict: args.strict })
         };
-        let cases = stages.into_iter().map(case).collect::<Result<_, EarlyExit>>()?;
-        Ok(Invocation { plan: TestPlan { cases, pages_for_passing_runs: true }, format: args.format })
+        let cases: Vec<_> = stages.into_iter().map(case).collect::<Result<_, EarlyExit>>()?;
+        let warnings = args.warnings(&matches, &cases);
+        let plan = TestPlan { cases, pages_for_passing_runs: true, keep: args.keep };
+        Ok(Invocation { plan, format: args.format, is_quiet: args.quiet, warnings })
     }
 }
 
@@ -134,7 +146,7 @@ fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
   254  Invalid arguments
   255  A node crashed or could not be started")]
 pub struct TestArgs {
-    /// Run a challenge, such as 3d; `list` shows all
+    /// Run a challenge, such as 3d, or several: 3b,3c; `list` shows all
     ///
     /// The challenges are those of Gossip Glomers, with their official flags. Flags next to it override them.
     // Only for the help: `split_challenge` takes it out of the arguments.
@@ -155,6 +167,19 @@ pub struct TestArgs {
     /// Number of runs, until one fails
     #[arg(long, value_name = "NUMBER", default_value = "1", value_parser = clap::value_parser!(u64).range(1..))]
     test_count: u64,
+    /// The runs whose files stay in store/
+    #[arg(
+        long,
+        value_enum,
+        value_name = "RUNS",
+        default_value = "all",
+        ignore_case = true,
+        hide_short_help = true
+    )]
+    keep: Keep,
+    /// Print only the verdict, and what went wrong
+    #[arg(short, long)]
+    quiet: bool,
     /// Show what nodes write on stderr
     #[arg(long)]
     log_stderr: bool,
@@ -186,10 +211,12 @@ pub struct TestArgs {
     #[arg(long, hide_short_help = true)]
     no_plots: bool,
     #[command(flatten)]
+    node_flags: NodeArgs,
+    #[command(flatten)]
     settings: SettingsArgs,
     /// Arguments of the node, after --
     #[arg(value_name = "NODE_ARGUMENTS")]
-    node_args: Vec<String>,
+    trailing_args: Vec<String>,
 }
 
 /// Gives a setting's flag Maelstrom's default, and removes the aliases that collide with Maelstrom's flags.
@@ -216,10 +243,14 @@ fn ignored() -> impl Iterator<Item = Arg> {
 impl TestArgs {
     /// Applies the flags on top of a challenge's settings, or of Maelstrom's defaults.
     fn config(&self, stage: Option<&Stage>) -> anyhow::Result<TestConfig> {
-        let is_given = |name: &str| stage.is_some() || self.settings.given.contains_key(name);
-        ensure!(is_given("workload"), challenge::nothing_to_test());
+        ensure!(
+            stage.is_some() || self.settings.given.contains_key("workload"),
+            challenge::nothing_to_test()
+        );
         let settings = self.settings.applied_to(stage.map_or_else(maelstrom_defaults, Stage::settings))?;
-        let names = if is_given("node_count") { node_names(settings.node_count) } else { self.names()? };
+        let is_counted =
+            self.settings.given.contains_key("node_count") || stage.is_some() && !self.has_names();
+        let names = if is_counted { node_names(settings.node_count) } else { self.names()? };
         let settings = Settings { node_count: names.len(), ..settings };
         settings.workload.validate(&settings)?;
         if let Some(CrashPoint { node, .. }) = &self.kill_after_output {
@@ -232,7 +263,7 @@ impl TestArgs {
         Ok(TestConfig {
             settings,
             names,
-            node: NodeCommand { bin: self.bin.clone(), args: self.node_args.clone(), env: Vec::new() },
+            node: self.node_flags.command(&self.bin, &self.trailing_args),
             seed: self.seed.unwrap_or_else(random_seed),
             max_operations: self.max_operations,
             output_kill: self.kill_after_output.clone(),
@@ -246,6 +277,40 @@ impl TestArgs {
             },
             plots: if self.no_plots { Plots::Skipped } else { Plots::Drawn },
         })
+    }
+
+    fn has_names(&self) -> bool {
+        self.nodes_file.is_some() || !self.nodes.is_empty() || !self.node.is_empty()
+    }
+
+    /// Returns a warning for each flag that has no effect on these cases.
+    fn warnings(&self, matches: &ArgMatches, cases: &[TestCase]) -> Vec<String> {
+        let runs: Vec<&Settings> = cases.iter().map(|case| &case.config.settings).collect();
+        let mut warnings = no_effect::settings(&self.settings, &runs);
+        warnings.extend(no_effect::node(&self.node_flags.command(&self.bin, &self.trailing_args)));
+        let conflicts = [
+            (
+                self.has_names() && self.settings.given.contains_key("node_count"),
+                "--node, --nodes and --nodes-file have no effect with --node-count, whose nodes are n0, n1 and so on",
+            ),
+            (
+                self.real_time && runs.iter().any(|run| run.noise != Noise::Idle),
+                "--noise does not slow down nodes in real time; remove --real-time",
+            ),
+            (
+                self.quiet && self.format != TestFormat::Text,
+                "--quiet has no effect with --format json or junit",
+            ),
+        ];
+        warnings.extend(conflicts.into_iter().filter(|(holds, _)| *holds).map(|(_, text)| text.to_owned()));
+        let is_given =
+            |arg: &Arg| matches.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine);
+        warnings.extend(
+            ignored().filter(is_given).map(|arg| {
+                format!("--{} has no effect; it is accepted because Maelstrom has it", arg.get_id())
+            }),
+        );
+        warnings
     }
 
     /// Returns the names from `--nodes-file`, `--nodes` and `--node`, or else Maelstrom's n1 to n5.

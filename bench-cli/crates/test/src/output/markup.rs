@@ -17,10 +17,11 @@ pub fn escape(text: &str) -> String {
     escaped
 }
 
-/// Returns whether `character` is a control character other than newline and tab. XML cannot represent most
-/// of these, not even as entities.
+/// Returns whether `character` is a control character other than newline and tab, U+FFFE or U+FFFF. XML cannot
+/// represent most of these, not even as entities.
 pub(super) fn is_unprintable(character: char) -> bool {
     character.is_control() && !matches!(character, '\n' | '\t')
+        || matches!(character, '\u{fffe}' | '\u{ffff}')
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use std::{fmt, io};
 
 use indicatif::MultiProgress;
 
-use crate::output::wrap;
+use crate::output::{markup, wrap};
 
 /// Like `print!`, but escapes control characters and ignores write errors.
 #[macro_export]
@@ -106,10 +106,24 @@ pub fn plain(text: &str) -> Cow<'_, str> {
     Cow::Owned(plain)
 }
 
-/// Returns whether a terminal would interpret `character` instead of displaying it.
+/// Replaces the characters that [`plain`] would with `\u001b` and the like, which JSON and EDN read back. Apply
+/// it to a serialized document before printing: such characters can occur only in its strings.
+pub fn with_unicode_escapes(document: &str) -> String {
+    let mut escaped = String::with_capacity(document.len());
+    for character in document.chars() {
+        if needs_escape(character) {
+            escaped.push_str(&format!("\\u{:04x}", u32::from(character)));
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
+}
+
+/// Returns whether a terminal would interpret `character` instead of displaying it, or XML forbids it.
 fn needs_escape(character: char) -> bool {
     let is_direction = matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    is_direction || (character.is_control() && character != '\n' && character != '\t')
+    is_direction || markup::is_unprintable(character)
 }
 
 #[cfg(test)]

@@ -41,6 +41,11 @@ pub struct RunPage<'a> {
 impl RunPage<'_> {
     /// Returns the names and contents of `run.html` and of three legacy files that redirect or link to it.
     pub fn files(&self) -> [(&'static str, String); 4] {
+        self.files_with_heading(self.verdict())
+    }
+
+    /// Like [`RunPage::files`], for a caller whose verdict covers more than the history, such as a challenge.
+    pub fn files_with_heading(&self, heading: &str) -> [(&'static str, String); 4] {
         let redirect = html! {
             (DOCTYPE)
             meta http-equiv="refresh" content={ "0; url=" (FILE) };
@@ -57,7 +62,7 @@ impl RunPage<'_> {
             }
         };
         [
-            (FILE, self.html()),
+            (FILE, self.html_with_heading(heading)),
             ("explanation.html", redirect.clone().into_string()),
             ("timeline.html", redirect.into_string()),
             ("messages.svg", svg_link.into_string()),
@@ -66,12 +71,16 @@ impl RunPage<'_> {
 
     /// Renders `run.html`.
     pub fn html(&self) -> String {
+        self.html_with_heading(self.verdict())
+    }
+
+    fn html_with_heading(&self, heading: &str) -> String {
         let RunPage { title, history, stories, sent, problems, .. } = *self;
         let journal = sent.map(|sent| sent.journal);
         let body = html! {
             style { (PreEscaped(include_str!("run.css"))) }
             header {
-                h1 { (prose(self.verdict())) }
+                h1 { (heading) }
                 @if let Some(first) = stories.first() {
                     @let advice = explain::advice(history, first, journal);
                     p { (prose(format!("{advice} {}", first.more()).trim())) }

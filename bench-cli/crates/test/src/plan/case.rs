@@ -1,12 +1,14 @@
 //! One configuration to test, and the command line that repeats it.
 
-use bench_harness::settings::{Settings, node_names};
+use bench_harness::settings::{NodeCommand, Settings, node_names};
 
 use crate::challenge::{Challenge, Stage, maelstrom_defaults};
 use crate::options::engine::ClockKind;
+use crate::options::search_args::workload_settings;
+use crate::options::setting_table::SettingDef;
 use crate::options::shell;
 use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags};
-use crate::runner::TestConfig;
+use crate::runner::{DATA_VARIABLE, TestConfig};
 
 /// One or more runs that differ only in their seeds.
 #[derive(Clone, Debug)]
@@ -27,6 +29,16 @@ impl TestCase {
         TestCase { name: String::new(), challenge: None, config, count: 1, strict: false }
     }
 
+    pub fn challenge_name(&self) -> Option<&'static str> {
+        self.challenge.map(|(challenge, _)| challenge.name)
+    }
+
+    /// Returns this stage's number and the number of stages, if the challenge has several.
+    pub fn stage_number(&self) -> Option<(usize, usize)> {
+        let (challenge, stage) = self.challenge.filter(|(challenge, _)| challenge.stages.len() > 1)?;
+        Some((challenge.stages.iter().position(|other| other == stage)? + 1, challenge.stages.len()))
+    }
+
     /// Returns the configuration of each run, with consecutive seeds.
     pub(super) fn configs(&self) -> impl Iterator<Item = TestConfig> {
         let first = self.config.seed;
@@ -34,7 +46,7 @@ impl TestCase {
             .map(move |index| TestConfig { seed: first.wrapping_add(index), ..self.config.clone() })
     }
 
-    /// Returns the shell command for the first run of this case. `program` is the name of bench-cli in it.
+    /// Returns the shell command for the runs of this case. `program` is the name of bench-cli in it.
     pub fn command(&self, program: &str) -> String {
         let TestConfig { settings, names, node, seed, clock, max_operations, output_kill, .. } = &self.config;
         let (node_count, workload) = (settings.node_count, settings.workload);
@@ -44,30 +56,75 @@ impl TestCase {
         if let Some((challenge, _)) = self.challenge {
             flag("--challenge", challenge.name.to_owned());
         }
-        flag("-w", workload.to_string());
-        if *names == node_names(node_count) {
-            flag("--node-count", node_count.to_string());
-        } else {
-            flag("--nodes", names.join(","));
-        }
         let implied = self.challenge.map_or_else(maelstrom_defaults, |(_, stage)| stage.settings());
+        if self.challenge.is_none() || workload != implied.workload {
+            flag("-w", workload.to_string());
+        }
+        if *names != node_names(node_count) {
+            flag("--nodes", names.join(","));
+        } else if self.challenge.is_none() || node_count != implied.node_count {
+            flag("--node-count", node_count.to_string());
+        }
         for pair in differing_flags(settings, &Settings { workload, node_count, ..implied }).chunks(2) {
             flag(&pair[0], pair[1].clone());
         }
         max_operations.iter().for_each(|max| flag("--max-operations", max.to_string()));
         output_kill.iter().for_each(|kill| flag("--kill-after-output", kill.to_string()));
+        if self.count > 1 {
+            flag("--test-count", self.count.to_string());
+        }
         flag("--seed", seed.to_string());
         words.extend(self.strict.then(|| "--strict".to_owned()));
         words.extend((*clock == ClockKind::Real).then(|| "--real-time".to_owned()));
-        if !node.args.is_empty() {
-            words.push("--".to_owned());
-            words.extend(node.args.iter().cloned());
-        }
-        // Nodes inherit this variable, so it is an input of the run.
-        let variable = std::env::var(BATCH_TIMEOUT_VARIABLE)
-            .map(|value| format!("{BATCH_TIMEOUT_VARIABLE}={} ", shell::quote(&value)));
-        format!("{}{program} {}", variable.unwrap_or_default(), shell::join(&words))
+        command_line(program, words, node)
     }
+
+    /// Returns the `soak` command that holds the node to the same faults and guarantees as this case.
+    pub fn soak_command(&self, program: &str) -> String {
+        const DEMANDS: [&str; 7] = [
+            "workload",
+            "node_count",
+            "nemesis",
+            "loss",
+            "duplication",
+            "availability",
+            "consistency_models",
+        ];
+        let TestConfig { settings, node, .. } = &self.config;
+        let mut words = vec!["soak".to_owned(), "--bin".to_owned(), node.bin.display().to_string()];
+        let (subject, implied) = match self.challenge {
+            Some((challenge, _)) => (["--challenge", challenge.name], challenge.last_stage().settings()),
+            None => {
+                let workload = settings.workload;
+                (["-w", workload.name()], Settings { workload, ..workload_settings(workload) })
+            }
+        };
+        words.extend(subject.map(str::to_owned));
+        for setting in DEMANDS.into_iter().filter_map(SettingDef::named) {
+            if (setting.get)(settings) != (setting.get)(&implied) {
+                words.extend([format!("--{}", setting.flag()), setting.text_of(settings)]);
+            }
+        }
+        // A search gives each run a folder of its own.
+        let mut node = node.clone();
+        node.env.retain(|(name, _)| name != DATA_VARIABLE);
+        command_line(program, words, &node)
+    }
+}
+
+/// Appends the node's variables and arguments to `words`, and quotes them for a shell.
+fn command_line(program: &str, mut words: Vec<String>, node: &NodeCommand) -> String {
+    words.extend(
+        node.env.iter().flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),
+    );
+    if !node.args.is_empty() {
+        words.push("--".to_owned());
+        words.extend(node.args.iter().cloned());
+    }
+    // Nodes inherit this variable, so it is an input of the run.
+    let variable = std::env::var(BATCH_TIMEOUT_VARIABLE)
+        .map(|value| format!("{BATCH_TIMEOUT_VARIABLE}={} ", shell::quote(&value)));
+    format!("{}{program} {}", variable.unwrap_or_default(), shell::join(&words))
 }
 
 #[cfg(test)]
@@ -76,9 +133,19 @@ mod tests {
     use crate::options::test_args::tests::parsed;
 
     #[test]
+    fn the_soak_command_demands_no_more_than_the_test() {
+        let config =
+            parsed("-w broadcast --bin ./a --node-count 1 --rate 7 --node-env A=b -- -v").expect("a run");
+        let command = TestCase::new(config).soak_command("bench-cli");
+        let flags = "soak --bin ./a -w broadcast --node-count 1 --nemesis none --node-env A=b -- -v";
+        assert!(command.ends_with(flags), "{command}");
+    }
+
+    #[test]
     fn the_command_of_a_run_parses_to_the_same_run() {
         for line in [
             "-w echo --bin ./a -n a -n b --rate 5 --rate=7 --seed 3 --real-time -- --fast",
+            "-w echo --bin ./a --node-args -v --node-env A=b=c --node-env B= --seed 3 -- last",
             "-w kafka --bin ./a --node-count 2 --max-operations 7 --kill-after-output n1:57 --seed 3",
         ] {
             let config = parsed(line).expect("a run");

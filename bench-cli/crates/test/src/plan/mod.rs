@@ -1,13 +1,17 @@
 //! The test loop. `bench-cli test` in all formats, `soak` and the library functions are views of its report.
 
 mod case;
+mod disk;
 mod report;
 
 use std::time::Instant;
 
 pub use self::case::TestCase;
+use self::disk::DiskWatch;
+pub use self::disk::Keep;
 pub use self::report::{CRASHED_STATUS, RunReport, TestReport, Verdict};
 use crate::runner::{self, ExecutedRun, Repetition, TestConfig};
+use crate::store;
 
 /// The runs of one test command.
 #[derive(Clone, Debug)]
@@ -15,6 +19,7 @@ pub struct TestPlan {
     pub cases: Vec<TestCase>,
     /// Whether runs that pass get a `run.html`, too.
     pub pages_for_passing_runs: bool,
+    pub keep: Keep,
 }
 
 /// Follows a plan as it runs. The methods are listed in the order in which they are called.
@@ -37,17 +42,27 @@ pub trait Observer {
 impl Observer for () {}
 
 impl TestPlan {
-    /// Executes the runs in order, until one fails.
+    /// Executes the runs in order. A failure skips the remaining runs of its challenge, but not other
+    /// challenges.
     pub fn run(&self, observer: &mut dyn Observer) -> TestReport {
-        let mut runs = Vec::new();
+        let (mut runs, mut disk) = (Vec::<RunReport>::new(), DiskWatch::default());
         for (index, case) in self.cases.iter().enumerate() {
+            if let Some(failed) = runs.last().filter(|run| run.verdict != Verdict::Passed) {
+                if failed.signal.is_some() || !failed.verdict.blames_node() {
+                    break;
+                } else if failed.case.challenge_name() == case.challenge_name() {
+                    continue;
+                }
+            }
             observer.case_started(index, case);
-            for config in case.configs() {
+            for (done, config) in (0..).zip(case.configs()) {
+                let last = runs.last().filter(|_| done > 0).and_then(|run| run.directory.as_deref());
+                disk.check(self, index, done, last);
                 let report = self.run_one(case, &config, observer);
                 let has_failed = report.verdict != Verdict::Passed;
                 runs.push(report);
                 if has_failed {
-                    return TestReport { runs };
+                    break;
                 }
             }
         }
@@ -59,7 +74,8 @@ impl TestPlan {
         let started = Instant::now();
         let run = runner::execute(config, &mut |fallback| observer.clock_decided(config, fallback));
         let mut report = RunReport::new(case, &run);
-        if report.verdict != Verdict::Passed || self.pages_for_passing_runs {
+        let discarded = report.directory.take_if(|_| !self.keep.keeps(report.verdict));
+        if discarded.is_none() && (report.verdict != Verdict::Passed || self.pages_for_passing_runs) {
             report.write_page(&run);
         }
         report.elapsed = started.elapsed();
@@ -69,6 +85,9 @@ impl TestPlan {
         }
         if let Some(Repetition::Interrupted(signal)) = report.repetition {
             report.signal = Some(signal);
+        }
+        if let Some(Err(error)) = discarded.as_deref().map(store::remove_run) {
+            log::warn!("{error}");
         }
         observer.run_finished(&report);
         report

@@ -19,7 +19,7 @@ use crate::runner::{ExecutedRun, FAILED_STATUS, Repetition, RunError, TestResult
 /// Maelstrom's exit status for a run that ended without results.
 pub const CRASHED_STATUS: u8 = 255;
 
-/// The runs that a plan executed. Only the last one can have failed.
+/// The runs that a plan executed. Of each challenge, only the last run can have failed.
 #[derive(Debug)]
 pub struct TestReport {
     pub runs: Vec<RunReport>,
@@ -31,7 +31,8 @@ impl TestReport {
     }
 
     pub fn exit_status(&self) -> u8 {
-        self.failure().map_or(0, RunReport::exit_status)
+        let interrupted = self.runs.last().filter(|run| run.signal.is_some());
+        interrupted.or(self.failure()).map_or(0, RunReport::exit_status)
     }
 }
 
@@ -73,6 +74,8 @@ pub struct RunReport {
     pub headline: String,
     /// What is wrong and why, in paragraphs. A run that passed can have warnings here.
     pub explanation: String,
+    /// Reasons to distrust the run that do not affect its verdict.
+    pub warnings: Vec<String>,
     /// The operations that prove the first anomaly.
     pub witnesses: Vec<Witness>,
     pub directory: Option<PathBuf>,
@@ -118,6 +121,7 @@ impl RunReport {
             challenge: None,
             headline: String::new(),
             explanation: String::new(),
+            warnings: Vec::new(),
             witnesses: Vec::new(),
             directory: None,
             page: None,
@@ -135,6 +139,7 @@ impl RunReport {
 
     fn judge(&mut self, run: &ExecutedRun, result: &TestResult) {
         self.validity = Some(result.validity);
+        self.warnings = problems::warnings(&run.spec, result, &run.measurements);
         self.directory = Some(result.directory.clone());
         self.explanation = problems::paragraphs(&run.spec, result, &run.measurements).join("\n\n");
         let overlooked = result.overlooked.as_ref().filter(|_| self.case.strict);
@@ -179,8 +184,31 @@ impl RunReport {
 
     pub(super) fn write_page(&mut self, run: &ExecutedRun) {
         let Ok(result) = &run.result else { return };
-        let written = problems::write_page(&self.command(PROGRAM), result);
+        let written = problems::write_page(&self.sentence(), &self.command(PROGRAM), result);
         self.page = Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));
+    }
+
+    /// Returns the verdict in one sentence. The terminal, `run.html`, JSON and JUnit all begin with it.
+    pub fn sentence(&self) -> String {
+        let name = self.case.challenge_name();
+        let subject = name.map_or_else(|| "Test".to_owned(), |name| format!("Challenge {name}"));
+        let headline = &self.headline;
+        match (self.verdict, &self.challenge, self.case.stage_number()) {
+            (Verdict::Passed, _, Some((stage, stages))) if stage < stages => {
+                format!("{subject}: stage {stage} of {stages} is valid.")
+            }
+            (_, Some(challenge), _) => challenge.to_string(),
+            (Verdict::Passed, ..) if self.warnings.is_empty() => "Test passed.".to_owned(),
+            (Verdict::Passed, ..) => "Test passed, with warnings.".to_owned(),
+            (Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Crashed, ..) => {
+                format!("{subject} failed: {headline}")
+            }
+            (Verdict::Unknown, ..) => format!("{subject} is undecided: {headline}"),
+            (Verdict::NotStarted | Verdict::RunnerFailed, ..) => {
+                format!("{subject} has no result: {headline}")
+            }
+            (Verdict::Interrupted, ..) => format!("{subject} was interrupted."),
+        }
     }
 
     /// Returns Maelstrom's exit status for this verdict, or the shell's for a signal.
@@ -197,10 +225,10 @@ impl RunReport {
         }
     }
 
-    /// Returns the command that repeats this run. It names the challenge only if the challenge decided the
-    /// verdict, since a challenge can have further stages.
+    /// Returns the command that repeats this run. One of several stages is spelled out in flags, since
+    /// `--challenge` would run the others, too.
     pub fn command(&self, program: &str) -> String {
-        let challenge = self.case.challenge.filter(|_| self.verdict == Verdict::ChallengeFailed);
+        let challenge = self.case.challenge.filter(|_| self.case.stage_number().is_none());
         TestCase { challenge, ..self.case.clone() }.command(program)
     }
 

@@ -130,6 +130,8 @@ pub struct ExecutedRun {
     pub fallback: Option<String>,
     pub result: Result<TestResult, RunError>,
     pub measurements: Measurements,
+    /// The first warning in the run's log, unless the result's `cause` covers it.
+    pub warning: Option<String>,
     /// The run's directory, or `None` if the run ended before its history was written.
     directory: Option<PathBuf>,
 }
@@ -157,7 +159,8 @@ pub fn execute(spec: &TestConfig, on_clock: &mut dyn FnMut(Option<&str>)) -> Exe
         (spec.clock, fallback) = (ClockKind::Real, Some(reason.clone()));
         result = run_once(&spec, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut output);
     }
-    ExecutedRun { spec, fallback, result, measurements: output.measurements, directory: output.directory }
+    let RunOutput { directory, measurements, warning } = output;
+    ExecutedRun { spec, fallback, result, measurements, warning, directory }
 }
 
 /// Executes one run as [`run`] does, but never falls back to real time.
@@ -176,6 +179,7 @@ struct RunOutput {
     /// Set as soon as the history is written.
     directory: Option<PathBuf>,
     measurements: Measurements,
+    warning: Option<String>,
 }
 
 #[derive(Clone, Copy)]
@@ -211,6 +215,7 @@ fn run_once(
 ) -> Result<TestResult, RunError> {
     raise_file_limit();
     let store = Store::create(&spec.directory, spec.settings.workload)?;
+    crate::store::settings::write(&store, spec)?;
     let spec = &with_data_folder(spec, &store)?;
     let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;
     let is_simulated = spec.clock == ClockKind::Simulated;
@@ -248,6 +253,8 @@ fn run_once(
         on_simulated();
     }
     log.release();
+    output.warning =
+        log.first_warning().filter(|_| outcome.is_err() || log.refused().is_empty()).map(str::to_owned);
     store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
     output.directory = Some(store.path().to_owned());
     store.write_with("history.txt", |out| history::file::write_text(&history, out))?;
@@ -296,7 +303,8 @@ fn run_once(
 fn with_data_folder(spec: &TestConfig, store: &Store) -> Result<TestConfig, RunError> {
     let mut spec = spec.clone();
     let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill) || spec.output_kill.is_some();
-    if is_killed && std::env::var_os(DATA_VARIABLE).is_none() {
+    let is_given = spec.node.env.iter().any(|(name, _)| name == DATA_VARIABLE);
+    if is_killed && !is_given && std::env::var_os(DATA_VARIABLE).is_none() {
         let folder = store.file("data");
         std::fs::create_dir(&folder)?;
         spec.node.env.push((DATA_VARIABLE.to_owned(), folder.display().to_string()));

@@ -7,7 +7,7 @@ mod failure;
 pub mod shrink;
 mod trial;
 
-use crate::plan::{TestCase, TestPlan};
+use crate::plan::{Keep, TestCase, TestPlan};
 use std::collections::BTreeSet;
 use std::io;
 use std::num::NonZeroUsize;
@@ -32,7 +32,7 @@ use crate::store::log::Verbosity;
 /// The time limit for shrinking a failure.
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(60);
 
-/// The search reserves its time limit divided by this number for shrinking.
+/// Shrinking may exceed the time limit, so that it has at least the limit divided by this number.
 const SHRINK_TIME_DIVISOR: u32 = 6;
 
 /// The number of seeds tried per candidate in each shrinking pass. The cheap first pass removes whatever is
@@ -54,7 +54,7 @@ pub struct Search {
     pub seed: u64,
     /// The maximum number of trials.
     pub runs: Option<u64>,
-    /// The time limit, including shrinking.
+    /// How long to look for a failure. Shrinking a late one takes a little longer.
     pub time: Option<Duration>,
     /// The number of parallel runs. It does not affect which failure is found.
     pub jobs: NonZeroUsize,
@@ -118,8 +118,7 @@ impl Search {
             signals.arrived().is_none() && limit.is_none_or(|limit| began.elapsed() < limit)
         };
         let numbers = 0..self.runs.unwrap_or(u64::MAX);
-        let limit = self.time.map(|time| time - time / SHRINK_TIME_DIVISOR);
-        let trials = numbers.take_while(|_| continues(limit)).map(|number| self.draw(number));
+        let trials = numbers.take_while(|_| continues(self.time)).map(|number| self.draw(number));
         let (mut passed, mut unsteady) = (0, 0);
         let first = self.first_failing(trials, None, &mut |verdict| {
             match verdict {
@@ -129,8 +128,9 @@ impl Search {
             }
             watch(SearchStage::Search);
         })?;
-        let shrink_limit = began.elapsed() + MAX_SHRINK_TIME;
-        let limit = self.time.map_or(shrink_limit, |time| time.min(shrink_limit));
+        let searched = began.elapsed();
+        let remaining = self.time.map(|time| time.saturating_sub(searched).max(time / SHRINK_TIME_DIVISOR));
+        let limit = searched + remaining.map_or(MAX_SHRINK_TIME, |time| time.min(MAX_SHRINK_TIME));
         let found = first.map(|first| {
             let smallest = self.shrink(&first, &|| continues(Some(limit)), watch);
             ShrunkFailure { first, smallest }
@@ -221,7 +221,7 @@ impl Search {
     pub fn plan(&self, failed: &FailedTrial, directory: &Path) -> TestPlan {
         let strict = failed.failure.kind == failure::FailureKind::Overlooked;
         let case = TestCase { strict, ..TestCase::new(self.spec(&failed.trial, directory)) };
-        TestPlan { cases: vec![case], pages_for_passing_runs: false }
+        TestPlan { cases: vec![case], pages_for_passing_runs: false, keep: Keep::All }
     }
 
     /// Returns the runner's configuration for a trial whose store is in `directory`.

@@ -9,13 +9,13 @@ use bench_harness::history;
 use bench_harness::history::{History, Op};
 use jiff::ZonedDateTime;
 
-use crate::outln;
 use crate::wire::protocol_error::ProtocolError;
+use crate::{errln, outln};
 
 /// What the terminal shows in addition to phases and warnings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Verbosity {
-    /// Shows nothing at all. Overrides the other fields.
+    /// Leaves stdout to the caller. If another field asks for traffic, the log goes to stderr.
     pub silent: bool,
     /// Lines that nodes write to stderr.
     pub stderr: bool,
@@ -49,6 +49,7 @@ pub struct Log {
     file: BufWriter<File>,
     pub(crate) verbosity: Verbosity,
     warnings: usize,
+    first_warning: Option<String>,
     last_warning: Option<String>,
     refused: Vec<(String, ProtocolError)>,
     /// Lines for the terminal that wait for [`Log::release`].
@@ -61,6 +62,7 @@ impl Log {
             file: BufWriter::new(File::create(path)?),
             verbosity,
             warnings: 0,
+            first_warning: None,
             last_warning: None,
             refused: Vec::new(),
             held: None,
@@ -80,10 +82,15 @@ impl Log {
 
     fn show(&mut self, line: &str) {
         match &mut self.held {
+            _ if self.verbosity.silent && self.verbosity.shows_traffic() => errln!("{line}"),
             _ if self.verbosity.silent => {}
             Some(held) => held.push(line.to_owned()),
             None => outln!("{line}"),
         }
+    }
+
+    pub fn first_warning(&self) -> Option<&str> {
+        self.first_warning.as_deref()
     }
 
     pub fn last_warning(&self) -> Option<&str> {
@@ -126,6 +133,7 @@ impl Log {
     /// Writes a warning to the log. The terminal shows the first [`WARNINGS_SHOWN`].
     pub fn warn(&mut self, text: &str) -> io::Result<()> {
         self.warnings += 1;
+        self.first_warning.get_or_insert_with(|| text.to_owned());
         self.last_warning = Some(text.to_owned());
         if self.warnings == WARNINGS_SHOWN + 1 {
             self.show("WARN further warnings are only in jepsen.log");

@@ -8,6 +8,7 @@ pub mod journal;
 pub mod log;
 pub mod maelstrom_log;
 pub mod recorded;
+pub(crate) mod settings;
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -100,6 +101,14 @@ impl Store {
             .and_then(|()| fs::rename(&partial, self.file(name)))
             .map_err(|error| explain("write", &self.file(name), &error))
     }
+}
+
+/// Removes a run's directory, and the links that pointed at it.
+pub(crate) fn remove_run(run: &Path) -> io::Result<()> {
+    fs::remove_dir_all(run).map_err(|error| explain("remove", run, &error))?;
+    let folders = run.ancestors().skip(1).take(2);
+    let links = folders.flat_map(|folder| ["latest", "current"].map(|name| folder.join(name)));
+    links.filter(|link| link.is_symlink() && !link.exists()).try_for_each(fs::remove_file)
 }
 
 /// Adds context to an I/O error: "could not `action` `path`: `error`".

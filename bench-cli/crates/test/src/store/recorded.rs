@@ -9,6 +9,7 @@ use std::str::FromStr;
 use crate::runner::METRICS_FILE;
 use crate::store::abort::AbortReason;
 use crate::store::maelstrom_log::reported_crash;
+use crate::store::settings;
 use crate::text;
 use anyhow::{Context as _, bail};
 use bench_harness::history::History;
@@ -19,8 +20,8 @@ pub struct RecordedRun {
     folder: PathBuf,
     /// The arguments of `maelstrom test`. Empty if our runner wrote the folder.
     command: Vec<String>,
-    /// The content of `embedded.edn`, which only our runner writes.
-    embedded: Option<edn::Value>,
+    /// The content of `settings.edn`, or of `embedded.edn` for earlier releases. Maelstrom writes neither.
+    settings: Option<edn::Value>,
     pub history: History,
     /// Why the run was aborted. An aborted run has no results.
     pub crash: Option<String>,
@@ -36,7 +37,7 @@ impl RecordedRun {
         let folder = file.parent().unwrap_or(Path::new("")).to_owned();
         let mut run = RecordedRun {
             command: command(&folder.join("jepsen.log")),
-            embedded: metrics(&folder),
+            settings: settings::read(&folder).or_else(|| metrics(&folder)),
             history: History::default(),
             crash: crash(&folder),
             folder,
@@ -88,7 +89,7 @@ impl RecordedRun {
     /// Returns the value that the flag `--name` had in this run, if the folder records it.
     pub fn flag<T: FromStr>(&self, name: &str) -> Option<T> {
         if let Some(edn::Value::Str(value)) =
-            self.embedded.as_ref().and_then(|run| run.get(&format!(":{name}")))
+            self.settings.as_ref().and_then(|run| run.get(&format!(":{name}")))
         {
             return value.parse().ok();
         }

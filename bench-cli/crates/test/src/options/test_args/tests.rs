@@ -83,3 +83,35 @@ fn errors_name_the_flag_and_the_fix() {
         assert!(error.contains(hint), "{line}: {error}");
     }
 }
+
+#[test]
+fn a_list_of_challenges_has_the_stages_of_each() {
+    let cases = parse("--challenge 3b,6B,3b --bin x").expect("a plan").plan.cases;
+    let names: Vec<_> = cases.iter().filter_map(TestCase::challenge_name).collect();
+    assert_eq!(names, ["3b", "6b", "6b"]);
+    assert!(parsed("--challenge 3b,9 --bin x").unwrap_err().contains("no challenge \"9\""));
+}
+
+#[test]
+fn names_override_the_nodes_of_a_challenge() {
+    assert_eq!(parsed("--challenge 2 --bin x --nodes a,b").expect("a run").names, ["a", "b"]);
+}
+
+#[test]
+fn a_flag_without_effect_gets_a_warning() {
+    for (flags, warning) in [
+        ("--topology line", "--topology has no effect without one of these workloads: broadcast"),
+        ("--nemesis-interval 2", "--nemesis-interval has no effect without --nemesis"),
+        ("--real-time --noise busy", "--noise"),
+        ("--nodes a,b --node-count 2", "with --node-count"),
+        ("--no-ssh", "--no-ssh has no effect"),
+        ("-q --format json", "--quiet"),
+        ("-- -batch={batch_timeout}", "{batch_timeout} as it is"),
+        ("--node-env T={batch_timeout_ms}", "{batch_timeout_ms} as it is"),
+        ("--node-env A=1 --node-env A=2", "A=1 has no effect"),
+    ] {
+        let warnings = parse(&format!("-w echo --bin x {flags}")).expect("a plan").warnings;
+        assert!(warnings.len() == 1 && warnings[0].contains(warning), "{flags}: {warnings:?}");
+    }
+    assert!(parse("--challenge 3b,3c --bin x --nemesis-interval 2").expect("a plan").warnings.is_empty());
+}

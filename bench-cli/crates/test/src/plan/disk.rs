@@ -1,0 +1,128 @@
+//! The disk space of a plan: which runs keep their files, and whether those fit.
+
+use std::fs;
+use std::path::Path;
+
+use bench_harness::plural::count;
+use clap::ValueEnum;
+use indicatif::DecimalBytes;
+use rustix::fs::statvfs;
+
+use super::{TestPlan, Verdict};
+use crate::errln;
+use crate::runner::TestConfig;
+
+/// The runs whose folders stay in the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Keep {
+    All,
+    Failed,
+    None,
+}
+
+impl Keep {
+    pub(super) fn keeps(self, verdict: Verdict) -> bool {
+        match self {
+            Keep::All => true,
+            Keep::Failed => verdict != Verdict::Passed,
+            // The caller has yet to check the history of an interrupted run.
+            Keep::None => verdict == Verdict::Interrupted,
+        }
+    }
+}
+
+/// Warns once, as soon as the remaining runs are expected to fill the disk.
+#[derive(Default)]
+pub(super) struct DiskWatch {
+    has_warned: bool,
+}
+
+impl DiskWatch {
+    /// Checks the space for the rest of `plan`, of which `done` runs of the case at `index` have finished.
+    /// `last` is the folder of the last of those; its size replaces the estimate, which lacks the nodes' logs.
+    pub(super) fn check(&mut self, plan: &TestPlan, index: usize, done: u64, last: Option<&Path>) {
+        if self.has_warned {
+            return;
+        }
+        let (case, later) = (&plan.cases[index], &plan.cases[index + 1..]);
+        let Ok(disk) =
+            statvfs(case.config.directory.join("store")).or_else(|_| statvfs(&case.config.directory))
+        else {
+            return;
+        };
+        let size = last.map_or_else(|| estimated_size(&case.config), folder_size);
+        let later = later.iter().map(|case| (case.count, estimated_size(&case.config)));
+        let runs: Vec<_> = std::iter::once((case.count - done, size)).chain(later).collect();
+        if let Some(warning) = shortage(&runs, plan.keep, disk.f_bavail.saturating_mul(disk.f_frsize)) {
+            errln!("warning: {warning}");
+            self.has_warned = true;
+        }
+    }
+}
+
+/// Describes the lack of space, if any. `runs` holds a number of runs and the bytes of each, per case.
+fn shortage(runs: &[(u64, u64)], keep: Keep, free: u64) -> Option<String> {
+    let largest = runs.iter().map(|&(_, size)| size).max()?;
+    let total = runs.iter().map(|&(runs, size)| runs.saturating_mul(size)).fold(0, u64::saturating_add);
+    let (one, all, available) = (DecimalBytes(largest), DecimalBytes(total), DecimalBytes(free));
+    if largest > free {
+        return Some(format!(
+            "one run needs about {one} in store/, and {available} are free; lower --time-limit or --rate, since \
+             --keep failed deletes a run's files only after it has passed"
+        ));
+    }
+    let number = runs.iter().map(|&(runs, _)| runs).fold(0, u64::saturating_add);
+    (keep == Keep::All && total > free).then(|| {
+        format!(
+            "{} need about {all} in store/, and {available} are free; add --keep failed to delete the files of \
+             runs that pass",
+            count(number as usize, "run")
+        )
+    })
+}
+
+/// Estimates the bytes in a run's folder. The constants are from runs of echo, broadcast and kafka.
+fn estimated_size(config: &TestConfig) -> u64 {
+    const BYTES_PER_RUN: f64 = 150e3;
+    const BYTES_PER_OPERATION: f64 = 600.0;
+    let settings = &config.settings;
+    let operations = settings.rate * settings.time_limit.as_secs_f64();
+    let operations = config.max_operations.map_or(operations, |max| operations.min(max as f64));
+    // Half of a set's operations are reads, which list half of all values on average, in two history files.
+    let values = if settings.workload.is_set() { operations / 2.0 } else { 0.0 };
+    let reads = values * values * (values.max(1.0).log10() + 1.0);
+    (BYTES_PER_RUN + BYTES_PER_OPERATION * operations + reads) as u64
+}
+
+fn folder_size(folder: &Path) -> u64 {
+    let size = |entry: fs::DirEntry| match entry.metadata() {
+        Ok(metadata) if metadata.is_dir() => folder_size(&entry.path()),
+        metadata => metadata.map_or(0, |metadata| metadata.len()),
+    };
+    fs::read_dir(folder).into_iter().flatten().flatten().map(size).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::options::test_args::tests::parsed;
+
+    #[test]
+    fn only_runs_that_are_kept_add_up() {
+        let warning = shortage(&[(1_000, 2_000_000)], Keep::All, 1_000_000_000).expect("a warning");
+        assert!(
+            warning.starts_with("1000 runs need about 2.00 GB") && warning.contains("--keep"),
+            "{warning}"
+        );
+        assert_eq!(shortage(&[(1_000, 2_000_000)], Keep::Failed, 1_000_000_000), None);
+        assert!(shortage(&[(1, 2_000_000)], Keep::None, 1_000).expect("a warning").contains("--time-limit"));
+    }
+
+    #[test]
+    fn estimates_are_near_measured_sizes() {
+        for (workload, measured) in [("echo", 600e3), ("broadcast", 1410e3), ("kafka", 970e3)] {
+            let config = parsed(&format!("-w {workload} --bin x --rate 200 --time-limit 5")).expect("a run");
+            assert!((0.7..1.4).contains(&(estimated_size(&config) as f64 / measured)), "{workload}");
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! `settings.edn`: the settings of a run. It is written before the first operation, so that `check` knows what
+//! to demand of a run that was interrupted or broke.
+
+use std::path::Path;
+use std::{fs, io};
+
+use bench_harness::edn::{self, Value};
+
+use super::Store;
+use crate::options::setting_table::SettingDef;
+use crate::runner::TestConfig;
+
+const FILE: &str = "settings.edn";
+
+/// Writes a map from each flag's name to its value, as typed on a command line.
+pub(crate) fn write(store: &Store, config: &TestConfig) -> io::Result<()> {
+    let settings = SettingDef::ALL.iter().map(|setting| (setting.flag(), setting.text_of(&config.settings)));
+    let entries = settings.chain([("seed".to_owned(), config.seed.to_string())]);
+    let lines: Vec<String> = entries.map(|(flag, text)| format!(":{flag} {}", Value::Str(text))).collect();
+    store.write(FILE, &format!("{{{}}}", lines.join(",\n ")))
+}
+
+/// Returns `None` for a folder of Maelstrom or of an earlier release.
+pub(super) fn read(folder: &Path) -> Option<Value> {
+    edn::parse(&fs::read_to_string(folder.join(FILE)).ok()?).ok()
+}

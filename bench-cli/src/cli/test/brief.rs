@@ -1,0 +1,222 @@
+//! A test on a terminal, or with `--quiet`: the verdict first, then only what the user needs next.
+
+use bench_harness::plural::count;
+use bench_test::options::engine::ClockKind;
+use bench_test::output::{terminal, wrap};
+use bench_test::plan::{Observer, RunReport, TestCase, TestPlan, Verdict};
+use bench_test::runner::{ExecutedRun, TestConfig};
+use bench_test::{out, outln};
+use indicatif::ProgressBar;
+
+use super::text::{self, CHECKING_REPETITION, spinner};
+use super::with_address_notice;
+use crate::cli::check::{self, CheckArgs};
+use crate::cli::output::invocation;
+
+/// The most rows of a terminal that a passing test fills.
+const MAX_ROWS: usize = 12;
+
+/// Runs the plan, printing one verdict per challenge. Returns the exit status.
+pub(super) fn run(mut plan: TestPlan, is_quiet: bool) -> u8 {
+    plan.cases.iter_mut().for_each(|case| case.config.verbosity.silent = true);
+    let mut printer = Printer {
+        is_quiet,
+        cases: plan.cases.len(),
+        cases_left: 0,
+        runs_left: 0,
+        runs: 0,
+        rows: 0,
+        notes: Vec::new(),
+        spinner: ProgressBar::hidden(),
+    };
+    plan.run(&mut printer).exit_status()
+}
+
+struct Printer {
+    is_quiet: bool,
+    cases: usize,
+    /// The cases that have not started.
+    cases_left: usize,
+    /// The runs of the current case that have not started.
+    runs_left: u64,
+    /// The runs of the current challenge so far.
+    runs: usize,
+    /// The rows that passing challenges have filled.
+    rows: usize,
+    /// The warnings of the current challenge, which wait for its verdict.
+    notes: Vec<String>,
+    spinner: ProgressBar,
+}
+
+impl Observer for Printer {
+    fn case_started(&mut self, index: usize, case: &TestCase) {
+        (self.cases_left, self.runs_left) = (self.cases - index - 1, case.count);
+    }
+
+    fn run_started(&mut self, config: &TestConfig) {
+        self.runs_left -= 1;
+        self.runs += 1;
+        if !config.verbosity.shows_traffic() {
+            self.spinner = spinner("Running");
+            self.spinner.set_message(format!("Running {}, seed {}", config.settings.workload, config.seed));
+        }
+    }
+
+    fn run_judged(&mut self, report: &RunReport, run: &ExecutedRun) {
+        let plot_warning = run.result.as_ref().ok().and_then(|result| text::draw_plots(report, result));
+        self.spinner.finish_and_clear();
+        let has_passed = report.verdict == Verdict::Passed;
+        if !has_passed {
+            // The warnings of earlier runs would be mistaken for causes.
+            self.notes.clear();
+        }
+        let mut notes = report.warnings.clone();
+        notes.extend(report.fallback.iter().map(|reason| format!("Nodes ran in real time, since {reason}")));
+        notes.extend(has_passed.then(|| report.explanation.clone()));
+        notes.extend(run.warning.iter().map(|warning| format!("WARN {warning}")).chain(plot_warning));
+        if report.case.config.clock == ClockKind::Simulated {
+            with_address_notice(|notice| notes.push(format!("WARN {notice}")));
+        }
+        notes.retain(|note| !note.is_empty() && !self.notes.contains(note));
+        self.notes.extend(notes);
+        if !text::is_last_of_challenge(report, self.runs_left) {
+            return;
+        }
+        if has_passed {
+            self.print_pass(report, run);
+        } else {
+            self.print_failure(report, run);
+        }
+        self.runs = 0;
+        self.notes.clear();
+        if report.verdict.blames_node() {
+            self.spinner = spinner(CHECKING_REPETITION);
+        }
+    }
+
+    fn run_finished(&mut self, report: &RunReport) {
+        self.spinner.finish_and_clear();
+        if report.verdict.blames_node() {
+            outln!("\n{}", report.repeat_advice(&invocation::program()));
+            if self.cases_left > 0 {
+                outln!();
+            }
+        }
+    }
+}
+
+impl Printer {
+    fn print_pass(&mut self, report: &RunReport, run: &ExecutedRun) {
+        let screen = Screen { columns: terminal::columns().unwrap_or(usize::MAX) };
+        let mut lines = screen.wrapped(&report.sentence());
+        let mut footer = Vec::new();
+        if !self.is_quiet && self.cases_left == 0 {
+            self.notes.extend(text::ranking(report));
+            footer = screen.wrapped(&self.summary(report, run));
+            // A path and a command stay in one piece, so that they can be copied.
+            footer.extend(text::page_line(report).into_iter().chain(text::soak_advice(report)));
+        }
+        let notes = self.notes.iter().flat_map(|note| screen.wrapped(note)).filter(|line| !line.is_empty());
+        let room = MAX_ROWS.saturating_sub(self.rows + screen.rows(&lines) + screen.rows(&footer));
+        let notes: Vec<String> = notes.collect();
+        lines.extend(if terminal::columns().is_some() { screen.cut(notes, room) } else { notes });
+        lines.extend(footer);
+        self.rows += screen.rows(&lines);
+        out!("{}\n", lines.join("\n"));
+    }
+
+    /// Describes the last run: its size, clock and seed.
+    fn summary(&self, report: &RunReport, run: &ExecutedRun) -> String {
+        let TestConfig { settings, clock, seed, .. } = &report.case.config;
+        let runs = if self.runs > 1 { format!("{} runs; the last: ", self.runs) } else { String::new() };
+        format!(
+            "{runs}{}, {}, {}, {} time, seed {seed}",
+            settings.workload,
+            count(settings.node_count, "node"),
+            count(run.measurements.operations as usize, "operation"),
+            clock.name()
+        )
+    }
+
+    fn print_failure(&self, report: &RunReport, run: &ExecutedRun) {
+        outln!("{}", report.sentence());
+        if report.verdict == Verdict::Interrupted {
+            return print_interrupted(&run.spec);
+        }
+        let explanation = text::explanation(report);
+        let details = without_prefix(&explanation, &report.headline);
+        if !details.is_empty() {
+            // The details of the headline follow it directly; another cause is a paragraph of its own.
+            outln!("{}{details}", if details.len() == explanation.len() { "\n" } else { "" });
+        }
+        let traffic = run.result.as_ref().ok().filter(|_| !self.is_quiet).and_then(text::traffic);
+        self.notes.iter().chain(&traffic).for_each(|paragraph| outln!("\n{paragraph}"));
+        text::print_page(report);
+    }
+}
+
+fn print_interrupted(config: &TestConfig) {
+    let args = CheckArgs { history: config.directory.join("store/latest"), ..CheckArgs::default() };
+    match check::check(&args, |_| Ok(())) {
+        Ok(0) => outln!("The operations until then are valid."),
+        Ok(_) => outln!(
+            "\nThe operations until then were checked without last reads, so what seems lost may only have been on \
+             its way. For the results: {} check store/latest",
+            invocation::program()
+        ),
+        Err(error) => outln!("WARN {error:#}"),
+    }
+}
+
+/// Removes the lines of `headline` from the start of `text`, however they are wrapped there.
+fn without_prefix<'a>(text: &'a str, headline: &str) -> &'a str {
+    let rest = headline.split_whitespace().try_fold(text, |rest, word| rest.trim_start().strip_prefix(word));
+    let rest = rest.filter(|rest| rest.is_empty() || rest.starts_with('\n'));
+    rest.map_or(text, |rest| rest.trim_start_matches('\n'))
+}
+
+/// Counts rows as a terminal does, which continues a long line on the next row.
+#[derive(Clone, Copy)]
+struct Screen {
+    columns: usize,
+}
+
+impl Screen {
+    fn wrapped(self, text: &str) -> Vec<String> {
+        wrap::message(&terminal::plain(text), self.columns).lines().map(str::to_owned).collect()
+    }
+
+    fn rows(self, lines: &[String]) -> usize {
+        lines.iter().map(|line| line.chars().count().div_ceil(self.columns).max(1)).sum()
+    }
+
+    /// Shortens `lines` to `rows`, and says how to see the rest. The first line always stays.
+    fn cut(self, mut lines: Vec<String>, rows: usize) -> Vec<String> {
+        if lines.len() > 1 && self.rows(&lines) > rows {
+            while lines.len() > 1 && self.rows(&lines) >= rows {
+                lines.pop();
+            }
+            lines.push("… to see the rest, add | cat to the command".to_owned());
+        }
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_headline_is_not_said_twice() {
+        assert_eq!(without_prefix("Lost a\n    value.\n  0.1 s", "Lost a value."), "  0.1 s");
+        assert_eq!(without_prefix("WARN x\n\nLost a value.", "Lost a value."), "WARN x\n\nLost a value.");
+    }
+
+    #[test]
+    fn notes_are_cut_to_the_rows_that_are_left() {
+        let screen = Screen { columns: 80 };
+        let notes = vec!["x".repeat(100); 5];
+        assert_eq!(screen.cut(notes.clone(), 10), notes);
+        assert_eq!(screen.rows(&screen.cut(notes, 5)), 5);
+    }
+}
