@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use bench_report::plot::page::Page;
+use bench_report::plot::rename::{self, Rename};
 use bench_report::plot::{Content, Recommended, page};
 use bench_report::{Sweep, plot};
 use bench_sweep::analysis::Series;
@@ -12,7 +13,7 @@ use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
 use bench_test::options::usage::UsageError;
-use bench_test::outln;
+use bench_test::{errln, outln};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
@@ -30,6 +31,7 @@ use super::{compare, output};
   bench-cli plot results/hub -o hub.png
   bench-cli plot results/hub --plot frontier -o frontier.svg
   bench-cli plot results/hub --width 84mm --font-size 8 --no-title
+  bench-cli plot results/hub --rename 'hub=Star topology' --no-others
   bench-cli plot results/hub --limit 3d
   bench-cli plot results/gossip --x period
   bench-cli plot results/before results/after results/best
@@ -79,20 +81,28 @@ struct PaperArgs {
     /// Leave out the title, how to read the plot, and the settings of the runs
     #[arg(long)]
     no_title: bool,
+    /// Give a series another name, or a part of its name such as "fanout 2"; may be repeated. Writes into
+    /// the folder figures, or the file of -o
+    #[arg(long, value_name = "OLD=NEW")]
+    rename: Vec<Rename>,
+    /// Leave other people's solutions out of the frontier. Writes into the folder figures, or the file of -o
+    #[arg(long)]
+    no_others: bool,
 }
 
 impl PaperArgs {
     /// Returns whether publication figures were requested.
     fn given(&self) -> bool {
-        self.width.is_some() || self.no_title
+        self.width.is_some() || self.no_title || self.no_others || !self.rename.is_empty()
     }
 
     /// Returns the page layout: the paper's column with `--width`, and the screen otherwise.
     fn page(&self) -> Result<Page, UsageError> {
-        match self.width {
-            None => Ok(Page::screen(!self.no_title)),
-            Some(width) => Page::paper(width, self.font_size, !self.no_title).map_err(UsageError::new),
-        }
+        let page = match self.width {
+            None => Page::screen(!self.no_title),
+            Some(width) => Page::paper(width, self.font_size, !self.no_title).map_err(UsageError::new)?,
+        };
+        Ok(if self.no_others { page.without_others() } else { page })
     }
 }
 
@@ -108,19 +118,26 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     let page = args.paper.page()?;
+    if args.paper.given() && args.formats.given() {
+        errln!("warning: --format has no effect on figures for a paper; give it in a command of its own");
+    }
+    if args.paper.no_others && args.output.is_some() && args.plot.as_deref() != Some("frontier") {
+        errln!("warning: --no-others has no effect on this plot; add --plot frontier");
+    }
     let StoredSweep { csv, records, spec, .. } = super::sweep::read(path)?;
     let outputs = Outputs::next_to(&csv);
     let typed = args.axis.resolve(records.iter().map(|record| &record.run))?;
     let axis = typed.or_else(|| spec.as_ref()?.axis.clone());
     let limits = args.limits.for_series(&Series::group(&records), spec.as_ref());
     let sweep = Sweep { records: &records, spec: spec.as_ref(), axis: axis.as_ref(), limits: &limits };
+    let mut series = Series::group_on(axis.as_ref(), &records);
+    rename::apply(&args.paper.rename, &mut series)?;
     output::print(sweep, &outputs.folder, Extent::from_verbose(args.verbose));
     ensure!(
         records.iter().any(RunRecord::is_ok),
         "there is nothing to draw: no run in {} is ok",
         csv.display()
     );
-    let series = Series::group_on(axis.as_ref(), &records);
     let recommended = Recommended::all(&series, &limits);
     let content = Content { series: &series, limits: &limits, recommended: &recommended, page };
     match &args.output {

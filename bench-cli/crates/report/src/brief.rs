@@ -10,16 +10,17 @@ use bench_sweep::analysis::advice::describe::expected;
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Advice, Fit, Metric, Series, Warning};
 use bench_sweep::record::Quantile;
-use bench_sweep::spec::{Limits, Parameter};
+use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;
 use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 use bench_test::spacing::evenly_spaced;
 
+use crate::equation::{equation, scope};
 use crate::{Sweep, failures, summary};
 
 const MAX_ROWS: usize = 10;
-const MAX_FITS: usize = 3;
+const MAX_FITS: usize = 6;
 const MAX_FAILURE_REASONS: usize = 2;
 /// The maximum line width in columns, even on a wider terminal.
 pub const WIDEST: usize = 100;
@@ -78,27 +79,12 @@ fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
 fn fits(text: &mut String, series: &[Series<'_>], width: usize) {
     let line = |one: &Series<'_>, quantile: Quantile| {
         // Omit a fit whose slope is not significantly different from 0.
-        let line = Fit::of(one, quantile).ok()?.line;
-        let line = Some(line).filter(|line| line.slope.abs() > line.slope_margin())?;
-        let axis = match one.axis {
-            Parameter::BatchTimeout => "timeout".to_owned(),
-            _ => one.axis.words(),
-        };
-        let sign = if line.intercept < 0.0 { '−' } else { '+' };
-        Some(format!(
-            "{} = ({:.3} ± {:.3}) · {axis} {sign} {:.0} ms",
-            quantile.name(),
-            line.slope,
-            line.slope_margin(),
-            line.intercept.abs()
-        ))
+        let fit = Fit::of(one, quantile).ok().filter(|fit| fit.line.slope.abs() > fit.line.slope_margin())?;
+        Some(format!("fit, {}: {}, {}", one.name, equation(one, quantile, &fit), scope(one, &fit)))
     };
-    let fit_lines = series.iter().filter_map(|one| {
-        let lines: Vec<String> =
-            [Quantile::P50, Quantile::Max].into_iter().filter_map(|quantile| line(one, quantile)).collect();
-        (!lines.is_empty()).then(|| format!("fit, {}: {}", one.name, lines.join("; ")))
-    });
-    for line in fit_lines.take(MAX_FITS) {
+    let lines =
+        series.iter().flat_map(|one| [Quantile::P50, Quantile::Max].map(|quantile| line(one, quantile)));
+    for line in lines.flatten().take(MAX_FITS) {
         text.push_str(&wrapped(&line, width));
     }
 }

@@ -1,7 +1,8 @@
-//! Machine-readable output: `sweep.json` with every run, and `summary.csv` with a row per configuration.
+//! Machine-readable output: `sweep.json` with every run, `summary.csv` with a row per configuration, and
+//! `fits.csv` with a row per fitted line.
 
 use bench_sweep::analysis::pareto::{Fronts, Standing};
-use bench_sweep::analysis::{Series, pareto};
+use bench_sweep::analysis::{Fit, Series, pareto};
 use bench_sweep::record::columns::{Cell, Column};
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{Quantile, RunRecord, columns};
@@ -52,6 +53,31 @@ pub fn summary(records: &[RunRecord]) -> anyhow::Result<String> {
         row
     };
     csv(pareto::standings(&series).into_iter().map(row))
+}
+
+/// Renders `fits.csv`: the lines that the tables and plots show, unrounded. Returns `None` if there are none.
+pub fn fits(series: &[Series<'_>]) -> anyhow::Result<Option<String>> {
+    let row = |series: &Series<'_>, quantile: Quantile| {
+        let fit = Fit::of(series, quantile).ok()?;
+        Some(vec![
+            ("series", Cell::Text(series.name.clone())),
+            ("quantile", quantile.name().into()),
+            ("x", series.axis.name().into()),
+            ("x_unit", series.axis_unit().into()),
+            ("x_from", Cell::Number(*fit.range().start())),
+            ("x_to", Cell::Number(*fit.range().end())),
+            ("slope", Cell::Number(fit.line.slope)),
+            ("slope_margin", Cell::Number(fit.line.slope_margin())),
+            ("intercept_ms", Cell::Number(fit.line.intercept)),
+            ("intercept_margin_ms", Cell::Number(fit.line.intercept_margin())),
+            ("r_squared", Cell::Number(fit.line.r_squared)),
+            ("linear", fit.is_linear().map_or(Cell::Empty, Cell::Flag)),
+            ("runs", Cell::Count(fit.line.count as u64)),
+            ("runs_left_out", Cell::Count(fit.left_out() as u64)),
+        ])
+    };
+    let rows = series.iter().flat_map(|series| Quantile::ALL.map(|quantile| row(series, quantile)));
+    Ok(Some(csv(rows.flatten())?).filter(|text| !text.is_empty()))
 }
 
 /// Writes rows of `(column name, value)` pairs as CSV. All rows must have the same columns; the header is

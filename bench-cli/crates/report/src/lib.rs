@@ -9,9 +9,10 @@
 //! | [`advice`] | which configurations meet the limits, and what to measure next |
 //! | [`failures`] | failed runs grouped by reason, and pass rates |
 //! | [`plot`] | plots as SVG, PNG and PDF |
-//! | [`page`] | `report.html`, with plots from [`figure`] and the table from [`runs`] |
+//! | [`page`] | `report.html`, with plots from [`figure`], the table from [`runs`] and paths from [`location`] |
 //! | [`markdown`] | `summary.md` |
-//! | [`data`] | `sweep.json` and `summary.csv` |
+//! | [`data`] | `sweep.json`, `summary.csv` and `fits.csv` |
+//! | [`equation`] | a fitted line in words |
 //! | [`index`] | the index pages of `bench-cli serve` |
 //! | [`comparison`] | the differences between sweeps |
 //! | [`confirm`] | recommended configurations next to fresh runs of them |
@@ -24,9 +25,11 @@ pub mod brief;
 pub mod comparison;
 pub mod confirm;
 pub mod data;
+mod equation;
 mod failures;
 mod figure;
 pub mod index;
+mod location;
 pub mod markdown;
 pub mod page;
 pub mod parity;
@@ -54,7 +57,7 @@ pub struct Sweep<'a> {
 pub struct SweepReport<'a> {
     /// The name of the sweep's folder, for the page title.
     pub title: &'a str,
-    /// The absolute path of the sweep's folder, so that commands on the page work from any directory.
+    /// The absolute path of the sweep's folder. The page shows only relative paths, since it may be shared.
     pub folder: &'a str,
     /// The file name of the sweep's CSV, which is next to the page.
     pub csv: &'a str,

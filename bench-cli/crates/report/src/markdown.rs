@@ -15,19 +15,24 @@ use crate::{Sweep, advice, failures, runs, summary};
 
 /// Renders `summary.md`: the tables, the recommendations, the failed runs and the settings.
 pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
-    let mut text = String::new();
-    for Part { sheet, legend, remarks, .. } in summary::parts(&Series::group_on(axis, records), limits) {
+    let mut text = String::from("# Summary of the sweep\n\n");
+    for Part { title, sheet, legend, remarks } in summary::parts(&Series::group_on(axis, records), limits) {
+        let _ = writeln!(text, "## {title}\n");
         if !sheet.rows.is_empty() {
             let _ = writeln!(text, "{}\n{}\n", table(&sheet), escape(&legend));
         }
         text.push_str(&list(&remarks));
     }
-    for Answer { question, findings, .. } in advice::answers(&Series::group(records), limits, None) {
+    let answers = advice::answers(&Series::group(records), limits, None);
+    if !answers.is_empty() {
+        text.push_str("## Recommendation\n\n");
+    }
+    for Answer { question, findings, .. } in answers {
         let _ = write!(text, "{}:\n\n{}", escape(&question), list(&findings));
     }
     let failures = failures::by_reason(records);
     if !failures.is_empty() {
-        let _ = writeln!(text, "{}:\n", failures::headline(records));
+        let _ = writeln!(text, "## Failed runs\n\n{}:\n", failures::headline(records));
         for failure in &failures {
             let FailureGroup { status, reason, .. } = failure;
             let runs = failure.names(|name, record| match runs::explanation(record) {
@@ -39,7 +44,12 @@ pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
         text.push('\n');
     }
     let engines = distinct(records.iter().map(RunRecord::engine)).join(", ");
-    let _ = writeln!(text, "Engine: {}; {}.", escape(&engines), escape(&names::settings(records).join(", ")));
+    let _ = writeln!(
+        text,
+        "## Settings\n\nEngine: {}; {}.",
+        escape(&engines),
+        escape(&names::settings(records).join(", "))
+    );
     text
 }
 
@@ -124,5 +134,19 @@ mod tests {
         let said =
             summary(Sweep { records: &[of_program("a|b<i>*c", 100)], spec: None, axis: None, limits: &[] });
         assert!(said.contains("| a\\|b\\<i>\\*c |"), "{said}");
+    }
+
+    #[test]
+    fn a_summary_has_headings_and_nothing_empty_or_repeated() {
+        let run = |timeout: u64| {
+            of_program("a.py", timeout)
+                .with(|record| record.figures_mut().msgs_per_op = Some(900.0 / timeout as f64))
+        };
+        let said = summary(Sweep { records: &[100, 200, 400].map(run), spec: None, axis: None, limits: &[] });
+        assert!(
+            said.contains("## Fits\n") && said.contains("## Pareto front\n\n- All 3 configurations"),
+            "{said}"
+        );
+        assert!(!said.contains("theory") && !said.contains("| front of |"), "{said}");
     }
 }

@@ -7,7 +7,7 @@ use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Series, Warning, names};
 use bench_sweep::record::{RunRecord, columns};
 use bench_sweep::spec::names::{distinct, first_names};
-use bench_sweep::spec::{Parameter, SweepSpec, command};
+use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::options::shell;
 use bench_test::options::usage::PROGRAM;
 use bench_test::output::html;
@@ -16,6 +16,7 @@ use maud::{Markup, PreEscaped, html};
 
 use crate::advice::{Answer, Described};
 use crate::failures::FailureGroup;
+use crate::location::Location;
 use crate::summary::Part;
 use crate::{Picture, RunsDone, Sweep, SweepReport, advice, failures, figure, runs, summary};
 
@@ -111,11 +112,12 @@ fn parameters(records: &[RunRecord]) -> String {
     shown.collect::<Vec<_>>().join("; ")
 }
 
-/// Renders a command for pasting. If the node's path is relative, the command changes directory first.
-fn command_block(report: &SweepReport<'_>, command: &str) -> Markup {
-    let start = report.sweep.spec.and_then(|spec| spec.start(Path::new(report.folder)));
-    let command = start.map_or_else(|| command.to_owned(), |start| command::from(&start, command));
-    html! { pre { code { (command) } } }
+/// Renders a command for pasting, and says in which directory it runs.
+fn command_block(location: &Location, command: &str) -> Markup {
+    html! {
+        pre { code { (command) } }
+        p class="note" { "Run it in the folder that contains " code { (location.landmark) } "." }
+    }
 }
 
 fn provenance(report: &SweepReport<'_>) -> Markup {
@@ -143,10 +145,11 @@ fn provenance(report: &SweepReport<'_>) -> Markup {
 
 /// Renders the command that repeats the sweep.
 fn repeat_command(report: &SweepReport<'_>) -> Markup {
+    let location = Location::new(Path::new(report.folder), report.sweep.spec);
     html! {
         h3 { "To repeat it" }
         @if report.sweep.spec.is_some() {
-            (command_block(report, &format!("{PROGRAM} sweep --spec {}", shell::quote(report.folder))))
+            (command_block(&location, &format!("{PROGRAM} sweep --spec {}", shell::quote(&location.folder))))
         } @else {
             p class="note" {
                 "There is no sweep.toml next to the runs, so the command that made them is not known. "
@@ -170,7 +173,8 @@ fn measurements(report: &SweepReport<'_>) -> Markup {
 }
 
 fn advice(report: &SweepReport<'_>) -> Option<Markup> {
-    let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(report.folder) });
+    let location = Location::new(Path::new(report.folder), report.sweep.spec);
+    let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(&location.folder) });
     let answers = advice::answers(&Series::group(report.sweep.records), report.sweep.limits, sweep);
     if answers.is_empty() {
         return None;
@@ -181,7 +185,7 @@ fn advice(report: &SweepReport<'_>) -> Option<Markup> {
             (html::list(findings))
             @for (aim, command) in next {
                 p { (aim) ":" }
-                (command_block(report, command))
+                (command_block(&location, command))
             }
         }
     })
@@ -274,7 +278,7 @@ mod tests {
         for part in [
             "<h1>hub · embedded · 2026-01-01\u{a0}00:00\u{a0}UTC</h1>",
             "<title>hub · embedded · 2026-01-01 00:00 UTC – a &lt;sweep&gt;</title>",
-            "<code>bench-cli sweep --spec ",
+            "<code>bench-cli sweep --spec a</code>",
             "role=\"img\" aria-label=\"One &amp; all\"><svg width=\"1\">",
             "<a href=\"./fit-a%20b.svg\">",
             "<tr data-run=\"hub 200 ms #1\">",

@@ -15,7 +15,7 @@ use bench_sweep::stats::median::Spread;
 use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 
-use crate::{Sweep, failures};
+use crate::{Sweep, equation, failures};
 
 /// A table with its legend. The terminal, `report.html` and `summary.md` all show the same parts.
 #[derive(Clone, Debug)]
@@ -29,17 +29,19 @@ pub struct Part {
     pub remarks: Vec<String>,
 }
 
-/// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last also carries the warnings
-/// and the pass rates.
+/// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last part has no table, but the
+/// warnings and the pass rates.
 pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
     let part = |title, sheet, legend| Part { title, sheet, legend, remarks: Vec::new() };
     let mut parts =
         vec![part("Medians over repetitions", points(series, limits, spread), points_legend(series, limits))];
     parts[0].remarks = limits.iter().map(Limits::to_string).collect();
-    parts.extend(front(series).map(|(sheet, legend)| part("Pareto front", sheet, legend)));
+    parts.extend(front(series));
     parts.extend(effects(series).map(|sheet| part("Effects", sheet, EFFECTS_LEGEND.to_owned())));
     let remarks = Warning::on(series).iter().map(sentence).chain(failures::pass_rates(series)).collect();
-    parts.push(Part { remarks, ..part("Fits", fits(series), fits_legend(series)) });
+    parts.push(part("Fits", fits(series), fits_legend(series)));
+    parts.push(Part { remarks, ..part("Notes", Sheet::new(&[]), String::new()) });
+    parts.retain(|part| !part.sheet.rows.is_empty() || !part.remarks.is_empty());
     parts
 }
 
@@ -82,7 +84,9 @@ fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
 pub fn fits_legend(series: &[Series<'_>]) -> String {
     let axis = series.first().map_or_else(String::new, |series| series.axis.words());
     let latency = Series::latency_name(series);
-    format!("{latency} = k · {axis} + b (least squares, 95 % intervals; robust: Theil–Sen)")
+    format!(
+        "{latency} = k · {axis} + b (least squares over the fitted range, 95 % intervals; robust: Theil–Sen)"
+    )
 }
 
 /// The title of the column that compares measured messages with the message model.
@@ -122,16 +126,25 @@ pub fn points(
     sheet
 }
 
-/// Builds the table of configurations on a Pareto front, fewest messages first, and its legend. Returns
-/// `None` if fewer than two configurations can be compared.
-fn front(series: &[Series<'_>]) -> Option<(Sheet, String)> {
+/// Builds the table of configurations on a Pareto front, fewest messages first. If all are on a front, a
+/// sentence replaces the table. Returns `None` if fewer than two configurations can be compared.
+fn front(series: &[Series<'_>]) -> Option<Part> {
     let standings = pareto::standings(series);
-    if standings.iter().filter(|one| one.fronts.is_some()).count() < 2 {
+    let compared = standings.iter().filter(|one| one.fronts.is_some()).count();
+    if compared < 2 {
         return None;
     }
     let legend = front_legend(&standings);
     let is_on_a_front = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
     let mut front: Vec<Standing<'_>> = standings.into_iter().filter(is_on_a_front).collect();
+    let title = "Pareto front";
+    if front.len() == compared {
+        let remark = format!(
+            "All {compared} configurations with results are on the Pareto front of messages against median or \
+             maximum latency."
+        );
+        return Some(Part { title, sheet: Sheet::new(&[]), legend, remarks: vec![remark] });
+    }
     let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
     front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
     let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", "p50", "max", "front of"]);
@@ -146,7 +159,7 @@ fn front(series: &[Series<'_>]) -> Option<(Sheet, String)> {
             fronts.map_or("", pareto::Fronts::name).to_owned(),
         ]
     }));
-    Some((sheet, legend))
+    Some(Part { title, sheet, legend, remarks: Vec::new() })
 }
 
 fn front_legend(standings: &[Standing<'_>]) -> String {
@@ -227,11 +240,23 @@ pub fn spread(spread: Option<Spread>, decimals: usize) -> String {
 
 /// Builds the table of linear fits, one row per series and quantile. A [`Warning`] explains each missing fit.
 pub fn fits(series: &[Series<'_>]) -> Sheet {
-    let header =
-        ["series", "", "k", "theory", "b (ms)", "theory", "R²", "robust k", "robust b", "linear", "runs"];
+    let header = [
+        "series",
+        "",
+        "k",
+        "theory",
+        "b (ms)",
+        "theory",
+        "R²",
+        "robust k",
+        "robust b",
+        "fitted on",
+        "linear",
+        "runs",
+    ];
     let mut sheet = Sheet::new(&header);
     if let Some(series) = series.first().filter(|series| !series.axis_unit().is_empty()) {
-        sheet.header[9] = format!("linear ({})", series.axis_unit());
+        sheet.header[9] = format!("fitted on ({})", series.axis_unit());
     }
     for series in series {
         for quantile in Quantile::ALL {
@@ -242,11 +267,16 @@ pub fn fits(series: &[Series<'_>]) -> Sheet {
             }
         }
     }
+    if sheet.rows.iter().all(|row| row[3].is_empty()) {
+        // One column is for k, and one for b.
+        sheet.remove("theory");
+        sheet.remove("theory");
+    }
     sheet
 }
 
-fn fit_cells(fit: &Fit) -> [String; 9] {
-    let Fit { line, robust, model, linear, .. } = fit;
+fn fit_cells(fit: &Fit) -> [String; 10] {
+    let Fit { line, robust, model, .. } = fit;
     let model = model.as_ref();
     [
         format!("{:.3} ± {:.3}", line.slope, line.slope_margin()),
@@ -256,7 +286,8 @@ fn fit_cells(fit: &Fit) -> [String; 9] {
         format!("{:.4}", line.r_squared),
         format!("{:.3}", robust.slope),
         format!("{:.0}", robust.intercept),
-        linear.as_ref().map_or_else(|| "–".to_owned(), |(linear, _)| range(linear, 0)),
+        equation::range(fit),
+        fit.is_linear().map_or("–", |is_linear| if is_linear { "yes" } else { "no" }).to_owned(),
         line.count.to_string(),
     ]
 }

@@ -16,6 +16,8 @@ pub(crate) const JSON: &str = "sweep.json";
 pub(crate) const SUMMARY: &str = "summary.md";
 /// The medians of each configuration.
 pub(crate) const SUMMARY_CSV: &str = "summary.csv";
+/// The fitted lines.
+pub(crate) const FITS_CSV: &str = "fits.csv";
 /// The results of `bench-cli confirm`.
 pub(crate) const CONFIRMATION: &str = "confirm.md";
 /// The results of `bench-cli parity`, as text.
@@ -34,8 +36,8 @@ pub(crate) const FIGURES: &str = "figures";
 pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 
 /// All artifacts except the plots of a sweep.
-const OTHERS: [&str; 8] =
-    [REPORT, JSON, SUMMARY, SUMMARY_CSV, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
+const OTHERS: [&str; 9] =
+    [REPORT, JSON, SUMMARY, SUMMARY_CSV, FITS_CSV, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
 
 /// Returns whether `name` is the file name of an artifact.
 fn is_artifact(name: &str) -> bool {

@@ -17,7 +17,7 @@ use bench_test::output::wrap;
 use bench_test::{out, outln};
 
 use super::artifacts::{
-    FIGURE_FORMATS, FIGURES, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
+    FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
 };
 use super::{absolute, width};
 use crate::cli::flags::display::FormatArgs;
@@ -106,6 +106,11 @@ fn write_texts(
     let mut files = vec![(REPORT, page::page(report))];
     files.push((SUMMARY, markdown::summary(report.sweep)));
     files.push((SUMMARY_CSV, data::summary(records)?));
+    match data::fits(&Series::group_on(report.sweep.axis, records))? {
+        Some(fits) => files.push((FITS_CSV, fits)),
+        // Lines against another axis would be stale. Usually there is no such file.
+        None => drop(std::fs::remove_file(outputs.file(FITS_CSV))),
+    }
     if formats.has_json() || outputs.file(JSON).exists() {
         files.push((JSON, data::json(records)?));
     }
@@ -139,7 +144,13 @@ fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
     let has_distribution = runs().any(|run| run.settings.workload.has_stable_latencies());
     let mut pictures = Vec::new();
     for (name, caption, draw) in plot::PICTURES {
-        if name == plot::EFFECTS && !has_effects || name == plot::DISTRIBUTION && !has_distribution {
+        let applies = match name {
+            plot::EFFECTS => has_effects,
+            plot::DISTRIBUTION => has_distribution,
+            plot::HEAT_MAP => plot::has_heat_map(content.series),
+            _ => true,
+        };
+        if !applies {
             continue;
         }
         match draw(content) {

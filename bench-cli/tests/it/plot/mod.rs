@@ -1,4 +1,5 @@
 //! `bench-cli plot`: plots and the report of a sweep.
 
 mod files;
+mod fit;
 mod report;

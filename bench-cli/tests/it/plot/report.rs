@@ -35,6 +35,7 @@ fn the_command_in_the_report_repeats_the_sweep() {
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "tree,hub");
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
+    assert!(!report.contains(place.path().to_str().unwrap()), "the report has an absolute path");
     let command = between(&report, "<pre><code>bench-cli ", "</code></pre>");
     let again = format!("{command} --out again");
     bench(&again.split_whitespace().collect::<Vec<_>>(), place.path());
@@ -155,7 +156,7 @@ fn the_report_works_in_a_browser_without_console_errors() {
     assert_eq!(seen["sorted"][1], serde_json::json!(texts(&timeouts)));
     assert_eq!(seen["sorted"][2][0], "hub");
     assert_eq!(seen["wider"], false, "the page scrolls sideways");
-    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 7]));
+    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 8]));
 }
 
 #[test]

@@ -32,6 +32,7 @@ const LABEL_GAP: f64 = 6.0;
 /// Pixels between an axis and its tick labels.
 const LABEL_DISTANCE: f64 = 8.0;
 const LABEL_FONT: Font = regular(14);
+const TITLE_FONT: Font = regular(15);
 /// Pixels from the horizontal axis to the bottom of its title.
 const X_LABEL_AREA: f64 = 44.4;
 /// Pixels from the vertical axis to the left edge of its title.
@@ -103,9 +104,10 @@ impl Axis {
         Axis { scale, start, end, ticks, title: String::new() }
     }
 
-    /// Sets the title.
+    /// Sets the title. That of a logarithmic axis ends in `, log scale`.
     pub fn titled(self, title: impl Into<String>) -> Axis {
-        Axis { title: title.into(), ..self }
+        let scale = if self.scale == Scale::Logarithmic { ", log scale" } else { "" };
+        Axis { title: title.into() + scale, ..self }
     }
 
     /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
@@ -120,7 +122,7 @@ impl Axis {
         })
     }
 
-    fn contains(&self, value: f64) -> bool {
+    pub(super) fn contains(&self, value: f64) -> bool {
         (self.start..=self.end).contains(&value)
     }
 
@@ -221,6 +223,8 @@ impl Axes {
         let label = |ticks: &[Tick], value: f64| {
             ticks.iter().find(|tick| tick.value == value).map(|tick| tick.label.clone()).unwrap_or_default()
         };
+        let is_too_long = text_width(&y.title, TITLE_FONT) > f64::from(self.height);
+        let y_title = if is_too_long { y.title.replace(MESSAGES, "msgs/op") } else { y.title.clone() };
         canvas.with_root(|root| {
             let mut context = self.context(root)?;
             context
@@ -236,9 +240,9 @@ impl Axes {
                 .label_style(LABEL_FONT.style(INK))
                 .x_label_formatter(&|&value| label(&x_labels, value))
                 .y_label_formatter(&|&value| label(&y.ticks, value))
-                .axis_desc_style(regular(15).style(INK))
+                .axis_desc_style(TITLE_FONT.style(INK))
                 .x_desc(&x.title)
-                .y_desc(&y.title)
+                .y_desc(&y_title)
                 .draw()?;
             let axis_lines = [(x.start, y.end), (x.start, y.start), (x.end, y.start)];
             context.draw_series(shapes::line(&axis_lines, Look::solid(MUTED), 1.0)).map(|_| ())
@@ -289,7 +293,7 @@ impl Axes {
 }
 
 /// Truncates a label to `width` pixels with an ellipsis. Keeps at least the first character.
-fn truncate(label: &str, width: f64) -> String {
+pub(super) fn truncate(label: &str, width: f64) -> String {
     let mut shown = label.to_owned();
     let mut kept: Vec<char> = label.chars().collect();
     while text_width(&shown, LABEL_FONT) > width && kept.len() > 1 {
@@ -373,5 +377,11 @@ mod tests {
     fn thousands_are_grouped_from_five_digits_on() {
         let shown: Vec<String> = [0.0, 999.0, 4000.0, 12_000.0].into_iter().map(group_thousands).collect();
         assert_eq!(shown, ["0", "999", "4000", "12\u{2009}000"]);
+    }
+
+    #[test]
+    fn a_logarithmic_axis_says_so() {
+        assert_eq!(Axis::logarithmic([1.0]).titled("latency (ms)").title, "latency (ms), log scale");
+        assert_eq!(Axis::linear(1.0).titled("latency (ms)").title, "latency (ms)");
     }
 }

@@ -124,6 +124,11 @@ impl Canvas {
         self.add([shapes::marker(at, look, radius)]);
     }
 
+    /// Draws the outline of a marker.
+    pub(super) fn hollow_marker(&mut self, at: Position, look: Look, radius: f64) {
+        self.add([shapes::marker(at, look, radius), shapes::hole(at, look, radius)]);
+    }
+
     /// Draws the ring around a marker on the Pareto front.
     pub fn ring(&mut self, at: Position) {
         self.add([shapes::ring(at)]);

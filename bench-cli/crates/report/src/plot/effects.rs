@@ -16,7 +16,7 @@ use bench_sweep::analysis::effects::{Effects, Level, Main, Term};
 /// Panels per row. Further parameters appear only in the tables.
 const MAX_PANELS: usize = 5;
 /// The size of a chart in pixels.
-const CHART: (i32, i32) = (250, 190);
+const CHART: (i32, i32) = (250, 210);
 /// Pixels above a chart for the parameter's name and its share of the variance.
 const HEADER_HEIGHT: i32 = 46;
 /// A narrower chart is illegible.
@@ -49,8 +49,8 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
         title: "Effects of the parameters",
         subtitle: &[
             &first_line,
-            "Small points: the median of each configuration. Percentages: share of the variance that the \
-             parameter alone explains; noise: not significant.",
+            "Small points: the median of each configuration. Percentages: share of the variance of the \
+             logarithms that the parameter alone explains; noise: not significant.",
         ],
         footer: layout::settings(series),
     };
@@ -86,7 +86,7 @@ fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
     indices
 }
 
-const fn title(figure: Metric) -> &'static str {
+pub(super) const fn title(figure: Metric) -> &'static str {
     match figure {
         Metric::MsgsPerOp => "messages per operation",
         Metric::P50 => "median latency (ms)",
@@ -95,11 +95,16 @@ const fn title(figure: Metric) -> &'static str {
     }
 }
 
-/// Returns the y axis that all panels of a row share.
+/// Returns the y axis that all panels of a row share. It is logarithmic like the percentages, unless a value
+/// is 0.
 fn y_axis(effects: &Effects) -> Axis {
     let levels = effects.parameters.iter().flat_map(|main| &main.levels);
     let values = levels.flat_map(|level| level.medians.iter().copied().chain([level.mean]));
-    Axis::linear(values.fold(0.0, f64::max))
+    if values.clone().all(|value| value > 0.0) {
+        Axis::logarithmic(values)
+    } else {
+        Axis::linear(values.fold(0.0, f64::max))
+    }
 }
 
 /// One parameter's effect on one metric.
@@ -117,8 +122,7 @@ impl EffectPanel<'_> {
         let (width, height) = self.chart;
         let mut share = explained(self.term);
         if text_width(&share, regular(13)) > f64::from(width) {
-            // The subtitle already says that percentages are shares of the variance.
-            share = share.replace(OF_THE_VARIANCE, "");
+            share = share.replace(OF_THE_VARIANCE, " (log)");
         }
         canvas.write((left, top + 32), &share, regular(13), MUTED);
         let x = self.x_axis().titled(self.main.title.clone());
@@ -158,8 +162,8 @@ impl EffectPanel<'_> {
     }
 }
 
-/// Dropped from a panel's header if the panel is too narrow.
-const OF_THE_VARIANCE: &str = " of the variance";
+/// Abbreviated in a panel's header if the panel is too narrow.
+const OF_THE_VARIANCE: &str = " of the variance of logarithms";
 
 /// Describes the share of the variance that a parameter explains.
 fn explained(term: &Term) -> String {
@@ -188,7 +192,16 @@ mod tests {
         let records: Vec<RunRecord> =
             [5, 10, 25].into_iter().flat_map(|nodes| ["push", "pull"].map(|mode| run(nodes, mode))).collect();
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
-        for word in ["mode", "push", "pull", "node count", "messages per operation", "maximum latency (ms)"] {
+        for word in [
+            "of logarithms",
+            "log scale",
+            "mode",
+            "push",
+            "pull",
+            "node count",
+            "messages per operation",
+            "maximum latency (ms)",
+        ] {
             assert!(svg.contains(word), "{word}\n{svg}");
         }
         let alone = draw(Content::of(&Series::group(&[example(50, 1), example(100, 1)]))).unwrap_err();

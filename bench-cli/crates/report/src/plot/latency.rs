@@ -7,17 +7,21 @@ use anyhow::{bail, ensure};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
-use super::canvas::{Canvas, RADIUS, bold, regular};
+use super::canvas::{RADIUS, bold};
 use super::chart::Chart;
+use super::key::{INDENT, KeyRow, KeySymbol};
 use super::layout::{self, Layout, MARGIN};
-use super::legend::{Legend, sample};
+use super::legend::Legend;
+use super::limits::LimitLine;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
-use super::shapes::Point;
-use super::style::{self, INK, Look, MUTED};
+use super::shapes::{self, Point};
+use super::style::{self, INK, Look};
+use crate::equation::{equation, scope};
 use bench_harness::plural::count;
-use bench_sweep::analysis::{Fit, FitError, Series};
+use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
+use bench_sweep::spec::Limits;
 use bench_sweep::stats::least_squares::Line;
 use bench_test::options::durations::milliseconds;
 
@@ -27,22 +31,22 @@ const QUANTILES: [Quantile; 3] = [Quantile::Max, Quantile::P95, Quantile::P50];
 const MAX_COLUMNS: usize = 3;
 /// Heights in pixels.
 const LEGEND_ROW: i32 = 22;
-const LEGEND: i32 = 40 + (QUANTILES.len() as i32 + 1) * LEGEND_ROW;
-const SHORT_LEGEND: i32 = 56;
 const CHART_HEIGHT: i32 = 382;
 /// A single panel is wider than each of several.
 const WIDE_PANEL: i32 = 800;
-const NARROW_PANEL: i32 = 470;
+const NARROW_PANEL: i32 = 500;
 /// Pixels to the right of a chart, for the end of its last label.
 const CHART_RIGHT: i32 = 10;
 /// Pixels between two rows of panels.
 const ROW_GAP: i32 = 18;
+/// A limit above this multiple of the highest latency is only named, since it would flatten the curves.
+const MAX_LIMIT_FACTOR: f64 = 3.0;
 
 /// Draws the plot as SVG, with a panel per series, all on the same axes.
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
+pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
     let panels: Vec<LatencyPanel<'_>> = series.iter().map(LatencyPanel::new).collect();
     if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
         bail!(nothing_to_draw(series));
@@ -51,20 +55,12 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let (words, x_title) = (series[0].axis.words(), series[0].axis_title());
     let latency = Series::latency_name(series);
     let title = format!("Latency against {words}");
-    let line = format!(
-        "Points are runs. Lines are least squares: latency = k · {words} + b; bands and ± are 95 % confidence."
-    );
-    let linear = match series[0].axis_unit() {
-        "" => "linear".to_owned(),
-        unit => format!("linear ({unit})"),
-    };
     let max_points = runs::points_per_group(panels.len() * QUANTILES.len());
     let layout = Layout {
         page,
         title: &title,
         subtitle: &[
-            &line,
-            "Dashed: where the linear fit does not hold (lack-of-fit test on repetitions).",
+            "Points are runs. Lines are least squares over the fitted range; bands and ± are 95 % confidence.",
             runs::thinning_notice(
                 panels.iter().flat_map(|panel| &panel.curves).map(|curve| curve.runs.len()),
                 max_points,
@@ -77,25 +73,25 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let rows = panels.len().div_ceil(per_row) as i32;
     let width = layout::width(page, if columns == 1 { WIDE_PANEL } else { NARROW_PANEL });
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
-    // A paper's column is too narrow for the table of fits, which belongs in the figure's caption.
-    let fits = if page.width().is_some() { SHORT_LEGEND } else { LEGEND };
+    let (x, y, limits, above) = axes_around(&panels, limits);
+    let keys: Vec<Vec<KeyRow>> = panels.iter().map(|panel| panel.key(&above, width - INDENT)).collect();
+    let fits = (keys.iter().map(Vec::len).max().unwrap_or_default() as i32 + 2) * LEGEND_ROW;
     let legend = fits + Recommended::entry(recommended, series).map_or(0, |_| LEGEND_ROW);
     let height = legend + chart_height + axes::BELOW;
     let size = (columns * (width + MARGIN) - MARGIN, rows * (height + ROW_GAP) - ROW_GAP);
     ensure!(size.1 < 20_000, "{} series are too many for one plot", panels.len());
-    let (x, y) = axes_around(&panels);
     Ok(layout.draw(size, |canvas, top| {
         for (index, panel) in panels.iter().enumerate() {
             let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
             let (left, top) = (MARGIN + column * (width + MARGIN), top + row * (height + ROW_GAP));
             // The panels of a row share a vertical axis, so one title is enough.
             let y = if column == 0 { y.clone().titled(format!("{latency} (ms)")) } else { y.clone() };
-            match page.width() {
-                Some(_) => panel.draw_short_legend(canvas, (left, top)),
-                None => panel.draw_legend(canvas, (left, top), &linear),
+            canvas.write((left, top + 12), &panel.title, bold(16), INK);
+            for (line, row) in (1..).zip(&keys[index]) {
+                row.draw(canvas, (left, top + 14 + line * LEGEND_ROW));
             }
             let star = Recommended::entry(recommended, [panel.series]);
-            Legend::column(star).draw(canvas, (left, top + fits - LEGEND_ROW / 2));
+            Legend::column(star).draw(canvas, (left, top + 2 + (keys[index].len() as i32 + 1) * LEGEND_ROW));
             let axes = Axes {
                 left: left + axes::LEFT,
                 top: top + legend,
@@ -105,22 +101,32 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
                 y,
             };
             let mut chart = Chart::new(canvas, axes);
+            limits.iter().for_each(|limit| limit.draw(&mut chart));
             panel.draw_chart(&mut chart, max_points);
             let curves = || panel.curves.iter().map(|curve| &*curve.runs);
             curves().for_each(|runs| chart.avoid_line(&runs::medians(runs)));
             // Stars go on the first curve, the maximum, because the limits apply to it.
             let runs: Vec<_> = curves().map(|runs| (panel.series, runs)).collect();
             recommended::mark(&mut chart, recommended, &runs);
+            limits.iter().for_each(|limit| limit.label(&mut chart));
         }
     }))
 }
 
-/// Returns x and y axes from 0 that cover every run.
-fn axes_around(panels: &[LatencyPanel<'_>]) -> (Axis, Axis) {
+/// Returns x and y axes from 0 that cover every run, the latency limits on them, and those far above.
+fn axes_around(
+    panels: &[LatencyPanel<'_>],
+    limits: &[Limits],
+) -> (Axis, Axis, Vec<LimitLine>, Vec<LimitLine>) {
     let runs = || panels.iter().flat_map(|panel| &panel.curves).flat_map(|curve| &curve.runs);
     let x = runs().map(|run| run.at.0).fold(0.0, f64::max);
     let y = runs().map(|run| run.at.1).fold(0.0, f64::max);
-    (Axis::linear(x), Axis::linear(y))
+    let lines = [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)]
+        .into_iter()
+        .flat_map(|(metric, quantile)| LimitLine::all(limits, metric, style::of(quantile).colour));
+    let (near, above): (Vec<_>, Vec<_>) = lines.partition(|line| line.value <= MAX_LIMIT_FACTOR * y);
+    let y = near.iter().map(|line| line.value).fold(y, f64::max);
+    (Axis::linear(x), Axis::linear(y), near, above)
 }
 
 /// The curves of one series.
@@ -158,45 +164,38 @@ impl<'a> LatencyPanel<'a> {
         // Draw the maximum last, so that the nearby 95th percentile does not cover it.
         for curve in self.curves.iter().rev() {
             let note = |record: &RunRecord| note(self.series, record);
-            runs::draw(chart, (curve.look(), RADIUS, max_points), &curve.runs, note);
+            let mut points = runs::draw(chart, (curve.look(), RADIUS, max_points), &curve.runs, note);
+            points.retain(|(x, _)| curve.fit.as_ref().is_ok_and(|fit| !fit.range().contains(x)));
+            chart.draw(points.into_iter().map(|at| shapes::hole(at, curve.look(), RADIUS)));
         }
     }
 
-    /// Draws the series' name and a key to the quantiles above the chart.
-    fn draw_short_legend(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
-        canvas.write((x, y + 10), &self.title, bold(14), INK);
-        let mut at = x;
+    /// Lays out the equations within `width` pixels, and names the limits that lie `above` the chart.
+    fn key(&self, above: &[LimitLine], width: i32) -> Vec<KeyRow> {
+        let mut rows = Vec::new();
         for curve in &self.curves {
-            sample(canvas, (at, y + 34), curve.look());
-            canvas.write((at + 52, y + 34), curve.quantile.name(), regular(14), INK);
-            at += 100;
+            let (text, remark) = match &curve.fit {
+                Ok(fit) => (
+                    equation(self.series, curve.quantile, fit),
+                    format!("R² = {:.4}, {}", fit.line.r_squared, scope(self.series, fit)),
+                ),
+                Err(error) => (curve.quantile.name().to_owned(), error.to_string()),
+            };
+            rows.extend(KeyRow::wrapped(Some(KeySymbol::Curve(curve.look())), &text, &remark, width));
         }
-    }
-
-    /// Draws the table of fits above the chart, where it cannot cover a point.
-    fn draw_legend(&self, canvas: &mut Canvas, (x, y): (i32, i32), range: &str) {
-        let [sample_x, name, k, b, r, linear] = [0, 54, 104, 214, 332, 396].map(|offset| x + offset);
-        canvas.write((x, y + 14), &self.title, bold(17), INK);
-        let header = y + 40;
-        for (at, label) in [(k, "slope k"), (b, "intercept b (ms)"), (r, "R²"), (linear, range)] {
-            canvas.write((at, header), label, regular(13), MUTED);
+        if self.curves.iter().any(|curve| curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)) {
+            rows.extend(KeyRow::wrapped(
+                Some(KeySymbol::Hollow),
+                "hollow: run outside the fitted range",
+                "",
+                width,
+            ));
         }
-        for (line, curve) in (1..).zip(&self.curves) {
-            let middle = header + line * LEGEND_ROW;
-            sample(canvas, (sample_x, middle), curve.look());
-            canvas.write((name, middle), curve.quantile.name(), bold(14), INK);
-            match &curve.fit {
-                Ok(Fit { line: fit, .. }) => {
-                    let slope = format!("{:.2} ± {:.2}", fit.slope, fit.slope_margin());
-                    let intercept = format!("{:.0} ± {:.0}", fit.intercept, fit.intercept_margin());
-                    canvas.write((k, middle), &slope, regular(14), INK);
-                    canvas.write((b, middle), &intercept, regular(14), INK);
-                    canvas.write((r, middle), &format!("{:.4}", fit.r_squared), regular(14), INK);
-                    canvas.write((linear, middle), &curve.linear_range_text(), regular(14), INK);
-                }
-                Err(error) => canvas.write((k, middle), &error.to_string(), regular(13), MUTED),
-            }
+        if !above.is_empty() {
+            let labels: Vec<&str> = above.iter().map(|limit| limit.label.as_str()).collect();
+            rows.extend(KeyRow::wrapped(None, "", &format!("above the chart: {}", labels.join("; ")), width));
         }
+        rows
     }
 }
 
@@ -208,64 +207,29 @@ impl<'a> FittedCurve<'a> {
     }
 
     fn look(&self) -> Look {
-        style::of(self.quantile)
-    }
-
-    /// Returns the x range of the runs. The fitted line is not extrapolated beyond it.
-    fn range(&self) -> Range<f64> {
-        let xs = || self.runs.iter().map(|run| run.at.0);
-        xs().fold(f64::INFINITY, f64::min)..xs().fold(0.0, f64::max)
-    }
-
-    /// Returns the x range in which the fit is linear. Without a lack-of-fit test, that is the whole range.
-    fn linear_range(&self) -> Range<f64> {
-        let Ok(fit) = &self.fit else { return self.range() };
-        match &fit.linear {
-            _ if fit.lack_of_fit.is_none_or(|test| test.accepts()) => self.range(),
-            Some((range, _)) => *range.start()..*range.end(),
-            None => 0.0..0.0,
-        }
-    }
-
-    /// Formats the linear range for the table of fits.
-    fn linear_range_text(&self) -> String {
-        let tested = self.fit.as_ref().is_ok_and(|fit| fit.lack_of_fit.is_some());
-        match self.linear_range() {
-            _ if !tested => "–".to_owned(),
-            Range { start, end } if start < end => format!("{start:.0}–{end:.0}"),
-            _ => "nowhere".to_owned(),
-        }
+        let is_bent = self.fit.as_ref().is_ok_and(|fit| fit.is_linear() == Some(false));
+        Look { dash: is_bent.then_some((5, 4)), ..style::of(self.quantile) }
     }
 
     fn draw_band(&self, chart: &mut Chart<'_>) {
         const STEPS: i32 = 60;
-        let Ok(Fit { line: fit, .. }) = &self.fit else { return };
-        let Range { start, end } = self.range();
+        let Ok(fit) = &self.fit else { return };
+        let (line, (start, end)) = (&fit.line, fit.range().clone().into_inner());
         let xs = || (0..=STEPS).map(|step| start + (end - start) * f64::from(step) / f64::from(STEPS));
-        let edge =
-            |sign: f64| -> Vec<Point> { xs().map(|x| (x, fit.at(x) + sign * fit.band_margin(x))).collect() };
+        let edge = |sign: f64| -> Vec<Point> {
+            xs().map(|x| (x, line.at(x) + sign * line.band_margin(x))).collect()
+        };
         chart.band([&edge(1.0), &edge(-1.0)], self.look().colour, 0.16);
     }
 
+    /// Draws the line over the range that it was fitted on; dashed if latency is not linear there.
     fn draw_line(&self, chart: &mut Chart<'_>) {
-        const DASHED: Option<(i32, i32)> = Some((5, 4));
-        let Ok(Fit { line: fit, .. }) = &self.fit else { return };
-        let (all, linear_range) = (visible(self.range(), fit, &chart.axes), self.linear_range());
-        let look = self.look();
-        let dashed = Look { dash: DASHED, ..look };
-        let segments = if linear_range.start < linear_range.end {
-            vec![
-                (all.start..linear_range.start.min(all.end), dashed),
-                (linear_range.start.max(all.start)..linear_range.end.min(all.end), look),
-                (linear_range.end.max(all.start)..all.end, dashed),
-            ]
-        } else {
-            vec![(all, dashed)]
-        };
-        for (Range { start, end }, look) in
-            segments.into_iter().filter(|(segment, _)| segment.start < segment.end)
-        {
-            chart.line(&[start, end].map(|x| (x, fit.at(x))), look, 2.0);
+        let Ok(fit) = &self.fit else { return };
+        let Range { start, end } = visible(*fit.range().start()..*fit.range().end(), &fit.line, &chart.axes);
+        if start < end {
+            let ends = [start, end].map(|x| (x, fit.line.at(x)));
+            chart.line(&ends, self.look(), 2.0);
+            chart.avoid_line(&ends);
         }
     }
 }
@@ -283,6 +247,7 @@ fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plot::page::Page;
     use node::StrategyKind;
 
     use bench_sweep::examples::example;
@@ -296,7 +261,13 @@ mod tests {
         let svg = draw(Content::of(&series)).unwrap();
         assert_eq!(svg, draw(Content::of(&series)).unwrap());
         assert!(svg.starts_with("<svg width=\"856\""), "{}", &svg[..80]);
-        for word in ["slope k", "batch timeout (ms)", "stable latency (ms)", "hub (7 runs)", "25 nodes"] {
+        for word in [
+            "p50 = (0.500 ± 0.000) · timeout + 200 ms",
+            "batch timeout (ms)",
+            "stable latency (ms)",
+            "hub (7 runs)",
+            "25 nodes",
+        ] {
             assert!(svg.contains(word), "{word}");
         }
     }
@@ -309,19 +280,36 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_solid_where_it_fits_alone() {
-        let max = |records: &[RunRecord]| {
-            let series = Series::group(records);
-            let panel = LatencyPanel::new(&series[0]);
-            (panel.curves[0].linear_range(), panel.curves[0].linear_range_text())
-        };
-        assert_eq!(max(&swept(|timeout| timeout + 100)), (200.0..1000.0, "200–1000".to_owned()));
+    fn the_equation_and_its_range_are_shown_at_every_width() {
         let bent = swept(|timeout| if timeout < 800 { timeout + 100 } else { 3 * timeout });
-        assert_eq!(max(&bent), (200.0..600.0, "200–600".to_owned()));
-        let nowhere = swept(|timeout| 500 + timeout / 200 % 2 * 1000);
-        assert_eq!(max(&nowhere).1, "nowhere");
-        let single: Vec<RunRecord> = bent.iter().step_by(2).cloned().collect();
-        assert_eq!(max(&single), (200.0..1000.0, "–".to_owned()));
+        let series = Series::group(&bent);
+        let paper = |mm| Page::paper(mm, None, false).unwrap();
+        for page in [Page::SCREEN, paper(140.0), paper(84.0)] {
+            let svg = draw(Content { page, ..Content::of(&series) }).unwrap();
+            for text in ["max = (1.000 ± 0.002) · timeout + 102 ms", "fitted on 200–600 ms<", "hollow: "]
+            {
+                assert!(svg.contains(text), "{page:?}: {text}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_line_that_fits_nowhere_says_so() {
+        let svg =
+            draw(Content::of(&Series::group(&swept(|timeout| 500 + timeout / 200 % 2 * 1000)))).unwrap();
+        assert!(svg.contains("fitted on 200–1000 ms, not linear") && !svg.contains("hollow"));
+    }
+
+    #[test]
+    fn limits_are_drawn_or_named() {
+        let records = [50, 100, 200].map(|timeout| example(timeout, 1));
+        let svg =
+            draw(Content { limits: &Limits::CHALLENGES, ..Content::of(&Series::group(&records)) }).unwrap();
+        for text in
+            [">3d: median &lt; 400 ms<", ">3d: max &lt; 600 ms<", "above the chart: 3e: max &lt; 2000 ms"]
+        {
+            assert!(svg.contains(text), "{text}");
+        }
     }
 
     #[test]

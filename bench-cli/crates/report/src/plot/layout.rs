@@ -63,7 +63,7 @@ impl Layout<'_> {
 }
 
 /// Wraps lines at spaces to `width` pixels. A single word may be wider.
-fn wrap_lines(texts: &[&str], font: Font, width: i32) -> Vec<String> {
+pub(super) fn wrap_lines(texts: &[&str], font: Font, width: i32) -> Vec<String> {
     let fits = |_, line: &str| text_width(line, font) <= f64::from(width);
     texts.iter().filter(|text| !text.is_empty()).flat_map(|text| wrap::lines(text, fits)).collect()
 }

@@ -10,10 +10,11 @@ use super::canvas::RADIUS;
 use super::chart::Chart;
 use super::layout::{self, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
+use super::limits::LimitLine;
 use super::multiples::multiples;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
-use super::style::{self, Look};
+use super::style::{self, Look, MUTED};
 use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::model::MessageModel;
 use bench_sweep::record::RunRecord;
@@ -27,7 +28,7 @@ const STEPS: u32 = 200;
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
+pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
     let panels: Vec<Vec<MessageCurve<'_>>> = multiples(series).into_iter().map(curves).collect();
     let all = || panels.iter().flatten();
     ensure!(all().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
@@ -46,7 +47,8 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     };
     let title = format!("Messages against {}", series[0].axis.words());
     let layout = Layout { page, title: &title, subtitle, footer: layout::settings(series) };
-    let (x, y) = axes_around(&all().collect::<Vec<_>>(), series[0].axis_title());
+    let limits = LimitLine::all(limits, Metric::MsgsPerOp, MUTED);
+    let (x, y) = axes_around(&all().collect::<Vec<_>>(), &limits, series[0].axis_title());
     let entries = |panel: &Vec<MessageCurve<'_>>| {
         let curves = panel.iter().map(|curve| curve.entry(has_models));
         Legend::column(curves.chain(Recommended::entry(recommended, panel.iter().map(|curve| curve.series))))
@@ -63,9 +65,11 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
             top += legend.height();
             let axes = Axes { left, top, width, height, x: x.clone(), y: y.clone() };
             let mut chart = Chart::new(canvas, axes);
+            limits.iter().for_each(|limit| limit.draw(&mut chart));
             panel.iter().for_each(|curve| curve.draw(&mut chart, max_points));
             let runs: Vec<_> = panel.iter().map(|curve| (curve.series, &*curve.runs)).collect();
             recommended::mark(&mut chart, recommended, &runs);
+            limits.iter().for_each(|limit| limit.label(&mut chart));
             top += height + axes::BELOW;
         }
     }))
@@ -79,12 +83,13 @@ fn curves<'a>(series: &'a [Series<'_>]) -> Vec<MessageCurve<'a>> {
         .collect()
 }
 
-/// Returns axes that cover every run, and each model's prediction at the longest timeout.
-fn axes_around(curves: &[&MessageCurve<'_>], title: String) -> (Axis, Axis) {
+/// Returns axes that cover every run and limit, and each model's prediction at the longest timeout.
+fn axes_around(curves: &[&MessageCurve<'_>], limits: &[LimitLine], title: String) -> (Axis, Axis) {
     let runs = || curves.iter().flat_map(|curve| &curve.runs).map(|run| run.at);
     let longest = runs().map(|at| at.0).fold(0.0, f64::max);
     let models = curves.iter().filter_map(|curve| Some(predict(curve.model.as_ref()?, longest)));
-    let messages = Axis::logarithmic(runs().map(|at| at.1).chain(models));
+    let messages =
+        Axis::logarithmic(runs().map(|at| at.1).chain(models).chain(limits.iter().map(|limit| limit.value)));
     (Axis::linear(longest).titled(title), messages.titled(axes::MESSAGES))
 }
 

@@ -1,12 +1,13 @@
 //! Plots of a sweep, drawn by plotters from the recorded runs.
 //!
-//! [`latency`], [`messages`], [`frontier`], [`distribution`] and [`effects`] plot one sweep, [`overlay`]
-//! compares several, and [`store`] plots a single run. They are built from these parts:
+//! [`latency`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep,
+//! [`overlay`] compares several, and [`store`] plots a single run. They are built from these parts:
 //!
 //! | module | part |
 //! |---|---|
 //! | [`layout`] | title, subtitle and footer |
 //! | [`legend`] | the legend |
+//! | [`key`] | the legend of [`latency`], with the equations |
 //! | [`chart`] | one chart: lines, bands, markers, tooltips and labels in data coordinates |
 //! | [`axes`] | plotters coordinates, grid, tick labels and axis titles |
 //! | [`shapes`] | lines, areas and markers as plotters elements |
@@ -14,6 +15,8 @@
 //! | [`multiples`] | splits many series into panels |
 //! | [`runs`] | runs as points with tooltips |
 //! | [`recommended`] | recommended configurations as stars |
+//! | [`limits`] | limits as labelled lines |
+//! | [`rename`] | the user's names for series |
 //! | [`style`] | colours, markers and fonts |
 //! | [`canvas`] | the SVG document, in pixels |
 //! | [`backend`] | the plotters backend that writes SVG elements |
@@ -33,21 +36,26 @@ pub mod distribution;
 pub mod effects;
 mod file;
 mod frontier;
+mod heat_map;
+mod key;
 mod labels;
 pub mod latency;
 pub mod layout;
 pub mod legend;
+mod limits;
 mod messages;
 mod multiples;
 pub mod overlay;
 pub mod page;
 mod recommended;
+pub mod rename;
 mod runs;
 mod shapes;
 pub mod store;
 pub mod style;
 
 pub use self::file::{check_output, write};
+pub use self::heat_map::has_heat_map;
 use self::page::Page;
 pub use self::recommended::Recommended;
 use bench_sweep::analysis::Series;
@@ -82,11 +90,15 @@ pub const EFFECTS: &str = "effects";
 /// The file name of the distribution plot, which needs the stable latencies in `latencies.csv`.
 pub const DISTRIBUTION: &str = "latency-distribution";
 
+/// The file name of the heat map; see [`has_heat_map`].
+pub const HEAT_MAP: &str = "heat-map";
+
 /// Every plot of a sweep.
-pub const PICTURES: [PlotKind; 5] = [
+pub const PICTURES: [PlotKind; 6] = [
     ("latency-fit", "Latency with fitted lines", latency::draw),
     ("msgs-per-op", "Messages per operation", messages::draw),
     ("frontier", "Messages per operation against latency", frontier::draw),
     (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
     (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),
+    (HEAT_MAP, "Messages and latency of each configuration, and where the limits are met", heat_map::draw),
 ];

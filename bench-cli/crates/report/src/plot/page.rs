@@ -21,6 +21,8 @@ pub struct Page {
     paper: Option<Paper>,
     /// Whether to draw the title, subtitle and footer.
     pub is_titled: bool,
+    /// Whether to draw the published results of other people's nodes.
+    pub(super) has_others: bool,
 }
 
 /// A column's width, and the physical size of a pixel in it.
@@ -36,7 +38,12 @@ impl Page {
 
     /// Creates a page for a screen, where each plot chooses its own width.
     pub const fn screen(is_titled: bool) -> Page {
-        Page { paper: None, is_titled }
+        Page { paper: None, is_titled, has_others: true }
+    }
+
+    /// Leaves out the published results of other people's nodes.
+    pub const fn without_others(self) -> Page {
+        Page { has_others: false, ..self }
     }
 
     /// Creates a column of `width_mm` in which most text has `font_size` points (default 8).
@@ -56,7 +63,7 @@ impl Page {
                 "with a font size of {font_size} pt the smallest text would have {smallest:.1} pt; use at least {min_size:.1}"
             ));
         }
-        let page = Page { paper: Some(Paper { width_mm, points_per_pixel }), is_titled };
+        let page = Page { paper: Some(Paper { width_mm, points_per_pixel }), ..Page::screen(is_titled) };
         if page.width().is_some_and(|pixels| f64::from(pixels) < MIN_PIXELS) {
             return Err(format!("{width_mm:.1} mm is too narrow for a font size of {font_size} pt"));
         }

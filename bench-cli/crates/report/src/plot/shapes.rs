@@ -71,6 +71,12 @@ pub(super) fn marker(at: Point, look: Look, radius: f64) -> Element {
     rimmed_polygon(at, outline, look.colour, radius, RIM)
 }
 
+/// Builds the white centre that makes a marker of the same `look` and `radius` hollow.
+pub(super) fn hole(at: Point, look: Look, radius: f64) -> Element {
+    const OUTLINE: f64 = 1.4;
+    marker(at, Look { colour: WHITE, ..look }, radius - OUTLINE - RIM)
+}
+
 /// Builds the ring around a marker on the Pareto front.
 pub(super) fn ring(at: Point) -> Element {
     (EmptyElement::at(at) + Circle::new(CENTRE, to_units(RADIUS + 2.8), stroke(INK, 1.2))).into_dyn()

@@ -58,7 +58,7 @@ impl Warning {
                 let (fits, text) = match Fit::of(series, quantile) {
                     Ok(fit) => (
                         &mut warnings,
-                        misfit(&fit).map(|text| format!("{name}, {}: {text}", quantile.name())),
+                        misfit(&fit, series).map(|text| format!("{name}, {}: {text}", quantile.name())),
                     ),
                     Err(reason) => (&mut missing, Some(format!("no line for {name}: {reason}"))),
                 };
@@ -172,8 +172,8 @@ impl Warning {
 }
 
 /// Explains why the line is a poor fit, or returns `None` if it fits.
-fn misfit(fit: &Fit) -> Option<String> {
-    let Some(test) = fit.lack_of_fit.filter(|test| !test.accepts()) else {
+fn misfit(fit: &Fit, series: &Series<'_>) -> Option<String> {
+    let Some(test) = fit.lack_of_fit.filter(|_| fit.linear.is_none() || fit.left_out() > 0) else {
         return fit.robust_disagrees().then(|| {
             format!(
                 "the robust line (Theil–Sen: k = {:.3}, b = {:.0} ms) is outside the intervals of least squares; look \
@@ -182,13 +182,23 @@ fn misfit(fit: &Fit) -> Option<String> {
             )
         });
     };
-    let linear = fit.linear.as_ref().map(|(range, line)| {
-        let (start, end, k, b) = (range.start(), range.end(), line.slope, line.intercept);
-        format!("linear from {start} to {end} ms, with k = {k:.3} and b = {b:.0} ms")
-    });
-    let linear = linear.unwrap_or_else(|| "not linear over any three adjacent timeouts either".to_owned());
+    let outcome = match &fit.linear {
+        Some((range, _)) => {
+            let range = format!("{}–{} {}", range.start(), range.end(), series.axis_unit());
+            format!(
+                "the line is fitted on {} and leaves out {}",
+                range.trim_end(),
+                count(fit.left_out(), "run")
+            )
+        }
+        None => "the line only shows the trend".to_owned(),
+    };
+    let values = match &series.axis {
+        Parameter::BatchTimeout => "timeouts".to_owned(),
+        other => format!("values of {}", other.words()),
+    };
     let p = if test.p < 0.001 { "p < 0.001".to_owned() } else { format!("p = {:.3}", test.p) };
-    Some(format!("not linear over all timeouts (lack of fit: F = {:.1}, {p}); {linear}", test.f))
+    Some(format!("not linear over all {values} (lack of fit: F = {:.1}, {p}); {outcome}", test.f))
 }
 
 /// Counts the late runs on each host, highest count first. Empty if all runs were on one host.
@@ -311,7 +321,10 @@ mod tests {
     #[test]
     fn a_bend_is_reported_with_the_straight_range() {
         let warnings = messages(&swept(|timeout| if timeout < 600 { timeout + 200 } else { 3 * timeout }));
-        assert!(warnings[0].contains("linear from 50 to 400 ms, with k = 1.0"), "{warnings:?}");
+        assert!(
+            warnings[0].contains("the line is fitted on 50–400 ms and leaves out 6 runs"),
+            "{warnings:?}"
+        );
         assert!(warnings[0].starts_with("hub, max: ") && warnings[0].contains("p < 0.001"), "{warnings:?}");
     }
 

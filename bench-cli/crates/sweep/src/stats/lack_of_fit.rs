@@ -16,6 +16,12 @@ use super::least_squares::Line;
 pub const SIGNIFICANCE: f64 = 0.01;
 /// A line is accepted if every group mean is within this fraction of it, even if the bend is significant.
 pub const NEGLIGIBLE: f64 = 0.05;
+/// A bend that causes at most this share of the variance is accepted, so R² ≥ 0.99 always counts as linear.
+const SMALL_SHARE: f64 = 0.01;
+/// A bend that causes more than this share of the variance is rejected on [`WEAK_SIGNIFICANCE`] already.
+const LARGE_SHARE: f64 = 0.05;
+/// The p-value below which a large bend is rejected. Noisy repetitions would otherwise excuse any bend.
+const WEAK_SIGNIFICANCE: f64 = 0.1;
 
 /// The result of a lack-of-fit test.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -54,7 +60,25 @@ impl LackOfFit {
         })
     }
 
-    /// Returns whether the line fits: the deviation is either not significant or negligible.
+    /// Returns the share of the variance of y that is due to the bend, from 0 to 1. `line` is the tested line.
+    pub fn share(&self, line: &Line) -> f64 {
+        let (between, within) = self.degrees_of_freedom;
+        // The residuals are the sum of lack of fit and pure error; F gives their ratio.
+        let lack = self.f * between as f64;
+        (1.0 - line.r_squared) * lack / (lack + within as f64)
+    }
+
+    /// Returns whether the tested `line` fits, judging the bend by both its size and its significance.
+    pub fn is_linear(&self, line: &Line) -> bool {
+        match self.share(line) {
+            ..=SMALL_SHARE => true,
+            ..=LARGE_SHARE => self.accepts(),
+            _ => self.p >= WEAK_SIGNIFICANCE || self.largest_deviation <= NEGLIGIBLE,
+        }
+    }
+
+    /// Returns whether the deviation is either not significant or negligible. [`LackOfFit::is_linear`] also
+    /// considers its share of the variance.
     pub fn accepts(&self) -> bool {
         self.p >= SIGNIFICANCE || self.largest_deviation <= NEGLIGIBLE
     }
@@ -77,7 +101,9 @@ pub fn longest_fit(points: &[(f64, f64)]) -> Option<(RangeInclusive<f64>, Line)>
         let inside = |p: &&(f64, f64)| (xs[first]..=xs[last]).contains(&p.0);
         let part: Vec<(f64, f64)> = points.iter().filter(inside).copied().collect();
         let line = Line::fit(&part).ok()?;
-        LackOfFit::test(&part, &line).filter(LackOfFit::accepts).map(|_| (xs[first]..=xs[last], line))
+        LackOfFit::test(&part, &line)
+            .filter(|test| test.is_linear(&line))
+            .map(|_| (xs[first]..=xs[last], line))
     };
     (3..=xs.len()).rev().find_map(|count| {
         let accepted = (0..=xs.len() - count).filter_map(|first| fits(first, first + count - 1));

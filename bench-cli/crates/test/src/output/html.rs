@@ -87,6 +87,8 @@ pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
                     } @else if let Some((value, remark)) = cell.split_once(" (") {
                         // Small print for ranges and remarks leaves room for more columns.
                         td { (value) " " small { "(" (remark) } }
+                    } @else if cell == "pass" || cell == "fail" {
+                        td class=(cell) { (cell) }
                     } @else {
                         td { (cell) }
                     }

@@ -137,7 +137,7 @@ struct Scene<'a> {
 }
 
 impl<'a> Scene<'a> {
-    fn new(Content { series, limits, recommended, .. }: Content<'a>) -> anyhow::Result<Scene<'a>> {
+    fn new(Content { series, limits, recommended, page }: Content<'a>) -> anyhow::Result<Scene<'a>> {
         let mut standings = pareto::standings(series);
         let is_dominated = |fronts: Fronts| !fronts.median || !fronts.max;
         // If every configuration is on the front, rings add no information.
@@ -157,7 +157,8 @@ impl<'a> Scene<'a> {
         // The models describe the bundled node's strategies and do not apply to other nodes.
         let has_models = series.iter().any(|series| series.strategy().is_some()) && series.iter().all(same);
         let cluster = first.filter(|_| has_models);
-        let published = if Series::challenges(series).is_empty() { Vec::new() } else { best_known() };
+        let has_others = page.has_others && !Series::challenges(series).is_empty();
+        let published = if has_others { best_known() } else { Vec::new() };
         let front = match pareto::fronts(series) {
             0 | 1 => "Pareto front: no other configuration is significantly better",
             _ => {
@@ -198,7 +199,8 @@ impl<'a> Scene<'a> {
         let front = self.curves.iter().any(|curve| !curve.fronts.is_empty());
         let front = front.then(|| Entry::new(Symbol::Front, self.front));
         let models = self.cluster.map(|_| Entry::new(models::SYMBOL, "model; band: up to one hop less"));
-        let others = (!self.published.is_empty()).then(|| Entry::new(Symbol::Others, "others' nodes"));
+        let others =
+            (!self.published.is_empty()).then(|| Entry::new(Symbol::Others, "other people's solutions"));
         let recommended = Recommended::entry(self.recommended, self.curves.iter().map(|curve| curve.series));
         curves.chain(recommended).chain(front).chain(models).chain(others).collect()
     }
@@ -213,6 +215,7 @@ impl<'a> Scene<'a> {
         // Message counts do not depend on `which`, so both panels get the same y axis.
         let messages = runs().map(|run| which.at(run).1);
         let messages = messages.chain(self.published.iter().map(|one| one.msgs_per_op));
+        let messages = messages.chain(self.limits.iter().filter_map(|limits| limits.msgs_per_op));
         Axes {
             left,
             top,

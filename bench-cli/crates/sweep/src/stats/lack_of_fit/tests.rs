@@ -72,3 +72,29 @@ fn without_repetitions_there_is_no_test() {
     let equal = [(1.0, 1.0), (1.0, 1.0), (2.0, 2.5), (3.0, 3.0)];
     assert_eq!(LackOfFit::test(&equal, &Line::fit(&equal).unwrap()), None);
 }
+
+/// Tests the line through three runs at each of x = 1 to 6, which lie `bend` above or below y = 100 x.
+fn judged(bend: f64, noise: f64) -> (Line, LackOfFit) {
+    let means = (1..=6).zip([1.0, 0.0, -1.0, -1.0, 0.0, 1.0]).map(|(x, side)| (f64::from(x), side * bend));
+    let points: Vec<(f64, f64)> =
+        means.flat_map(|(x, off)| [-noise, 0.0, noise].map(|noise| (x, 100.0 * x + off + noise))).collect();
+    let line = Line::fit(&points).unwrap();
+    (line, LackOfFit::test(&points, &line).unwrap())
+}
+
+#[test]
+fn a_small_bend_is_linear_however_significant() {
+    let (line, test) = judged(14.0, 0.1);
+    close(line.r_squared, 0.9955, 1e-4);
+    close(test.share(&line), 0.00446, 1e-2);
+    assert!(test.p < 1e-9 && test.is_linear(&line), "{test:?}");
+}
+
+#[test]
+fn a_large_bend_is_not_excused_by_noise_but_noise_alone_is_no_bend() {
+    let (line, test) = judged(55.0, 45.0);
+    close(line.r_squared, 0.90, 1e-2);
+    assert!(test.p > SIGNIFICANCE && !test.is_linear(&line), "{test:?}");
+    let (line, test) = judged(0.0, 70.0);
+    assert!(line.r_squared < 0.91 && test.is_linear(&line), "{test:?}");
+}

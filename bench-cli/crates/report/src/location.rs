@@ -1,0 +1,58 @@
+//! Where the commands of `report.html` run. The page may be shared or moved, so it has no absolute paths.
+
+use std::path::{Component, Path, PathBuf};
+
+use bench_sweep::spec::{Node, SweepSpec};
+
+/// The default parent of a sweep's folder.
+const RESULTS: &str = "results";
+
+/// A working directory for commands, described by a path that resolves in it.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Location {
+    /// The sweep's folder, relative to the working directory.
+    pub(crate) folder: String,
+    /// The path by which the reader recognises the working directory: the node, or else `folder`.
+    pub(crate) landmark: String,
+}
+
+impl Location {
+    /// Chooses the directory in which the node's relative path resolves, or else the one above the sweep.
+    pub(crate) fn new(folder: &Path, spec: Option<&SweepSpec>) -> Location {
+        let has_dots = folder.components().any(|part| part == Component::ParentDir);
+        let resolved = has_dots.then(|| folder.canonicalize().ok()).flatten();
+        let folder = resolved.as_deref().unwrap_or(folder);
+        if let Some(spec) = spec
+            && let Node::Program(program) = &spec.node
+            && let Some(start) = spec.start(folder)
+        {
+            return Location { folder: relative(folder, &start), landmark: program.display().to_string() };
+        }
+        let above = folder.ancestors().skip(1).find(|parent| !parent.ends_with(RESULTS));
+        let folder = relative(folder, above.unwrap_or(folder));
+        Location { landmark: folder.clone(), folder }
+    }
+}
+
+/// Returns the path from `base` to `path`, both of which are absolute.
+fn relative(path: &Path, base: &Path) -> String {
+    let shared = path.components().zip(base.components()).take_while(|(a, b)| a == b).count();
+    let up = base.components().skip(shared).map(|_| Component::ParentDir);
+    let path: PathBuf = up.chain(path.components().skip(shared)).collect();
+    if path.as_os_str().is_empty() { ".".to_owned() } else { path.display().to_string() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_leave_out_the_home_directory() {
+        let folder = |path| Location::new(Path::new(path), None).folder;
+        assert_eq!(
+            [folder("/home/a/results/v1"), folder("/home/a/out"), folder("/")],
+            ["results/v1", "out", "."]
+        );
+        assert_eq!(relative(Path::new("/home/a/out"), Path::new("/home/a/node")), "../out");
+    }
+}

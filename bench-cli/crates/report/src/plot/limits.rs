@@ -1,0 +1,50 @@
+//! Limits as labelled horizontal lines.
+
+use super::chart::Chart;
+use super::style::{self, Colour, Look};
+use bench_sweep::analysis::Metric;
+use bench_sweep::spec::Limits;
+
+const FONT_SIZE: i32 = 13;
+
+/// One limit on one metric.
+pub(super) struct LimitLine {
+    pub(super) value: f64,
+    /// Such as `3e: median < 1000 ms`.
+    pub(super) label: String,
+    colour: Colour,
+}
+
+impl LimitLine {
+    /// Returns a line for each of `limits` that constrains `metric`. A logarithmic axis has no place for 0.
+    pub(super) fn all(limits: &[Limits], metric: Metric, colour: Colour) -> Vec<LimitLine> {
+        let line = |limits: &Limits| {
+            let (_, value) =
+                limits.figures().into_iter().find(|&(own, value)| own == metric && value > 0.0)?;
+            let name = if limits.name.is_empty() { "limit" } else { limits.name };
+            let unit = if metric == Metric::MsgsPerOp { "" } else { " ms" };
+            Some(LimitLine { value, label: format!("{name}: {} < {value}{unit}", metric.label()), colour })
+        };
+        limits.iter().filter_map(line).collect()
+    }
+
+    /// Draws the line, and keeps labels off it.
+    pub(super) fn draw(&self, chart: &mut Chart<'_>) {
+        let ends = [chart.axes.x.start, chart.axes.x.end].map(|x| (x, self.value));
+        chart.line(&ends, Look { dash: Some((2, 3)), ..Look::solid(self.colour) }, 1.3);
+        chart.avoid_line(&ends);
+    }
+
+    /// Writes the label at the first free place along the line, or else at its right end.
+    pub(super) fn label(&self, chart: &mut Chart<'_>) {
+        const PLACES: u32 = 24;
+        /// Pixels from the line. A label farther away could be taken for that of another line.
+        const REACH: f64 = 7.0;
+        let colour = style::darker(self.colour);
+        let xs: Vec<f64> = chart.axes.x.steps(PLACES).collect();
+        if !xs.into_iter().any(|x| chart.label((x, self.value), REACH, &self.label, FONT_SIZE, colour)) {
+            let end = chart.position((chart.axes.x.end, self.value));
+            chart.labels.write_in_corner(chart.canvas, end, &self.label);
+        }
+    }
+}

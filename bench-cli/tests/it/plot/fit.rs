@@ -1,0 +1,56 @@
+//! `bench-cli plot`: one fitted line in every output, and the flags for publication.
+
+use std::fs;
+
+use bench_sweep::examples::with_max;
+
+use crate::common::{self, Place, stderr, stdout};
+
+/// Writes a sweep whose maximum latency is flat up to 200 ms, and 2 · timeout + 1 ms from there.
+fn bent_sweep() -> Place {
+    let place = Place::new();
+    let run = |timeout: u64, n: u32| with_max(timeout, n, 2 * timeout.max(200) + 2 * u64::from(n - 1));
+    let records: Vec<_> =
+        [10, 100, 200, 300, 400, 500].into_iter().flat_map(|t| [1, 2].map(|n| run(t, n))).collect();
+    fs::create_dir_all(place.path("out")).unwrap();
+    common::write_csv(&place.path("out/sweep.csv"), &records);
+    place
+}
+
+#[test]
+fn one_line_is_drawn_printed_and_exported() {
+    let place = bent_sweep();
+    let said = stdout(&place.bench(&["plot", "out"]).output().unwrap());
+    let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
+    for text in ["max = (2.000 ± 0.009) · timeout + 1 ms", "fitted on 200–500 ms"] {
+        assert!(said.contains(text) && read("latency-fit.svg").contains(text), "{text}\n{said}");
+    }
+    let summary = read("summary.md");
+    let row = summary.lines().find(|line| line.starts_with("| hub | max | 2.000 ± 0.009 |")).unwrap();
+    assert!(row.ends_with("| 200–500 | yes | 8 |"), "{row}");
+    let fits = read("fits.csv");
+    assert!(
+        fits.contains("hub,max,batch_timeout,ms,200.0,500.0,2.0,") && fits.ends_with(",true,8,4\n"),
+        "{fits}"
+    );
+    assert!(read("msgs-per-op.svg").contains("3e: msgs/op &lt; 20<"));
+    assert!(
+        read("report.html").contains("<td class=\"pass\">")
+            && read("report.html").contains("<td class=\"fail\">")
+    );
+}
+
+#[test]
+fn series_are_renamed_and_other_solutions_hidden() {
+    let place = bent_sweep();
+    let frontier = |flags: &[&str]| {
+        place.bench(&["plot", "out", "--plot", "frontier", "-o", "f.svg"]).args(flags).output().unwrap()
+    };
+    let drawn = || fs::read_to_string(place.path("f.svg")).unwrap();
+    assert!(frontier(&[]).status.success() && drawn().contains("DnMllr"));
+    assert!(frontier(&["--no-others", "--rename", "hub=Star"]).status.success());
+    assert!(drawn().contains(">Star<") && !drawn().contains(">hub<") && !drawn().contains("DnMllr"));
+    let refused = frontier(&["--rename", "tree=Star"]);
+    assert_eq!(refused.status.code(), Some(2));
+    assert!(stderr(&refused).contains("the series are \"hub\""), "{}", stderr(&refused));
+}
