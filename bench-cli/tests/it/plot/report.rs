@@ -69,8 +69,8 @@ fn other_formats_hold_the_same_rows() {
     let markdown = fs::read_to_string(out.join("summary.md")).unwrap();
     assert_eq!(
         markdown.lines().filter(|line| line.starts_with("| tree | ")).count(),
-        3 + 4 + 3,
-        "medians, fits, front"
+        3 + 4,
+        "medians and fits; all three are on the front, so it has no table"
     );
 }
 

@@ -122,7 +122,7 @@ impl Axis {
         })
     }
 
-    pub(super) fn contains(&self, value: f64) -> bool {
+    fn contains(&self, value: f64) -> bool {
         (self.start..=self.end).contains(&value)
     }
 

@@ -49,8 +49,9 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
         title: "Effects of the parameters",
         subtitle: &[
             &first_line,
-            "Small points: the median of each configuration. Percentages: share of the variance of the \
-             logarithms that the parameter alone explains; noise: not significant.",
+            "Small points: the median of each configuration.",
+            "Percentages: share of the variance of the logarithms that the parameter alone explains; noise: not \
+             significant.",
         ],
         footer: layout::settings(series),
     };

@@ -21,6 +21,7 @@ pub(super) struct KeyRow {
 pub(super) enum KeySymbol {
     Curve(Look),
     Hollow,
+    Star,
 }
 
 impl KeyRow {
@@ -53,6 +54,7 @@ impl KeyRow {
             Some(KeySymbol::Hollow) => {
                 canvas.hollow_marker((f64::from(x + 22), f64::from(y)), Look::solid(MUTED), RADIUS);
             }
+            Some(KeySymbol::Star) => canvas.star((f64::from(x + 22), f64::from(y))),
             None => {}
         }
         canvas.write((x + INDENT, y), &self.text, regular(14), INK);

@@ -11,7 +11,6 @@ use super::canvas::{RADIUS, bold};
 use super::chart::Chart;
 use super::key::{INDENT, KeyRow, KeySymbol};
 use super::layout::{self, Layout, MARGIN};
-use super::legend::Legend;
 use super::limits::LimitLine;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
@@ -74,9 +73,9 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
     let width = layout::width(page, if columns == 1 { WIDE_PANEL } else { NARROW_PANEL });
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
     let (x, y, limits, above) = axes_around(&panels, limits);
-    let keys: Vec<Vec<KeyRow>> = panels.iter().map(|panel| panel.key(&above, width - INDENT)).collect();
-    let fits = (keys.iter().map(Vec::len).max().unwrap_or_default() as i32 + 2) * LEGEND_ROW;
-    let legend = fits + Recommended::entry(recommended, series).map_or(0, |_| LEGEND_ROW);
+    let keys: Vec<Vec<KeyRow>> =
+        panels.iter().map(|panel| panel.key(recommended, &above, width - INDENT)).collect();
+    let legend = (keys.iter().map(Vec::len).max().unwrap_or_default() as i32 + 2) * LEGEND_ROW;
     let height = legend + chart_height + axes::BELOW;
     let size = (columns * (width + MARGIN) - MARGIN, rows * (height + ROW_GAP) - ROW_GAP);
     ensure!(size.1 < 20_000, "{} series are too many for one plot", panels.len());
@@ -90,8 +89,6 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
             for (line, row) in (1..).zip(&keys[index]) {
                 row.draw(canvas, (left, top + 14 + line * LEGEND_ROW));
             }
-            let star = Recommended::entry(recommended, [panel.series]);
-            Legend::column(star).draw(canvas, (left, top + 2 + (keys[index].len() as i32 + 1) * LEGEND_ROW));
             let axes = Axes {
                 left: left + axes::LEFT,
                 top: top + legend,
@@ -171,7 +168,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Lays out the equations within `width` pixels, and names the limits that lie `above` the chart.
-    fn key(&self, above: &[LimitLine], width: i32) -> Vec<KeyRow> {
+    fn key(&self, recommended: &[Recommended], above: &[LimitLine], width: i32) -> Vec<KeyRow> {
         let mut rows = Vec::new();
         for curve in &self.curves {
             let (text, remark) = match &curve.fit {
@@ -190,6 +187,9 @@ impl<'a> LatencyPanel<'a> {
                 "",
                 width,
             ));
+        }
+        if let Some(star) = Recommended::entry(recommended, [self.series]) {
+            rows.extend(KeyRow::wrapped(Some(KeySymbol::Star), &star.name, "", width));
         }
         if !above.is_empty() {
             let labels: Vec<&str> = above.iter().map(|limit| limit.label.as_str()).collect();
@@ -286,7 +286,7 @@ mod tests {
         let paper = |mm| Page::paper(mm, None, false).unwrap();
         for page in [Page::SCREEN, paper(140.0), paper(84.0)] {
             let svg = draw(Content { page, ..Content::of(&series) }).unwrap();
-            for text in ["max = (1.000 ± 0.002) · timeout + 102 ms", "fitted on 200–600 ms<", "hollow: "]
+            for text in ["max = (1.000 ± 0.005) · timeout + 102 ms", "fitted on 200–600 ms<", "hollow: "]
             {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }

@@ -148,8 +148,10 @@ mod tests {
     #[test]
     fn a_flat_range_does_not_make_the_series_flat() {
         let run = |timeout: u64, noise| with_max(timeout, 1, 2 * timeout.max(300) + noise);
-        let records: Vec<RunRecord> =
-            [0, 100, 200, 300, 500].into_iter().flat_map(|timeout| [0, 2].map(|n| run(timeout, n))).collect();
+        let records: Vec<RunRecord> = [0, 100, 200, 300, 500, 600]
+            .into_iter()
+            .flat_map(|timeout| [0, 2].map(|n| run(timeout, n)))
+            .collect();
         let fit = Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap();
         assert!(fit.line.slope == 0.0 && !fit.is_flat(), "{fit:?}");
     }

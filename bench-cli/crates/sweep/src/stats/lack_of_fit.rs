@@ -88,6 +88,10 @@ impl LackOfFit {
 /// Larger inputs are thinned out evenly.
 const MAX_XS: usize = 40;
 
+/// Like [`SMALL_SHARE`], for [`longest_fit`]. Stricter, because the longest range tends to reach into the bend,
+/// which tilts its line.
+const SMALL_SHARE_OF_PART: f64 = 0.005;
+
 /// Finds the range with the most distinct x (at least three) over which a line fits, and returns the range
 /// and its line. Ties go to the widest range. Returns `None` if there is no such range, or there are no
 /// repetitions.
@@ -101,9 +105,9 @@ pub fn longest_fit(points: &[(f64, f64)]) -> Option<(RangeInclusive<f64>, Line)>
         let inside = |p: &&(f64, f64)| (xs[first]..=xs[last]).contains(&p.0);
         let part: Vec<(f64, f64)> = points.iter().filter(inside).copied().collect();
         let line = Line::fit(&part).ok()?;
-        LackOfFit::test(&part, &line)
-            .filter(|test| test.is_linear(&line))
-            .map(|_| (xs[first]..=xs[last], line))
+        let test = LackOfFit::test(&part, &line)?;
+        let is_linear = test.is_linear(&line) && (test.accepts() || test.share(&line) <= SMALL_SHARE_OF_PART);
+        is_linear.then(|| (xs[first]..=xs[last], line))
     };
     (3..=xs.len()).rev().find_map(|count| {
         let accepted = (0..=xs.len() - count).filter_map(|first| fits(first, first + count - 1));

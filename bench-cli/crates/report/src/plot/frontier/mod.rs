@@ -215,7 +215,8 @@ impl<'a> Scene<'a> {
         // Message counts do not depend on `which`, so both panels get the same y axis.
         let messages = runs().map(|run| which.at(run).1);
         let messages = messages.chain(self.published.iter().map(|one| one.msgs_per_op));
-        let messages = messages.chain(self.limits.iter().filter_map(|limits| limits.msgs_per_op));
+        let messages = messages
+            .chain(self.limits.iter().filter_map(|limits| limits.msgs_per_op).filter(|&limit| limit > 0.0));
         Axes {
             left,
             top,

@@ -98,3 +98,13 @@ fn a_large_bend_is_not_excused_by_noise_but_noise_alone_is_no_bend() {
     let (line, test) = judged(0.0, 70.0);
     assert!(line.r_squared < 0.91 && test.is_linear(&line), "{test:?}");
 }
+
+#[test]
+fn the_range_begins_after_a_knee() {
+    let means = [(50, 187), (100, 208), (150, 212), (300, 413), (500, 711), (800, 1155)];
+    let points: Vec<(f64, f64)> = means
+        .into_iter()
+        .flat_map(|(x, y)| [y - 12, y, y + 12].map(|y| (f64::from(x), f64::from(y))))
+        .collect();
+    assert_eq!(longest_fit(&points).unwrap().0, 150.0..=800.0);
+}
