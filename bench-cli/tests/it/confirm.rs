@@ -30,10 +30,9 @@ fn recommended_configurations_are_run_again() {
     let next = format!("\n    {} sweep --spec out --out out ", common::called());
     assert!(advice.contains(&next), "{advice}");
     let report = std::fs::read_to_string(place.path().join("out/report.html")).unwrap();
-    // Commands in the report have absolute paths, so they work in any directory.
-    let folder = std::path::absolute(place.path().join("out")).unwrap().display().to_string();
-    assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder}</code>")));
-    assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder} --out {folder} ")));
+    // Commands in the report have relative paths, since the page may be shared.
+    assert!(report.contains("<code>bench-cli sweep --spec out</code>"));
+    assert!(report.contains("<code>bench-cli sweep --spec out --out out "));
     assert!(!report.contains(&common::called()));
     // The confirmation has only the recommended configurations.
     let rows = common::records(&place.path().join("out/confirm"));
