@@ -10,8 +10,8 @@ use bench_sweep::campaign::sweep::ensure_runnable;
 use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
-use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::file::SpecFile;
+use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
@@ -59,8 +59,11 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     const RUNS: usize = 18;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let engine = args.engine.engine.flatten();
-    let run = args.first_run(engine.unwrap_or(EngineKind::Embedded))?;
-    let mut findings = runtime.block_on(check_node(run, args.workload));
+    let spec = args.spec(engine.unwrap_or(EngineKind::Embedded))?;
+    let mut findings = runtime.block_on(check_node(spec.first_run()?, args.workload));
+    if let Some(started) = findings.first_mut() {
+        runtime.block_on(node::suggest_format(started, &spec, &args.engine.programs()?));
+    }
     findings.extend(check_maelstrom(&args.engine, engine)?);
     findings.extend([machine::disk(&args.out, RUNS), machine::cores(args.jobs)]);
     findings.extend([machine::timers(), machine::clock()]);
@@ -77,17 +80,17 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
 }
 
 impl DoctorArgs {
-    /// Returns the first run that `sweep` would execute with the same flags.
-    fn first_run(&self, engine: EngineKind) -> anyhow::Result<RunSpec> {
+    /// Returns the spec that `sweep` would execute with the same flags.
+    fn spec(&self, engine: EngineKind) -> anyhow::Result<SweepSpec> {
         let workload = ("workload".to_owned(), ValueList(self.workload.unwrap_or_default().to_string()));
         let file = SpecFile {
-            node: self.program.node(None),
+            node: self.program.node(None)?,
             parameters: self.parameters.parameters.iter().cloned().chain([workload]).collect(),
             ..SpecFile::default()
         };
         let spec = file.resolve(engine, 0).map_err(|error| UsageError::caused_by(&error))?;
         ensure_runnable(&spec)?;
-        spec.first_run()
+        Ok(spec)
     }
 }
 
@@ -126,7 +129,7 @@ fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
 }
 
 /// Checks Maelstrom and the tools that it needs, unless another engine is selected. If no engine is selected,
-/// a missing Maelstrom is only a note.
+/// a missing Maelstrom is fine.
 fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Result<Vec<Finding>> {
     if let Some(EngineKind::Embedded | EngineKind::Simulated) = engine {
         // Called only to reject a --maelstrom that would have no effect.
@@ -138,10 +141,12 @@ fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Res
         Ok(Some(launcher)) => [maelstrom::check(&launcher)].into_iter().chain(tools).collect(),
         Ok(None) => {
             const TEXT: &str = "not found in MAELSTROM, on PATH or in ./maelstrom";
-            let missing = |text: &str| Finding::fault("maelstrom", text, maelstrom::download());
             match engine {
-                Some(_) => [missing(TEXT)].into_iter().chain(tools).collect(),
-                None => vec![missing(&format!("{TEXT}; sweeps do without")).softened()],
+                Some(_) => [Finding::fault("maelstrom", TEXT, maelstrom::download())]
+                    .into_iter()
+                    .chain(tools)
+                    .collect(),
+                None => vec![Finding::fine("maelstrom", "not installed; only --engine maelstrom needs it")],
             }
         }
         Err(error) => {

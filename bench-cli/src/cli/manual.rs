@@ -78,6 +78,14 @@ fn program() -> clap::Command {
     )
 }
 
+/// Returns the definition of a subcommand. Avoids building the others for `test`, which every run starts.
+pub(super) fn command(name: &str) -> Option<clap::Command> {
+    match name {
+        "test" => Some(bench_test::options::test_args::TestArgs::command()),
+        _ => Cli::command().find_subcommand(name).cloned(),
+    }
+}
+
 /// Returns the long flags of a subcommand, without the leading dashes.
 pub(super) fn flags(command: &str) -> Vec<String> {
     let program = program();

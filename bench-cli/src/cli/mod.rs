@@ -53,7 +53,7 @@ pub use bench_test::options::settings_args as settings;
   bench-cli soak --bin ./my-node -w kafka    # search for the run that breaks it
   bench-cli sweep --engine simulated --name first
 
-Also: soak, serve, confirm, merge, parity, simulate, node, completions, man. \
+Also: confirm, merge, parity, simulate, node, completions, man. \
 `bench-cli help` describes all commands.")]
 struct Cli {
     #[command(subcommand)]
@@ -71,9 +71,7 @@ enum Command {
     Tune(Box<tune::TuneArgs>),
     Compare(compare::CompareArgs),
     Plot(plot::PlotArgs),
-    #[command(hide = true)]
     Soak(soak::SoakArgs),
-    #[command(hide = true)]
     Serve(serve::ServeArgs),
     #[command(hide = true)]
     Confirm(confirm::ConfirmArgs),
@@ -111,6 +109,7 @@ pub fn run() -> ExitCode {
     }
     usage::warn_of_dashes(manual::flags);
     let cli = Cli::try_parse().unwrap_or_else(|error| usage::with_tip(error).exit());
+    usage::warn_of_overridden(manual::command);
     let result = match cli.command {
         Command::Test | Command::Node => unreachable!("run_as_child has executed it"),
         Command::Check(args) => check::run(&args),
@@ -178,6 +177,7 @@ pub fn run_as_child() -> Option<ExitCode> {
     // `test` parses its flags as Maelstrom does, "--" and all, so clap must not touch them.
     if command == "test" {
         usage::warn_of_dashes(manual::flags);
+        usage::warn_of_overridden(manual::command);
         return Some(guarded(|| test::main(arguments)));
     }
     (command == guard::COMMAND).then(|| {

@@ -15,6 +15,7 @@ use clap::Args;
 
 use super::flags::description::seed_in;
 use super::flags::engine::{EngineArgs, engine_help};
+use super::flags::no_effect;
 use super::flags::runs::RunArgs;
 use super::output;
 use super::output::artifacts;
@@ -88,6 +89,9 @@ const NODES: [(&str, RecordedNodes); 3] =
 
 /// Compares a new or stored sweep with the reference. Exits with 1 if a median is out of tolerance.
 pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
+    if args.force && args.out.is_none() {
+        no_effect::warn("--force", "without --out, since nothing is saved");
+    }
     let reference = match &args.recorded {
         Some(path) => Reference::of_sweep(path)?,
         None => Reference::built_in(args.reference)?,
@@ -122,6 +126,9 @@ impl ParityArgs {
         if let Some((csv, out)) = self.recorded.as_ref().zip(self.out.as_ref()) {
             let itself = "the sweep to compare with, which cannot be compared with itself";
             ensure_separate_folder(&csv_of(csv), out, itself)?;
+        }
+        if self.seed.is_some() && !engine.takes_seed() {
+            no_effect::warn("--seed", "on Maelstrom's runs");
         }
         spec.seed = match (self.seed, &self.out) {
             (Some(seed), _) => seed,

@@ -159,6 +159,11 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
              one by itself"
         )
     );
+    for (flag, is_given) in [("--x", args.axis.x.is_some()), ("--verbose", args.verbose)] {
+        if is_given {
+            super::flags::no_effect::warn(flag, "when several sweeps are compared");
+        }
+    }
     let beside_last = csvs.last().map(|last| csv_of(last).with_file_name(COMPARISON));
     compare::run(&CompareArgs {
         csvs: csvs.to_vec(),

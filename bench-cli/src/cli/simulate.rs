@@ -23,6 +23,7 @@ use bench_test::{out, outln};
 use clap::Args;
 use node::StrategyKind;
 
+use super::flags::no_effect;
 use super::output::{artifacts, prose_width};
 
 /// The names of the files written into `--out`.
@@ -90,6 +91,10 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
         ensure_no_earlier_run(out)?;
     }
     let case = args.case()?;
+    no_effect::of_settings(&args.settings, std::slice::from_ref(&case.settings));
+    if args.no_log && !case.settings.nemesis.faults.contains(bench_harness::settings::Fault::Kill) {
+        no_effect::warn("--no-log", "without --nemesis kill");
+    }
     // Runs are deterministic, so `check` and `simulate` see the same run.
     let checked = if args.check { case.check().map(|_| ()) } else { Ok(()) };
     if let Err(failure @ CaseFailure::Panicked(_)) = checked {

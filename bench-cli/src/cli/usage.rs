@@ -1,5 +1,7 @@
 //! Usage errors, which have the exit status of an unknown flag.
 
+mod overridden;
+
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -74,6 +76,16 @@ pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     for (word, flag) in with_wrong_dash(&words, flags) {
         errln!("warning: {word} is not the flag --{flag}, which begins with two hyphens");
+    }
+}
+
+/// Warns of flags that a later flag overrides, and of placeholders that are not expanded. `definition` looks
+/// up a command.
+pub(super) fn warn_of_overridden(definition: impl Fn(&str) -> Option<clap::Command>) {
+    let mut words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
+    let Some(command) = words.next().and_then(|name| definition(&name)) else { return };
+    for warning in overridden::warnings(&command, &words.collect::<Vec<_>>()) {
+        errln!("warning: {warning}");
     }
 }
 

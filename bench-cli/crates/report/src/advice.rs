@@ -5,8 +5,12 @@ use std::time::Duration;
 
 use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::advice::{Assessed, NextSweep, Verdict};
+use bench_sweep::analysis::warning::ignores_timeout;
 use bench_sweep::analysis::{Advice, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
+
+/// Replaces the recommendation for a node that ignores its batch timeout.
+pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
 
 /// The recommendation for one set of limits and one combination of settings, as text. The terminal,
 /// `report.html` and `summary.md` share it.
@@ -50,6 +54,9 @@ impl Answer {
     fn new(series: &[Series<'_>], limits: &Limits, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {
         let advice = Advice::on(series, *limits);
         let mut findings = best(&advice);
+        if advice.recommended().iter().any(|best| ignores_timeout(series, &best.assessed.series)) {
+            findings = vec![NO_RECOMMENDATION.to_owned()];
+        }
         findings.extend(series.iter().map(|series| verdict_ranges(&advice, series)));
         let next = advice.next.iter().filter_map(|next| {
             let series = series.iter().find(|series| series.name == next.series)?;

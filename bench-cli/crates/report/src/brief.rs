@@ -7,16 +7,17 @@ use std::path::Path;
 use bench_harness::plural::count;
 use bench_sweep::analysis::advice::Verdict;
 use bench_sweep::analysis::advice::describe::expected;
-use bench_sweep::analysis::warning::Subject;
+use bench_sweep::analysis::warning::{Subject, ignores_timeout};
 use bench_sweep::analysis::{Advice, Fit, Metric, Series, Warning};
-use bench_sweep::record::Quantile;
+use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
 use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 use bench_test::spacing::evenly_spaced;
 
-use crate::{Sweep, failures, summary};
+use crate::advice::NO_RECOMMENDATION;
+use crate::{Sweep, columns, failures, summary};
 
 const MAX_ROWS: usize = 10;
 const MAX_FITS: usize = 3;
@@ -28,7 +29,8 @@ pub const WIDEST: usize = 100;
 /// limits, and the failures, for a terminal of `width` columns. Log paths are joined to `directory`.
 pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, width: usize) -> String {
     let series = Series::group_on(axis, records);
-    let (sheet, all) = points(&series, limits);
+    let (mut sheet, all) = points(&series, limits);
+    columns::narrow(&mut sheet, width.min(WIDEST));
     let shown = sheet.rows.len();
     let mut text = sheet.text(0, width.min(WIDEST)) + "\n";
     if shown < all {
@@ -36,15 +38,30 @@ pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, wi
     }
     let _ = writeln!(text, "medians over ok runs, latencies in ms");
     fits(&mut text, &series, width);
+    let mut verdicts = String::new();
     for limits in limits {
-        recommendation(&mut text, &Series::group(records), limits, width);
+        recommendation(&mut verdicts, &Series::group(records), limits, width);
+    }
+    // If the limits are missed, the verdict comes last: a closing "pass rate" would read as a success.
+    let is_missed = !limits.is_empty() && limits.iter().all(|limits| is_missed(records, limits));
+    if !is_missed {
+        text += &std::mem::take(&mut verdicts);
     }
     warnings(&mut text, &series, width);
-    if let Some(rate) = failures::pass_rates(&series).first() {
+    if is_missed {
+        let valid = records.iter().filter(|record| record.is_ok()).count();
+        let _ = writeln!(text, "{valid} of {} valid", count(records.len(), "run"));
+    } else if let Some(rate) = failures::pass_rates(&series).first() {
         let _ = writeln!(text, "{rate}");
     }
     failures::write(&mut text, records, directory, width, MAX_FAILURE_REASONS);
-    text
+    text + &verdicts
+}
+
+/// Returns whether no configuration passes, and not merely for lack of repetitions.
+fn is_missed(records: &[RunRecord], limits: &Limits) -> bool {
+    records.iter().any(|record| limits.are_exceeded_by(record))
+        && Advice::on(&Series::group(records), *limits).meeting().next().is_none()
 }
 
 /// Returns the table of medians, cut to [`MAX_ROWS`], and the number of rows before the cut.
@@ -54,12 +71,14 @@ fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
     };
     let mut sheet = summary::points(series, limits, median);
     sheet.remove(summary::ABOVE_MODEL);
+    let names: Vec<String> = sheet.rows.iter().map(|row| row[0].clone()).collect();
+    columns::split_parameters(&mut sheet, series);
     let first_verdict = sheet.header.len() - limits.len();
     // Prefer adjacent rows of a series whose verdicts differ: they show where a limit is crossed.
-    let differ = |pair: &[Vec<String>]| {
-        pair[0][0] == pair[1][0] && pair[0][first_verdict..] != pair[1][first_verdict..]
+    let differ = |index: usize, pair: &[Vec<String>]| {
+        names[index] == names[index + 1] && pair[0][first_verdict..] != pair[1][first_verdict..]
     };
-    let boundaries = (0..).zip(sheet.rows.windows(2)).filter(|(_, pair)| differ(pair));
+    let boundaries = (0..).zip(sheet.rows.windows(2)).filter(|(index, pair)| differ(*index, pair));
     let boundaries: BTreeSet<usize> = boundaries.flat_map(|(index, _)| [index, index + 1]).collect();
     let boundaries: Vec<usize> = boundaries.into_iter().collect();
     let chosen = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|index| boundaries[index]);
@@ -108,6 +127,9 @@ fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, wid
     let advice = Advice::on(series, *limits);
     let name = limits.short();
     match advice.best(Metric::MsgsPerOp) {
+        Some(assessed) if ignores_timeout(series, &assessed.series) => {
+            let _ = writeln!(text, "{name}: passes; {NO_RECOMMENDATION}");
+        }
         Some(assessed) => {
             let _ = writeln!(text, "{name}: {} passes with the fewest messages:", assessed.configuration());
             text.push_str(&wrapped(&format!("  {}", expected(assessed)), width));
@@ -145,7 +167,8 @@ fn warnings(text: &mut String, series: &[Series<'_>], width: usize) {
 #[cfg(test)]
 mod tests {
     use bench_sweep::examples::{example, failed as failed_run, late, of_strategy};
-    use bench_sweep::record::{RunRecord, Status};
+    use bench_sweep::record::Status;
+    use bench_test::options::value::Value;
     use node::StrategyKind;
 
     use super::*;
@@ -179,6 +202,18 @@ mod tests {
         assert_fits_a_screen(&text);
         insta::assert_snapshot!(text);
         assert_fits_a_screen(&shown_in(&records, 80));
+    }
+
+    #[test]
+    fn a_parameter_is_a_column() {
+        let run = |fanout| {
+            example(50, 1)
+                .with(|record| record.run.parameters = vec![("fanout".into(), Value::count(fanout))])
+        };
+        let longer =
+            run(2).with(|record| record.run.batch_timeout = record.run.batch_timeout.map(|one| one * 2));
+        let text = shown_in(&[run(2), run(5), longer], 90);
+        assert!(text.split_whitespace().take(2).eq(["series", "fanout"]), "{text}");
     }
 
     #[test]

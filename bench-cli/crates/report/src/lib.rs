@@ -21,6 +21,7 @@
 
 pub mod advice;
 pub mod brief;
+mod columns;
 pub mod comparison;
 pub mod confirm;
 pub mod data;

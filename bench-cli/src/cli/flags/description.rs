@@ -16,10 +16,10 @@ use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgAction, Args};
 use node::StrategyKind;
 
-use super::challenges;
 use super::display::AxisArgs;
 use super::engine::{EngineArgs, EngineReason};
 use super::limits::LimitArgs;
+use super::{challenges, no_effect};
 
 /// The flags that describe a sweep.
 #[derive(Clone, Debug, Args)]
@@ -100,6 +100,9 @@ pub(crate) struct ProgramArgs {
     /// An environment variable of the node, with placeholders as in --node-args; repeatable
     #[arg(long, value_name = "NAME=VALUE", value_parser = EnvTemplate::from_str, hide_short_help = true)]
     node_env: Vec<EnvTemplate>,
+    /// Arguments of your node, as in --node-args
+    #[arg(last = true, value_name = "ARGS", hide_short_help = true)]
+    trailing_args: Vec<String>,
 }
 
 /// The help of `--seed` for a command without `--shard`.
@@ -123,9 +126,13 @@ pub(crate) fn strategies_help(default: &str) -> String {
 
 impl ProgramArgs {
     /// Converts these flags into the node table of a `sweep.toml`.
-    pub(crate) fn node(&self, label: Option<String>) -> NodeTable {
-        let ProgramArgs { bin, node_args, node_env } = self.clone();
-        NodeTable { bin, label, args: node_args, env: node_env }
+    pub(crate) fn node(&self, label: Option<String>) -> anyhow::Result<NodeTable> {
+        let ProgramArgs { bin, node_args: mut args, node_env, trailing_args } = self.clone();
+        if !trailing_args.is_empty() {
+            let all = args.unwrap_or_default().extended(&trailing_args);
+            args = Some(all.map_err(|error| UsageError::caused_by(&error))?);
+        }
+        Ok(NodeTable { bin, label, args, env: node_env })
     }
 }
 
@@ -183,16 +190,30 @@ impl DescriptionArgs {
             None => SpecFile::default(),
         };
         let challenge = self.challenge.clone().unwrap_or_default();
-        let mut file = file.overlaid(challenge).overlaid(self.flags(settings, limits));
+        let (described, flags) = (file, self.flags(settings, limits)?);
+        let mut file = described.clone().overlaid(challenge).overlaid(flags.clone());
+        no_effect::of_inherited(&described, &flags.node, &file.node);
         let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
         let (engine, reason) =
             self.engine.choose_for_folder(file.engine, resumed.and_then(folder::engine_in), on_engine)?;
+        if let Some(spec) = on_engine(engine) {
+            self.warn_of_ignored_flags(&spec, settings);
+        }
         file.engine = Some(engine);
         Ok((file, reason))
     }
 
+    fn warn_of_ignored_flags(&self, spec: &SweepSpec, settings: &SettingsArgs) {
+        let runs: Vec<_> = spec.outline().into_iter().flatten().map(|run| run.settings).collect();
+        no_effect::of_settings(settings, &runs);
+        no_effect::of_environment(spec);
+        if self.seed.is_some() && !spec.engine.takes_seed() && spec.grid.sample.is_none() {
+            no_effect::warn("--seed", "on Maelstrom's runs; --engine simulated repeats runs exactly");
+        }
+    }
+
     /// Converts the flags alone into a partial spec.
-    fn flags(&self, settings: &SettingsArgs, limits: &LimitArgs) -> SpecFile {
+    fn flags(&self, settings: &SettingsArgs, limits: &LimitArgs) -> anyhow::Result<SpecFile> {
         let NodeArgs { strategy, program, label } = &self.node;
         let mut parameters = settings.given.clone();
         parameters.extend(self.parameters.parameters.iter().cloned());
@@ -203,17 +224,17 @@ impl DescriptionArgs {
             let names: Vec<&str> = strategy.iter().map(|strategy| strategy.name()).collect();
             parameters.insert(STRATEGY.to_owned(), ValueList(names.join(",")));
         }
-        SpecFile {
+        Ok(SpecFile {
             engine: None,
             seed: self.seed,
             repetitions: self.repetitions,
             sample: self.sample,
             x: self.axis.x.clone(),
-            node: program.node(label.clone()),
+            node: program.node(label.clone())?,
             parameters,
             limits: limits.given(),
             ..SpecFile::default()
-        }
+        })
     }
 }
 
@@ -233,6 +254,7 @@ pub(crate) fn complete(
 pub(crate) fn ensure_same_working_directory(spec: &SweepSpec, stored_at: &Path) -> anyhow::Result<()> {
     let here = std::env::current_dir().ok();
     let Some(start) = spec.start(stored_at).filter(|start| Some(start) != here.as_ref()) else {
+        no_effect::of_other_node(spec, stored_at);
         return Ok(());
     };
     let (node, start) = (spec.node.shown(), start.display());

@@ -5,4 +5,5 @@ pub mod description;
 pub mod display;
 pub mod engine;
 pub mod limits;
+pub(crate) mod no_effect;
 pub mod runs;

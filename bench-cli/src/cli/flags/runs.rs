@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use bench_sweep::campaign::sweep::{Existing, Keep, Options};
+use bench_sweep::spec::SweepSpec;
 use bench_test::options::durations;
 use bench_test::options::durations::DefaultUnit;
 use bench_test::options::settings_args::positive;
@@ -14,6 +15,7 @@ use clap::Args;
 
 use super::display::{Detail, Extent};
 use super::engine::EngineArgs;
+use super::no_effect;
 use crate::cli::signals;
 use crate::cli::usage::one_of;
 
@@ -120,6 +122,17 @@ impl RunArgs {
             words.push("--skip-preflight".to_owned());
         }
         words
+    }
+
+    /// Warns of the flags that are about processes or their files, if the runs of `spec` have neither.
+    pub(crate) fn warn_if_in_process(&self, spec: &SweepSpec) {
+        let given = [("--run-timeout", self.run_timeout.is_some()), ("--keep", self.keep != Keep::All)];
+        for (flag, _) in given.iter().filter(|(_, is_given)| *is_given && !spec.backend().spawns_process()) {
+            no_effect::warn(
+                flag,
+                "on simulated runs of the bundled node, which have no process and no files",
+            );
+        }
     }
 
     pub(crate) fn extent(&self) -> Extent {

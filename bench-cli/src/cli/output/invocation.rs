@@ -56,7 +56,7 @@ impl Commands {
         let restart = with_output_dir(without_flags(&words, &["--force", "--retry-failed"]), directory);
         Commands {
             resume: resume(&words, directory),
-            restart: shell::join(&[restart, vec!["--force".to_owned()]].concat()),
+            restart: shell::join(&with_flags(restart, ["--force".to_owned()])),
         }
     }
 }
@@ -77,19 +77,39 @@ pub(crate) fn command_line() -> Vec<String> {
 fn without_flags(words: &[String], flags: &[&str]) -> Vec<String> {
     // The value of --node-args may look like one of the flags.
     let is_value = |index: usize| index > 0 && words[index - 1] == "--node-args";
-    let indices =
-        (0..words.len()).filter(|&index| is_value(index) || !flags.contains(&words[index].as_str()));
+    let end = end_of_flags(words);
+    let indices = (0..words.len())
+        .filter(|&index| index >= end || is_value(index) || !flags.contains(&words[index].as_str()));
     indices.map(|index| words[index].clone()).collect()
 }
 
-fn with_output_dir(mut words: Vec<String>, directory: &Path) -> Vec<String> {
+/// Returns the index of the `--` that precedes the node's arguments, or else the number of words.
+fn end_of_flags(words: &[String]) -> usize {
+    let is_separator = |&index: &usize| words[index] == "--" && words[index - 1] != "--node-args";
+    (1..words.len()).find(is_separator).unwrap_or(words.len())
+}
+
+/// Adds `flags` to a command line, before the node's arguments.
+fn with_flags(mut words: Vec<String>, flags: impl IntoIterator<Item = String>) -> Vec<String> {
+    let end = end_of_flags(&words);
+    words.splice(end..end, flags);
+    words
+}
+
+/// Returns the command that resumes the sweep of this process in `directory`, with another flag.
+pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
+    let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
+    resume(&with_flags(words, [flag.to_owned()]), directory)
+}
+
+fn with_output_dir(words: Vec<String>, directory: &Path) -> Vec<String> {
     let names_output_dir = |word: &String| {
         ["--out", "--name"].iter().any(|flag| word == flag || word.starts_with(&format!("{flag}=")))
     };
-    if !words.iter().any(names_output_dir) {
-        words.extend(["--out".to_owned(), directory.display().to_string()]);
+    if words[..end_of_flags(&words)].iter().any(names_output_dir) {
+        return words;
     }
-    words
+    with_flags(words, ["--out".to_owned(), directory.display().to_string()])
 }
 
 #[cfg(test)]
@@ -130,6 +150,7 @@ mod tests {
             Commands::new(words, Path::new("x")).restart
         };
         assert_eq!(restart("b sweep --retry-failed --rate 5"), "b sweep --rate 5 --out x --force");
+        assert_eq!(restart("b sweep -- --force --out y"), "b sweep --out x --force -- --force --out y");
         assert_eq!(restart("b sweep --force --out y"), "b sweep --out y --force");
     }
 }

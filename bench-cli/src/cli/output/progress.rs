@@ -29,17 +29,39 @@ pub struct Screen {
     jobs: usize,
     /// The total duration of the finished runs.
     spent: Duration,
+    /// Whether only a finished run can tell how long runs take.
+    needs_measurement: bool,
 }
 
 impl Screen {
     pub fn new(detail: Detail) -> Screen {
         let (sweep, runs) = (ProgressBar::hidden(), BTreeMap::new());
-        Screen { detail, live: None, begun: false, sweep, runs, jobs: 1, spent: Duration::ZERO }
+        Screen {
+            detail,
+            live: None,
+            begun: false,
+            sweep,
+            runs,
+            jobs: 1,
+            spent: Duration::ZERO,
+            needs_measurement: false,
+        }
     }
 
     /// Also keeps `report.html` up to date as runs finish.
     pub(crate) fn with_report(self, live: LiveReport) -> Screen {
         Screen { live: Some(live), ..self }
+    }
+
+    /// Withholds estimates until a run has finished. In simulated time, a node's speed decides, which varies
+    /// tenfold between nodes.
+    pub(crate) fn await_measurement(&mut self) {
+        self.needs_measurement = true;
+    }
+
+    /// Formats the estimated duration of `plan`, unless it would be a guess.
+    fn estimate(&self, plan: &Plan<'_>) -> Option<String> {
+        (!self.needs_measurement || plan.done > 0).then(|| rounded(plan.duration()))
     }
 
     /// Returns whether a sweep has started, and so may have written files.
@@ -69,7 +91,8 @@ impl Screen {
         }
         self.jobs = plan.jobs.now.unwrap_or(plan.jobs.most).get();
         self.spent = Duration::ZERO;
-        self.sweep = ProgressBar::hidden().with_style(sweep_style()).with_message(rounded(plan.duration()));
+        let left = self.estimate(plan).map(|left| format!(", about {left} left")).unwrap_or_default();
+        self.sweep = ProgressBar::hidden().with_style(sweep_style()).with_message(left);
         self.sweep.set_length(plan.runs as u64);
         if self.has_bars() {
             self.sweep = terminal::bars().add(self.sweep.clone());
@@ -90,8 +113,8 @@ impl Screen {
         if done > 0 {
             self.note(&format!("{done} of {} runs {} done already", done + runs, are(done)));
         }
-        let all = rounded(plan.duration());
-        let about = if jobs.now.is_none() && runs > 1 { String::new() } else { format!(", about {all}") };
+        let all = self.estimate(plan).filter(|_| jobs.now.is_some() || runs == 1);
+        let about = all.map(|all| format!(", about {all}")).unwrap_or_default();
         self.note(&format!(
             "{}, {}{about}; into {directory}",
             count(runs, "run"),
@@ -128,11 +151,12 @@ impl Screen {
         let running: Vec<Duration> = self.runs.values().map(ProgressBar::elapsed).collect();
         let each = self.spent.div_f64(done.max(1) as f64);
         let left = time_left(each, &running, all.saturating_sub(done) as usize, self.jobs);
-        self.sweep.set_message(rounded(left));
+        self.sweep.set_message(format!(", about {} left", rounded(left)));
         // Omit the estimate if it is under a second, or if the bar already shows it.
         let left = Some(left).filter(|left| *left >= Duration::from_secs(1) && !self.has_bars());
         let left = left.map(|left| format!("; about {} left", rounded(left))).unwrap_or_default();
-        self.note(&format!("[{done}/{all}] {name}: {} ({seconds:.0} s{left})", describe(record)));
+        let (start, timing) = (format!("[{done}/{all}] {name}"), format!(" ({seconds:.0} s{left})"));
+        self.note(&result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX)));
         // A failed update is not fatal: the final report is written when the sweep ends.
         if let Some(Err(error)) = self.live.as_mut().map(LiveReport::update) {
             log::warn!("the report is not up to date: {error:#}");
@@ -190,7 +214,7 @@ fn time_left(each: Duration, running: &[Duration], unfinished: usize, jobs: usiz
 }
 
 fn sweep_style() -> ProgressStyle {
-    ProgressStyle::with_template("{pos}/{len} runs [{wide_bar}] {elapsed} so far, about {msg} left")
+    ProgressStyle::with_template("{pos}/{len} runs [{wide_bar}] {elapsed} so far{msg}")
         .expect("the template is well-formed")
         .progress_chars("=> ")
 }
@@ -200,12 +224,20 @@ fn run_style() -> ProgressStyle {
         .expect("the template is well-formed")
 }
 
+/// Formats a finished run, leaving out the least important figures until the line fits `width`.
+fn result_line(start: &str, record: &RunRecord, timing: &str, width: usize) -> String {
+    let line = |metrics: &[Metric], timing: &str| format!("{start}: {}{timing}", describe(record, metrics));
+    let shortest = line(&[Metric::MsgsPerOp, Metric::Max], "");
+    let longer = [line(&Metric::ALL, timing), line(&Metric::LIMITED, timing), line(&Metric::LIMITED, "")];
+    longer.into_iter().find(|line| line.chars().count() <= width).unwrap_or(shortest)
+}
+
 /// Summarizes a run's result in one line.
-fn describe(record: &RunRecord) -> String {
+fn describe(record: &RunRecord, metrics: &[Metric]) -> String {
     if !record.is_ok() {
         return format!("{}: {}", record.measured.status, record.measured.reason);
     }
-    let figures = Metric::ALL.into_iter().filter_map(|figure| {
+    let figures = metrics.iter().filter_map(|figure| {
         let value = figure.of(record)?;
         Some(format!(", {} {}", figure.label(), figure.show(value)))
     });
@@ -241,6 +273,14 @@ mod tests {
         assert_eq!([left(&[], 1, 8), left(&[], 9, 8), left(&[], 3, 1)], [30, 60, 90]);
         assert_eq!([left(&[10, 20], 2, 8), left(&[40], 1, 8), left(&[], 0, 8)], [15, 0, 0]);
         assert_eq!(left(&[15, 15], 6, 3), 75);
+    }
+
+    #[test]
+    fn a_result_fits_80_columns() {
+        let record = bench_sweep::examples::example(100, 1);
+        let line = |width| result_line("[12/36] node, fanout 24 100 ms #1", &record, " (14 s)", width);
+        assert!(line(80).len() <= 80 && line(80).contains("max"), "{}", line(80));
+        assert!(line(usize::MAX).contains("p95"));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use bench_sweep::spec::SweepSpec;
 use bench_test::errln;
 use bench_test::options::usage::UsageError;
 
-use super::measure;
+use super::{Watched, measure};
 use crate::cli::flags::engine::EngineArgs;
 use crate::cli::flags::runs::RunArgs;
 use crate::cli::output::invocation::Commands;
@@ -30,8 +30,9 @@ pub(crate) fn measure_derived(
     let directory = out.unwrap_or(temporary.path());
     let existing = if force { Existing::Replace } else { Existing::Resume };
     let options = runs.options(directory, existing, engine, signals::STOPPING)?;
+    runs.warn_if_in_process(spec);
     let commands = Commands::new(std::env::args_os(), directory);
-    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands)?;
+    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands, Watched::No)?;
     if ended.stopped {
         match out {
             Some(_) => errln!("interrupted; to resume:\n  {}", commands.resume),

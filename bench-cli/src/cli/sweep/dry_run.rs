@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use bench_harness::plural::count;
 use bench_sweep::campaign::sweep;
-use bench_sweep::campaign::sweep::Options;
+use bench_sweep::campaign::sweep::{Existing, Options, StoredSweep};
 use bench_sweep::engine::Engine;
 use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_test::{errln, outln};
@@ -38,15 +38,20 @@ pub(super) fn print_plan(
     }
     let engine = Engine::new(spec.engine, &options.programs)?;
     let jobs = options.jobs_of(&engine, &spec.node);
+    let stored = (options.existing != Existing::Replace).then(|| StoredSweep::read(&options.directory).ok());
+    let records = stored.flatten().map(|sweep| sweep.records).unwrap_or_default();
     let each = if runs.len() < all {
         // The first runs cover only the first parameter values, so estimate from an even sample instead.
         let mut some = spec.clone();
         some.grid.sample = Some(MAX_LISTED_RUNS as u32);
-        sweep::expected_duration(&engine, &some.first_runs(MAX_LISTED_RUNS)?)
+        sweep::measured_duration(&engine, &some.first_runs(MAX_LISTED_RUNS)?, &records)
     } else {
-        sweep::expected_duration(&engine, &runs)
+        sweep::measured_duration(&engine, &runs, &records)
     };
     let duration = jobs.duration(all, each);
+    if let Some(warning) = sweep::disk_warning(&runs, options) {
+        errln!("{warning}");
+    }
     if let Some(sampled) = spec.sampled() {
         errln!("sample: {sampled}");
     }

@@ -3,6 +3,7 @@
 mod build;
 pub(super) mod derived;
 mod dry_run;
+mod fail_if;
 mod shard;
 mod slurm;
 
@@ -11,31 +12,35 @@ use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count};
-use bench_sweep::analysis::Threshold;
+use bench_sweep::analysis::Series;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{
-    CSV_FILE, CannotResume, Existing, Options, StoredSweep, SweepResult, folder,
+    CSV_FILE, CannotResume, Existing, IgnoredParameter, Options, StoredSweep, SweepResult, Watch, folder,
 };
+use bench_sweep::engine::Backend;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
+use bench_test::options::engine::ClockKind;
 use bench_test::options::settings_args::SettingsArgs;
 use bench_test::options::usage::random_seed;
 use bench_test::options::{settings_args, shell};
 use bench_test::{errln, outln};
 use clap::Args;
 
+use self::fail_if::Condition;
 use self::shard::ShardChoice;
 use self::slurm::ClusterArgs;
-use super::flags::description;
 use super::flags::description::DescriptionArgs;
 use super::flags::display::FormatArgs;
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
-use super::output::artifacts;
+use super::flags::{description, no_effect};
+use super::output::files::{Outputs, write_all};
 use super::output::invocation::Commands;
 use super::output::live::LiveReport;
 use super::output::progress::Screen;
+use super::output::{artifacts, invocation};
 use super::signals::INTERRUPTED;
 use super::{output, signals};
 
@@ -55,6 +60,7 @@ const SHARD_SEED: u64 = 1;
   bench-cli sweep
   bench-cli sweep --strategy tree,hub --batch-timeout 50,100..=400:100
   bench-cli sweep --bin ./my-node --node-args '--wait {batch_timeout_ms}'
+  bench-cli sweep --bin ./my-node -- '-batch={batch_timeout}'
   bench-cli sweep --bin ./gossip --param k=1..=5 --node-args '{k}' --name mine
   bench-cli sweep --challenge 3e --bin ./gossip --param k=1..=24 \\
       --node-args '{k}' --sample 10 --x k
@@ -67,7 +73,8 @@ const SHARD_SEED: u64 = 1;
   bench-cli sweep --name mine --on slurm --shards 16 --sbatch '--time=2:00:00'
 
 Every node finds its batch timeout in the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names \
-a directory for the node's log.
+a directory for the node's log. If the first runs show that the node ignores a parameter, the sweep stops and \
+recommends nothing; --skip-preflight measures anyway.
 
 The output folder has the description of the sweep, sweep.toml, which repeats its runs. summary.md and -v list the \
 Pareto front: the configurations that no other beats in messages and latency beyond noise. If two parameters vary, \
@@ -112,9 +119,10 @@ pub struct SweepArgs {
     /// Fail if this is true, such as 'msgs_per_op > 2'
     ///
     /// The exit status is then 3. The condition is about the median of each configuration, or about each
-    /// run: 'every:stable_max_ms > 600'. It may name any column of sweep.csv. Repeatable.
+    /// run: 'every:stable_max_ms > 600'. It may name any column of sweep.csv. `unmet` is true if no configuration
+    /// meets the limits in all of its runs. Repeatable.
     #[arg(long, value_name = "CONDITION")]
-    fail_if: Vec<Threshold>,
+    fail_if: Vec<Condition>,
     #[command(flatten)]
     pub(super) formats: FormatArgs,
     // Groups with a help heading come last, because a heading also applies to the flags after it.
@@ -152,6 +160,10 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         args.description.resolve(&args.settings, &args.limits, &directory, resumes, default_seed)?;
     let options = args.runs.options(&directory, existing, &args.description.engine, signals::STOPPING)?;
     let options = Options { shard, ..options };
+    args.runs.warn_if_in_process(&spec);
+    if shard.is_some() && args.formats.given() {
+        no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
+    }
     if args.dry_run {
         if let Some(command) = &args.build {
             outln!("{command}");
@@ -168,7 +180,10 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if shard.is_some() && !shard::wait_for_predecessor(&directory.join(CSV_FILE), &options.stop, &screen) {
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    let ended = measure(&spec, &options, &mut screen, &commands)?;
+    let ended = match measure(&spec, &options, &mut screen, &commands, Watched::Yes) {
+        Ok(ended) => ended,
+        Err(error) => return end_unrecommended(args, &error.downcast()?, spec, &directory),
+    };
     match shard {
         // A shard has too few runs for plots, and many shards would draw at the same time.
         Some(shard) => screen.note(&format!(
@@ -195,6 +210,27 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     Ok(exit_status(args, &ended))
 }
 
+/// Ends a sweep whose node ignores a parameter. Writes the usual files, without a recommendation. The exit
+/// status is that of the finished runs, since nothing has failed.
+fn end_unrecommended(
+    args: &SweepArgs,
+    ignored: &IgnoredParameter,
+    spec: SweepSpec,
+    directory: &Path,
+) -> anyhow::Result<ExitCode> {
+    let StoredSweep { csv, records, .. } = StoredSweep::read(directory)?;
+    let sweep =
+        bench_report::Sweep { records: &records, spec: Some(&spec), axis: spec.axis.as_ref(), limits: &[] };
+    write_all(sweep, &Outputs::next_to(&csv), &args.formats)?;
+    errln!("warning: {ignored}");
+    errln!(
+        "stopped after {}, with no recommendation; to measure all runs anyway:\n  {}",
+        count(records.len(), "run"),
+        invocation::resume_with("--skip-preflight", directory)
+    );
+    Ok(exit_status(args, &SweepResult { planned: records.len(), spec, records, stopped: false }))
+}
+
 /// Formats progress as the start of a sentence: `1 of 3 runs is`.
 fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
     format!("{} of {} {}", records.len(), count(*planned, "run"), are(records.len()))
@@ -202,7 +238,13 @@ fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
 
 /// Reports the `--fail-if` conditions, and returns the exit status of a sweep that was not interrupted.
 pub(super) fn exit_status(args: &SweepArgs, ended: &SweepResult) -> ExitCode {
-    let crossed = report_crossings(&args.fail_if, &ended.records);
+    let limits = args.limits.for_series(&Series::group(&ended.records), Some(&ended.spec));
+    let crossed = args.fail_if.iter().filter(|one| one.report(&ended.records, &limits)).count() > 0;
+    let is_whole = args.shard.is_none() && ended.records.iter().all(RunRecord::is_ok);
+    if args.fail_if.is_empty() && is_whole && !fail_if::unmet(&ended.records, &ended.spec.limits).is_empty() {
+        Screen::new(args.runs.detail())
+            .note("to exit with status 3 if the limits are not met, add --fail-if unmet");
+    }
     match (!ended.stopped && ended.records.iter().all(RunRecord::is_ok), crossed) {
         (false, _) => ExitCode::FAILURE,
         (true, true) => ExitCode::from(THRESHOLD_CROSSED),
@@ -210,22 +252,11 @@ pub(super) fn exit_status(args: &SweepArgs, ended: &SweepResult) -> ExitCode {
     }
 }
 
-/// Prints which thresholds are crossed. Returns whether any is.
-fn report_crossings(thresholds: &[Threshold], records: &[RunRecord]) -> bool {
-    let mut crossed = false;
-    for threshold in thresholds {
-        let crossings = threshold.crossings(records);
-        if crossings.is_empty() {
-            outln!("passed: {threshold} holds nowhere");
-            continue;
-        }
-        crossed = true;
-        outln!("FAILED, since {threshold} holds:");
-        for crossing in crossings {
-            outln!("  {crossing}");
-        }
-    }
-    crossed
+/// Whether a sweep stops if its node ignores a parameter.
+#[derive(Clone, Copy)]
+pub(super) enum Watched {
+    Yes,
+    No,
 }
 
 /// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.
@@ -234,10 +265,18 @@ pub(super) fn measure(
     options: &Options,
     screen: &mut Screen,
     commands: &Commands,
+    watched: Watched,
 ) -> anyhow::Result<SweepResult> {
     artifacts::ensure_no_foreign_files(&options.directory)?;
-    sweep::run(spec, options, screen).map_err(|error| {
-        if screen.has_begun() && !error.is::<CannotResume>() {
+    if spec.backend() == Backend::Runner(ClockKind::Simulated) {
+        screen.await_measurement();
+    }
+    let result = match watched {
+        Watched::Yes => sweep::run(spec, options, &mut Watch::new(spec, options, screen)),
+        Watched::No => sweep::run(spec, options, screen),
+    };
+    result.map_err(|error| {
+        if screen.has_begun() && !error.is::<CannotResume>() && !error.is::<IgnoredParameter>() {
             error.context(format!("the sweep has ended early; to resume it: {}", commands.resume))
         } else {
             with_restart(error, commands)

@@ -31,7 +31,7 @@ fn doctor_names_missing_tools_and_how_to_install_them() {
     assert_eq!(healthy.status.code(), Some(0), "{said}");
     assert!(said.contains("ok    node: ") && !said.contains("gnuplot"), "{said}");
     assert!(said.ends_with("ready to sweep\n"), "{said}");
-    assert!(said.contains("to fix it: curl -LO https://github.com/jepsen-io/maelstrom/releases/"), "{said}");
+    assert!(said.contains("ok    maelstrom: not installed") && !said.contains("curl"), "{said}");
     assert!(said.contains("ok    timers: ") || said.contains("note  timers: "), "{said}");
     assert!(said.contains("ok    clock: ") || said.contains("note  clock: "), "{said}");
     program(&place.path().join("maelstrom"), old_java);

@@ -10,6 +10,8 @@ mod interruption_table;
 mod large;
 #[cfg(target_os = "linux")]
 mod no_locks;
+#[cfg(target_os = "linux")]
+mod node_flags;
 mod parameters;
 mod rebuilt_node;
 mod results_edn;

@@ -7,6 +7,7 @@ use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::Point;
 use super::style::INK;
+use bench_sweep::analysis::warning::ignores_timeout;
 use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::spec::Limits;
 
@@ -29,6 +30,9 @@ impl Recommended {
             for limits in limits {
                 let advice = Advice::on(&series, *limits);
                 let Some(best) = advice.best(Metric::MsgsPerOp) else { continue };
+                if ignores_timeout(&series, &best.series) {
+                    continue;
+                }
                 let same = all.iter_mut().find(|one| one.series == best.series && one.x == best.x);
                 match (same, limits.name) {
                     (Some(_), "") => {}

@@ -84,7 +84,8 @@ impl Warning {
             let text = format!(
                 "{}: latency does not depend on the batch timeout: does the node read {BATCH_TIMEOUT_VARIABLE}? This \
                  environment variable holds the timeout in milliseconds; in Python: timeout = \
-                 int(os.environ[\"{BATCH_TIMEOUT_VARIABLE}\"]) / 1000",
+                 int(os.environ[\"{BATCH_TIMEOUT_VARIABLE}\"]) / 1000. For a flag, add --node-args \
+                 '--batch-timeout={{batch_timeout}}'",
                 series.name
             );
             Warning { subject: Subject::Latency, text }
@@ -238,14 +239,24 @@ fn is_flat(series: &Series<'_>) -> bool {
         })
 }
 
+/// Returns whether neither the latency nor the message count of the series `name` depends on the batch timeout.
+/// Recommending one of its timeouts would recommend noise.
+pub fn ignores_timeout(series: &[Series<'_>], name: &str) -> bool {
+    series.iter().any(|series| series.name == name && is_flat(series) && !messages_vary(series))
+}
+
 /// Returns whether the batch timeout affects the message count in a workload where it need not affect
 /// latency. For example, a counter replies immediately and gossips later.
 fn batches_in_background(series: &Series<'_>) -> bool {
+    !series.records.iter().any(|record| record.settings().workload.has_stable_latencies())
+        && messages_vary(series)
+}
+
+fn messages_vary(series: &Series<'_>) -> bool {
     /// Message counts that differ by less than this factor may be noise.
     const NOISE_FACTOR: f64 = 1.2;
     let messages = Spread::of(series.by_x().iter().filter_map(|point| Some(point.msgs_per_op?.median)));
-    !series.records.iter().any(|record| record.settings().workload.has_stable_latencies())
-        && messages.is_some_and(|messages| messages.max > NOISE_FACTOR * messages.min)
+    messages.is_some_and(|messages| messages.max > NOISE_FACTOR * messages.min)
 }
 
 /// Returns whether a run failed with almost no messages between nodes, and nearly all values lost or very

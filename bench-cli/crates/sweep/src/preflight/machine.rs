@@ -17,10 +17,8 @@ const MAX_TIMER_LATENESS: Duration = Duration::from_millis(2);
 /// Checks that the file system of `directory`, which need not exist yet, has space for `runs` runs.
 pub fn disk(directory: &Path, runs: usize) -> Finding {
     let shown = directory.display();
-    let directory = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
-    let existing = directory.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("/"));
-    let free = match rustix::fs::statvfs(existing) {
-        Ok(stat) => stat.f_bavail.saturating_mul(stat.f_frsize),
+    let free = match free_bytes(directory) {
+        Ok(free) => free,
         Err(error) => {
             let text = format!("cannot find out how much space {shown} has: {error}");
             return Finding::fault("disk", text, format!("df -h {shown}")).softened();
@@ -35,6 +33,14 @@ pub fn disk(directory: &Path, runs: usize) -> Finding {
     } else {
         Finding::fine("disk", text)
     }
+}
+
+/// Returns the free space in the file system of `directory`, which need not exist yet.
+pub(crate) fn free_bytes(directory: &Path) -> std::io::Result<u64> {
+    let directory = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
+    let existing = directory.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("/"));
+    let stat = rustix::fs::statvfs(existing)?;
+    Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
 }
 
 /// Returns whether the file system of `directory` lacks space for even the shortest run.

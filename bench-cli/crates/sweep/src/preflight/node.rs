@@ -9,6 +9,8 @@ use bench_test::runner::{RunError, probe};
 use bench_test::store::abort::on_one_line;
 
 use super::Finding;
+use crate::engine::programs::Programs;
+use crate::spec::SweepSpec;
 
 /// Starts the first of `node_count` nodes and sends it `init`. The finding has
 /// [`Severity::Fault`](super::Severity::Fault) only if no run could use the node.
@@ -25,6 +27,36 @@ pub async fn check(node: &NodeCommand, node_count: usize) -> Finding {
             Finding::fault("node", text, manual_command(node, &names)).softened()
         }
     }
+}
+
+/// Replaces the remedy of a failed [`check`] if the node starts once its durations have another format, such
+/// as `50ms` in place of `50`.
+pub async fn suggest_format(finding: &mut Finding, spec: &SweepSpec, programs: &Programs) {
+    if !finding.is_fault() {
+        return;
+    }
+    let args = spec.args.to_string();
+    for (parameter, _) in &spec.grid.axes {
+        let placeholder = |unit: &str| format!("{{{}{unit}}}", parameter.name());
+        for (from, to) in [("_ms", ""), ("_s", ""), ("", "_ms"), ("_s", "_ms")] {
+            let changed = args.replace(&placeholder(from), &placeholder(to));
+            let Some(template) = changed.parse().ok().filter(|_| changed != args) else { continue };
+            let Ok(run) = (SweepSpec { args: template, ..spec.clone() }).first_run() else { continue };
+            let Ok(node) = programs.unchecked_node_command(&run) else { continue };
+            if !check(&node, run.settings.node_count).await.is_fault() {
+                let (accepted, changed) = (run.args_shown(), shell::quote(&changed));
+                finding.remedy = Some(format!("the node accepts {accepted}, so use --node-args {changed}"));
+                return;
+            }
+        }
+    }
+}
+
+/// Keeps the first lines of a node's error, indented to stand below a finding.
+fn indented(text: &str) -> String {
+    const MAX_LINES: usize = 8;
+    let lines = text.lines().map(on_one_line).filter(|line| !line.is_empty());
+    lines.take(MAX_LINES).collect::<Vec<_>>().join("\n        ")
 }
 
 /// Sends a workload's requests to a single node, and reports each kind that it never answers correctly.
@@ -59,7 +91,7 @@ fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Find
     {
         return Finding::fault("node", format!("{bin} {problem}"), problem.remedy);
     }
-    let mut text = format!("{bin} does not answer init: {}", on_one_line(&error.brief()));
+    let mut text = format!("{bin} does not answer init: {}", indented(&error.brief()));
     let mut remedy = None;
     if let RunError::SetUp { error: SetupError::Unread { .. }, tail } = error {
         remedy = tail.remedy();

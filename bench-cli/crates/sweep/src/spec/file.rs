@@ -117,12 +117,19 @@ impl SpecFile {
     /// Merges two specifications; values in `over` take precedence.
     pub fn overlaid(mut self, over: SpecFile) -> SpecFile {
         if over.node.bin.is_some() {
-            // A different program inherits neither the strategy nor the arguments.
+            // Only the bundled node has strategies.
             self.parameters.remove(STRATEGY);
         }
         self.parameters.extend(over.parameters);
         let node = match over.node.bin {
-            Some(_) => over.node,
+            // The bundled node's arguments mean nothing to a program.
+            Some(_) if self.node.bin.is_none() => over.node,
+            // Another version of a program needs the same arguments, but not the old one's label.
+            Some(_) => NodeTable {
+                args: over.node.args.or(self.node.args),
+                env: if over.node.env.is_empty() { self.node.env } else { over.node.env },
+                ..over.node
+            },
             None => NodeTable {
                 bin: self.node.bin,
                 label: over.node.label.or(self.node.label),

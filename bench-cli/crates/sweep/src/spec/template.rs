@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
+use bench_test::options::shell;
 use bench_test::options::value::Value;
 
 use super::parameter::BATCH_TIMEOUT;
@@ -42,6 +43,20 @@ impl ArgsTemplate {
         self.words().iter().map(|word| fill(word, bindings)).collect()
     }
 
+    /// Appends `more`, which are already split into words.
+    ///
+    /// # Errors
+    /// If a word has an unmatched brace.
+    pub fn extended(&self, more: &[String]) -> anyhow::Result<ArgsTemplate> {
+        // Leave braces unquoted where possible, so that both spellings of the arguments give one template.
+        let quote = |word: &String| {
+            let bare = word.replace(['{', '}'], "");
+            if shell::quote(&bare) == bare { word.clone() } else { shell::quote(word).into_owned() }
+        };
+        let own = (!self.is_empty()).then(|| self.0.clone());
+        own.into_iter().chain(more.iter().map(quote)).collect::<Vec<_>>().join(" ").parse()
+    }
+
     fn words(&self) -> Vec<String> {
         shlex::split(&self.0).expect("its quotes are closed")
     }
@@ -58,6 +73,10 @@ impl ArgsTemplate {
 }
 
 impl EnvTemplate {
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
     /// Returns the variable's name and its value with the placeholders filled in.
     ///
     /// # Errors

@@ -91,7 +91,9 @@ pub(super) async fn check(
         && let Some(run) = runs.first()
     {
         let node = options.programs.node_command(run)?;
-        findings.push(preflight::node::check(&node, run.settings.node_count).await);
+        let mut started = preflight::node::check(&node, run.settings.node_count).await;
+        preflight::node::suggest_format(&mut started, spec, &options.programs).await;
+        findings.push(started);
     }
     let (faults, mut notes): (Vec<Finding>, Vec<Finding>) = findings.into_iter().partition(Finding::is_fault);
     ensure!(faults.is_empty(), PreflightError { faults, others });

@@ -7,6 +7,7 @@
 
 mod checks;
 pub mod folder;
+mod ignored;
 mod kept_node;
 mod options;
 pub mod origin;
@@ -14,6 +15,7 @@ mod prepared;
 mod recorder;
 mod resume;
 mod scheduler;
+mod space;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -25,6 +27,7 @@ use bench_test::options::engine::ClockKind;
 
 pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
+pub use self::ignored::{IgnoredParameter, Watch};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 pub use self::prepared::pending_runs;
@@ -35,6 +38,7 @@ pub use self::resume::ended_runs;
 pub(super) use self::resume::{differences, ensure_not_rebuilt, ensure_records_match, recorded};
 use self::scheduler::{Job, Schedule};
 pub use self::scheduler::{Jobs, Pace};
+pub use self::space::disk_warning;
 use crate::engine::{Engine, Phase};
 use crate::record::RunRecord;
 use crate::spec::{Names, RunSpec, SweepSpec};
@@ -149,6 +153,18 @@ pub fn expected_duration(engine: &Engine, runs: &[RunSpec]) -> Duration {
     all.checked_div(u32::try_from(runs.len()).unwrap_or(u32::MAX)).unwrap_or_default()
 }
 
+/// Like [`expected_duration`], but corrected by how long the ok runs among `records` took on this engine.
+pub fn measured_duration(engine: &Engine, runs: &[RunSpec], records: &[RunRecord]) -> Duration {
+    let usable = || records.iter().filter(|record| record.is_ok() && record.run.engine == engine.kind());
+    let measured: Duration = usable().map(|record| record.measured.duration).sum();
+    let modelled: Duration = usable().map(|record| engine.expected_duration(&record.run)).sum();
+    let expected = expected_duration(engine, runs);
+    if measured.is_zero() || modelled.is_zero() {
+        return expected;
+    }
+    expected.mul_f64(measured.div_duration_f64(modelled))
+}
+
 /// Returns the name and command line of each of `runs`. The command line is `None` if the run starts no
 /// process.
 ///
@@ -233,13 +249,16 @@ impl Prepared {
     ) -> anyhow::Result<SweepResult> {
         let Work { spec, remaining: Remaining { runs, tried, done }, planned, .. } = self.work;
         let jobs = options.jobs_of(&engine, &spec.node);
+        let too_large = disk_warning(&runs, options);
+        let unsized_runs = if too_large.is_some() { 0 } else { runs.len() };
+        self.warnings.extend(too_large);
         self.warnings.iter().try_for_each(|warning| observer.on(Event::Warned(warning)))?;
         observer.on(Event::Planned(&Plan {
             directory: &options.directory,
             runs: runs.len(),
             done,
             jobs,
-            expected: expected_duration(&engine, &runs),
+            expected: measured_duration(&engine, &runs, &self.records),
             replaced: options.existing == Existing::Replace,
         }))?;
         let list = list_jobs(&spec, runs, options)?;
@@ -249,6 +268,7 @@ impl Prepared {
             csv: &mut self.csv,
             options,
             tried,
+            unsized_runs,
             records: self.records,
             observer,
         };

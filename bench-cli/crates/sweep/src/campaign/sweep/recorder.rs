@@ -11,7 +11,7 @@ use bench_test::options::engine::ClockKind;
 use bench_test::page::RunPage;
 
 use super::scheduler::{Completed, Events, Job};
-use super::{Event, Observer, Options, VERSION};
+use super::{Event, Observer, Options, VERSION, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
 use crate::record::csv_file::CsvFile;
@@ -26,6 +26,8 @@ pub(super) struct Recorder<'a, O> {
     pub options: &'a Options,
     /// The number of attempts at each run before the sweep was resumed, by run index.
     pub tried: Vec<u32>,
+    /// The number of pending runs, until the size of a first one has shown whether they fit on the disk.
+    pub unsized_runs: usize,
     pub records: Vec<RunRecord>,
     pub observer: &'a mut O,
 }
@@ -64,6 +66,10 @@ impl<O: Observer> Events for Recorder<'_, O> {
             explain(&job.directory, &job.name, &record)
                 .unwrap_or_else(|error| log::warn!("run {} has no explanation: {error:#}", job.name));
         }
+        if leaves_files && kept && record.is_ok() {
+            space::trim(&job.directory, &job.run);
+            self.check_space(&job.directory)?;
+        }
         // Warn only once per sweep. The summary counts all runs that fell back.
         if let Some(reason) = &completed.finished.fallback
             && !self.records.iter().any(RunRecord::fell_back)
@@ -96,7 +102,19 @@ impl<O: Observer> Events for Recorder<'_, O> {
     }
 }
 
-impl<O> Recorder<'_, O> {
+impl<O: Observer> Recorder<'_, O> {
+    /// Warns if the other runs would fill the disk, given the size of the first. A node's logs can be far
+    /// larger than the estimate before the sweep.
+    fn check_space(&mut self, directory: &Path) -> anyhow::Result<()> {
+        let others = std::mem::take(&mut self.unsized_runs).saturating_sub(1);
+        if others == 0 {
+            return Ok(());
+        }
+        let warning =
+            space::warning(space::size_of(directory).saturating_mul(others as u64), others, self.options);
+        warning.map_or(Ok(()), |text| self.observer.on(Event::Warned(&text)))
+    }
+
     /// Builds the measured part of a run's record.
     fn measured(&self, job: &Job, completed: &Completed) -> Measured {
         let EngineResult { outcome, timer_p99, distribution, fallback, .. } = &completed.finished;

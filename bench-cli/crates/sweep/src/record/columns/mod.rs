@@ -63,6 +63,8 @@ impl Column {
                 read(record, text).map_err(|_| format!("{text:?} is too large or not a whole number"))
             }
             Access::Field { read, .. } => read(record, text),
+            // Earlier releases left the default workload empty.
+            Access::Setting(setting) if setting.name == "workload" && text.is_empty() => Ok(()),
             Access::Setting(setting) => {
                 let text = setting.left_empty.filter(|_| text.is_empty()).unwrap_or(text);
                 setting.apply_cell(&mut record.run.settings, text).map_err(|error| error.to_string())
@@ -218,6 +220,14 @@ mod tests {
         let settings = [SettingDef::ALL, &[new]].concat();
         let names = |columns: &[Column]| columns.iter().map(|column| column.name).collect::<Vec<_>>();
         assert_eq!(names(&in_order(settings.leak())), [names(all()), vec!["new"]].concat());
+    }
+
+    #[test]
+    fn the_default_workload_is_written_but_may_be_empty() {
+        let column = all().iter().find(|column| column.name == "workload").unwrap();
+        let mut record = blank();
+        column.read(&mut record, "").unwrap();
+        assert_eq!(column.cell(&record).text(), "broadcast");
     }
 
     #[test]

@@ -1,0 +1,31 @@
+//! Fits the brief table of medians to a terminal, so that each row takes one line.
+
+use bench_sweep::analysis::Series;
+use bench_sweep::spec::Parameter;
+use bench_test::output::sheet::Sheet;
+
+/// Moves the user's parameters out of the series names, into columns of their own. `sheet` has a row for
+/// each point of each of `series`.
+pub(crate) fn split_parameters(sheet: &mut Sheet, series: &[Series<'_>]) {
+    let runs = series.iter().flat_map(|one| &one.records).map(|record| &record.run);
+    let mut parameters = Parameter::varying(runs);
+    parameters.retain(|one| matches!(one, Parameter::User(_)) && series.iter().all(|own| own.axis != *one));
+    let titles = parameters.iter().map(Parameter::words);
+    sheet.header.splice(1..1, titles);
+    let runs = series.iter().flat_map(|one| std::iter::repeat_n(&one.records[0].run, one.by_x().len()));
+    for (row, run) in sheet.rows.iter_mut().zip(runs) {
+        for parameter in &parameters {
+            row[0] = row[0].replacen(&format!(", {}", parameter.label(run)), "", 1);
+        }
+        row.splice(1..1, parameters.iter().map(|parameter| parameter.shown(run)));
+    }
+}
+
+/// Removes the quantiles that no limit applies to, while the table is wider than `width`.
+pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
+    for quantile in ["p99", "p95"] {
+        if sheet.text(0, usize::MAX).lines().any(|line| line.chars().count() > width) {
+            sheet.remove(quantile);
+        }
+    }
+}

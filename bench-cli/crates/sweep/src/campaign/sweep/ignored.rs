@@ -1,0 +1,246 @@
+//! Stops a sweep whose node ignores the swept parameter.
+//!
+//! Two runs with similar results only raise a suspicion, since a real effect can be smaller than the noise.
+//! Control runs decide. They share one seed in simulated time, where any effect changes the results.
+
+use std::fmt;
+
+use anyhow::anyhow;
+use bench_test::options::engine::EngineKind;
+use bench_test::options::list::Choice;
+use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
+use bench_test::runner::probe;
+
+use super::{Event, Keep, Observer, Options, run_chosen};
+use crate::analysis::Metric;
+use crate::engine::Backend;
+use crate::record::RunRecord;
+use crate::spec::{Node, Parameter, RunSpec, SweepSpec};
+
+/// The error with which [`Watch`] ends a sweep. `Display` explains how to pass the parameter to the node.
+#[derive(Debug)]
+pub struct IgnoredParameter {
+    parameter: Parameter,
+    /// The values that were compared, as typed.
+    values: Vec<String>,
+    /// The node's arguments and environment in one of the runs.
+    received: String,
+}
+
+impl std::error::Error for IgnoredParameter {}
+
+impl fmt::Display for IgnoredParameter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let IgnoredParameter { parameter, values, received } = self;
+        let (words, values) = (parameter.words(), values.join(" and "));
+        writeln!(f, "the node ignores the {words}: runs with {values} have the same results")?;
+        writeln!(f, "  the node was started as: {received}")?;
+        if *parameter != Parameter::BatchTimeout {
+            let name = parameter.name();
+            return write!(f, "  check that it reads {{{name}}} where --node-args or --node-env puts it");
+        }
+        writeln!(f, "  if it has a flag, add:       --node-args '--batch-timeout={{batch_timeout}}'")?;
+        writeln!(f, "  if it reads a variable, add: --node-env 'TIMEOUT={{batch_timeout_ms}}'")?;
+        writeln!(f, "  if it has no timeout, add:   --batch-timeout none")?;
+        write!(f, "  or read {BATCH_TIMEOUT_VARIABLE}. After such a change, --force starts over")
+    }
+}
+
+/// Forwards events to another observer, and fails with [`IgnoredParameter`] once runs show that the node
+/// ignores a parameter.
+pub struct Watch<'a, O> {
+    spec: &'a SweepSpec,
+    options: &'a Options,
+    observer: &'a mut O,
+    /// The node's varying parameters that have had no control runs yet.
+    unchecked: Vec<Parameter>,
+    records: Vec<RunRecord>,
+}
+
+/// What control runs say about a parameter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Effect {
+    Present,
+    Absent,
+    /// The node's runs cannot be repeated exactly.
+    Unknown,
+}
+
+/// Runs whose messages per operation and median latency are within these factors may differ by noise alone.
+const NOISE: [(Metric, f64); 2] = [(Metric::MsgsPerOp, 1.1), (Metric::P50, 1.25)];
+/// Only this many first runs are compared, which bounds the cost in a large sweep.
+const MAX_WATCHED_RUNS: usize = 200;
+
+impl<'a, O: Observer> Watch<'a, O> {
+    /// Watches a sweep of a user's node, unless it is a shard or its preflight checks are skipped.
+    pub fn new(spec: &'a SweepSpec, options: &'a Options, observer: &'a mut O) -> Watch<'a, O> {
+        let is_watched = options.preflight && options.shard.is_none() && spec.node != Node::Bundled;
+        let varying = spec.grid.axes.iter().filter(|(parameter, values)| {
+            is_watched
+                && values.len() > 1
+                && matches!(parameter, Parameter::BatchTimeout | Parameter::User(_))
+        });
+        let unchecked = varying.map(|(parameter, _)| parameter.clone()).collect();
+        Watch { spec, options, observer, unchecked, records: Vec::new() }
+    }
+
+    fn completed(&mut self, record: &RunRecord) -> anyhow::Result<()> {
+        for parameter in self.unchecked.clone() {
+            let mut pairs =
+                self.records.iter().filter(|earlier| self.differ_only_in(&parameter, earlier, record));
+            let Some(earlier) = pairs.next().filter(|earlier| are_similar(earlier, record)).cloned() else {
+                continue;
+            };
+            let words = parameter.words();
+            let effect = if self.can_simulate(&earlier) {
+                self.observer.on(Event::Noted(&format!("checking that the {words} has an effect")))?;
+                self.control(&parameter, &earlier).unwrap_or_else(|error| {
+                    log::warn!("cannot check the effect of the {words}: {error:#}");
+                    Effect::Unknown
+                })
+            } else {
+                Effect::Unknown
+            };
+            match effect {
+                Effect::Absent => return Err(ignored(&parameter, &self.compared(&parameter), &earlier.run)),
+                Effect::Unknown if self.is_clearly_flat(&parameter, &earlier, record) => {
+                    let values = [&earlier, record].map(|one| parameter.of(&one.run).map(Choice::from));
+                    let values: Vec<Choice> = values.into_iter().flatten().collect();
+                    return Err(ignored(&parameter, &values, &earlier.run));
+                }
+                // Without control runs, a later pair that is further apart may decide.
+                Effect::Unknown if !self.can_simulate(&earlier) => {}
+                Effect::Unknown | Effect::Present => self.unchecked.retain(|other| *other != parameter),
+            }
+        }
+        self.records.push(record.clone());
+        Ok(())
+    }
+
+    fn differ_only_in(&self, parameter: &Parameter, a: &RunRecord, b: &RunRecord) -> bool {
+        let mut axes = self.spec.grid.axes.iter();
+        axes.all(|(axis, _)| (axis.of(&a.run) != axis.of(&b.run)) == (axis == parameter))
+    }
+
+    fn can_simulate(&self, record: &RunRecord) -> bool {
+        if self.spec.engine == EngineKind::Simulated {
+            return !record.fell_back();
+        }
+        let node = self.options.programs.node_command(&record.run);
+        node.is_ok_and(|node| probe::simulates_workload(&node, &record.run.settings).is_ok())
+    }
+
+    /// Returns whether two similar runs prove without control runs that the batch timeout is ignored: the
+    /// timeouts differ by more than the whole latency, so the longer one cannot have delayed any values.
+    fn is_clearly_flat(&self, parameter: &Parameter, a: &RunRecord, b: &RunRecord) -> bool {
+        const MIN_DIFFERENCE_MS: f64 = 300.0;
+        let timeouts = parameter.number(&a.run).zip(parameter.number(&b.run));
+        let difference = timeouts.map_or(0.0, |(a, b)| (a - b).abs());
+        *parameter == Parameter::BatchTimeout
+            && matches!(self.spec.backend(), Backend::Runner(_))
+            && self.other_axes(parameter).next().is_none()
+            && a.settings().workload.has_stable_latencies()
+            && Metric::P50.of(a).is_some_and(|median| difference >= median.max(MIN_DIFFERENCE_MS))
+    }
+
+    fn other_axes<'b>(&'b self, parameter: &'b Parameter) -> impl Iterator<Item = &'b Parameter> {
+        let varying = self.spec.grid.axes.iter().filter(|(_, values)| values.len() > 1);
+        varying.map(|(axis, _)| axis).filter(move |axis| *axis != parameter)
+    }
+
+    /// Returns the values that represent an axis: the extremes if it is ordered, and otherwise all.
+    fn compared(&self, axis: &Parameter) -> Vec<Choice> {
+        let mut values = self.spec.grid.values(axis).to_vec();
+        if values.len() > 2 && values.iter().all(|one| one.value.as_word().is_none()) {
+            values.sort_by(|a, b| a.value.cmp(&b.value));
+            values.drain(1..values.len() - 1);
+        }
+        values
+    }
+
+    /// Runs the configuration of `record` with other values of `parameter`. Also varies each other axis in
+    /// turn, since a parameter may matter only in some configurations, such as a retry timeout under loss.
+    fn control(&self, parameter: &Parameter, record: &RunRecord) -> anyhow::Result<Effect> {
+        let mut base = SweepSpec::like(Some(self.spec), &[&record.run]).ok_or_else(|| anyhow!("no run"))?;
+        (base.engine, base.axis) = (EngineKind::Simulated, None);
+        let seed = record.run.seed.unwrap_or(self.spec.seed);
+        let mut configurations = vec![base.clone()];
+        for axis in self.other_axes(parameter) {
+            let own = axis.of(&record.run);
+            for choice in self.compared(axis).into_iter().filter(|one| Some(&one.value) != own.as_ref()) {
+                let mut other = base.clone();
+                other.grid.set(axis.clone(), vec![choice]);
+                configurations.push(other);
+            }
+        }
+        for mut spec in configurations {
+            spec.grid.repetitions = 1;
+            spec.grid.set(parameter.clone(), self.compared(parameter));
+            let results = self.execute(&spec, seed)?;
+            if results.iter().any(RunRecord::fell_back) {
+                return Ok(Effect::Unknown);
+            }
+            if !results.iter().all(|one| one.is_ok() && are_identical(one, &results[0])) {
+                let is_noise = |one: &RunRecord| {
+                    one.run.identity() == record.run.identity() && !are_identical(one, record)
+                };
+                return Ok(if results.iter().any(is_noise) { Effect::Unknown } else { Effect::Present });
+            }
+        }
+        Ok(Effect::Absent)
+    }
+
+    /// Executes each run of `spec` with the same seed, in a temporary folder.
+    fn execute(&self, spec: &SweepSpec, seed: u64) -> anyhow::Result<Vec<RunRecord>> {
+        let folder = tempfile::tempdir()?;
+        let options = Options {
+            keep: Keep::None,
+            preflight: false,
+            jobs: self.options.jobs,
+            programs: self.options.programs.clone(),
+            stop: self.options.stop.clone(),
+            ..Options::new(folder.path())?
+        };
+        let runs: Vec<RunSpec> =
+            spec.runs()?.into_iter().map(|run| RunSpec { seed: Some(seed), ..run }).collect();
+        let planned = runs.len();
+        // Observers are called inside the sweep's runtime, where no second runtime can start.
+        let sweep = || run_chosen(spec, Some(runs), &options, &mut ());
+        let result = std::thread::scope(|scope| scope.spawn(sweep).join());
+        let records = result.map_err(|_| anyhow!("a control run panicked"))??.records;
+        anyhow::ensure!(records.len() == planned, "the control runs were stopped");
+        Ok(records)
+    }
+}
+
+impl<O: Observer> Observer for Watch<'_, O> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        let record = if let Event::Completed(_, record) = event { Some(record) } else { None };
+        self.observer.on(event)?;
+        match record {
+            Some(record) if record.is_ok() && self.records.len() < MAX_WATCHED_RUNS => self.completed(record),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn ignored(parameter: &Parameter, values: &[Choice], run: &RunSpec) -> anyhow::Error {
+    let variables = run.environment().into_iter().map(|(name, value)| format!("{name}={value}"));
+    let words: Vec<String> = variables.chain([run.node.shown().to_string(), run.args_shown()]).collect();
+    anyhow::Error::new(IgnoredParameter {
+        parameter: parameter.clone(),
+        values: values.iter().map(|one| one.text.clone()).collect(),
+        received: words.join(" ").trim_end().to_owned(),
+    })
+}
+
+fn are_similar(a: &RunRecord, b: &RunRecord) -> bool {
+    NOISE.into_iter().all(|(metric, factor)| match metric.of(a).zip(metric.of(b)) {
+        Some((a, b)) => a.max(b) <= factor * a.min(b) + metric.resolution(),
+        None => true,
+    })
+}
+
+fn are_identical(a: &RunRecord, b: &RunRecord) -> bool {
+    a.figures() == b.figures() && a.measured.distribution == b.measured.distribution
+}

@@ -1,0 +1,90 @@
+//! The disk space of a sweep's runs: estimates it, and removes the files that a good run does not need.
+
+use std::fs;
+use std::path::Path;
+
+use bench_harness::plural::count;
+use bench_harness::settings::WorkloadKind;
+use bench_test::page;
+
+use super::{Keep, Options};
+use crate::engine::Backend;
+use crate::engine::child::STORE_FOLDER;
+use crate::preflight::machine;
+use crate::spec::RunSpec;
+
+/// Removes the pages and the second copy of the history from the folder of an ok run. They take two thirds
+/// of its space, and `check`, `plot` and resuming do not read them.
+pub(super) fn trim(directory: &Path, run: &RunSpec) {
+    if !matches!(run.backend(), Backend::Runner(_)) {
+        return;
+    }
+    // For kafka, `check` reads the polled messages from history.txt.
+    let history = (run.settings.workload != WorkloadKind::Kafka).then_some("history.txt");
+    let store = directory.join(STORE_FOLDER).join("latest");
+    for name in [page::FILE, "explanation.html", "timeline.html", "messages.svg"].into_iter().chain(history) {
+        // A file that remains only costs space.
+        let _ = fs::remove_file(store.join(name));
+    }
+}
+
+/// Returns the size of the files below `directory`, without following links.
+pub(super) fn size_of(directory: &Path) -> u64 {
+    let size = |entry: fs::DirEntry| {
+        let metadata = entry.metadata().ok()?;
+        Some(if metadata.is_dir() { size_of(&entry.path()) } else { metadata.len() })
+    };
+    fs::read_dir(directory).into_iter().flatten().flatten().filter_map(size).sum()
+}
+
+/// Estimates the bytes that an ok run of bench-cli's own runner keeps. Preflight checks those of Maelstrom.
+fn expected_bytes(run: &RunSpec) -> u64 {
+    if !matches!(run.backend(), Backend::Runner(_)) {
+        return 0;
+    }
+    let operations = run.settings.rate * run.settings.time_limit.as_secs_f64();
+    // Half of the operations are reads, which list a quarter as many values as there are operations.
+    let reads =
+        if run.settings.workload.has_stable_latencies() { operations * operations / 8.0 } else { 0.0 };
+    (60e3 + 500.0 * operations + (operations.max(10.0).log10() + 1.0) * reads) as u64
+}
+
+/// Returns a warning if the files of `runs` would not fit on the disk.
+pub fn disk_warning(runs: &[RunSpec], options: &Options) -> Option<String> {
+    warning(runs.iter().map(expected_bytes).fold(0, u64::saturating_add), runs.len(), options)
+}
+
+/// Returns a warning if `runs` runs that take `needed` bytes in all would not fit on the disk.
+pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<String> {
+    let free = machine::free_bytes(&options.directory).ok()?;
+    (options.keep == Keep::All && needed > free).then(|| {
+        format!(
+            "warning: {} would write about {} MB, but only {} MB are free for {}; add --keep failed to delete \
+             the files of good runs",
+            count(runs, "run"),
+            needed >> 20,
+            free >> 20,
+            options.directory.display()
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_test::options::engine::EngineKind;
+
+    use super::*;
+    use crate::spec::Node;
+
+    #[test]
+    fn a_sweep_that_would_fill_the_disk_names_keep() {
+        let mut run = RunSpec::of(EngineKind::Simulated, Node::Program("node".into()));
+        // A run with the settings of challenge 3d was measured at 2.8 MB.
+        assert!((2_500_000..3_500_000).contains(&expected_bytes(&run)));
+        let options = Options::new("not/yet").unwrap();
+        assert_eq!(disk_warning(&[run.clone()], &options), None);
+        run.settings.rate = 1e7;
+        assert!(disk_warning(&[run.clone()], &options).unwrap().contains("--keep failed"));
+        assert_eq!(disk_warning(&[run], &Options { keep: Keep::Failed, ..options }), None);
+    }
+}

@@ -1,0 +1,73 @@
+//! Warnings about flags of a sweep that would otherwise be ignored in silence.
+//!
+//! They are not errors, because scripts that pass such flags must keep their exit status.
+
+use std::path::Path;
+
+use bench_harness::settings::Settings;
+use bench_sweep::spec::Node;
+use bench_sweep::spec::file::{NodeTable, SpecFile};
+use bench_sweep::spec::parameter::BATCH_TIMEOUT;
+use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_test::errln;
+use bench_test::options::setting_table::SettingDef;
+use bench_test::options::settings_args::SettingsArgs;
+use bench_test::options::shell;
+use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
+
+/// Warns that `flag` has no effect. `why` continues the sentence.
+pub(crate) fn warn(flag: &str, why: &str) {
+    errln!("warning: {flag} has no effect {why}");
+}
+
+/// Warns of given settings that none of `runs` uses, such as `--key-count` for broadcast.
+pub(crate) fn of_settings(given: &SettingsArgs, runs: &[Settings]) {
+    for setting in SettingDef::ALL.iter().filter(|setting| given.given.contains_key(setting.name)) {
+        if !runs.iter().any(|settings| setting.scope.includes(settings)) {
+            warn(&format!("--{}", setting.flag()), &format!("without {}", setting.scope.remedy()));
+        }
+    }
+}
+
+/// Warns if `--node-env` replaces the variable through which the node gets the swept batch timeout.
+pub(crate) fn of_environment(spec: &SweepSpec) {
+    let fixed = spec.env.iter().find(|one| one.name() == BATCH_TIMEOUT_VARIABLE && !one.uses(BATCH_TIMEOUT));
+    if let Some(fixed) = fixed.filter(|_| !spec.grid.values(&Parameter::BatchTimeout).is_empty()) {
+        errln!(
+            "warning: --node-env {fixed} overrides --batch-timeout, so runs may be labelled with timeouts that \
+             the node did not get; leave it out, or add --batch-timeout none"
+        );
+    }
+}
+
+/// Says which arguments and variables of the `--spec` file the `merged` node keeps for another program, and
+/// which it loses.
+pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTable) {
+    let kept = file.node.args.as_ref().filter(|_| flags.bin.is_some() && flags.args.is_none());
+    match kept {
+        Some(args) if merged.args.is_some() => {
+            errln!("note: --bin gets the arguments of --spec: {args}; --node-args '' drops them");
+        }
+        Some(args) => errln!("warning: --bin does not get the bundled node's arguments of --spec: {args}"),
+        None => {}
+    }
+    for lost in file.node.env.iter().filter(|old| merged.env.iter().all(|new| new.name() != old.name())) {
+        let flag = shell::quote(&lost.to_string()).into_owned();
+        errln!("warning: a variable of --spec is dropped; to keep it, add --node-env {flag}");
+    }
+}
+
+/// Warns if the relative path of a stored sweep's node names another file here than next to that sweep.
+pub(crate) fn of_other_node(spec: &SweepSpec, stored_at: &Path) {
+    let Node::Program(program) = &spec.node else { return };
+    let (Ok(here), Ok(stored_at)) = (program.canonicalize(), stored_at.canonicalize()) else { return };
+    let there = stored_at.ancestors().map(|folder| folder.join(program)).find(|file| file.is_file());
+    if let Some(there) = there.and_then(|file| file.canonicalize().ok()).filter(|there| *there != here) {
+        errln!(
+            "warning: the sweep's node {} is taken from the current folder; for the one next to the sweep, run \
+             this command there, or pass --bin {} to sweep",
+            program.display(),
+            shell::path(&there)
+        );
+    }
+}
