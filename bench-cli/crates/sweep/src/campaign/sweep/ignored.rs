@@ -3,6 +3,7 @@
 //! Two runs with similar results only raise a suspicion, since a real effect can be smaller than the noise.
 //! Control runs decide. They share one seed in simulated time, where any effect changes the results.
 
+use std::cell::OnceCell;
 use std::fmt;
 
 use anyhow::anyhow;
@@ -55,6 +56,8 @@ pub struct Watch<'a, O> {
     /// The node's varying parameters that have had no control runs yet.
     unchecked: Vec<Parameter>,
     records: Vec<RunRecord>,
+    /// Whether the node of a sweep in real time can also run in simulated time.
+    simulates: OnceCell<bool>,
 }
 
 /// What control runs say about a parameter.
@@ -81,7 +84,7 @@ impl<'a, O: Observer> Watch<'a, O> {
                 && matches!(parameter, Parameter::BatchTimeout | Parameter::User(_))
         });
         let unchecked = varying.map(|(parameter, _)| parameter.clone()).collect();
-        Watch { spec, options, observer, unchecked, records: Vec::new() }
+        Watch { spec, options, observer, unchecked, records: Vec::new(), simulates: OnceCell::new() }
     }
 
     fn completed(&mut self, record: &RunRecord) -> anyhow::Result<()> {
@@ -126,8 +129,10 @@ impl<'a, O: Observer> Watch<'a, O> {
         if self.spec.engine == EngineKind::Simulated {
             return !record.fell_back();
         }
-        let node = self.options.programs.node_command(&record.run);
-        node.is_ok_and(|node| probe::simulates_workload(&node, &record.run.settings).is_ok())
+        *self.simulates.get_or_init(|| {
+            let node = self.options.programs.node_command(&record.run);
+            node.is_ok_and(|node| probe::simulates_workload(&node, &record.run.settings).is_ok())
+        })
     }
 
     /// Returns whether two similar runs prove without control runs that the batch timeout is ignored: the

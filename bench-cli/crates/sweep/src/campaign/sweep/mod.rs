@@ -39,7 +39,7 @@ pub(super) use self::resume::{differences, ensure_not_rebuilt, ensure_records_ma
 use self::scheduler::{Job, Schedule};
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::disk_warning;
-use crate::engine::{Engine, Phase};
+use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
 use crate::spec::{Names, RunSpec, SweepSpec};
 use crate::supervise::process::children_cpu;
