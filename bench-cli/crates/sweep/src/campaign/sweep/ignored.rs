@@ -70,7 +70,7 @@ enum Effect {
 }
 
 /// Runs whose messages per operation and median latency are within these factors may differ by noise alone.
-const NOISE: [(Metric, f64); 2] = [(Metric::MsgsPerOp, 1.1), (Metric::P50, 1.25)];
+const NOISE: [(Metric, f64); 2] = [(Metric::MsgsPerOp, 1.03), (Metric::P50, 1.2)];
 /// Only this many first runs are compared, which bounds the cost in a large sweep.
 const MAX_WATCHED_RUNS: usize = 200;
 
@@ -240,8 +240,10 @@ fn ignored(parameter: &Parameter, values: &[Choice], run: &RunSpec) -> anyhow::E
 }
 
 fn are_similar(a: &RunRecord, b: &RunRecord) -> bool {
+    // Sampling noise adds to the factors, and shrinks with the square root of the number of operations.
+    let sampling = 3.0 / (a.settings().rate * a.settings().time_limit.as_secs_f64()).sqrt();
     NOISE.into_iter().all(|(metric, factor)| match metric.of(a).zip(metric.of(b)) {
-        Some((a, b)) => a.max(b) <= factor * a.min(b) + metric.resolution(),
+        Some((a, b)) => a.max(b) <= (factor + sampling) * a.min(b) + metric.resolution(),
         None => true,
     })
 }
