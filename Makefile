@@ -115,6 +115,7 @@ test: ## Run all tests but the slow statistical ones
 .PHONY: statistical
 statistical: ## Run the slow tests: error rates of compare and tune, and a report of 20,000 runs
 	$(CARGO) test --release --locked -p bench-cli --test it -- --ignored statistical:: sweep::large::
+	$(CARGO) test --release --locked -p bench-sweep --lib -- --ignored statistical_
 
 # A factor on the number of cases of `make test`.
 PROPS_CASES_FACTOR ?= 20

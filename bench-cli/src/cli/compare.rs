@@ -2,22 +2,28 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::bail;
 use bench_report::comparison::{Comparison, Shown};
+use bench_report::overview::{Overview, Unfinished};
 use bench_report::{comparison, plot, summary};
-use bench_sweep::analysis::compare::{CompareOptions, NEGLIGIBLE, compare, new_failures};
+use bench_sweep::analysis::compare::{CompareOptions, NEGLIGIBLE, compare, new_failures, standings};
 use bench_sweep::analysis::{Series, Warning, names};
-use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_sweep::campaign::sweep::origin::Origin;
+use bench_sweep::campaign::sweep::{StoredSweep, ended_runs};
+use bench_sweep::campaign::tune;
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::Names;
+use bench_sweep::spec::{Limits, Names};
+use bench_test::options::shell;
+use bench_test::options::usage::PROGRAM;
 use bench_test::{errln, out, outln};
 use clap::{Args, ValueEnum};
 
 use super::output;
+use super::output::invocation;
 use super::sweep::read;
 
 /// The exit status for a regression, distinct from those for errors.
@@ -29,6 +35,8 @@ const REGRESSION: u8 = 3;
   bench-cli compare results/before results/after
   bench-cli compare results/main results/branch --fail-on-regression
   bench-cli compare results/go results/rust results/zig -o nodes.svg
+
+If the sweeps have limits, compare begins with each sweep's best passing configuration and the verdicts that changed.
 
 The primary differences decide the exit status; all others are exploratory. The values that the first sweep's limits \
 name are primary, over all timeouts of a series (row 'all'). Without limits, messages, median and max are primary. \
@@ -86,8 +94,12 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     let limits = sweeps.first().and_then(|first| first.spec.as_ref()).map(|spec| spec.limits.as_slice());
     let question =
         CompareOptions::of_limits(limits.unwrap_or_default(), args.threshold.unwrap_or(NEGLIGIBLE));
-    let sweeps: Vec<Vec<RunRecord>> = sweeps.into_iter().map(|sweep| sweep.records).collect();
     let labels = labels(&csvs);
+    let unfinished: Vec<Unfinished> =
+        sweeps.iter().zip(&labels).filter_map(|(sweep, label)| unfinished(sweep, label)).collect();
+    let mut stored_limits = sweeps.iter().filter_map(|sweep| Some(&sweep.spec.as_ref()?.limits));
+    let limits: Option<Vec<Limits>> = stored_limits.find(|limits| !limits.is_empty()).cloned();
+    let sweeps: Vec<Vec<RunRecord>> = sweeps.into_iter().map(|sweep| sweep.records).collect();
     let names = Names::among_sweeps(sweeps.iter().flatten().map(|record| &record.run));
     let mut groups: Vec<Vec<Series<'_>>> =
         sweeps.iter().map(|rows| Series::group_named(&names, rows)).collect();
@@ -113,11 +125,15 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     };
     let comparisons: Vec<Comparison<'_>> = (0..others.len()).map(comparison).collect();
     let regressions: usize = comparisons.iter().map(Comparison::regressions).sum();
+    let limits = limits.unwrap_or_else(|| Series::challenges(&groups[0]).to_vec());
+    let standings: Vec<_> = others.iter().map(|other| standings(&limits, &groups[0], other)).collect();
+    let overview = Overview { comparisons: &comparisons, standings: &standings, unfinished: &unfinished };
+    let width = output::prose_width();
     let shown = if args.all { Shown::All } else { Shown::Relevant };
     let text = match args.format {
-        DifferencesFormat::Text => comparison::text(&comparisons, shown, output::prose_width()),
-        DifferencesFormat::Json => comparison::json(&comparisons)?,
-        DifferencesFormat::Markdown => comparison::markdown(&comparisons, shown),
+        DifferencesFormat::Text => overview.text(width) + &comparison::text(&comparisons, shown, width),
+        DifferencesFormat::Json => overview.json()?,
+        DifferencesFormat::Markdown => overview.markdown() + &comparison::markdown(&comparisons, shown),
     };
     out!("{text}");
     if let Some(file) = &args.output {
@@ -133,6 +149,28 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     }
     let failed = args.fail_on_regression && regressions > 0;
     Ok(if failed { ExitCode::from(REGRESSION) } else { ExitCode::SUCCESS })
+}
+
+/// Returns the missing runs of a sweep, or `None` if it has all, or its plan is unknown.
+fn unfinished(sweep: &StoredSweep, label: &str) -> Option<Unfinished> {
+    let folder = sweep.csv.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+    // A search and a shard execute only a part of their grid.
+    let is_shard = Origin::read(folder).ok().flatten().is_some_and(|origin| origin.shard.is_some());
+    let spec = sweep.spec.as_ref().filter(|_| !is_shard && !tune::is_search(sweep))?;
+    let (planned, ended) = (spec.runs().ok()?, ended_runs(&sweep.records, false));
+    let done = planned.iter().filter(|run| ended.contains_key(&run.identity())).count();
+    let here = std::env::current_dir().ok();
+    let start = spec.start(folder).filter(|start| Some(start) != here.as_ref());
+    let folder =
+        shell::path(&if start.is_some() { std::path::absolute(folder).ok()? } else { folder.to_owned() });
+    let command =
+        invocation::as_typed(&format!("{PROGRAM} sweep --spec {folder} --out {folder}"), start.as_deref());
+    (done < planned.len()).then(|| Unfinished {
+        sweep: label.to_owned(),
+        done,
+        planned: planned.len(),
+        command,
+    })
 }
 
 /// Explains why two labelled sweeps have no configuration in common.

@@ -8,18 +8,19 @@ use anyhow::bail;
 use bench_harness::plural::count;
 use bench_report::advice;
 use bench_report::advice::Described;
-use bench_sweep::analysis::advice::describe;
-use bench_sweep::analysis::{Metric, Series, Warning};
-use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options};
+use bench_sweep::analysis::advice::{Assessed, PROOF, Verdict, describe};
+use bench_sweep::analysis::{Advice, Metric, Series, Warning};
+use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, StoredSweep};
 use bench_sweep::campaign::tune;
 use bench_sweep::campaign::tune::{Budget, Ending, Recommendation, TuneResult, TuneSpec};
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
-use bench_sweep::spec::{Limits, Node, Parameter, SweepSpec};
+use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::list::Choice;
 use bench_test::options::settings_args::SettingsArgs;
-use bench_test::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
+use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
 use bench_test::options::{settings_args, usage};
 use bench_test::output::wrap;
@@ -44,6 +45,7 @@ use super::usage::one_of;
 #[command(mut_arg("limit", |arg| arg.long_help(limit_help())))]
 #[command(mut_arg("batch_timeout", |arg| arg.long_help(timeouts_help("up to the longest that the limits allow"))))]
 #[command(mut_arg("strategy", |arg| arg.long_help(strategies_help(STRATEGIES))))]
+#[command(mut_arg("spec", |arg| arg.help(SPEC_HELP).long_help(SPEC_HELP).hide_short_help(false)))]
 #[command(mut_arg("sample", |arg| arg.hide(true)))]
 #[command(mut_arg("repetitions", |arg| arg.help(repetitions_help()).hide_short_help(true)))]
 #[command(mut_arg("seed", |arg| arg.help(description::SEED_HELP)))]
@@ -54,6 +56,7 @@ use super::usage::one_of;
   bench-cli tune
   bench-cli tune --limit 3d --strategy tree,hub --topology grid,line,tree4
   bench-cli tune --max-msgs-per-op 2 --max-latency 500ms --minimize max
+  bench-cli tune --spec results/mine --name best
   bench-cli tune --limit 3e --engine maelstrom --node-count 9
   bench-cli tune --bin ./my-node --node-args '--wait {batch_timeout_ms}'
   bench-cli tune --budget 200 --bin ./gossip --param k=1..=5 \\
@@ -68,7 +71,8 @@ repeats the others, and tries values around the best. The search ends with one c
 and so on.
 
 The search itself runs the bundled node in simulated time, unless it has --node-args or --node-env. It runs your own \
-node on the engine of --engine, too.
+node on the engine of --engine, too. Such runs are slow, so it then repeats only the best configuration, and needs about \
+20 runs for one parameter.
 
 Exit status: 0 if fresh runs confirm a configuration; 1 if none is confirmed or a run cannot be executed; 2 if the flags \
 are wrong; 130 if it was interrupted.")]
@@ -111,6 +115,9 @@ fn limit_help() -> String {
     format!("{} [default: that of --challenge or --spec, else {DEFAULT_LIMIT}]", limits::challenges())
 }
 
+/// The help of `--spec`.
+const SPEC_HELP: &str = "A sweep to start from, with its runs: its folder or sweep.toml";
+
 /// The strategies that are searched by default.
 const STRATEGIES: &str = "hub,direct";
 
@@ -139,21 +146,42 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     artifacts::ensure_no_foreign_files(&directory)?;
     let existing = if args.force { Existing::Replace } else { Existing::Resume };
     let options = args.runs.options(&directory, existing, &args.description.engine, STOPPING)?;
+    let given = args.given_sweep(&directory)?;
     if args.dry_run {
+        if let Some(given) = &given {
+            outln!(
+                "reuse: the runs of {} that have these settings and this build of the node",
+                given.csv.display()
+            );
+        }
         return print_outlook(&spec, &options);
     }
     let mut screen = Screen::new(args.runs.detail());
-    let found = tune::run(&spec, &options, &mut screen)?;
+    let found = tune::run_from(&spec, given.as_ref(), &options, &mut screen)?;
+    if args.force && given.is_some() {
+        // The screen did not see the earlier search being replaced, so its reports are still there.
+        artifacts::remove(&directory)?;
+    }
     if found.ending == Ending::Interrupted {
         errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
         return Ok(ExitCode::from(INTERRUPTED));
     }
     output::write_reports(&found.searched, &directory, Extent::Files, &args.limits, &FormatArgs::default())?;
-    print_tally(&found);
+    print_tally(&found, given.as_ref());
     Ok(print_answer(&found, &spec, &directory))
 }
 
 impl TuneArgs {
+    /// Reads the sweep of `--spec`, unless it has no runs or is the search's own folder.
+    fn given_sweep(&self, directory: &Path) -> anyhow::Result<Option<StoredSweep>> {
+        let is_other = |folder: &Path| folder.canonicalize().ok() != directory.canonicalize().ok();
+        let folder = self
+            .description
+            .spec_folder()
+            .filter(|folder| folder.join(CSV_FILE).exists() && is_other(folder));
+        folder.map(|folder| StoredSweep::read(&folder)).transpose()
+    }
+
     fn spec(&self, directory: &Path) -> anyhow::Result<TuneSpec> {
         let resumed = (!self.force).then_some(directory);
         let (mut file, choice) = self.description.file(&self.settings, &self.limits, resumed)?;
@@ -222,7 +250,7 @@ fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<ExitCode>
     let end = match spec.budget {
         Some(Budget::Runs(runs)) => format!("up to {} with search and check", count(runs, "run")),
         Some(Budget::Time(time)) => format!("up to {} with search and check", rounded(time)),
-        None => "until no further run would find a better configuration".to_owned(),
+        None => "until further runs are unlikely to confirm a better one".to_owned(),
     };
     outln!("race: repeat those that may be best, {end}");
     let fresh = count(spec.sweep.grid.repetitions as usize, "fresh run");
@@ -237,16 +265,24 @@ fn print_sentence(sentence: &str) {
 }
 
 /// Prints how many configurations were tried, and why the search ended.
-fn print_tally(found: &TuneResult) {
+fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
+    let earlier = given.map_or(&[][..], |given| &given.records);
+    let is_reused = |record: &&RunRecord| {
+        earlier
+            .iter()
+            .any(|one| one.measured.started_at == record.measured.started_at && one.run == record.run)
+    };
+    let reused = found.searched.records.iter().filter(is_reused).count();
+    let with = if reused == 0 { String::new() } else { format!(" and {}", count(reused, "reused run")) };
     outln!();
     print_sentence(&format!(
-        "tried {} in {}, and checked the best in {}",
+        "tried {} in {}{with}, and checked the best in {}",
         count(found.tried, "configuration"),
-        count(found.searched.records.len(), "run"),
+        count(found.searched.records.len() - reused, "run"),
         count(found.checks, "run")
     ));
     let why = match found.ending {
-        Ending::Settled => "no further run would find a better configuration",
+        Ending::Settled => "further runs are unlikely to confirm a clearly better configuration",
         Ending::Budget => {
             "the budget is used up; with a larger one, the same command may find a better configuration"
         }
@@ -262,6 +298,7 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
     if let Some(recommendation) = &found.recommended {
         print_recommendation(recommendation, &found.searched.spec, &spec.limits);
         outln!("  all runs: {}", directory.join(CSV_FILE).display());
+        print_near_miss(recommendation, &series, &found.searched.spec, spec);
         return ExitCode::SUCCESS;
     }
     if found.checks > 0 {
@@ -287,12 +324,36 @@ fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, l
     print_sentence(&format!("  meets {limits} with 95 % confidence for one more run"));
     print_sentence(&format!("  {}: {}", sweep.engine, describe::describe(configuration)));
     outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
-    let timeout = sweep.grid.values(&Parameter::BatchTimeout).first();
-    if let Some(ms) = timeout.and_then(|one| one.value.size()).filter(|_| sweep.node != Node::Bundled) {
-        outln!(
-            "  in bench-cli test, write {BATCH_TIMEOUT_VARIABLE}={ms} in front: no flag of it sets a batch timeout"
-        );
+    if let Some(command) = sweep.test_command(&invocation::program(), limits) {
+        outln!("  to test it: {command}");
     }
+}
+
+/// Prints the best configuration that beats the recommended one and has met the limits in several runs, but
+/// too narrowly for a verdict.
+fn print_near_miss(
+    recommendation: &Recommendation,
+    series: &[Series<'_>],
+    searched: &SweepSpec,
+    spec: &TuneSpec,
+) {
+    let score = |one: &Assessed| one.figure(spec.minimize).map_or(f64::INFINITY, |predicted| predicted.mean);
+    let is_near_miss = |one: &&Assessed| {
+        one.verdict == Verdict::Unclear
+            && one.runs > 1
+            && one.configuration() != recommendation.configuration.configuration()
+            && score(one) < score(&recommendation.configuration)
+            && one.runs(series).iter().all(|record| spec.limits.are_met_by(record))
+    };
+    let assessed = Advice::on(series, spec.limits).assessed;
+    let Some(best) = assessed.iter().filter(is_near_miss).min_by(|a, b| score(a).total_cmp(&score(b))) else {
+        return;
+    };
+    let runs: Vec<&RunSpec> = best.runs(series).into_iter().map(|record| &record.run).collect();
+    let Some(mut sweep) = SweepSpec::like(Some(searched), &runs) else { return };
+    sweep.grid.repetitions = PROOF as u32;
+    print_sentence(&format!("better, but too close to a limit for a verdict: {}", describe::describe(best)));
+    outln!("  to decide it with {PROOF} runs: {}", invocation::as_typed(&sweep.command(None), None));
 }
 
 /// Formats the single configuration of `sweep`, omitting settings that did not vary in `searched`.

@@ -110,6 +110,45 @@ fn differences_are_printed_as_json_markdown_and_text() {
     assert!(compare("text").contains("drew both.svg"));
 }
 
+#[test]
+fn the_best_passing_configurations_and_changed_verdicts_come_first() {
+    let place = Place::new();
+    assert!(small_sweep(&place, "v2", &["--max-latency", "5s"]).status.success());
+    fs::create_dir(place.path("v1")).unwrap();
+    fs::copy(place.path("v2/sweep.toml"), place.path("v1/sweep.toml")).unwrap();
+    let mut rows = records(&place.path("v2"));
+    rows.iter_mut().find(|row| row.batch_timeout_ms() == Some(400)).unwrap().measured.status =
+        Status::Invalid;
+    write_csv(&place.path("v1/sweep.csv"), &rows);
+    let compare = |format: &str| stdout(&bench(place.0.path(), &format!("compare v1 v2 --format {format}")));
+    let text = compare("text");
+    let lines: Vec<&str> = text.lines().collect();
+    assert!(lines[0].starts_with("Fewest messages within max < 5000 ms"), "{text}");
+    assert!(
+        lines[1].starts_with("  v1: hub at 50 ms: ") && lines[2].starts_with("  v2: hub at 400 ms: "),
+        "{text}"
+    );
+    assert_eq!(lines[3], "  verdict changed: hub at 400 ms: fail in v1, pass in v2");
+    assert!(compare("markdown").starts_with("### Fewest messages within "));
+    let json: serde_json::Value = serde_json::from_str(&compare("json")).unwrap();
+    assert!(json[0]["best"][0]["first"]["x"] == 50.0 && json[0]["best"][0]["other"]["x"] == 400.0, "{json}");
+    assert!(
+        json[0]["changed_verdicts"][0]["other"] == "pass" && json[0]["unfinished"][0].is_null(),
+        "{json}"
+    );
+    let all = &json[0]["differences"][0];
+    let [first, other, change] = ["first", "other", "change"].map(|key| all[key].as_f64().unwrap());
+    assert!(all["x"].is_null() && (other / first - 1.0 - change).abs() < 1e-9, "{all}");
+
+    fs::remove_file(place.path("v1/sweep.csv")).unwrap();
+    write_csv(&place.path("v1/sweep.csv"), &rows[..3]);
+    for format in ["text", "markdown"] {
+        assert!(compare(format).lines().next().unwrap().contains("v1 is unfinished: 3 of 4 runs are done."));
+    }
+    let json: serde_json::Value = serde_json::from_str(&compare("json")).unwrap();
+    assert_eq!(json[0]["unfinished"], serde_json::json!([{ "sweep": "v1", "done": 3, "planned": 4 }]));
+}
+
 /// The metrics of the remaining runs may be as good as before, so they do not show it.
 #[test]
 fn a_configuration_that_newly_fails_is_a_regression() {

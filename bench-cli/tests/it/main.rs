@@ -20,6 +20,7 @@ mod library;
 mod parity;
 mod parsers;
 mod plot;
+mod printed_commands;
 mod serve;
 mod simulate;
 mod soak;

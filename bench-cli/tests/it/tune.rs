@@ -69,7 +69,7 @@ fn the_search_ends_when_no_run_could_improve_the_result() {
     let said = stdout(&output);
     assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
     assert!((430..=500).contains(&recommended_ms(&said)), "{said}");
-    assert!(said.contains("ended: no further run would find a better configuration"), "{said}");
+    assert!(said.contains("ended: further runs are unlikely"), "{said}");
     let rows = common::records(&place.path().join("out"));
     let fine = rows.iter().filter(|row| (401..580).contains(&row.batch_timeout_ms().unwrap()));
     // The other strategy is tried only at the leading batch timeouts, once each.
@@ -108,7 +108,7 @@ fn a_budget_ends_the_search_and_a_larger_one_resumes_it() {
     let (_, resumed) = within("--budget 1h", "one");
     assert!(first.iter().all(|record| resumed.contains(record)));
     let (said, whole) = within("", "two");
-    assert!(said.contains("ended: no further run"), "{said}");
+    assert!(said.contains("ended: further runs are unlikely"), "{said}");
     assert!(whole.len() > first.len() && whole.iter().all(|record| resumed.contains(record)));
 }
 
@@ -134,6 +134,31 @@ fn an_earlier_search_is_replaced_only_by_force() {
     assert!(afresh.iter().all(|record| record.batch_timeout_ms().unwrap() < 400), "{afresh:?}");
     assert!(checked_afresh.iter().all(|record| !checked.contains(record)));
     assert!(!place.path().join("out/check-2").exists());
+}
+
+#[test]
+fn the_runs_of_a_given_sweep_are_reused_once() {
+    let place = common::Place::new();
+    assert!(common::small_sweep(&place, "v1", &["--max-latency", "500ms"]).status.success());
+    let tune =
+        |flags: &str| bench(place.0.path(), &format!("tune --spec v1 --strategy hub --out best {flags}"));
+    let output = tune("");
+    let (said, progress) = (stdout(&output), common::stderr(&output));
+    assert!(said.contains(" and 4 reused runs, "), "{said}{progress}");
+    assert!(
+        progress.contains("progress: 0 runs done, ") && progress.contains("best so far: hub at "),
+        "{progress}"
+    );
+    let rows = common::records(&place.path("best"));
+    assert!(rows.starts_with(&common::records(&place.path("v1"))));
+    assert_eq!((stdout(&tune("")), common::records(&place.path("best"))), (said, rows));
+    assert!(!stdout(&bench(place.0.path(), "compare v1 best")).contains("unfinished"));
+    let other = tune("--force --latency 20ms");
+    assert!(
+        common::stderr(&other).contains("no run of v1/sweep.csv is reused"),
+        "{}",
+        common::stderr(&other)
+    );
 }
 
 #[test]

@@ -67,7 +67,7 @@ impl Comparison<'_> {
         format!("{} → {}", self.first, self.other)
     }
 
-    /// Returns one line per series, such as `hub: 8.8 × fewer messages, 1.4 × the median latency`, followed
+    /// Returns one line per series, such as `hub: -12.0 % messages, +40.0 % median latency`, followed
     /// by one line per new failure.
     fn ratios(&self) -> Vec<String> {
         let primary: Vec<&Difference> = self.primary().collect();
@@ -94,6 +94,9 @@ impl Comparison<'_> {
             self.question.threshold * 100.0,
             self.worse()
         );
+        if self.shown(shown).any(|one| one.x.is_none() && one.means.is_some()) {
+            text.push_str(" Those in the rows 'all' are geometric means.");
+        }
         if self.shown(shown).any(|one| !one.is_primary()) {
             text.push_str(
                 " Exploratory differences are only hints: among many tests, some are significant by chance.",
@@ -177,8 +180,14 @@ pub fn markdown(comparisons: &[Comparison<'_>], shown: Shown) -> String {
 }
 
 /// Formats the comparisons as a JSON array. Latencies are in milliseconds; `change` and `margin` are
-/// fractions of the baseline. In a difference pooled over all x values, `x`, `first` and `other` are `null`.
+/// fractions of the baseline. In a difference pooled over all x values, `x` is `null`, and `first` and `other`
+/// are geometric means.
 pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
+    let text = serde_json::to_string_pretty(&comparisons.iter().map(json_value).collect::<Vec<_>>());
+    Ok(text.context("the differences cannot be written as JSON")? + "\n")
+}
+
+pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
     let difference = |difference: &Difference| {
         json!({
             "series": difference.series,
@@ -194,17 +203,13 @@ pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
             "verdict": verdict(difference),
         })
     };
-    let all = comparisons.iter().map(|comparison| {
-        json!({
-            "first": comparison.first,
-            "other": comparison.other,
-            "regressions": comparison.regressions(),
-            "failures": comparison.failures,
-            "differences": comparison.differences.iter().map(difference).collect::<Vec<_>>(),
-        })
-    });
-    let text = serde_json::to_string_pretty(&all.collect::<Vec<_>>());
-    Ok(text.context("the differences cannot be written as JSON")? + "\n")
+    json!({
+        "first": comparison.first,
+        "other": comparison.other,
+        "regressions": comparison.regressions(),
+        "failures": comparison.failures,
+        "differences": comparison.differences.iter().map(difference).collect::<Vec<_>>(),
+    })
 }
 
 fn cells(difference: &Difference) -> [String; COLUMNS] {
@@ -257,10 +262,10 @@ fn verdict(difference: &Difference) -> &'static str {
     }
 }
 
-/// Describes a change: `8.8 × fewer messages`, `+3 % max latency (not significant, n = 3)`.
+/// Describes a change: `-88.6 % messages (8.8 × fewer)`, `+3.0 % max latency (not significant, n = 3)`.
 fn ratio(difference: &Difference) -> String {
-    /// The smallest ratio that is written as a factor rather than as a percentage.
-    const MIN_FACTOR: f64 = 1.15;
+    /// The smallest ratio that is also written as a factor.
+    const MIN_FACTOR: f64 = 2.0;
     let ratio = 1.0 + difference.relative;
     let what = match difference.figure {
         Metric::MsgsPerOp => "messages",
@@ -269,12 +274,13 @@ fn ratio(difference: &Difference) -> String {
         Metric::Max => "max latency",
     };
     let less = if difference.figure == Metric::MsgsPerOp { "fewer" } else { "lower" };
+    let percent = format!("{:+.1} % {what}", difference.relative * 100.0);
     let change = if ratio >= MIN_FACTOR {
-        format!("{} × the {what}", format_factor(ratio))
+        format!("{percent} ({} ×)", format_factor(ratio))
     } else if ratio > 0.0 && 1.0 / ratio >= MIN_FACTOR {
-        format!("{} × {less} {what}", format_factor(1.0 / ratio))
+        format!("{percent} ({} × {less})", format_factor(1.0 / ratio))
     } else {
-        format!("{:+.1} % {what}", difference.relative * 100.0)
+        percent
     };
     match difference.conclusion {
         Conclusion::NotSignificant => {
@@ -324,7 +330,7 @@ mod tests {
         assert_eq!(
             text,
             "### main → branch\n\n\
-             - hub \\| 25 nodes: 1.5 × the max latency, 1.5 × the max latency (single runs)\n\n\
+             - hub \\| 25 nodes: +50.0 % max latency, +50.0 % max latency (single runs)\n\n\
              | series | timeout |  | main | branch | change (95 %) | p | verdict |\n\
              |---|---|---|---:|---:|---:|---:|---|\n\
              | hub \\| 25 nodes | 50 | max | 100 ms | 150 ms | +50.0 ± 10.0 % | \\< 0.001 | worse |\n\
@@ -396,18 +402,18 @@ mod tests {
     }
 
     #[test]
-    fn ratios_are_written_as_people_say_them() {
+    fn changes_are_per_cent_as_in_the_table() {
         let said = |figure, relative: f64, conclusion, runs| {
             let [worse, _] = differences();
             ratio(&Difference { figure, relative, conclusion, runs, ..worse })
         };
         let better = |figure, relative| said(figure, relative, Conclusion::Better, (3, 3));
-        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 8.8 - 1.0), "8.8 × fewer messages");
-        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 24.0 - 1.0), "24 × fewer messages");
-        assert_eq!(better(Metric::P50, 1.0 / 1.4 - 1.0), "1.4 × lower median latency");
+        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 8.8 - 1.0), "-88.6 % messages (8.8 × fewer)");
+        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 24.0 - 1.0), "-95.8 % messages (24 × fewer)");
+        assert_eq!(better(Metric::P50, 1.0 / 1.4 - 1.0), "-28.6 % median latency");
         assert_eq!(
             said(Metric::Max, 0.42, Conclusion::NotSignificant, (3, 5)),
-            "1.4 × the max latency (not significant, n = 3 and 5)"
+            "+42.0 % max latency (not significant, n = 3 and 5)"
         );
         assert_eq!(said(Metric::Max, 0.031, Conclusion::Worse, (3, 3)), "+3.1 % max latency");
     }

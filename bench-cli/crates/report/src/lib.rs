@@ -28,6 +28,7 @@ mod failures;
 mod figure;
 pub mod index;
 pub mod markdown;
+pub mod overview;
 pub mod page;
 pub mod parity;
 pub mod plot;

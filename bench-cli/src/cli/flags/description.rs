@@ -191,6 +191,16 @@ impl DescriptionArgs {
         Ok((file, reason))
     }
 
+    /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.
+    pub(crate) fn spec_folder(&self) -> Option<PathBuf> {
+        let path = self.spec.as_ref()?;
+        if path.is_dir() {
+            Some(path.clone())
+        } else {
+            path.ends_with(SPEC_FILE).then(|| path.with_file_name("."))
+        }
+    }
+
     /// Converts the flags alone into a partial spec.
     fn flags(&self, settings: &SettingsArgs, limits: &LimitArgs) -> SpecFile {
         let NodeArgs { strategy, program, label } = &self.node;

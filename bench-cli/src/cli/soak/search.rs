@@ -7,7 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::anyhow;
 use bench_harness::plural::count;
 use bench_harness::settings::{Latency, Settings};
+use bench_test::challenge::maelstrom_defaults;
 use bench_test::options::search_args::SearchArgs;
+use bench_test::options::shell;
+use bench_test::options::usage::differing_flags;
 use bench_test::outln;
 use bench_test::plan::{Observer, RunReport};
 use bench_test::runner::{ExecutedRun, RunError, TestConfig};
@@ -17,6 +20,18 @@ use indicatif::{ProgressBar, ProgressStyle};
 use crate::cli::output::invocation;
 use crate::cli::signals;
 use crate::cli::test::text::{CHECKING_REPETITION, print_page, spinner};
+
+/// Returns the arguments with which `test` executes some runs of the search's settings in real time.
+fn real_time_arguments(settings: &Settings, bin: &Path, node_args: &[String]) -> String {
+    let implied = Settings { workload: settings.workload, ..maelstrom_defaults() };
+    let (workload, bin) = (settings.workload.to_string(), bin.display().to_string());
+    let mut words =
+        ["--real-time", "--test-count", "20", "--bin", &bin, "-w", &workload].map(str::to_owned).to_vec();
+    words.extend(differing_flags(settings, &implied));
+    words.extend((!node_args.is_empty()).then(|| "--".to_owned()));
+    words.extend_from_slice(node_args);
+    shell::join(&words)
+}
 
 /// Searches, and prints the smallest run that fails.
 pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
@@ -34,7 +49,8 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     bar.finish_and_clear();
     let SearchResult { passed, unsteady, found, signal } = ended.map_err(|error| match error {
         RunError::NotSimulated(_) => anyhow!(
-            "{error}\nA search needs many runs. To try some in real time: bench-cli test --test-count 20"
+            "{error}\nA search needs many runs. To try some in real time: bench-cli test {}",
+            real_time_arguments(&search.settings, bin, &search.node.args)
         ),
         _ => error.into(),
     })?;

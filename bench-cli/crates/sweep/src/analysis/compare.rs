@@ -17,6 +17,9 @@
 //!
 //! Welch's test compares means, whereas the tables and plots of a single sweep show medians.
 
+mod standing;
+
+pub use self::standing::{Standing, VerdictChange, standings};
 use super::metric::Metric;
 use super::series::{Point, Series};
 use crate::record::RunRecord;
@@ -103,7 +106,8 @@ pub struct Difference {
     pub role: Role,
     /// The number of runs in the baseline and in the other sweep.
     pub runs: (usize, usize),
-    /// The means of the baseline and of the other sweep; `None` if `x` is `None`.
+    /// The means of the baseline and of the other sweep. Over all shared values, they are geometric means, whose
+    /// ratio is the change.
     pub means: Option<(f64, f64)>,
     /// The change as a fraction of the baseline's value.
     pub relative: f64,
@@ -281,13 +285,25 @@ fn compare_figure(
     let all = (pairs.len() > 1).then(|| overall(&pairs, figure));
     let of_each = if all.is_some() { Role::Exploratory } else { asked };
     let mut differences: Vec<Difference> = Vec::new();
-    differences.extend(all.map(|test| difference(None, asked, &pairs, None, test)));
+    differences
+        .extend(all.map(|test| difference(None, asked, &pairs, Some(geometric_means(&pairs, figure)), test)));
     differences.extend(pairs.iter().map(|pair| {
         let means = (pair.before.mean(), pair.after.mean());
         let test = welch(pair, figure);
         difference(Some(pair.before.x), of_each, std::slice::from_ref(pair), Some(means), test)
     }));
     differences
+}
+
+/// Returns the geometric means of both sweeps, in which each timeout has the same weight.
+fn geometric_means(pairs: &[Pair], figure: Metric) -> (f64, f64) {
+    let log_mean = |group: &Group| {
+        group.ys.iter().map(|y| figure.above_zero(*y).ln()).sum::<f64>() / group.ys.len() as f64
+    };
+    let mean = |side: fn(&Pair) -> &Group| {
+        (pairs.iter().map(side).map(log_mean).sum::<f64>() / pairs.len() as f64).exp()
+    };
+    (mean(|pair| &pair.before), mean(|pair| &pair.after))
 }
 
 /// The relative change, the half-width of its confidence interval, and the uncorrected p-value.

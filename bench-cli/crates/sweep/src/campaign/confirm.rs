@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::plural::{are, count};
+use bench_test::options::shell;
 use bench_test::options::usage::UsageError;
 
 use super::sweep::StoredSweep;
@@ -31,9 +32,16 @@ pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec
     let recommended: Vec<BestConfiguration> = of_limits.collect();
     ensure!(
         !recommended.is_empty(),
-        "nothing in {csv} reliably meets the limits; bench-cli plot {csv} says what to measure next"
+        "nothing in {csv} reliably meets the limits; to see what to measure next: bench-cli plot {}",
+        plot_arguments(&sweep.csv, limits)
     );
     Ok(recommended)
+}
+
+/// Returns the arguments with which `plot` gives advice on `limits`.
+fn plot_arguments(csv: &Path, limits: &[Limits]) -> String {
+    let flags = Limits::flags(limits).into_iter().flat_map(|(name, value)| [format!("--{name}"), value]);
+    shell::join(&std::iter::once(csv.display().to_string()).chain(flags).collect::<Vec<_>>())
 }
 
 /// Builds a sweep over every combination of the recommended strategies and timeouts.

@@ -25,6 +25,7 @@ mod seed;
 pub mod shard;
 pub mod sweep;
 pub mod template;
+mod test_command;
 
 pub use bench_test::options::node::Node;
 pub use limits::Limits;

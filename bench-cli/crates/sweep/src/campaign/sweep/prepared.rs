@@ -82,7 +82,7 @@ fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
         bail!(
             "{0} holds shards of a sweep; bench-cli merge {0} puts them together, then this command executes the \
              missing runs",
-            directory.display()
+            bench_test::options::shell::path(directory)
         );
     }
     Ok(())

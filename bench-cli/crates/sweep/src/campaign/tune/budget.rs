@@ -66,7 +66,7 @@ impl Tuner<'_> {
         let kept = if is_idle { 0 } else { checks * self.spec.sweep.grid.repetitions as usize };
         let spent = || self.race.records().chain(self.checks.iter().flatten());
         match (self.spec.budget, self.ends) {
-            (Some(Budget::Runs(runs)), _) => runs.saturating_sub(spent().count() + kept.min(runs / 2)),
+            (Some(Budget::Runs(runs)), _) => runs.saturating_sub(self.spent() + kept.min(runs / 2)),
             (Some(Budget::Time(time)), Some(ends)) => {
                 let measured: Duration = spent().map(|record| record.measured.duration).sum();
                 let each = measured.checked_div(spent().count() as u32).unwrap_or(self.outlook.each);
@@ -92,7 +92,7 @@ impl Tuner<'_> {
                 records.extend(csv_file::read_to_extend(&folder.join(CSV_FILE))?.records);
             }
         }
-        Ok(busy_time(records.iter()))
+        Ok(busy_time(records.iter().filter(|record| !self.reused.contains(&record.run.identity()))))
     }
 }
 

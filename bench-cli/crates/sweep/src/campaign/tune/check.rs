@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use super::progress::{Measured, recent_duration};
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
@@ -27,6 +28,7 @@ impl Tuner<'_> {
     pub(super) fn check(&mut self, leader: usize, observer: &mut impl Observer) -> anyhow::Result<Check> {
         let candidate = self.race.candidates[leader].clone();
         let Some(found) = &candidate.assessed else { return Ok(Check::Refuted) };
+        self.report(0, observer)?;
         observer.on(Event::Noted(&format!("check: {}", describe(found))))?;
         let mut sweep =
             self.race.space.sweep_of(std::iter::once(&candidate.point), self.spec.sweep.grid.repetitions);
@@ -41,6 +43,9 @@ impl Tuner<'_> {
         // Start with a few runs and keep doubling, since a bad configuration usually fails early.
         let all = sweep.grid.repetitions;
         sweep.grid.repetitions = all.min(FIRST_CHECK_RUNS);
+        let is_other_engine = sweep.engine != self.outlook.engine;
+        let each = recent_duration(candidate.records.iter()).filter(|_| !is_other_engine);
+        let observer = &mut Measured { observer, each };
         let mut ended = sweep::run(&sweep, &options, observer)?;
         while sweep.grid.repetitions < all && !ended.stopped && keep(&ended.records) {
             sweep.grid.repetitions = all.min(2 * sweep.grid.repetitions);
@@ -53,12 +58,12 @@ impl Tuner<'_> {
         for warning in Warning::timing(&Series::group(&ended.records)) {
             observer.on(Event::Warned(&format!("warning: {warning}")))?;
         }
-        let is_other_engine = sweep.engine != self.outlook.engine;
         let assessed = self.assess(&ended.records, is_other_engine);
         let evidence = ended.records.iter().filter(|record| is_evidence(record)).count();
         let is_proof = evidence >= PROOF && keep(&ended.records);
         let missed = self.missed_by(&ended.records);
         let is_undecided = is_cut && keep(&ended.records);
+        self.race.checked += ended.records.len();
         self.checks.push(ended.records);
         let Some(assessed) = assessed else {
             return Ok(if is_undecided { Check::Unfinished } else { Check::Refuted });
@@ -130,6 +135,10 @@ impl Tuner<'_> {
     }
 
     fn numbered_check(&self, number: u32) -> PathBuf {
-        self.options.directory.join(format!("check-{number}"))
+        self.options.directory.join(folder_name(number))
     }
+}
+
+pub(super) fn folder_name(number: u32) -> String {
+    format!("check-{number}")
 }

@@ -14,15 +14,20 @@
 //! | `space` | defines the configurations to choose from |
 //! | `race` | decides what to measure next |
 //! | `rounds` | executes the runs that the race asks for |
+//! | `reuse` | starts from the runs of an earlier sweep |
+//! | `progress` | reports the runs so far and the best result |
 //! | `check` | confirms or refutes the leader |
 //! | `budget` | tracks the runs or time that remain |
 
 mod budget;
 mod check;
+mod progress;
 mod race;
+mod reuse;
 mod rounds;
 mod space;
 
+use std::collections::HashSet;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
@@ -34,15 +39,15 @@ use bench_test::parallel::cores;
 
 pub use self::budget::Budget;
 use self::check::Check;
-use self::race::Race;
+use self::race::{Cost, Race};
 use self::space::Space;
 use super::sweep;
-use super::sweep::{Existing, Observer, Options, SweepResult};
+use super::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
 use crate::analysis::Metric;
 use crate::analysis::advice::{Assessed, PROOF};
 use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
-use crate::spec::{Limits, Node, SweepSpec};
+use crate::spec::{Limits, Node, RunSpec, SweepSpec};
 
 /// The input to a search.
 #[derive(Clone, Debug)]
@@ -61,7 +66,7 @@ pub struct TuneSpec {
 /// Why a search ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// No further run would find a better configuration.
+    /// Further runs are unlikely to confirm a better configuration.
     Settled,
     /// The budget is used up.
     Budget,
@@ -185,12 +190,37 @@ impl TuneSpec {
 /// # Errors
 /// If a run cannot be executed, or the folder holds a different search.
 pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<TuneResult> {
+    run_from(spec, None, options, observer)
+}
+
+/// Like [`run`], but starts from the runs of `given` that have the search's settings and build of the node.
+/// They cost no budget.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_from(
+    spec: &TuneSpec,
+    given: Option<&StoredSweep>,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<TuneResult> {
     // Validate first, so that problems with the final check surface before the race.
     let outlook = spec.outlook(options)?;
-    // In simulated time repetitions cost next to nothing.
-    let most = if Backend::new(outlook.engine, &spec.sweep.node).spawns_process() { 8 } else { 20 };
-    let race = Race::new(Space::new(&spec.search()), spec.limits, spec.minimize, most);
-    let mut search = Tuner { spec, options: options.clone(), outlook, race, checks: Vec::new(), ends: None };
+    let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
+    let cost = if spawns_process { Cost::Seconds } else { Cost::Milliseconds };
+    let mut search = Tuner {
+        spec,
+        options: options.clone(),
+        outlook,
+        race: Race::new(Space::new(&spec.search()), spec.limits, spec.minimize, cost),
+        has_begun: false,
+        reused: HashSet::new(),
+        checks: Vec::new(),
+        ends: None,
+    };
+    if let Some(given) = given {
+        search.reuse(given, observer)?;
+    }
     if let Some(Budget::Time(time)) = spec.budget {
         search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()?));
     }
@@ -224,12 +254,23 @@ pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> 
     })
 }
 
+/// Returns whether a search wrote `sweep`: it has a check, or more repetitions than its spec.
+pub fn is_search(sweep: &StoredSweep) -> bool {
+    let repetitions = sweep.spec.as_ref().map_or(u32::MAX, |spec| spec.grid.repetitions);
+    sweep.csv.with_file_name(check::folder_name(1)).is_dir()
+        || sweep.records.iter().any(|record| record.run.repetition > repetitions)
+}
+
 /// A search in progress.
 struct Tuner<'a> {
     spec: &'a TuneSpec,
     options: Options,
     outlook: Outlook,
     race: Race,
+    /// Whether the coarse grid has been entered.
+    has_begun: bool,
+    /// The identities of the runs that come from an earlier sweep.
+    reused: HashSet<RunSpec>,
     /// The runs of each check.
     checks: Vec<Vec<RunRecord>>,
     /// The instant at which a time budget runs out.

@@ -18,6 +18,10 @@
 //!
 //! Existing optimisation crates support neither repetitions nor constraints that must hold with a given
 //! confidence.
+//!
+//! Where runs cost seconds, `frugal` chooses the rounds instead.
+
+mod frugal;
 
 use std::collections::HashMap;
 
@@ -38,6 +42,8 @@ const MIN_DIFFERENCE: f64 = 0.01;
 const MAX_GAPS: usize = 4;
 /// The minimum number of candidates to repeat in one round, if that many are still undecided.
 const MIN_REPEATED: usize = 4;
+/// A candidate whose mean is this many times that of another one waits until the other one is decided.
+const PLAINLY_WORSE: f64 = 1.5;
 /// The bounds on the relative distance within which a refuted candidate also eliminates its neighbours.
 const REFUTE_RADIUS: (f64, f64) = (0.003, 0.04);
 
@@ -71,6 +77,15 @@ pub(super) enum Next {
     Settled,
 }
 
+/// What one run costs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cost {
+    /// The node runs in process.
+    Milliseconds,
+    /// Each run starts processes.
+    Seconds,
+}
+
 /// The state of a race: the candidates and their runs so far.
 pub(super) struct Race {
     pub space: Space,
@@ -82,6 +97,11 @@ pub(super) struct Race {
     pub candidates: Vec<Candidate>,
     indices: HashMap<RunSpec, usize>,
     noise: Option<RunScatter>,
+    cost: Cost,
+    /// How many of the candidates' runs come from an earlier sweep.
+    pub reused: usize,
+    /// The number of runs spent on checks.
+    pub checked: usize,
 }
 
 /// The relative standard deviation of the minimised metric, pooled over all candidates.
@@ -92,9 +112,13 @@ struct RunScatter {
 }
 
 impl Race {
-    pub(super) fn new(space: Space, limits: Limits, figure: Metric, most: u32) -> Race {
+    pub(super) fn new(space: Space, limits: Limits, figure: Metric, cost: Cost) -> Race {
+        let most = match cost {
+            Cost::Milliseconds => 20,
+            Cost::Seconds => 6,
+        };
         let (candidates, indices) = (Vec::new(), HashMap::new());
-        Race { space, limits, figure, most, candidates, indices, noise: None }
+        Race { space, limits, figure, most, candidates, indices, noise: None, cost, reused: 0, checked: 0 }
     }
 
     /// Adds the points that are not yet candidates, and returns their indices.
@@ -195,6 +219,14 @@ impl Race {
         self.ranked(|index| self.meets(index)).first().copied()
     }
 
+    /// Returns the best candidate whose runs have all met the limits, however few they are.
+    pub(super) fn best_so_far(&self) -> Option<&Assessed> {
+        let is_open =
+            |index: usize| self.meets(index) || (self.candidates[index].records.len() as u32) < self.most;
+        let ranked = self.ranked(|index| !self.is_out(index) && is_open(index) && self.mean(index).is_some());
+        self.candidates[*ranked.first()?].assessed.as_ref()
+    }
+
     /// Returns whether the candidate at `index` is significantly worse than `leader`.
     fn is_worse(&self, index: usize, leader: usize) -> bool {
         let (Some(noise), Some(own), Some(best)) = (self.noise, self.mean(index), self.mean(leader)) else {
@@ -223,8 +255,16 @@ impl Race {
         }
     }
 
+    /// Chooses the next round, given that the budget allows `left` more runs.
+    pub(super) fn next(&self, left: usize) -> Next {
+        match self.cost {
+            Cost::Milliseconds => self.next_thorough(),
+            Cost::Seconds => self.next_frugal(left),
+        }
+    }
+
     /// Chooses the next round. Repetitions stay low until there are no promising new candidates to try.
-    pub(super) fn next(&self) -> Next {
+    fn next_thorough(&self) -> Next {
         let early = self.repeats(self.most.div_ceil(4), 2);
         if !early.is_empty() {
             return Next::Repeat(early);
@@ -257,7 +297,11 @@ impl Race {
                 index == leader || is_better && !self.is_worse(index, leader)
             })
         };
-        let open = self.ranked(|index| !self.is_out(index) && runs(index) < most(index) && may_win(index));
+        let mut open =
+            self.ranked(|index| !self.is_out(index) && runs(index) < most(index) && may_win(index));
+        if let (None, Some(&best)) = (leader, open.first()) {
+            open.retain(|&index| self.score(index) <= self.score(best) * PLAINLY_WORSE);
+        }
         let field = open.len().div_ceil(2).max(MIN_REPEATED.min(open.len()));
         let more = |index: usize| (2 * runs(index)).clamp(1, most(index));
         open[..field].iter().map(|&index| (index, more(index))).collect()
@@ -393,7 +437,7 @@ mod tests {
     fn race(limits: Limits, figures: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
         let timeouts = [0, 100, 200, 400, 800, 1600].map(Duration::from_millis);
         let sweep = SweepSpec::bundled(EngineKind::Simulated, &StrategyKind::ALL, &timeouts);
-        let mut race = Race::new(Space::new(&sweep), limits, Metric::MsgsPerOp, 20);
+        let mut race = Race::new(Space::new(&sweep), limits, Metric::MsgsPerOp, Cost::Milliseconds);
         let mut next = Next::Try(race.space.coarse(100));
         loop {
             let wanted: Vec<(usize, u32)> = match next {
@@ -419,7 +463,7 @@ mod tests {
                 let records: Vec<RunRecord> = (one.records.len() as u32 + 1..=most).map(measure).collect();
                 race.take(records);
             }
-            next = race.next();
+            next = race.next(usize::MAX);
         }
     }
 

@@ -5,10 +5,13 @@ use std::fs;
 use anyhow::Context as _;
 use bench_harness::plural::count;
 
+use super::progress::{Measured, recent_duration};
 use super::race::Next;
 use super::{Ending, Tuner};
 use crate::analysis::{Series, Warning};
-use crate::campaign::sweep::{self, CSV_FILE, Event, Existing, Observer, StoredSweep, SweepResult, folder};
+use crate::campaign::sweep::{
+    self, CSV_FILE, Event, Existing, Observer, Options, StoredSweep, SweepResult, folder,
+};
 use crate::record::RunRecord;
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -20,20 +23,22 @@ impl Tuner<'_> {
     /// Executes rounds of the race until it settles, the budget runs out, or the user stops it.
     pub(super) fn race(&mut self, observer: &mut impl Observer) -> anyhow::Result<Ending> {
         loop {
-            let is_first = self.race.candidates.is_empty();
+            let is_first = !std::mem::replace(&mut self.has_begun, true);
+            let left = self.unspent(RESERVED_CHECKS);
             let next = match is_first {
                 true => Next::Try(self.race.space.coarse(self.outlook.most)),
-                false => self.race.next(),
+                false => self.race.next(left),
             };
-            let mut runs = self.runs_of(next, observer)?;
-            if runs.is_empty() {
-                return Ok(Ending::Settled);
+            let (mut runs, purpose) = self.runs_of(next)?;
+            match (runs.is_empty(), is_first) {
+                // The reused runs cover the coarse grid.
+                (true, true) => continue,
+                (true, false) => return Ok(Ending::Settled),
+                (false, _) if left == 0 => return Ok(Ending::Budget),
+                (false, _) => runs.truncate(left),
             }
-            let left = self.unspent(RESERVED_CHECKS);
-            if left == 0 {
-                return Ok(Ending::Budget);
-            }
-            runs.truncate(left);
+            self.report(runs.len(), observer)?;
+            observer.on(Event::Noted(&purpose))?;
             if !self.measure(runs, observer)? {
                 return Ok(Ending::Interrupted);
             }
@@ -47,20 +52,19 @@ impl Tuner<'_> {
         }
     }
 
-    /// Expands the next round of the race into runs, entering any new candidates.
-    fn runs_of(&mut self, next: Next, observer: &mut impl Observer) -> anyhow::Result<Vec<RunSpec>> {
-        let wanted: Vec<(usize, u32)> = match next {
-            Next::Settled => Vec::new(),
+    /// Expands the next round of the race into runs, entering any new candidates. Also describes the round.
+    fn runs_of(&mut self, next: Next) -> anyhow::Result<(Vec<RunSpec>, String)> {
+        let (wanted, purpose): (Vec<(usize, u32)>, String) = match next {
+            Next::Settled => return Ok(Default::default()),
             Next::Try(points) => {
                 let entered = self.race.enter(points)?;
-                let points = count(entered.len(), "configuration");
-                observer.on(Event::Noted(&format!("search: try {points} once")))?;
-                entered.into_iter().map(|index| (index, 1)).collect()
+                let purpose = format!("search: try {} once", count(entered.len(), "configuration"));
+                (entered.into_iter().map(|index| (index, 1)).collect(), purpose)
             }
             Next::Repeat(wanted) => {
-                let points = count(wanted.len(), "configuration");
-                observer.on(Event::Noted(&format!("race: repeat {points} that may be best")))?;
-                wanted
+                let purpose =
+                    format!("race: repeat {} that may be best", count(wanted.len(), "configuration"));
+                (wanted, purpose)
             }
         };
         let mut runs = Vec::new();
@@ -70,26 +74,17 @@ impl Tuner<'_> {
                 runs.push(self.race.space.run(&one.point, repetition)?);
             }
         }
-        Ok(runs)
+        Ok((runs, purpose))
     }
 
     /// Executes those of `runs` that are not on disk, and passes all their records to the race. Returns false
     /// if the user stopped the search.
     fn measure(&mut self, runs: Vec<RunSpec>, observer: &mut impl Observer) -> anyhow::Result<bool> {
         let wanted: Vec<RunSpec> = runs.iter().map(RunSpec::identity).collect();
-        let earlier = if self.resumes() { Vec::new() } else { self.earlier_checks()? };
-        if !self.resumes() {
-            folder::ensure_owned_by_sweep(&self.options.directory, &earlier)?;
-        }
-        let ended = sweep::run_chosen(&self.tried()?, Some(runs), &self.options, observer)?;
-        // Only the first sweep needs to run the preflight checks and replace an earlier search.
+        let mut observer = Measured { observer, each: recent_duration(self.race.records()) };
+        let ended = self.sweep_in_folder(runs, &self.options.clone(), &mut observer)?;
+        // Only the first round needs the preflight checks.
         self.options.preflight = false;
-        if !self.resumes() {
-            self.options.existing = Existing::Resume;
-            for check in earlier {
-                fs::remove_dir_all(&check).with_context(|| format!("cannot remove {}", check.display()))?;
-            }
-        }
         if ended.stopped {
             return Ok(false);
         }
@@ -98,8 +93,29 @@ impl Tuner<'_> {
         Ok(true)
     }
 
+    /// Executes `runs` in the search's folder. The first call replaces an earlier search, if the user asked.
+    pub(super) fn sweep_in_folder(
+        &mut self,
+        runs: Vec<RunSpec>,
+        options: &Options,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<SweepResult> {
+        let earlier = if self.resumes() { Vec::new() } else { self.earlier_checks()? };
+        if !self.resumes() {
+            folder::ensure_owned_by_sweep(&self.options.directory, &earlier)?;
+        }
+        let ended = sweep::run_chosen(&self.tried()?, Some(runs), options, observer)?;
+        if !self.resumes() {
+            self.options.existing = Existing::Resume;
+            for check in earlier {
+                fs::remove_dir_all(&check).with_context(|| format!("cannot remove {}", check.display()))?;
+            }
+        }
+        Ok(ended)
+    }
+
     /// Returns a spec with every value that was given or tried, including those from before a resume.
-    fn tried(&self) -> anyhow::Result<SweepSpec> {
+    pub(super) fn tried(&self) -> anyhow::Result<SweepSpec> {
         let points = self.race.candidates.iter().map(|one| &one.point);
         let mut tried = self.race.space.sweep_of(points, 1);
         tried.grid.include(&self.spec.sweep.grid);

@@ -66,20 +66,37 @@ impl Dimension {
         if let Parameter::Setting(_) = self.parameter {
             return None;
         }
-        let middle = f64::midpoint(low.value.size()?, high.value.size()?);
-        let choice = match low.value {
+        let choice = self.interpolated(f64::midpoint(low.value.size()?, high.value.size()?))?;
+        (choice.value > low.value && choice.value < high.value).then_some(choice)
+    }
+
+    /// Returns the value strictly between `from` and `to` that is closest to `fraction` of the way. Settings
+    /// take only the user's values.
+    fn towards(&self, from: &Choice, to: &Choice, fraction: f64) -> Option<Choice> {
+        let (start, end) = (from.value.size()?, to.value.size()?);
+        let wanted = start + fraction * (end - start);
+        let is_setting = matches!(self.parameter, Parameter::Setting(_));
+        let rounded = [wanted, wanted.ceil()].into_iter().filter(|_| !is_setting);
+        let choices = self.values.iter().cloned().chain(rounded.filter_map(|size| self.interpolated(size)));
+        let sized = choices.filter_map(|choice| Some((choice.value.size()?, choice)));
+        let inside = sized.filter(|(size, _)| start.min(end) < *size && *size < start.max(end));
+        inside.min_by(|a, b| (a.0 - wanted).abs().total_cmp(&(b.0 - wanted).abs())).map(|(_, choice)| choice)
+    }
+
+    /// Rounds `size` to a value of the same kind as the user's.
+    fn interpolated(&self, size: f64) -> Option<Choice> {
+        Some(match self.values[0].value {
             Value::Duration(_) => {
-                let ms = middle.floor() as u64;
+                let ms = size.floor() as u64;
                 Choice { value: Value::Duration(Duration::from_millis(ms)), text: format!("{ms}ms") }
             }
             _ => {
                 let is_whole =
                     self.values.iter().filter_map(|one| one.value.size()).all(|value| value.fract() == 0.0);
-                let value = Number::new(if is_whole { middle.floor() } else { rounded(middle) })?;
+                let value = Number::new(if is_whole { size.floor() } else { rounded(size) })?;
                 Choice { value: Value::Number(value), text: value.to_string() }
             }
-        };
-        (choice.value > low.value && choice.value < high.value).then_some(choice)
+        })
     }
 }
 
@@ -95,6 +112,38 @@ impl Space {
         let axes =
             several.map(|(parameter, values)| Dimension::new(parameter.clone(), values.clone())).collect();
         Space { sweep: sweep.clone(), axes }
+    }
+
+    /// Returns the number of parameters that have several values.
+    pub(super) fn dimensions(&self) -> usize {
+        self.axes.len()
+    }
+
+    /// Returns the values that `run` has on the axes, or `None` if the search could not choose one of them.
+    pub(super) fn point_of(&self, run: &RunSpec) -> Option<Configuration> {
+        let choice = |axis: &Dimension| {
+            let value = axis.parameter.of(run)?;
+            if let Some(given) = axis.values.iter().find(|one| one.value == value) {
+                return Some(given.clone());
+            }
+            let is_inside = axis.values.first()?.value < value && value < axis.values.last()?.value;
+            let interpolates = axis.is_numeric && !matches!(axis.parameter, Parameter::Setting(_));
+            axis.interpolated(value.size()?).filter(|_| is_inside && interpolates)
+        };
+        self.axes.iter().map(choice).collect()
+    }
+
+    /// Returns the configuration at `fraction` of the way between two that differ only along `axis`.
+    pub(super) fn towards(
+        &self,
+        axis: usize,
+        from: &Configuration,
+        to: &Configuration,
+        fraction: f64,
+    ) -> Option<Configuration> {
+        let mut point = from.clone();
+        point[axis] = self.axes[axis].towards(&from[axis], &to[axis], fraction)?;
+        Some(point)
     }
 
     /// Returns the indices of the numeric axes.

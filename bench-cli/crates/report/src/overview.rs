@@ -1,0 +1,132 @@
+//! The beginning of a comparison: unfinished sweeps, best passing configurations, and changed verdicts.
+
+use std::fmt::Write as _;
+
+use anyhow::Context as _;
+use bench_sweep::analysis::Metric;
+use bench_sweep::analysis::advice::Assessed;
+use bench_sweep::analysis::advice::describe::describe;
+use bench_sweep::analysis::compare::{Standing, VerdictChange};
+use bench_test::output::wrap::wrapped;
+use serde_json::{Value, json};
+
+use crate::comparison::{self, Comparison};
+use crate::markdown::{self, escape};
+
+/// A sweep that lacks some of its planned runs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unfinished {
+    /// The sweep's name.
+    pub sweep: String,
+    pub done: usize,
+    pub planned: usize,
+    /// The command that executes the missing runs.
+    pub command: String,
+}
+
+impl Unfinished {
+    fn sentence(&self) -> String {
+        format!("{} is unfinished: {} of {} runs are done.", self.sweep, self.done, self.planned)
+    }
+}
+
+/// What a reader needs before the differences.
+#[derive(Clone, Copy, Debug)]
+pub struct Overview<'a> {
+    pub comparisons: &'a [Comparison<'a>],
+    /// The standings of each of `comparisons`.
+    pub standings: &'a [Vec<Standing>],
+    pub unfinished: &'a [Unfinished],
+}
+
+impl Overview<'_> {
+    /// Formats the overview for a terminal of `width` columns. Empty if there is nothing to say.
+    pub fn text(&self, width: usize) -> String {
+        let mut text = String::new();
+        for unfinished in self.unfinished {
+            text.push_str(&wrapped(&format!("{} To finish it:", unfinished.sentence()), width));
+            let _ = writeln!(text, "  {}\n", unfinished.command);
+        }
+        for (heading, lines) in self.sections() {
+            text.push_str(&wrapped(&format!("{heading}:"), width));
+            text.extend(lines.iter().map(|line| wrapped(&format!("  {line}"), width)));
+            text.push('\n');
+        }
+        text
+    }
+
+    /// Formats the overview as Markdown. Omits commands, whose paths mean nothing on another machine.
+    pub fn markdown(&self) -> String {
+        let unfinished = self.unfinished.iter().map(|one| format!("**{}**\n\n", escape(&one.sentence())));
+        let section = |(heading, lines): (String, Vec<String>)| {
+            format!("### {}\n\n{}", escape(&heading), markdown::list(&lines))
+        };
+        unfinished.chain(self.sections().into_iter().map(section)).collect()
+    }
+
+    /// Formats the comparisons as [`comparison::json`] does, with the keys `best`, `changed_verdicts` and
+    /// `unfinished` added to each.
+    pub fn json(&self) -> anyhow::Result<String> {
+        let mut all = Vec::new();
+        for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
+            let best = standings.iter().map(|Standing { limits, settings, best, .. }| {
+                let [first, other] = best.each_ref().map(|best| best.as_ref().map(configuration));
+                json!({ "limits": limits.short(), "settings": settings, "first": first, "other": other })
+            });
+            let changes = standings.iter().flat_map(|standing| {
+                standing.changes.iter().map(|VerdictChange { configuration, before, after }| {
+                    json!({
+                        "limits": standing.limits.short(),
+                        "configuration": configuration,
+                        "first": before.to_string(),
+                        "other": after.to_string(),
+                    })
+                })
+            });
+            let is_own =
+                |one: &&Unfinished| [comparison.first, comparison.other].contains(&one.sweep.as_str());
+            let unfinished = self.unfinished.iter().filter(is_own);
+            let mut value = comparison::json_value(comparison);
+            value["best"] = best.collect();
+            value["changed_verdicts"] = changes.collect();
+            value["unfinished"] = unfinished
+                .map(|one| json!({ "sweep": one.sweep, "done": one.done, "planned": one.planned }))
+                .collect();
+            all.push(value);
+        }
+        Ok(serde_json::to_string_pretty(&all).context("the differences cannot be written as JSON")? + "\n")
+    }
+
+    /// Returns a heading and its lines for each standing.
+    fn sections(&self) -> Vec<(String, Vec<String>)> {
+        let mut sections = Vec::new();
+        for (Comparison { first, other, .. }, standings) in self.comparisons.iter().zip(self.standings) {
+            for Standing { limits, settings, best, changes } in standings {
+                let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
+                let best = [first, other].into_iter().zip(best).map(|(sweep, best)| match best {
+                    Some(best) => format!("{sweep}: {}", describe(best)),
+                    None => format!("{sweep}: no configuration reliably meets the limits"),
+                });
+                let changed = changes.iter().map(|VerdictChange { configuration, before, after }| {
+                    format!("verdict changed: {configuration}: {before} in {first}, {after} in {other}")
+                });
+                let unchanged = changes.is_empty().then(|| "no verdict changed".to_owned());
+                let lines = best.chain(changed).chain(unchanged).collect();
+                sections.push((format!("Fewest messages within {limits}{at}"), lines));
+            }
+        }
+        sections
+    }
+}
+
+fn configuration(best: &Assessed) -> Value {
+    let mean = |figure| best.figure(figure).map(|predicted| predicted.mean);
+    json!({
+        "series": best.series,
+        "x": best.x,
+        "runs": best.runs,
+        "msgs_per_op": mean(Metric::MsgsPerOp),
+        "median": mean(Metric::P50),
+        "max": mean(Metric::Max),
+    })
+}

@@ -1,0 +1,66 @@
+//! Compares how two sweeps stand against limits: their best passing configurations, and changed verdicts.
+
+use super::{name, pairs};
+use crate::analysis::advice::{Assessed, Verdict, assess};
+use crate::analysis::{Advice, Metric, Series};
+use crate::spec::Limits;
+
+/// How two sweeps stand against one set of limits, at one combination of settings.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Standing {
+    pub limits: Limits,
+    /// The settings that tell this standing from others; empty if each sweep has one combination.
+    pub settings: String,
+    /// The passing configuration with the fewest messages, in the baseline and in the other sweep.
+    pub best: [Option<Assessed>; 2],
+    /// The shared configurations whose verdicts differ.
+    pub changes: Vec<VerdictChange>,
+}
+
+/// A configuration with different verdicts in two sweeps.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VerdictChange {
+    /// A display name such as `hub at 100 ms`.
+    pub configuration: String,
+    pub before: Verdict,
+    pub after: Verdict,
+}
+
+/// Returns a standing for each of `limits`. Results under different settings do not compete, so a sweep with
+/// several combinations of settings gets a standing for each.
+pub fn standings(limits: &[Limits], baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<Standing> {
+    let combinations = [baseline, other].map(Series::by_settings);
+    if combinations.iter().all(|of_sweep| of_sweep.len() <= 1) {
+        return limits.iter().map(|limits| Standing::new(*limits, "", baseline, other)).collect();
+    }
+    let [before, after] = &combinations;
+    let mut standings = Vec::new();
+    for limits in limits {
+        for before in before {
+            let settings = &before[0].settings;
+            let after = after.iter().find(|after| after[0].settings == *settings);
+            standings.extend(after.map(|after| Standing::new(*limits, settings, before, after)));
+        }
+    }
+    standings
+}
+
+impl Standing {
+    fn new(limits: Limits, settings: &str, baseline: &[Series<'_>], other: &[Series<'_>]) -> Standing {
+        let mut changes = Vec::new();
+        for (before, after) in pairs(baseline, other) {
+            let later = assess(after, &limits);
+            for earlier in assess(before, &limits) {
+                let changed = later.iter().find(|one| one.x == earlier.x && one.verdict != earlier.verdict);
+                changes.extend(changed.map(|later| VerdictChange {
+                    configuration: format!("{} at {}", name(before, after), later.label),
+                    before: earlier.verdict,
+                    after: later.verdict,
+                }));
+            }
+        }
+        let best =
+            [baseline, other].map(|series| Advice::on(series, limits).best(Metric::MsgsPerOp).cloned());
+        Standing { limits, settings: settings.to_owned(), best, changes }
+    }
+}

@@ -1,0 +1,81 @@
+//! Reports the progress of a whole search, and estimates durations from the runs measured so far.
+
+use std::time::Duration;
+
+use bench_harness::plural::count;
+
+use super::{Budget, Tuner};
+use crate::analysis::advice::describe::describe;
+use crate::campaign::sweep::{Event, Observer, Plan};
+use crate::record::RunRecord;
+
+/// Replaces the estimated duration of a run by the measured one, if there is one.
+pub(super) struct Measured<'a, O> {
+    pub observer: &'a mut O,
+    pub each: Option<Duration>,
+}
+
+impl<O: Observer> Observer for Measured<'_, O> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        match (event, self.each) {
+            (Event::Planned(plan), Some(expected)) => {
+                self.observer.on(Event::Planned(&Plan { expected, ..*plan }))
+            }
+            (event, _) => self.observer.on(event),
+        }
+    }
+}
+
+/// Returns the mean duration of the last few runs, since the cost of a run changes as the search moves on.
+pub(super) fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
+    const RECENT: usize = 6;
+    let mut records: Vec<&RunRecord> = records.collect();
+    records.sort_by_key(|record| std::cmp::Reverse(record.measured.started_at));
+    records.truncate(RECENT);
+    records.iter().map(|record| record.measured.duration).sum::<Duration>().checked_div(records.len() as u32)
+}
+
+impl Tuner<'_> {
+    /// Returns the number of runs that the search has executed, including checks.
+    pub(super) fn spent(&self) -> usize {
+        self.race.records().count() - self.race.reused + self.race.checked
+    }
+
+    /// Reports the runs so far and the best result, before `pending` further runs that precede the check.
+    pub(super) fn report(&self, pending: usize, observer: &mut impl Observer) -> anyhow::Result<()> {
+        if self.race.records().next().is_none() {
+            return Ok(());
+        }
+        let done = match self.spec.budget {
+            Some(Budget::Runs(most)) => format!("{} of at most {most} runs", self.spent()),
+            _ => count(self.spent(), "run"),
+        };
+        let best = match self.race.best_so_far() {
+            Some(best) => {
+                let left = pending + self.spec.sweep.grid.repetitions as usize;
+                format!(", {left} or more to go; best so far: {}", describe(best))
+            }
+            None => "; nothing meets the limits so far".to_owned(),
+        };
+        observer.on(Event::Noted(&format!("progress: {done} done{best}")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::example;
+
+    #[test]
+    fn estimates_follow_the_latest_runs() {
+        let run = |second: i64| {
+            example(100, 1).with(|record| {
+                record.measured.started_at = Some(jiff::Timestamp::from_second(second).unwrap());
+                record.measured.duration = Duration::from_secs(if second < 4 { 60 } else { 3 });
+            })
+        };
+        let runs: Vec<RunRecord> = (0..10).map(run).collect();
+        assert_eq!(recent_duration(runs.iter()), Some(Duration::from_secs(3)));
+        assert_eq!(recent_duration([].iter()), None);
+    }
+}

@@ -1,0 +1,145 @@
+//! Searches of a model of a program node, over many seeds.
+
+use std::time::Duration;
+
+use bench_test::options::engine::EngineKind;
+use node::StrategyKind;
+
+use super::*;
+use crate::analysis::advice::Verdict;
+use crate::analysis::{Advice, Series};
+use crate::campaign::tune::race::Cost;
+use crate::campaign::tune::space::Space;
+use crate::examples::example;
+use crate::record::RunRecord;
+use crate::spec::{Limits, RunSpec, SweepSpec};
+
+const LIMITS: Limits = Limits::CHALLENGES[1];
+const CHECK_RUNS: usize = 4;
+
+/// Maps a batch timeout to messages per operation and the median latency.
+type Model = fn(f64) -> (f64, f64);
+
+/// Follows a sweep of a Go node under challenge 3e.
+fn go_node(ms: f64) -> (f64, f64) {
+    (0.45 + 650.0 / (ms + 22.0), (1.457 * ms - 15.0).max(190.0))
+}
+
+/// Returns an approximately standard normal number that depends only on `seed`.
+fn normal(seed: u64) -> f64 {
+    let uniform = |index: u64| {
+        let bits = (seed * 12 + index).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        let bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        ((bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb) >> 11) as f64 / (1_u64 << 53) as f64
+    };
+    (0..12).map(uniform).sum::<f64>() - 6.0
+}
+
+fn measure(run: RunSpec, model: Model, noise: f64) -> RunRecord {
+    let (messages, median) = model(run.batch_timeout_ms().unwrap() as f64);
+    let seed = run.seed.unwrap() % (1 << 40);
+    let median = Duration::from_millis((median * (1.0 + noise * normal(2 * seed))) as u64);
+    RunRecord { run, ..example(100, 1) }.with(|record| {
+        record.figures_mut().msgs_per_op = Some(messages * (1.0 + 0.01 * normal(2 * seed + 1)));
+        record.stable_mut().p50 = median;
+        record.stable_mut().max = median.mul_f64(1.45);
+    })
+}
+
+/// Searches and checks as `tune` does. Returns the confirmed timeout, the number of runs, and the race.
+fn tune(model: Model, noise: f64, seed: u64) -> (Option<f64>, usize, Race) {
+    let timeouts = [25, 50, 100, 200, 400, 800, 1600, 1937].map(Duration::from_millis);
+    let sweep =
+        SweepSpec { seed, ..SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &timeouts) };
+    let mut race = Race::new(Space::new(&sweep), LIMITS, Metric::MsgsPerOp, Cost::Seconds);
+    let mut next = Next::Try(race.space.coarse(100));
+    loop {
+        let wanted = match next {
+            Next::Try(points) => race.enter(points).unwrap().into_iter().map(|index| (index, 1)).collect(),
+            Next::Repeat(wanted) => wanted,
+            Next::Settled => {
+                let runs = race.records().count() + race.checked;
+                let Some(leader) = race.leader() else { return (None, runs, race) };
+                let point = &race.candidates[leader].point;
+                let fresh =
+                    (100..).take(CHECK_RUNS).map(|repetition| race.space.run(point, repetition).unwrap());
+                let fresh: Vec<RunRecord> = fresh.map(|run| measure(run, model, noise)).collect();
+                let x = fresh[0].batch_timeout_ms().unwrap() as f64;
+                let all: Vec<RunRecord> = race.records().cloned().chain(fresh).collect();
+                let assessed = Advice::on(&Series::group(&all), LIMITS).assessed;
+                if assessed.iter().any(|one| one.x == x && one.verdict == Verdict::Pass) {
+                    return (Some(x), runs + CHECK_RUNS, race);
+                }
+                race.checked += CHECK_RUNS;
+                race.refute(leader, 0.0);
+                Vec::new()
+            }
+        };
+        for (index, most) in wanted {
+            let point = &race.candidates[index].point;
+            let runs =
+                (race.runs(index) + 1..=most).map(|repetition| race.space.run(point, repetition).unwrap());
+            let records: Vec<RunRecord> = runs.map(|run| measure(run, model, noise)).collect();
+            race.take(records);
+        }
+        next = race.next(usize::MAX);
+    }
+}
+
+/// Returns the minimum, median, 90th percentile and maximum.
+fn spread(mut values: Vec<f64>) -> [f64; 4] {
+    values.sort_by(f64::total_cmp);
+    [0, 50, 90, 100].map(|percent| values[(values.len() - 1) * percent / 100])
+}
+
+/// Regret is measured against the longest timeout at which 95 % of all runs meet the limits.
+fn assert_few_runs_and_little_regret(seeds: u64) {
+    for (noise, max_median_regret) in [(0.005, 5.0), (0.025, 8.0), (0.05, 14.0)] {
+        let best = go_node((1000.0 / (1.0 + 1.645 * noise) + 15.0) / 1.457).0;
+        let outcome = |seed| {
+            let (timeout, runs, _) = tune(go_node, noise, 1000 * seed);
+            (runs as f64, (go_node(timeout.unwrap()).0 / best - 1.0) * 100.0)
+        };
+        let (runs, regret): (Vec<f64>, Vec<f64>) = (0..seeds).map(outcome).unzip();
+        let (runs, regret) = (spread(runs), spread(regret));
+        println!("noise {noise}: runs {runs:?}, regret {regret:.1?} %");
+        assert!(runs[3] <= 40.0 && regret[1] < max_median_regret, "{noise}: {runs:?} {regret:?}");
+    }
+}
+
+#[test]
+fn one_parameter_takes_at_most_40_runs() {
+    assert_few_runs_and_little_regret(30);
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn statistical_one_parameter_takes_at_most_40_runs() {
+    assert_few_runs_and_little_regret(500);
+}
+
+#[test]
+fn plainly_worse_configurations_are_not_repeated() {
+    let (_, _, race) = tune(go_node, 0.025, 1);
+    for one in race.candidates.iter().filter(|one| one.records.len() > 1) {
+        assert!((450..700).contains(&one.records[0].batch_timeout_ms().unwrap()), "{:?}", one.point);
+    }
+}
+
+#[test]
+fn a_minimum_between_the_given_values_is_found() {
+    let (timeout, runs, _) = tune(|ms| (1.0 + ((ms - 560.0) / 560.0).powi(2), 100.0), 0.02, 1);
+    assert!((450.0..=670.0).contains(&timeout.unwrap()) && runs <= 40, "{timeout:?} {runs}");
+}
+
+#[test]
+fn a_step_in_the_latency_is_found() {
+    let (timeout, runs, _) = tune(|ms| (go_node(ms).0, if ms < 700.0 { 300.0 } else { 9000.0 }), 0.02, 1);
+    assert!((620.0..700.0).contains(&timeout.unwrap()) && runs <= 40, "{timeout:?} {runs}");
+}
+
+#[test]
+fn unreachable_limits_end_the_search() {
+    let (timeout, runs, _) = tune(|ms| (go_node(ms).0, 1200.0 + ms), 0.02, 1);
+    assert!(timeout.is_none() && runs <= 40, "{timeout:?} {runs}");
+}

@@ -1,0 +1,104 @@
+//! Starts a search from the runs of an earlier sweep, by copying them into the search's folder.
+
+use std::collections::HashSet;
+
+use anyhow::Context as _;
+use bench_harness::plural::count;
+
+use super::Tuner;
+use super::space::Configuration;
+use crate::campaign::sweep::origin::Origin;
+use crate::campaign::sweep::{self, CSV_FILE, Event, Observer, Options, StoredSweep};
+use crate::record::RunRecord;
+use crate::record::csv_file::CsvFile;
+use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
+use crate::record::parameter_columns::ParameterColumns;
+use crate::spec::{Node, RunSpec};
+
+/// Passes on only warnings, since a sweep without runs has no progress to show.
+struct Opening<'a, O>(&'a mut O);
+
+impl<O: Observer> Observer for Opening<'_, O> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        match event {
+            Event::Warned(_) => self.0.on(event),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Tuner<'_> {
+    /// Enters the runs of `given` that lie in the search space, if the same build of the node made them.
+    pub(super) fn reuse(&mut self, given: &StoredSweep, observer: &mut impl Observer) -> anyhow::Result<()> {
+        let name = given.csv.display();
+        let (points, records) = self.matching(given)?;
+        if records.is_empty() {
+            let why = format!("warning: no run of {name} is reused: none has the settings of this search");
+            return observer.on(Event::Warned(&why));
+        }
+        // A sweep without runs creates the folder, and records the node's build there.
+        let options = Options { preflight: false, ..self.options.clone() };
+        self.sweep_in_folder(Vec::new(), &options, &mut Opening(observer))?;
+        if !self.is_same_build(given, &records)? {
+            let why =
+                format!("warning: no run of {name} is reused: the node may have been built again since");
+            return observer.on(Event::Warned(&why));
+        }
+        self.race.enter(points)?;
+        let records = self.copy(records)?;
+        self.reused = records.iter().map(|record| record.run.identity()).collect();
+        self.race.reused = records.len();
+        observer.on(Event::Noted(&format!("reusing {} of {name}", count(records.len(), "run"))))?;
+        self.race.take(records);
+        Ok(())
+    }
+
+    /// Returns the configurations of `given` in the search space, and their finished runs. The race numbers
+    /// repetitions consecutively, so those after a missing one are left out.
+    fn matching(&self, given: &StoredSweep) -> anyhow::Result<(Vec<Configuration>, Vec<RunRecord>)> {
+        let ended = sweep::ended_runs(&given.records, false);
+        let (mut points, mut records) = (Vec::new(), Vec::new());
+        for first in given.records.iter().filter(|record| record.run.repetition == 1) {
+            let Some(point) = self.race.space.point_of(&first.run).filter(|point| !points.contains(point))
+            else {
+                continue;
+            };
+            let run = self.race.space.run(&point, 1)?.identity();
+            let before = records.len();
+            let own = (1..).map_while(|repetition| ended.get(&RunSpec { repetition, ..run.clone() }));
+            records.extend(own.map(|&record| record.clone()));
+            if records.len() > before {
+                points.push(point);
+            }
+        }
+        Ok((points, records))
+    }
+
+    fn is_same_build(&self, given: &StoredSweep, records: &[RunRecord]) -> anyhow::Result<bool> {
+        if self.spec.sweep.node == Node::Bundled {
+            return Ok(records
+                .iter()
+                .all(|record| record.measured.bench_version == env!("CARGO_PKG_VERSION")));
+        }
+        let origins =
+            Origin::read(&given.csv.with_file_name(""))?.zip(Origin::read(&self.options.directory)?);
+        Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(true)))
+    }
+
+    /// Appends the `records` that the search's folder lacks, and returns the folder's version of each.
+    fn copy(&self, mut records: Vec<RunRecord>) -> anyhow::Result<Vec<RunRecord>> {
+        let directory = &self.options.directory;
+        let parameters = ParameterColumns::of(&self.tried()?.outline()?);
+        let (mut csv, _) = CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
+        let wanted: HashSet<RunSpec> = records.iter().map(|record| record.run.identity()).collect();
+        let stored = || anyhow::Ok(StoredSweep::read(directory)?.records);
+        let there: HashSet<RunSpec> = stored()?.iter().map(|record| record.run.identity()).collect();
+        records.retain(|record| !there.contains(&record.run.identity()));
+        records.iter().try_for_each(|record| csv.append(record))?;
+        csv.sync()?;
+        LatencyFile::open(directory, parameters, false)
+            .and_then(|mut file| file.append(&records))
+            .with_context(|| format!("cannot write {}", directory.join(LATENCIES_FILE).display()))?;
+        Ok(stored()?.into_iter().filter(|record| wanted.contains(&record.run.identity())).collect())
+    }
+}

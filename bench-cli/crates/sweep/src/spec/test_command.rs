@@ -1,0 +1,77 @@
+//! Renders one configuration of a sweep as a `bench-cli test` command line.
+
+use bench_harness::settings::Settings;
+use bench_test::challenge::{Challenge, maelstrom_defaults};
+use bench_test::options::engine::EngineKind;
+use bench_test::options::node::Node;
+use bench_test::options::shell;
+use bench_test::options::usage::differing_flags;
+
+use super::parameter::BATCH_TIMEOUT;
+use super::{Limits, SweepSpec};
+
+impl SweepSpec {
+    /// Returns the shell command that tests the first configuration, or `None` for the bundled node. `program`
+    /// is the quoted name of bench-cli. The command applies `limits` if they are those of a challenge.
+    pub fn test_command(&self, program: &str, limits: &Limits) -> Option<String> {
+        let Node::Program(bin) = &self.node else { return None };
+        let run = self.first_run().ok()?;
+        let mut words = vec!["test".to_owned()];
+        let implied = match Challenge::ALL.iter().find(|challenge| challenge.name == limits.name) {
+            Some(challenge) => {
+                words.extend(["--challenge".to_owned(), challenge.name.to_owned()]);
+                challenge.last_stage().settings()
+            }
+            None => {
+                words.extend(["-w".to_owned(), run.settings.workload.to_string()]);
+                Settings { workload: run.settings.workload, ..maelstrom_defaults() }
+            }
+        };
+        words.extend(differing_flags(&run.settings, &implied));
+        words.extend((self.engine != EngineKind::Simulated).then(|| "--real-time".to_owned()));
+        words.extend(["--bin".to_owned(), bin.display().to_string()]);
+        if !run.args.is_empty() {
+            words.push("--".to_owned());
+            words.extend(run.args.iter().cloned());
+        }
+        // A node with a placeholder for its batch timeout does not need the default variable.
+        let variables = if self.mentions(BATCH_TIMEOUT) { run.env } else { run.environment() };
+        Some(format!("{}{program} {}", assignments(&variables), shell::join(&words)))
+    }
+}
+
+/// Formats variables as the prefix of a shell command. Names that are not identifiers need `env`.
+fn assignments(variables: &[(String, String)]) -> String {
+    let is_identifier = |name: &str| {
+        !name.starts_with(|first: char| first.is_ascii_digit())
+            && name.chars().all(|one| one.is_ascii_alphanumeric() || one == '_')
+    };
+    let needs_env = !variables.iter().all(|(name, _)| is_identifier(name));
+    let words =
+        variables.iter().map(|(name, value)| format!("{}={} ", shell::quote(name), shell::quote(value)));
+    needs_env.then(|| "env ".to_owned()).into_iter().chain(words).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    fn command(args: &str, env: &[&str]) -> String {
+        let mut spec = SweepSpec::bundled(EngineKind::Simulated, &[], &[Duration::from_millis(612)]);
+        spec.node = Node::Program("./node".into());
+        spec.args = args.parse().unwrap();
+        spec.env = env.iter().map(|variable| variable.parse().unwrap()).collect();
+        spec.test_command("bench-cli", &Limits::CHALLENGES[1]).unwrap()
+    }
+
+    #[test]
+    fn the_batch_timeout_reaches_the_node_as_it_did_in_the_sweep() {
+        let test = "bench-cli test --challenge 3e --bin ./node";
+        assert_eq!(command("-batch={batch_timeout}", &[]), format!("{test} -- -batch=612ms"));
+        assert_eq!(command("", &[]), format!("BATCH_TIMEOUT_MS=612 {test}"));
+        assert_eq!(command("", &["WAIT={batch_timeout_s} s"]), format!("WAIT='0.612 s' {test}"));
+        assert_eq!(command("", &["a.b={batch_timeout_ms}"]), format!("env a.b=612 {test}"));
+    }
+}
