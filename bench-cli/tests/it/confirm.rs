@@ -24,7 +24,7 @@ fn recommended_configurations_are_run_again() {
     assert!(table.contains(&format!("bench-cli {confirm} --out out/confirm\n")), "{table}");
     // Commands on the terminal begin with the path by which bench-cli was called.
     let none = bench(place.path(), "confirm out/sweep.csv --max-latency 1ms");
-    let plot = format!("reliably meets the limits; {} plot out/sweep.csv says", common::called());
+    let plot = format!("to measure next: {} plot out/sweep.csv --max-latency 1ms", common::called());
     assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));
     let advice = stdout(&bench(place.path(), "plot out -v --max-latency 200ms"));
     let next = format!("\n    {} sweep --spec out --out out ", common::called());
