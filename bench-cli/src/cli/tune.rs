@@ -192,6 +192,8 @@ impl TuneArgs {
                 "tune takes the limits of one challenge, or your own; tune once for each"
             )),
         };
+        // A sweep of single runs is a valid start, but a check needs more.
+        file.repetitions = self.description.repetitions.or(file.repetitions.filter(|&runs| runs > 1));
         if let Some(engine) = file.engine {
             // A user's node needs processes even in simulated time, so it gets the smaller number of check
             // runs.

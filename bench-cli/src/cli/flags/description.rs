@@ -43,7 +43,7 @@ pub struct DescriptionArgs {
     parameters: ParameterArgs,
     /// Number of runs of each configuration [default: 3]
     #[arg(long, alias = "runs", value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
-    repetitions: Option<u32>,
+    pub(crate) repetitions: Option<u32>,
     /// Number of configurations to measure, spread evenly over all combinations (Sobol sequence) [default:
     /// all]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), hide_short_help = true)]

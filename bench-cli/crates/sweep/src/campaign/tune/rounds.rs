@@ -118,6 +118,10 @@ impl Tuner<'_> {
     pub(super) fn tried(&self) -> anyhow::Result<SweepSpec> {
         let points = self.race.candidates.iter().map(|one| &one.point);
         let mut tried = self.race.space.sweep_of(points, 1);
+        if self.race.candidates.is_empty() {
+            // Without points, the grid has lost the axes to search.
+            tried.grid.axes.clone_from(&self.spec.sweep.grid.axes);
+        }
         tried.grid.include(&self.spec.sweep.grid);
         if self.resumes()
             && let Some(there) = folder::spec_in(&self.options.directory)?
