@@ -89,16 +89,16 @@ impl Tuner<'_> {
     fn copy(&self, mut records: Vec<RunRecord>) -> anyhow::Result<Vec<RunRecord>> {
         let directory = &self.options.directory;
         let parameters = ParameterColumns::of(&self.tried()?.outline()?);
-        let (mut csv, _) = CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
+        let (mut csv, rows) = CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
         let wanted: HashSet<RunSpec> = records.iter().map(|record| record.run.identity()).collect();
-        let stored = || anyhow::Ok(StoredSweep::read(directory)?.records);
-        let there: HashSet<RunSpec> = stored()?.iter().map(|record| record.run.identity()).collect();
+        let there: HashSet<RunSpec> = rows.records.iter().map(|record| record.run.identity()).collect();
         records.retain(|record| !there.contains(&record.run.identity()));
         records.iter().try_for_each(|record| csv.append(record))?;
         csv.sync()?;
         LatencyFile::open(directory, parameters, false)
             .and_then(|mut file| file.append(&records))
             .with_context(|| format!("cannot write {}", directory.join(LATENCIES_FILE).display()))?;
-        Ok(stored()?.into_iter().filter(|record| wanted.contains(&record.run.identity())).collect())
+        let stored = StoredSweep::read(directory)?.records;
+        Ok(stored.into_iter().filter(|record| wanted.contains(&record.run.identity())).collect())
     }
 }
