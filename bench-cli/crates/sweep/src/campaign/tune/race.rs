@@ -24,6 +24,7 @@
 mod frugal;
 
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 
 use bench_test::options::list::Choice;
 
@@ -129,7 +130,8 @@ impl Race {
         let mut entered = Vec::new();
         for point in points {
             let run = self.space.run(&point, 1)?;
-            if self.indices.insert(run.identity(), self.candidates.len()).is_none() {
+            if let Entry::Vacant(entry) = self.indices.entry(run.identity()) {
+                entry.insert(self.candidates.len());
                 entered.push(self.candidates.len());
                 self.candidates.push(Candidate {
                     point,
