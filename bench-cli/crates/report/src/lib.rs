@@ -32,6 +32,7 @@ mod figure;
 pub mod index;
 mod location;
 pub mod markdown;
+pub mod overview;
 pub mod page;
 pub mod parity;
 pub mod plot;

@@ -43,7 +43,7 @@ pub struct DescriptionArgs {
     parameters: ParameterArgs,
     /// Number of runs of each configuration [default: 3]
     #[arg(long, alias = "runs", value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
-    repetitions: Option<u32>,
+    pub(crate) repetitions: Option<u32>,
     /// Number of configurations to measure, spread evenly over all combinations (Sobol sequence) [default:
     /// all]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), hide_short_help = true)]
@@ -201,6 +201,16 @@ impl DescriptionArgs {
         }
         file.engine = Some(engine);
         Ok((file, reason))
+    }
+
+    /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.
+    pub(crate) fn spec_folder(&self) -> Option<PathBuf> {
+        let path = self.spec.as_ref()?;
+        if path.is_dir() {
+            Some(path.clone())
+        } else {
+            path.ends_with(SPEC_FILE).then(|| path.with_file_name("."))
+        }
     }
 
     fn warn_of_ignored_flags(&self, spec: &SweepSpec, settings: &SettingsArgs) {
