@@ -24,16 +24,15 @@ fn recommended_configurations_are_run_again() {
     assert!(table.contains(&format!("bench-cli {confirm} --out out/confirm\n")), "{table}");
     // Commands on the terminal begin with the path by which bench-cli was called.
     let none = bench(place.path(), "confirm out/sweep.csv --max-latency 1ms");
-    let plot = format!("reliably meets the limits; {} plot out/sweep.csv says", common::called());
+    let plot = format!("to measure next: {} plot out/sweep.csv --max-latency 1ms", common::called());
     assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));
     let advice = stdout(&bench(place.path(), "plot out -v --max-latency 200ms"));
     let next = format!("\n    {} sweep --spec out --out out ", common::called());
     assert!(advice.contains(&next), "{advice}");
     let report = std::fs::read_to_string(place.path().join("out/report.html")).unwrap();
-    // Commands in the report have absolute paths, so they work in any directory.
-    let folder = std::path::absolute(place.path().join("out")).unwrap().display().to_string();
-    assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder}</code>")));
-    assert!(report.contains(&format!("<code>bench-cli sweep --spec {folder} --out {folder} ")));
+    // Commands in the report have relative paths, since the page may be shared.
+    assert!(report.contains("<code>bench-cli sweep --spec out</code>"));
+    assert!(report.contains("<code>bench-cli sweep --spec out --out out "));
     assert!(!report.contains(&common::called()));
     // The confirmation has only the recommended configurations.
     let rows = common::records(&place.path().join("out/confirm"));

@@ -6,7 +6,6 @@ use bench_test::plan::{Observer, RunReport, TestPlan, Verdict};
 use bench_test::runner::{Repetition, TestConfig};
 use bench_test::{errln, out};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use super::with_address_notice;
@@ -39,19 +38,11 @@ impl Observer for Warnings {
 }
 
 pub(super) fn json_lines(runs: &[RunReport]) -> String {
+    // The keys of a `Json` object are sorted, so the verdict is spliced in to come first.
     let line = |run: &RunReport| {
-        let object = JsonRun { verdict: run.sentence(), details: json(run) };
-        serde_json::to_string(&object).expect("all keys are strings") + "\n"
+        format!("{{\"verdict\":{},{}\n", json!(run.sentence()), &json(run).to_string()[1..])
     };
     terminal::with_unicode_escapes(&runs.iter().map(line).collect::<String>())
-}
-
-/// Puts the verdict first. The keys of a [`Json`] object are sorted.
-#[derive(Serialize)]
-struct JsonRun {
-    verdict: String,
-    #[serde(flatten)]
-    details: Json,
 }
 
 fn json(run: &RunReport) -> Json {

@@ -7,6 +7,7 @@ use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::Point;
 use super::style::INK;
+use bench_sweep::analysis::warning::ignores_timeout;
 use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::spec::Limits;
 
@@ -29,6 +30,9 @@ impl Recommended {
             for limits in limits {
                 let advice = Advice::on(&series, *limits);
                 let Some(best) = advice.best(Metric::MsgsPerOp) else { continue };
+                if ignores_timeout(&series, &best.series) {
+                    continue;
+                }
                 let same = all.iter_mut().find(|one| one.series == best.series && one.x == best.x);
                 match (same, limits.name) {
                     (Some(_), "") => {}
@@ -91,7 +95,7 @@ pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plot::{Content, EFFECTS, PICTURES};
+    use crate::plot::{Content, EFFECTS, HEAT_MAP, PICTURES};
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::{Distribution, RunRecord};
 
@@ -111,7 +115,7 @@ mod tests {
         let records = swept(&[100, 200, 300, 1000]);
         let series = Series::group(&records);
         let draw = |limits: &[Limits]| {
-            let pictures = PICTURES.into_iter().filter(|(name, ..)| *name != EFFECTS);
+            let pictures = PICTURES.into_iter().filter(|(name, ..)| ![EFFECTS, HEAT_MAP].contains(name));
             let recommended = Recommended::all(&series, limits);
             let content = Content { limits, recommended: &recommended, ..Content::of(&series) };
             pictures.map(|(name, _, draw)| (name, draw(content).unwrap())).collect::<Vec<_>>()
