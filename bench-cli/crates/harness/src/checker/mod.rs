@@ -74,6 +74,15 @@ impl WorkloadResult {
         WorkloadResult::new(Validity::Unknown, [error]).with(None, [reason.to_owned()])
     }
 
+    /// Returns whether the history shows wrong behaviour. Unlike the verdict, this is false for a history that
+    /// is merely too small to check, such as that of a shrunk scenario.
+    pub fn has_anomaly(&self) -> bool {
+        match &self.stories[..] {
+            [] => self.validity == Validity::Invalid,
+            stories => stories.iter().any(|story| story.kind != "empty-transaction-graph"),
+        }
+    }
+
     /// Replaces the counterexamples and the notes.
     #[must_use]
     pub fn with(

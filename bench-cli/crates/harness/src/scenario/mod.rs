@@ -3,7 +3,8 @@
 //!
 //! Entries do not depend on each other, so any subset of a scenario is a scenario. A correct node shows no
 //! anomaly in it, but a small one may prove nothing: a lone `cas` never succeeds, which Maelstrom's `:stats`
-//! rejects, and the verdict is unknown for a set without additions or for independent transactions.
+//! rejects, and the checkers do not accept a set without additions or independent transactions. Judge such a
+//! run with [`WorkloadResult::has_anomaly`](crate::checker::WorkloadResult::has_anomaly).
 //!
 //! # Text format
 //!

@@ -70,6 +70,12 @@ fn exactly_the_planned_operations_run_whatever_the_time_limit() {
 }
 
 #[test]
+fn a_lost_value_is_an_anomaly() {
+    let outcome = super::run(super::settings(2), super::Behaviour::NoGossip);
+    assert!(super::check(&outcome).workload.has_anomaly());
+}
+
+#[test]
 fn overlapping_cuts_end_one_by_one() {
     let cluster = follow(
         "100ms isolate n0 for 200ms; 200ms partition n0 n1 for 200ms; 150ms client 0 broadcast 1;
@@ -231,8 +237,8 @@ fn a_correct_node_has_no_anomaly_in_any_subset() {
             let result = verdict::check(history, &settings).workload;
             let text = scenario.to_text(&node_names(3));
             // A few operations may be too few for a verdict.
-            let worst = if share > 0.2 { Validity::Valid } else { Validity::Unknown };
-            assert!(result.validity <= worst, "{workload}: {result:?}\n{text}");
+            let is_valid = result.validity == Validity::Valid || share < 0.2;
+            assert!(is_valid && !result.has_anomaly(), "{workload}: {result:?}\n{text}");
             let invoked = history.events().iter().filter(|event| event.kind == OpType::Invoke).count();
             assert!(invoked >= scenario.operations.len());
         }
