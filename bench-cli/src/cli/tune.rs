@@ -1,6 +1,7 @@
 //! `bench-cli tune`: races configurations to find the best one within limits, and confirms it with fresh
 //! runs.
 
+use bench_sweep::campaign::sweep::Watch;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -157,7 +158,8 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         return print_outlook(&spec, &options);
     }
     let mut screen = Screen::new(args.runs.detail());
-    let found = tune::run_from(&spec, given.as_ref(), &options, &mut screen)?;
+    let found =
+        tune::run_from(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
     if args.force && given.is_some() {
         // The screen did not see the earlier search being replaced, so its reports are still there.
         artifacts::remove(&directory)?;

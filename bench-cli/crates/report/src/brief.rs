@@ -10,14 +10,14 @@ use bench_sweep::analysis::advice::describe::expected;
 use bench_sweep::analysis::warning::{Subject, ignores_timeout};
 use bench_sweep::analysis::{Advice, Fit, Metric, Series, Warning};
 use bench_sweep::record::{Quantile, RunRecord};
-use bench_sweep::spec::{Limits, Parameter};
+use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;
 use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 use bench_test::spacing::evenly_spaced;
 
-use crate::equation::{equation, scope};
 use crate::advice::NO_RECOMMENDATION;
+use crate::equation::{equation, scope};
 use crate::{Sweep, columns, failures, summary};
 
 const MAX_ROWS: usize = 10;

@@ -94,7 +94,8 @@ impl Overview<'_> {
                 .collect();
             all.push(value);
         }
-        Ok(serde_json::to_string_pretty(&all).context("the differences cannot be written as JSON")? + "\n")
+        let text = serde_json::to_string_pretty(&all).context("the differences cannot be written as JSON")?;
+        Ok(bench_test::output::terminal::with_unicode_escapes(&text) + "\n")
     }
 
     /// Returns a heading and its lines for each standing.

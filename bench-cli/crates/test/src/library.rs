@@ -5,7 +5,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use clap::Parser;
-use tempfile::TempDir;
 
 use crate::errln;
 use crate::options::search_args::SearchArgs;

@@ -4,13 +4,11 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use anyhow::anyhow;
 use bench_harness::plural::count;
 use bench_harness::settings::{Latency, Settings};
-use bench_test::options::engine::ClockKind;
 use bench_test::options::search_args::SearchArgs;
-use bench_test::options::usage::{PROGRAM, UsageError};
-use bench_test::plan::{Observer, RunReport, TestCase};
+use bench_test::options::usage::UsageError;
+use bench_test::plan::{Observer, RunReport};
 use bench_test::process::program::Unrunnable;
 use bench_test::runner::{ExecutedRun, RunError, TestConfig};
 use bench_test::search::{Exploration, Explorer, FailedTrial, Progress, SearchResult, SearchStage};
@@ -37,17 +35,20 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let started = Instant::now();
     let ended = explorer.run(&mut |progress| match progress {
         Progress::Stage(SearchStage::Search) => bar.inc(1),
-        Progress::Stage(SearchStage::Reduce(failing)) => bar.set_message(format!("; shrinking a failure: {}", size(failing))),
+        Progress::Stage(SearchStage::Reduce(failing)) => {
+            bar.set_message(format!("; shrinking a failure: {}", size(failing)))
+        }
         Progress::RealTime(reason) => bar.suspend(|| {
             outln!("Searching in real time, since {reason}");
             outln!("That is slower, has no stalls or aimed faults, and a failure may not repeat.");
         }),
     });
     bar.finish_and_clear();
-    let Exploration { result, coverage, has_stall_points, fallback } = ended.map_err(|error| match error {
-        RunError::Launch { .. } if !error.is_runners() => UsageError::new(error.to_string()).into(),
-        _ => anyhow::Error::from(error),
-    })?;
+    let Exploration { result, coverage, has_stall_points, fallback } =
+        ended.map_err(|error| match error {
+            RunError::Launch { .. } if !error.is_runners() => UsageError::new(error.to_string()).into(),
+            _ => anyhow::Error::from(error),
+        })?;
     let SearchResult { passed, unsteady, found, signal } = result;
     if unsteady > 0 {
         outln!(
@@ -61,7 +62,9 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         if let Some(coverage) = coverage {
             outln!("{coverage}");
         } else if !has_stall_points && fallback.is_none() {
-            outln!("This node's runtime has no stall points, so races between its threads were not searched.");
+            outln!(
+                "This node's runtime has no stall points, so races between its threads were not searched."
+            );
         }
         return Ok(signal.map_or(ExitCode::SUCCESS, |_| ExitCode::from(signals::INTERRUPTED)));
     };

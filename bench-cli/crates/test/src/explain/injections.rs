@@ -14,7 +14,12 @@ use crate::runner::Injections;
 const MAX_ENTRIES: usize = 4;
 
 /// Returns a paragraph, which is empty if nothing of this kind took effect.
-pub fn describe(scenario: &Scenario, injections: &Injections, names: &[String], history: Option<&History>) -> String {
+pub fn describe(
+    scenario: &Scenario,
+    injections: &Injections,
+    names: &[String],
+    history: Option<&History>,
+) -> String {
     let stalls = injections.stalls.iter().map(|(node, stall)| describe_stall(*node, stall, names, history));
     let faults = injections.faults.iter().filter_map(|fired| {
         let planned = &scenario.faults[fired.index];

@@ -137,7 +137,8 @@ fn message_storm_warning(msgs_per_op: f64, nodes: usize) -> Option<String> {
 /// Writes `run.html` into the folder of the run, and returns its path.
 pub fn write_page(heading: &str, title: &str, injections: &str, result: &TestResult) -> io::Result<PathBuf> {
     let overlooked = result.overlooked.as_deref().unwrap_or_default();
-    let problems = [injections, &result.cause, &logged_errors(result), &result.diagnosis, overlooked].join("\n\n");
+    let problems =
+        [injections, &result.cause, &logged_errors(result), &result.diagnosis, overlooked].join("\n\n");
     let page = RunPage {
         title,
         validity: result.validity,

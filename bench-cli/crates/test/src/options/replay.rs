@@ -19,8 +19,9 @@ pub(super) struct PlanFile {
 impl PlanFile {
     pub(super) fn read(path: &Path) -> anyhow::Result<PlanFile> {
         let name = path.display().to_string();
-        let text = crate::text::read(path)
-            .with_context(|| format!("cannot read --replay {name}; name the plan.txt of a run that soak found"))?;
+        let text = crate::text::read(path).with_context(|| {
+            format!("cannot read --replay {name}; name the plan.txt of a run that soak found")
+        })?;
         Ok(PlanFile { name, text })
     }
 
@@ -29,7 +30,9 @@ impl PlanFile {
         let mut flags = Vec::new();
         for (number, line) in (1..).zip(self.text.lines()) {
             if let Some(line) = line.trim_start().strip_prefix(FLAGS_PREFIX) {
-                let Some(words) = shlex::split(line) else { bail!("{}:{number}: a quote is not closed", self.name) };
+                let Some(words) = shlex::split(line) else {
+                    bail!("{}:{number}: a quote is not closed", self.name)
+                };
                 ensure!(
                     !words.iter().any(|word| word == "--"),
                     "{}:{number}: give the node's arguments with --node-args, or on the command line",

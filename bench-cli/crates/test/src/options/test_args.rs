@@ -1,10 +1,10 @@
 //! The flags of `bench-cli test`, which are those of `maelstrom test`.
 
-use std::sync::Arc;
 use super::replay::PlanFile;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::network::latency;

@@ -153,19 +153,34 @@ pub fn run(spec: &TestConfig) -> Result<TestResult, RunError> {
 ///
 /// If `spec` asks for simulated time, calls `on_clock` once the clock is final: with `None` for simulated
 /// time, or with the reason for falling back. The run's log reaches the terminal only after that call.
-pub fn execute(spec: &TestConfig, control: &RunControl, on_clock: &mut dyn FnMut(Option<&str>)) -> ExecutedRun {
+pub fn execute(
+    spec: &TestConfig,
+    control: &RunControl,
+    on_clock: &mut dyn FnMut(Option<&str>),
+) -> ExecutedRun {
     let (mut spec, mut fallback, mut output) = (spec.clone(), None, RunOutput::default());
     let needs_tracer = spec.output_kill.is_some() || control.scenario.is_some();
     let attempt = if needs_tracer || control.keeps_clock { Attempt::Only } else { Attempt::First };
-    let mut result =
-        traced::on_machine(|machine| run_once(&spec, control, attempt, machine, &mut || on_clock(None), &mut output));
+    let mut result = traced::on_machine(|machine| {
+        run_once(&spec, control, attempt, machine, &mut || on_clock(None), &mut output)
+    });
     if let (Err(RunError::NotSimulated(reason)), Attempt::First) = (&result, attempt) {
         on_clock(Some(reason));
         (spec.clock, fallback) = (ClockKind::Real, Some(reason.clone()));
-        result = run_once(&spec, control, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut output);
+        result =
+            run_once(&spec, control, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut output);
     }
     let RunOutput { directory, measurements, injections, warning } = output;
-    ExecutedRun { spec, fallback, result, measurements, injections, control: control.clone(), warning, directory }
+    ExecutedRun {
+        spec,
+        fallback,
+        result,
+        measurements,
+        injections,
+        control: control.clone(),
+        warning,
+        directory,
+    }
 }
 
 /// Executes one run as [`run`] does, but never falls back to real time.
@@ -309,7 +324,9 @@ fn run_once(
 /// Points [`DATA_VARIABLE`] at a new, empty directory if nodes may be killed and the user has not set it.
 fn with_data_folder(spec: &TestConfig, control: &RunControl, store: &Store) -> Result<TestConfig, RunError> {
     let mut spec = spec.clone();
-    let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill) || spec.output_kill.is_some() || control.kills_nodes();
+    let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill)
+        || spec.output_kill.is_some()
+        || control.kills_nodes();
     let is_given = spec.node.env.iter().any(|(name, _)| name == DATA_VARIABLE);
     if is_killed && !is_given && std::env::var_os(DATA_VARIABLE).is_none() {
         let folder = store.file("data");

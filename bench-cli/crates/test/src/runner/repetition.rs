@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use bench_harness::history;
-use bench_harness::history::History;
 use rustix::process::Signal;
 use simtime::Machine;
 
@@ -72,7 +71,8 @@ impl ExecutedRun {
         let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
         let mut recording = super::Recording::default();
         let deadline = Instant::now() + MAX_DURATION;
-        let again = driver::drive(&spec, &self.control, store, &mut log, &mut recording, Some(deadline), machine);
+        let again =
+            driver::drive(&spec, &self.control, store, &mut log, &mut recording, Some(deadline), machine);
         orphans::end_run(store.path());
         let is_cut = match &again {
             Err(RunError::Interrupted(signal)) => return Ok(Repetition::Interrupted(*signal)),

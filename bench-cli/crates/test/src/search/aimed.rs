@@ -30,7 +30,8 @@ impl Explorer {
         let search = &self.search;
         let mut trial = search.draw(number);
         let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
-        let node_count = if search.has_all_nodes { trial.settings.node_count } else { choose(rng, &[3, 3, 3, 3, 5]) };
+        let node_count =
+            if search.has_all_nodes { trial.settings.node_count } else { choose(rng, &[3, 3, 3, 3, 5]) };
         let mut settings = Settings {
             node_count: node_count.min(search.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4])),
@@ -57,7 +58,9 @@ impl Explorer {
         if kinds.contains(&Kind::Kill) {
             faults.extend(drawing.early_crashes());
         }
-        if kinds.iter().any(|kind| matches!(kind, Kind::Drop | Kind::Delay)) && !search.fixed.contains("availability") {
+        if kinds.iter().any(|kind| matches!(kind, Kind::Drop | Kind::Delay))
+            && !search.fixed.contains("availability")
+        {
             trial.settings.availability = None;
         }
         let operations = Scenario::generate_operations(&trial.settings, trial.seed);
@@ -72,14 +75,22 @@ impl Explorer {
         let allows = |fault| nemesis.faults.contains(fault);
         let table: [(bool, &[Kind]); 6] = [
             // A brief partition can drop any one message.
-            (allows(Fault::Partition), &[Kind::Isolate, Kind::Isolate, Kind::Partition, Kind::Cut, Kind::Delay, Kind::Drop]),
+            (
+                allows(Fault::Partition),
+                &[Kind::Isolate, Kind::Isolate, Kind::Partition, Kind::Cut, Kind::Delay, Kind::Drop],
+            ),
             (allows(Fault::Kill), &[Kind::Kill, Kind::Kill, Kind::Kill]),
             (allows(Fault::Pause), &[Kind::Pause, Kind::Pause]),
             (message_faults.loss > 0.0, &[Kind::Drop]),
             (message_faults.duplication > 0.0, &[Kind::Duplicate]),
             (self.has_clock_faults, &[Kind::Clock, Kind::Clock]),
         ];
-        table.into_iter().filter(|(is_allowed, _)| *is_allowed).flat_map(|(_, kinds)| kinds).copied().collect()
+        table
+            .into_iter()
+            .filter(|(is_allowed, _)| *is_allowed)
+            .flat_map(|(_, kinds)| kinds)
+            .copied()
+            .collect()
     }
 }
 
@@ -96,15 +107,26 @@ impl Drawing<'_> {
         let kind = choose(self.rng, self.kinds);
         let mut from = Duration::from_millis(self.rng.below(self.settings.time_limit.as_millis() as u64));
         let needs_message = matches!(kind, Kind::Delay | Kind::Drop | Kind::Duplicate);
-        let message = self.known.draw_message_type(self.rng).filter(|_| needs_message || self.rng.chance(0.75));
+        let message =
+            self.known.draw_message_type(self.rng).filter(|_| needs_message || self.rng.chance(0.75));
         let Some(message) = message else {
             let (subject, peer) = (Target::Node(self.node()), Target::Node(self.node()));
             let action = (!needs_message).then(|| self.action(kind, subject, peer));
-            return action.map(|action| PlannedFault { trigger: Trigger::At(from), action }).into_iter().collect();
+            return action
+                .map(|action| PlannedFault { trigger: Trigger::At(from), action })
+                .into_iter()
+                .collect();
         };
-        let direction = if needs_message { Direction::Sends } else { choose(self.rng, &[Direction::Sends, Direction::Receives]) };
-        let (subject, peer) =
-            if self.rng.chance(0.75) { (Target::Subject, Target::Peer) } else { (Target::Peer, Target::Subject) };
+        let direction = if needs_message {
+            Direction::Sends
+        } else {
+            choose(self.rng, &[Direction::Sends, Direction::Receives])
+        };
+        let (subject, peer) = if self.rng.chance(0.75) {
+            (Target::Subject, Target::Peer)
+        } else {
+            (Target::Peer, Target::Subject)
+        };
         let gap = choose(self.rng, &[20, 300, 1_500]);
         let repeats = choose(self.rng, &[1, 1, 2, 4]);
         let mut fault = || {
@@ -153,7 +175,10 @@ impl Drawing<'_> {
                     let limit = choose(self.rng, &[4, 4, 8, 40]);
                     let trigger = Trigger::Output { node, start, outputs: self.rng.below(limit) };
                     let duration = self.downtime().unwrap_or(Duration::from_millis(100));
-                    faults.push(PlannedFault { trigger, action: FaultAction::Kill { node: Target::Node(node), duration } });
+                    faults.push(PlannedFault {
+                        trigger,
+                        action: FaultAction::Kill { node: Target::Node(node), duration },
+                    });
                 }
             }
         }

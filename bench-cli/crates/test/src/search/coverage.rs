@@ -37,13 +37,22 @@ impl LineCoverage {
         }))
     }
 
-    fn from_lines<'a>(lines: impl Iterator<Item = ((&'a Path, u32), (&'a str, bool))>) -> Option<LineCoverage> {
+    fn from_lines<'a>(
+        lines: impl Iterator<Item = ((&'a Path, u32), (&'a str, bool))>,
+    ) -> Option<LineCoverage> {
         let lines: Vec<_> = lines.collect::<BTreeMap<_, _>>().into_iter().collect();
         let stretches = lines.chunk_by(|((a, _), first), ((b, _), second)| a == b && first == second);
         let unreached = stretches.filter_map(|stretch| {
-            let (((path, first), (function, is_reached)), ((_, last), _)) = (stretch[0], stretch[stretch.len() - 1]);
+            let (((path, first), (function, is_reached)), ((_, last), _)) =
+                (stretch[0], stretch[stretch.len() - 1]);
             let file = path.file_name()?.to_string_lossy().into_owned();
-            (!is_reached).then(|| Gap { file, first, last, lines: stretch.len(), function: function.to_owned() })
+            (!is_reached).then(|| Gap {
+                file,
+                first,
+                last,
+                lines: stretch.len(),
+                function: function.to_owned(),
+            })
         });
         let mut gaps: Vec<Gap> = unreached.collect();
         let reached = lines.len() - gaps.iter().map(|gap| gap.lines).sum::<usize>();
@@ -72,8 +81,15 @@ mod tests {
 
     #[test]
     fn gaps_end_at_reached_lines_and_at_functions() {
-        let lines = [(1, "main", true), (2, "main", false), (5, "retry", false), (7, "retry", false), (8, "retry", true)];
-        let lines = lines.map(|(line, function, is_reached)| ((Path::new("/x/n.go"), line), (function, is_reached)));
+        let lines = [
+            (1, "main", true),
+            (2, "main", false),
+            (5, "retry", false),
+            (7, "retry", false),
+            (8, "retry", true),
+        ];
+        let lines =
+            lines.map(|(line, function, is_reached)| ((Path::new("/x/n.go"), line), (function, is_reached)));
         assert_eq!(
             LineCoverage::from_lines(lines.into_iter()).expect("lines").to_string(),
             "2 of the node's 5 lines ran. The longest stretches that never did:\n  n.go:5-7, in retry\n  n.go:2, in main"

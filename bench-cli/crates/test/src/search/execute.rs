@@ -6,10 +6,10 @@ use std::sync::Arc;
 use rustix::fs::statvfs;
 use tempfile::TempDir;
 
+use super::FailedTrial;
 use super::explorer::{Candidate, Session};
 use super::failure::{self, Failure};
 use super::knowledge::{MessageCounts, count_message_types};
-use super::FailedTrial;
 use crate::options::engine::ClockKind;
 use crate::parallel::in_parallel;
 use crate::plan::{RunReport, TestCase};
@@ -69,8 +69,11 @@ impl Session<'_> {
         if self.is_real_time {
             config.clock = ClockKind::Real;
         }
-        let control =
-            RunControl { scenario: candidate.scenario.clone(), coverage: self.coverage.clone(), keeps_clock: true };
+        let control = RunControl {
+            scenario: candidate.scenario.clone(),
+            coverage: self.coverage.clone(),
+            keeps_clock: true,
+        };
         let run = runner::execute(&config, &control, &mut |_| ());
         let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
         let mut failure = Failure::from_candidate(candidate, &case, &run);
@@ -99,7 +102,8 @@ impl Session<'_> {
 fn scratch_folder() -> io::Result<TempDir> {
     const MEMORY: &str = "/dev/shm";
     const MIN_FREE_BYTES: u64 = 1 << 30;
-    let has_room = statvfs(MEMORY).is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) > MIN_FREE_BYTES);
+    let has_room =
+        statvfs(MEMORY).is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) > MIN_FREE_BYTES);
     let in_memory = has_room.then(|| tempfile::tempdir_in(MEMORY).ok()).flatten();
     in_memory.map_or_else(tempfile::tempdir, Ok)
 }

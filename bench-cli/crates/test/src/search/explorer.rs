@@ -135,7 +135,8 @@ impl Explorer {
             }
             knowledge.update_sites(&coverage);
         }
-        let found = first.map(|first| self.shrink(&mut session, first, &mut |stage| watch(Progress::Stage(stage))));
+        let found =
+            first.map(|first| self.shrink(&mut session, first, &mut |stage| watch(Progress::Stage(stage))));
         Ok(Exploration {
             result: SearchResult { found, signal: session.signals.arrived(), ..result },
             coverage: LineCoverage::new(&coverage.sites()).filter(|_| fallback.is_none()),
@@ -150,10 +151,16 @@ impl Explorer {
         start..start.saturating_add(size).min(self.search.runs.unwrap_or(u64::MAX))
     }
 
-    fn shrink(&self, session: &mut Session<'_>, first: FailedTrial, watch: &mut dyn FnMut(SearchStage<'_>)) -> ShrunkFailure {
+    fn shrink(
+        &self,
+        session: &mut Session<'_>,
+        first: FailedTrial,
+        watch: &mut dyn FnMut(SearchStage<'_>),
+    ) -> ShrunkFailure {
         let remaining = session.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         let budget = remaining.max(self.search.time.map(|time| time / SHRINK_TIME_DIVISOR));
-        session.deadline = Some(Instant::now() + budget.map_or(MAX_SHRINK_TIME, |time| time.min(MAX_SHRINK_TIME)));
+        session.deadline =
+            Some(Instant::now() + budget.map_or(MAX_SHRINK_TIME, |time| time.min(MAX_SHRINK_TIME)));
         session.coverage = None;
         let can_shrink = !session.is_real_time && Failure::can_shrink(&first.failure);
         let smallest = if can_shrink { session.shrink(&first, watch) } else { first.clone() };
@@ -196,7 +203,11 @@ impl Explorer {
         trial.settings = match challenge {
             Some((_, stage)) => {
                 let official = stage.settings();
-                let allowed = official.nemesis.faults.kinds().filter(|kind| search.settings.nemesis.faults.contains(*kind));
+                let allowed = official
+                    .nemesis
+                    .faults
+                    .kinds()
+                    .filter(|kind| search.settings.nemesis.faults.contains(*kind));
                 Settings { nemesis: Nemesis { faults: Faults::of(allowed), ..official.nemesis }, ..official }
             }
             None => Settings {

@@ -66,16 +66,30 @@ const MIN_HOPELESS_INVOCATIONS: u64 = 40;
 fn never_succeeds(result: &TestResult) -> bool {
     let outcomes = Stats::of(&result.history).by_function;
     outcomes.iter().all(|(_, outcomes)| outcomes.ok == 0)
-        || outcomes.iter().any(|(_, outcomes)| outcomes.ok == 0 && outcomes.count() >= MIN_HOPELESS_INVOCATIONS)
+        || outcomes
+            .iter()
+            .any(|(_, outcomes)| outcomes.ok == 0 && outcomes.count() >= MIN_HOPELESS_INVOCATIONS)
 }
 
 impl Failure {
-    fn new(kind: FailureKind) -> Failure {
-        Failure { kind, operations: 0, faults: 0, scenario: None, recorded: None, challenge: None, report: None }
+    pub(super) fn new(kind: FailureKind) -> Failure {
+        Failure {
+            kind,
+            operations: 0,
+            faults: 0,
+            scenario: None,
+            recorded: None,
+            challenge: None,
+            report: None,
+        }
     }
 
     /// Returns how a run of a search failed, if it did.
-    pub(super) fn from_candidate(candidate: &Candidate, case: &TestCase, run: &ExecutedRun) -> Option<Failure> {
+    pub(super) fn from_candidate(
+        candidate: &Candidate,
+        case: &TestCase,
+        run: &ExecutedRun,
+    ) -> Option<Failure> {
         let Some(mut failure) = Failure::from_run(&run.result, &run.spec.settings) else {
             let result = run.result.as_ref().ok().filter(|_| candidate.is_full_test)?;
             let is_failed = RunReport::new(case, run).verdict.blames_node();
@@ -89,7 +103,8 @@ impl Failure {
         };
         let recorded = match &candidate.scenario {
             Some(scenario) => {
-                (failure.operations, failure.faults) = (scenario.operations.len(), run.injections.faults.len());
+                (failure.operations, failure.faults) =
+                    (scenario.operations.len(), run.injections.faults.len());
                 Some(recorded::effective(scenario, &run.injections))
             }
             None => run.result.as_ref().ok().map(|result| recorded::from_history(&result.history, &run.spec)),
@@ -135,6 +150,8 @@ impl Failure {
         let is_invalid = |part| finished.results.at(&[part, ":valid?"]) == Some(&Value::Bool(false));
         let anomalies: Vec<String> = finished.stories.iter().map(|story| story.kind.clone()).collect();
         let kind = match () {
+            // The run is too small for the checker.
+            () if anomalies == ["empty-transaction-graph"] => return None,
             () if is_invalid(":workload") && !anomalies.is_empty() => FailureKind::Anomalies(anomalies),
             () if is_invalid(":workload") || is_invalid(":availability") => FailureKind::Invalid,
             () if finished.overlooked.is_some() => FailureKind::Overlooked,

@@ -43,7 +43,8 @@ impl Session<'_> {
             |failed| self.search.shrink_candidates(failed),
             |simpler: Trial, smallest| {
                 let mut smallest = smallest.clone();
-                self.improve(&mut smallest, simpler.variants(seeds).map(Candidate::seeded), watch).then_some(smallest)
+                self.improve(&mut smallest, simpler.variants(seeds).map(Candidate::seeded), watch)
+                    .then_some(smallest)
             },
         )
     }
@@ -57,7 +58,8 @@ impl Session<'_> {
     ) -> bool {
         let mut watch = |_: &_| watch(SearchStage::Reduce(smallest));
         // A runner error counts as not reproducing the failure.
-        let found = self.first_failing(candidates.into_iter(), Some(&smallest.failure), &mut watch).ok().flatten();
+        let found =
+            self.first_failing(candidates.into_iter(), Some(&smallest.failure), &mut watch).ok().flatten();
         found.map(|found| *smallest = found).is_some()
     }
 
@@ -65,7 +67,11 @@ impl Session<'_> {
     fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
         let Some(before) = smallest.failure.scenario.clone() else { return false };
         if let Some(effective) = smallest.failure.recorded.clone().filter(|effective| *effective != before) {
-            self.improve(smallest, [Candidate::planned(smallest.trial.clone(), Scenario::clone(&effective))], watch);
+            self.improve(
+                smallest,
+                [Candidate::planned(smallest.trial.clone(), Scenario::clone(&effective))],
+                watch,
+            );
         }
         self.delete_entries(smallest, |scenario| &mut scenario.stalls, watch);
         self.delete_entries(smallest, |scenario| &mut scenario.faults, watch);
@@ -76,7 +82,12 @@ impl Session<'_> {
 
     /// Deletes chunks of one list, from halves down to single entries (delta debugging). It works from the end,
     /// where entries cannot have caused the failure.
-    fn delete_entries<T>(&self, smallest: &mut FailedTrial, list: fn(&mut Scenario) -> &mut Vec<T>, watch: Watch<'_>) {
+    fn delete_entries<T>(
+        &self,
+        smallest: &mut FailedTrial,
+        list: fn(&mut Scenario) -> &mut Vec<T>,
+        watch: Watch<'_>,
+    ) {
         let current = |failed: &FailedTrial| failed.failure.scenario.as_deref().cloned().unwrap_or_default();
         let mut size = list(&mut current(smallest)).len();
         while size > 0 && self.may_continue() {
@@ -92,7 +103,10 @@ impl Session<'_> {
                     tried += 1;
                     watch(SearchStage::Reduce(smallest));
                 };
-                let Ok(Some(found)) = self.first_failing(candidates, Some(&smallest.failure), &mut count) else { break };
+                let Ok(Some(found)) = self.first_failing(candidates, Some(&smallest.failure), &mut count)
+                else {
+                    break;
+                };
                 (*smallest, end) = (found, end.saturating_sub(tried * size));
             }
             size /= 2;
@@ -113,7 +127,8 @@ impl Session<'_> {
             let trial = self.search.normalise(trial);
             (trial != failed.trial).then(|| Candidate::planned(trial, scenario.clone()))
         });
-        let earlier = without_idle_start(&scenario).map(|earlier| Candidate::planned(failed.trial.clone(), earlier));
+        let earlier =
+            without_idle_start(&scenario).map(|earlier| Candidate::planned(failed.trial.clone(), earlier));
         calmer.chain(earlier).collect()
     }
 }

@@ -35,7 +35,8 @@ pub(super) fn from_history(history: &History, config: &TestConfig) -> Scenario {
         let (at, client) = (Duration::from_nanos(event.time), process as usize % clients);
         Some(PlannedOperation { at, client, function: event.function, value: event.value.clone() })
     });
-    let id = |name: &String| config.names.iter().position(|other| other == name).map(|index| NodeId(index as u32));
+    let id =
+        |name: &String| config.names.iter().position(|other| other == name).map(|index| NodeId(index as u32));
     let end = history.events().last().map_or(0, |event| event.time);
     let mut faults = Vec::new();
     for period in timeline::periods(history) {

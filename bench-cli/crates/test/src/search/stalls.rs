@@ -23,7 +23,8 @@ impl Search {
     pub(super) fn draw_stalls(&self, number: u64, known: &Knowledge) -> Candidate {
         let mut trial = self.draw(number);
         let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
-        let node_count = if self.has_all_nodes { trial.settings.node_count } else { choose(rng, &[1, 2, 2, 3]) };
+        let node_count =
+            if self.has_all_nodes { trial.settings.node_count } else { choose(rng, &[1, 2, 2, 3]) };
         let mut settings = Settings {
             node_count: node_count.min(self.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 6])),
@@ -64,7 +65,9 @@ impl Search {
                 // Initialisation runs only once, so it needs stalls that wait from the beginning.
                 from: if rng.chance(0.15) { start } else { operation.at },
                 location: sites[rng.index(sites.len())].clone(),
-                duration: Duration::from_millis(known.min_stall.div_ceil(1_000_000) + rng.below(MAX_EXTRA_STALL_MS)),
+                duration: Duration::from_millis(
+                    known.min_stall.div_ceil(1_000_000) + rng.below(MAX_EXTRA_STALL_MS),
+                ),
             }
         });
         let mut scenario = Scenario { stalls: stalls.collect(), operations, faults: Vec::new() };

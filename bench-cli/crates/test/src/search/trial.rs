@@ -282,7 +282,7 @@ mod tests {
         let nodes = |kind| {
             let trial = search.draw(0);
             assert_eq!(trial.settings.node_count, MAX_NODES);
-            let failing = FailedTrial { trial, failure: Failure { kind, operations: 9, faults: 0 } };
+            let failing = FailedTrial { trial, failure: Failure { operations: 9, ..Failure::new(kind) } };
             search.shrink_candidates(&failing).iter().map(|trial| trial.settings.node_count).min()
         };
         assert_eq!([FailureKind::Crash, FailureKind::Invalid].map(nodes), [Some(MAX_NODES), Some(1)]);
@@ -292,7 +292,7 @@ mod tests {
     fn each_trial_becomes_the_smallest_in_few_steps() {
         let search = search(WorkloadKind::TxnListAppend, Fault::ALL);
         for number in 0..200 {
-            let failure = Failure { kind: FailureKind::Invalid, operations: 1_000, faults: 1 };
+            let failure = Failure { operations: 1_000, faults: 1, ..Failure::new(FailureKind::Invalid) };
             let mut failing = FailedTrial { trial: search.draw(number), failure };
             let mut steps = 0;
             while let Some(trial) = search.shrink_candidates(&failing).into_iter().next() {

@@ -96,13 +96,25 @@ pub(super) struct Activity {
 
 impl TimedProgram {
     pub(super) fn start(command: Command, start: Start) -> Result<TimedProgram, Error> {
-        let Start { node, machine, competitors, at, seed, noise, counts_outputs, has_stalls, stall_log, coverage } = start;
+        let Start {
+            node,
+            machine,
+            competitors,
+            at,
+            seed,
+            noise,
+            counts_outputs,
+            has_stalls,
+            stall_log,
+            coverage,
+        } = start;
         let startup_time = Arc::new(move |executable: &Path, is_answering: bool| {
             startup::delay(executable, if is_answering { 1 } else { competitors }, seed)
         });
         let (now, index) = (at.as_nanos(), node.index());
         let startup_time = Some(startup_time as _);
-        let options = Options { now, seed, counts_outputs, machine, index, startup_time, has_stalls, coverage };
+        let options =
+            Options { now, seed, counts_outputs, machine, index, startup_time, has_stalls, coverage };
         let delays = HostDelays::of(noise);
         let program = Program::with_options(command, options)?;
         let ready_at = program.next_deadline().map_or(at, Time::from_nanos);

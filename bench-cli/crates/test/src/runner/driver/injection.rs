@@ -38,11 +38,17 @@ impl Driver<'_> {
         for (index, planned) in scenario.stalls.iter().enumerate().filter(|(_, stall)| stall.node == node) {
             let from = origin + planned.from.as_nanos() as u64;
             // An earlier stall belonged to the previous process.
-            if let (Ok(location), false) = (planned.location.parse(), is_restart && from < self.now().as_nanos()) {
+            if let (Ok(location), false) =
+                (planned.location.parse(), is_restart && from < self.now().as_nanos())
+            {
                 stalls.push((index, Stall { location, from, duration: planned.duration.as_nanos() as u64 }));
             }
         }
-        if stalls.is_empty() { Ok(()) } else { self.with_simulated(node, |process| process.add_stalls(stalls)) }
+        if stalls.is_empty() {
+            Ok(())
+        } else {
+            self.with_simulated(node, |process| process.add_stalls(stalls))
+        }
     }
 
     /// Cancels the crash points, so that the final reads find all nodes alive.
@@ -72,8 +78,12 @@ impl Driver<'_> {
     }
 
     fn set_wall_clock(&mut self, node: NodeId) -> Result<(), RunError> {
-        let (Some(offset_ms), now) = (self.wall_clock_offsets[node.index()], self.now()) else { return Ok(()) };
-        self.with_simulated(node, |process| process.set_wall_clock_offset(now, offset_ms.saturating_mul(1_000_000)))
+        let (Some(offset_ms), now) = (self.wall_clock_offsets[node.index()], self.now()) else {
+            return Ok(());
+        };
+        self.with_simulated(node, |process| {
+            process.set_wall_clock_offset(now, offset_ms.saturating_mul(1_000_000))
+        })
     }
 
     /// Applies `action` to the node's process, unless it is dead or runs in real time.
@@ -82,7 +92,9 @@ impl Driver<'_> {
         node: NodeId,
         action: impl FnOnce(&mut SimulatedProcess) -> Result<(), simtime::Error>,
     ) -> Result<(), RunError> {
-        let Some((_, process)) = self.nodes.simulated().find(|(other, _)| *other == node) else { return Ok(()) };
+        let Some((_, process)) = self.nodes.simulated().find(|(other, _)| *other == node) else {
+            return Ok(());
+        };
         action(process).map_err(|error| RunError::of_node(self.names.of(node), error))
     }
 

@@ -34,7 +34,11 @@ impl Driver<'_> {
                     seed,
                     noise,
                     counts_outputs,
-                    has_stalls: self.control.scenario.as_ref().is_some_and(|scenario| !scenario.stalls.is_empty()),
+                    has_stalls: self
+                        .control
+                        .scenario
+                        .as_ref()
+                        .is_some_and(|scenario| !scenario.stalls.is_empty()),
                     stall_log: self.stall_log.clone(),
                     coverage: self.control.coverage.clone(),
                 };

@@ -4,15 +4,15 @@
 //! [`lifecycle`] starts and stops processes, [`delivery`] writes to them, [`node_output`] reads from them,
 //! and [`crash_point`] kills one between two outputs.
 
-mod injection;
 mod delivery;
+mod injection;
 mod lifecycle;
 mod node_output;
 mod thread_dump;
 
-use bench_harness::scenario::Scenario;
 use super::control::{Recording, RunControl};
 use crate::process::traced::StallLog;
+use bench_harness::scenario::Scenario;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
