@@ -68,7 +68,9 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
         assert!(!success && refused.contains("cannot confirm itself"), "{refused}");
     }
     assert!(said("").0 && said("").0, "a search resumes its own runs");
-    assert_eq!(said("--quiet --keep none --run-timeout 1min"), (true, String::new()));
+    assert_eq!(said("--quiet"), (true, String::new()));
+    let (success, warned) = said("--quiet --keep none --run-timeout 1min");
+    assert!(success && warned.lines().all(|line| line.contains("has no effect")), "{warned}");
 
     // Pretend that the sweep was repeated after its confirmation.
     let csv = place.path().join("out/sweep.csv");

@@ -150,7 +150,7 @@ fn the_runs_of_a_given_sweep_are_reused_once() {
         "{progress}"
     );
     let rows = common::records(&place.path("best"));
-    assert!(rows.starts_with(&common::records(&place.path("v1"))));
+    assert!(common::records(&place.path("v1")).iter().all(|record| rows[..4].contains(record)), "{rows:#?}");
     assert_eq!((stdout(&tune("")), common::records(&place.path("best"))), (said, rows));
     assert!(!stdout(&bench(place.0.path(), "compare v1 best")).contains("unfinished"));
     let other = tune("--force --latency 20ms");

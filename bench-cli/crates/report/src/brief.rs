@@ -122,14 +122,14 @@ fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, wid
         }
         None => {
             let unclear = advice.assessed.iter().filter(|one| one.verdict == Verdict::Unclear).count();
-            let _ = match unclear {
-                0 => writeln!(text, "{name}: no measured configuration passes"),
-                _ => writeln!(
-                    text,
-                    "{name}: no measured configuration passes for certain; more --repetitions would decide {}",
+            let mut line = format!("{name}: no measured configuration passes");
+            if unclear > 0 {
+                line += &format!(
+                    " for certain; more --repetitions would decide {}",
                     count(unclear, "unclear verdict")
-                ),
-            };
+                );
+            }
+            text.push_str(&wrapped(&line, width));
         }
     }
 }

@@ -107,7 +107,10 @@ fn help_headings_have_only_their_own_flags() {
         flags.map(|flag| flag.split([' ', '=']).next().unwrap().to_owned()).collect::<Vec<_>>()
     };
     assert_eq!(group("sweep", "Clusters"), ["on", "shards", "sbatch"]);
-    assert_eq!(group("plot", "Figures for a paper"), ["width", "font-size", "no-title"]);
+    assert_eq!(
+        group("plot", "Figures for a paper"),
+        ["width", "font-size", "no-title", "rename", "no-others"]
+    );
 }
 
 #[test]

@@ -2,4 +2,5 @@
 
 mod bundled_node;
 mod cores;
+mod plans;
 mod search;

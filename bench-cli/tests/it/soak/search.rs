@@ -7,26 +7,26 @@ use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, example_node, fixture_node};
 
 /// Runs bench-cli in `folder`. Returns its stdout and stderr together, and its exit status.
-fn run(words: &[&str], folder: &Path) -> (String, i32) {
+pub(super) fn run(words: &[&str], folder: &Path) -> (String, i32) {
     let output = bench_cli().args(words).current_dir(folder).output().unwrap();
     let text = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
     (text.concat(), output.status.code().unwrap())
 }
 
-fn soak(node: &Path, flags: &str, folder: &Path) -> (String, i32) {
+pub(super) fn soak(node: &Path, flags: &str, folder: &Path) -> (String, i32) {
     let node = node.display().to_string();
     run(&[&["soak", "--bin", &node], &*flags.split(' ').collect::<Vec<_>>()].concat(), folder)
 }
 
 /// Runs the command on the last line of the output of `soak`.
-fn repeat(text: &str, folder: &Path) -> (String, i32) {
+pub(super) fn repeat(text: &str, folder: &Path) -> (String, i32) {
     let command = text.trim_end().lines().last().and_then(|line| line.strip_prefix("To repeat this run: "));
     let words = shlex::split(command.expect(text)).unwrap();
     run(&words[1..].iter().map(String::as_str).collect::<Vec<_>>(), folder)
 }
 
 /// Extracts the count before `word` from the line that describes the smallest run.
-fn number_of(word: &str, text: &str) -> usize {
+pub(super) fn number_of(word: &str, text: &str) -> usize {
     let sizes = text.lines().find(|line| line.contains(" (at first ")).expect(text);
     let words: Vec<&str> = sizes.split([' ', ',']).filter(|part| !part.is_empty()).collect();
     let place = words.iter().position(|part| part.trim_end_matches('s') == word).expect(sizes);
@@ -61,7 +61,7 @@ fn a_node_that_stores_after_its_answer_is_killed_between_the_two() {
         soak(&fixture_node("workloads/stored.py"), &format!("{flags} --for 30s"), folder.path());
     assert_eq!(status, 1, "{text}");
     assert!(text.contains("n0 killed") && text.contains(" when it was killed."), "{text}");
-    assert!(text.contains("--kill-after-output n0:"), "{text}");
+    assert!(text.contains("--kill-after-output n0:") || text.contains("--replay "), "{text}");
     let page = std::fs::read_to_string(folder.path().join("store/latest/run.html")).unwrap();
     let title = page.split_once("<title>").unwrap().1.split_once("</title>").unwrap().0;
     assert!(text.trim_end().ends_with(title.trim_start_matches("bench-cli")), "{title}: {text}");

@@ -34,9 +34,8 @@ fn a_small_effect_is_no_reason_to_stop() {
     let place = Place::new();
     let output = sweep(&place, "--batch-timeout 200,201,203");
     assert!(output.status.success() && place.records().len() == 3, "{}", stderr(&output));
-    // A good run keeps only what `check` needs.
     let run = "out/runs/batching-200ms-r1";
-    assert!(!place.path(run).join("store/latest/run.html").exists());
+    assert!(place.path(run).join("store/latest/run.html").exists());
     assert!(bench(place.0.path(), &format!("check {run}")).status.success());
 }
 

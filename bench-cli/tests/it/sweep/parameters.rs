@@ -183,7 +183,14 @@ fn values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
     let mut sweep = place.bench(&["sweep", "--out", "out", "-w", "echo", "--bin"]);
     sweep.arg(fixtures().join("nodes/workloads/echo.py"));
     sweep.args("--node-count 1 --time-limit 1 --batch-timeout 1,2 --repetitions 1 --keep all".split(' '));
-    sweep.args(["--node-env", "M={mode}", "--param", &format!("mode=../a,..:a,{long}1,{long}2")]);
+    // The node ignores both parameters.
+    sweep.args([
+        "--skip-preflight",
+        "--node-env",
+        "M={mode}",
+        "--param",
+        &format!("mode=../a,..:a,{long}1,{long}2"),
+    ]);
     let output = sweep.output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     assert_eq!(fs::read_dir(place.path("out/runs")).unwrap().count(), 8);

@@ -14,7 +14,8 @@ fn a_simulated_sweep_of_any_node_repeats_with_its_seed() {
     let sweep = |out: &str| {
         let mut command = bench_cli();
         let flags = "sweep --engine simulated -w pn-counter --node-count 2 --rate 20 --time-limit 2s --recovery 1s \
-                     --param step=1,2 --node-args none --node-env STEP={step} --repetitions 2 --seed 3 --out";
+                     --param step=1,2 --node-args none --node-env STEP={step} --repetitions 2 --seed 3 \
+                     --skip-preflight --out";
         command
             .args(flags.split_whitespace())
             .arg(out)

@@ -286,7 +286,7 @@ mod tests {
         let paper = |mm| Page::paper(mm, None, false).unwrap();
         for page in [Page::SCREEN, paper(140.0), paper(84.0)] {
             let svg = draw(Content { page, ..Content::of(&series) }).unwrap();
-            for text in ["max = (1.000 ± 0.005) · timeout + 102 ms", "fitted on 200–600 ms<", "hollow: "]
+            for text in ["max = (1.000 ± 0.004) · timeout + 102 ms", "fitted on 200–600 ms<", "hollow: "]
             {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }

@@ -436,7 +436,7 @@ function begin() {
     /* Not valid percent-encoding: use the fragment as it is. */
   }
   // A small run, such as a shrunk counterexample, is readable without fading any messages.
-  const isSmall = !hash && isOrdered;
+  const isSmall = !hash && count <= 60;
   follow(isSmall ? "" : hash || data.follow);
   const first = hash && state.about.indexOf(1) >= 0 ? sent[state.about.indexOf(1)] : data.at;
   // The message that the explanation is about, or else the request of its decisive operation.

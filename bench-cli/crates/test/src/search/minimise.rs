@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
-use bench_harness::scenario::{Scenario, Trigger};
+use bench_harness::scenario::Scenario;
 use bench_harness::settings::{LatencyDistribution, Noise, Settings};
 
 use super::explorer::{Candidate, Session};
 use super::shrink::reduce;
+use super::simplify;
 use super::{FailedTrial, SearchStage, Trial};
 
 /// How many seeds a simpler trial gets to fail. The first pass removes what does not matter at all.
 const SEEDS_PER_PASS: [u64; 2] = [3, 16];
+/// A recording has other latencies than its run, so it gets several seeds to fail.
+const SEEDS_PER_RECORDING: u64 = 6;
 /// A run of this size needs no plan: its seed is the shorter way to repeat it.
 const MAX_SEEDED_OPERATIONS: usize = 20;
 const MAX_SEEDED_FAULTS: usize = 3;
@@ -20,21 +23,29 @@ type Watch<'a> = &'a mut dyn FnMut(SearchStage<'_>);
 impl Session<'_> {
     pub(super) fn shrink(&self, first: &FailedTrial, watch: Watch<'_>) -> FailedTrial {
         let mut smallest = first.clone();
+        self.convert_to_plan(&mut smallest, watch);
         for seeds in SEEDS_PER_PASS {
-            if smallest.failure.scenario.is_some() {
-                break;
-            }
-            smallest = self.shrink_settings(smallest, seeds, watch);
-            let failure = &smallest.failure;
-            if let Some(recorded) = &failure.recorded
-                && (failure.operations > MAX_SEEDED_OPERATIONS || failure.faults > MAX_SEEDED_FAULTS)
-            {
-                let planned = Candidate::planned(smallest.trial.clone(), Scenario::clone(recorded));
-                self.improve(&mut smallest, [planned], watch);
+            if smallest.failure.scenario.is_none() {
+                smallest = self.shrink_settings(smallest, seeds, watch);
+                self.convert_to_plan(&mut smallest, watch);
             }
         }
         while self.shrink_plan(&mut smallest, watch) {}
         smallest
+    }
+
+    /// Replaces a large seeded run by its recording, if that fails too.
+    fn convert_to_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
+        let failure = &smallest.failure;
+        let is_large = failure.operations > MAX_SEEDED_OPERATIONS || failure.faults > MAX_SEEDED_FAULTS;
+        if let Some(recorded) = failure.recorded.clone().filter(|_| is_large && failure.scenario.is_none()) {
+            let trials = smallest.trial.clone().variants(SEEDS_PER_RECORDING);
+            self.improve(
+                smallest,
+                trials.map(|trial| Candidate::planned(trial, Scenario::clone(&recorded))),
+                watch,
+            );
+        }
     }
 
     fn shrink_settings(&self, failed: FailedTrial, seeds: u64, watch: Watch<'_>) -> FailedTrial {
@@ -113,36 +124,30 @@ impl Session<'_> {
         }
     }
 
-    /// Returns the plan on a calmer network, and the plan without its idle beginning.
+    /// Returns plans that are simpler in one respect.
     fn simplifications(&self, failed: &FailedTrial) -> Vec<Candidate> {
         let scenario = failed.failure.scenario.as_deref().cloned().unwrap_or_default();
-        let changes: [fn(&mut Settings); 3] = [
+        let changed = |change: &dyn Fn(&mut Settings), scenario: Scenario| {
+            let mut trial = failed.trial.clone();
+            change(&mut trial.settings);
+            let trial = self.search.normalise(trial);
+            (trial != failed.trial && trial.is_valid()).then(|| Candidate::planned(trial, scenario))
+        };
+        let plans = simplify::single_stalls(&scenario).chain(simplify::without_idle_start(&scenario));
+        let mut candidates: Vec<_> =
+            plans.map(|plan| Candidate::planned(failed.trial.clone(), plan)).collect();
+        let calmer: [fn(&mut Settings); 3] = [
             |settings| settings.latency.mean = Duration::ZERO,
             |settings| settings.latency.distribution = LatencyDistribution::Constant,
             |settings| settings.noise = Noise::Idle,
         ];
-        let calmer = changes.into_iter().filter_map(|change| {
-            let mut trial = failed.trial.clone();
-            change(&mut trial.settings);
-            let trial = self.search.normalise(trial);
-            (trial != failed.trial).then(|| Candidate::planned(trial, scenario.clone()))
-        });
-        let earlier =
-            without_idle_start(&scenario).map(|earlier| Candidate::planned(failed.trial.clone(), earlier));
-        calmer.chain(earlier).collect()
+        candidates.extend(calmer.iter().filter_map(|change| changed(change, scenario.clone())));
+        // A node that needs the full cluster may crash in a smaller one for an unrelated reason.
+        let nodes = failed.trial.settings.node_count;
+        if nodes > 1 && !failed.failure.is_crash() && !self.search.fixed.contains("node_count") {
+            let smaller = (0..nodes).filter_map(|node| simplify::without_node(&scenario, node, nodes));
+            candidates.extend(smaller.filter_map(|plan| changed(&|settings| settings.node_count -= 1, plan)));
+        }
+        candidates
     }
-}
-
-/// Moves all entries forward, so that the first operation is at time 0. Returns `None` if it is already.
-fn without_idle_start(scenario: &Scenario) -> Option<Scenario> {
-    let idle = scenario.operations.first().map(|operation| operation.at).filter(|at| !at.is_zero())?;
-    let mut scenario = scenario.clone();
-    let triggers = scenario.faults.iter_mut().filter_map(|fault| match &mut fault.trigger {
-        Trigger::At(time) | Trigger::Message { from: time, .. } => Some(time),
-        Trigger::Output { .. } => None,
-    });
-    let operations = scenario.operations.iter_mut().map(|operation| &mut operation.at);
-    let stalls = scenario.stalls.iter_mut().map(|stall| &mut stall.from);
-    triggers.chain(operations).chain(stalls).for_each(|time| *time = time.saturating_sub(idle));
-    Some(scenario)
 }

@@ -17,6 +17,7 @@ mod knowledge;
 mod minimise;
 mod recorded;
 pub mod shrink;
+mod simplify;
 mod stalls;
 mod trial;
 

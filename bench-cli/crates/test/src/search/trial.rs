@@ -204,7 +204,7 @@ impl Search {
 }
 
 impl Trial {
-    fn is_valid(&self) -> bool {
+    pub(super) fn is_valid(&self) -> bool {
         let Settings { node_count, workload, .. } = &self.settings;
         let exists = |kill: &CrashPoint| node_names(*node_count).contains(&kill.node);
         workload.validate(&self.settings).is_ok() && self.output_kill.as_ref().is_none_or(exists)

@@ -67,7 +67,6 @@ impl<O: Observer> Events for Recorder<'_, O> {
                 .unwrap_or_else(|error| log::warn!("run {} has no explanation: {error:#}", job.name));
         }
         if leaves_files && kept && record.is_ok() {
-            space::trim(&job.directory, &job.run);
             self.check_space(&job.directory)?;
         }
         // Warn only once per sweep. The summary counts all runs that fell back.

@@ -1,32 +1,14 @@
-//! The disk space of a sweep's runs: estimates it, and removes the files that a good run does not need.
+//! Estimates the disk space of a sweep's runs.
 
 use std::fs;
 use std::path::Path;
 
 use bench_harness::plural::count;
-use bench_harness::settings::WorkloadKind;
-use bench_test::page;
 
 use super::{Keep, Options};
 use crate::engine::Backend;
-use crate::engine::child::STORE_FOLDER;
 use crate::preflight::machine;
 use crate::spec::RunSpec;
-
-/// Removes the pages and the second copy of the history from the folder of an ok run. They take two thirds
-/// of its space, and `check`, `plot` and resuming do not read them.
-pub(super) fn trim(directory: &Path, run: &RunSpec) {
-    if !matches!(run.backend(), Backend::Runner(_)) {
-        return;
-    }
-    // For kafka, `check` reads the polled messages from history.txt.
-    let history = (run.settings.workload != WorkloadKind::Kafka).then_some("history.txt");
-    let store = directory.join(STORE_FOLDER).join("latest");
-    for name in [page::FILE, "explanation.html", "timeline.html", "messages.svg"].into_iter().chain(history) {
-        // A file that remains only costs space.
-        let _ = fs::remove_file(store.join(name));
-    }
-}
 
 /// Returns the size of the files below `directory`, without following links.
 pub(super) fn size_of(directory: &Path) -> u64 {
@@ -46,7 +28,9 @@ fn expected_bytes(run: &RunSpec) -> u64 {
     // Half of the operations are reads, which list a quarter as many values as there are operations.
     let reads =
         if run.settings.workload.has_stable_latencies() { operations * operations / 8.0 } else { 0.0 };
-    (60e3 + 500.0 * operations + (operations.max(10.0).log10() + 1.0) * reads) as u64
+    let history = 500.0 * operations + (operations.max(10.0).log10() + 1.0) * reads;
+    // history.txt and run.html are each about as large as history.edn.
+    (60e3 + 3.0 * history) as u64
 }
 
 /// Returns a warning if the files of `runs` would not fit on the disk.
@@ -79,8 +63,8 @@ mod tests {
     #[test]
     fn a_sweep_that_would_fill_the_disk_names_keep() {
         let mut run = RunSpec::of(EngineKind::Simulated, Node::Program("node".into()));
-        // A run with the settings of challenge 3d was measured at 2.8 MB.
-        assert!((2_500_000..3_500_000).contains(&expected_bytes(&run)));
+        // A run with the settings of challenge 3d was measured at 8.3 MB.
+        assert!((7_500_000..10_000_000).contains(&expected_bytes(&run)));
         let options = Options::new("not/yet").unwrap();
         assert_eq!(disk_warning(&[run.clone()], &options), None);
         run.settings.rate = 1e7;

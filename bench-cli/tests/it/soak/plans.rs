@@ -1,0 +1,101 @@
+//! `soak` with stalls and aimed faults, and the plans that `test --replay` executes.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::search::{number_of, repeat, run, soak};
+use crate::common::tool::{Tool, has};
+use crate::common::{fixture_node, program};
+
+const FLAGS: &str = "-w unique-ids --node-count 1 --rate 100 --runs 60";
+
+/// Builds the node with switchable bugs into `folder`. Returns `None` without Go.
+fn go_node(folder: &Path) -> Option<PathBuf> {
+    has(Tool::Go).then(|| {
+        let mut build = Command::new("go");
+        build.args(["build", "-o", "ids"]).arg(fixture_node("ids.go")).current_dir(folder);
+        assert!(
+            build
+                .env("GOCACHE", Path::new(env!("CARGO_TARGET_TMPDIR")).join("go"))
+                .status()
+                .unwrap()
+                .success()
+        );
+        folder.join("ids")
+    })
+}
+
+#[test]
+fn a_race_is_shrunk_to_one_stall_between_the_locks_and_its_plan_passes_the_fixed_node() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let Some(node) = go_node(folder) else { return };
+    let (text, status) = soak(&node, &format!("{FLAGS} --nemesis none -- race"), folder);
+    assert_eq!((status, number_of("stall", &text), number_of("operation", &text)), (1, 1, 2), "{text}");
+    let line = text.split_once(" ms at ids.go:").expect(&text).1.split(',').next().unwrap();
+    // After the unlock, and before the second lock.
+    assert!(line == "41" && text.contains("41 | mutex.Lock()") && text.contains("Meanwhile it"), "{text}");
+    assert!(fs::read_to_string(folder.join("store/latest/run.html")).unwrap().contains("was held for"));
+    fs::copy(folder.join("store/latest/plan.txt"), folder.join("race.txt")).unwrap();
+    let (again, status) = repeat(&text, folder);
+    assert!(status == 1 && again.contains("ids.go:41"), "{again}");
+    let (fixed, status) = run(&["test", "--replay", "race.txt", "--bin", "./ids"], folder);
+    assert!(status == 0 && fixed.contains("No thread reached the stall at ids.go:41"), "{fixed}");
+}
+
+#[test]
+fn restarts_and_clock_jumps_expose_ids_that_repeat() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let Some(node) = go_node(folder) else { return };
+    for (bug, fault) in [("seconds", "kill"), ("late-save", "kill"), ("wall-clock", "clock")] {
+        let (text, status) = soak(&node, &format!("{FLAGS} --nemesis {fault} -- {bug}"), folder);
+        assert_eq!(status, 1, "{bug}: {text}");
+        assert!(number_of("operation", &text) <= 20 && number_of("fault", &text) <= 3, "{bug}: {text}");
+        assert_eq!(repeat(&text, folder).1, 1, "{bug}: {text}");
+    }
+}
+
+#[test]
+fn a_correct_node_passes_with_its_coverage_and_one_that_refuses_fails_at_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let Some(node) = go_node(folder) else { return };
+    let (text, status) =
+        soak(&node, "-w unique-ids --node-count 2 --rate 50 --nemesis kill,clock --runs 16", folder);
+    assert!(status == 0 && text.contains(" lines ran.") && text.contains("in main.perTick"), "{text}");
+    let (text, status) = soak(&node, &format!("{FLAGS} -- refuses"), folder);
+    assert!(status == 1 && text.contains("Run 1 failed"), "{text}");
+    assert_eq!(repeat(&text, folder).1, 1, "{text}");
+}
+
+#[test]
+fn a_bad_plan_is_refused_with_its_line() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("plan"), "test -w echo --node-count 1\r\n\r\n5ms kill n7 for 1s\r\n")
+        .unwrap();
+    let (text, status) = run(&["test", "--replay", "plan", "--bin", "node"], folder.path());
+    assert!(status == 254 && text.contains("line 3") && text.contains("n7"), "{text}");
+    let (text, status) = run(&["test", "--replay", "missing", "--bin", "node"], folder.path());
+    assert!(status == 254 && text.contains("cannot read --replay missing"), "{text}");
+}
+
+#[test]
+fn a_node_that_cannot_be_simulated_is_searched_in_real_time() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let (node, echo) = (folder.path().join("node"), fixture_node("workloads/echo.py"));
+    // System V semaphores are not simulated.
+    let semop = "python3 -c 'import ctypes; ctypes.CDLL(None).semop(-1, 0, 0)'";
+    program(&node, &format!("#!/bin/sh\n{semop}\nexec {echo:?} changed\n"));
+    let (text, status) =
+        soak(&node, "-w echo --node-count 1 --time-limit 1 --rate 50 --runs 2", folder.path());
+    assert_eq!(status, 1, "{text}");
+    assert!(text.contains("Searching in real time") && text.contains("does not repeat exactly"), "{text}");
+    let page = text.split_once("Message by message: ").expect(&text).1.lines().next().unwrap();
+    fs::remove_dir_all(Path::new(page).ancestors().nth(4).unwrap()).unwrap();
+}
