@@ -17,7 +17,7 @@
 //! | non-ASCII characters in numbers | panics | refuses them |
 //! | unbalanced brackets, a duplicate key, a second value | names no line, or accepts them | refuses them |
 //!
-//! The values and errors are those of [`crate::edn::parse`], the faster reader that histories use.
+//! The values and errors are those of [`bench_harness::edn::parse`], the faster reader that histories use.
 
 use std::thread;
 

@@ -2,7 +2,7 @@
 //! sets.
 //!
 //! [`lifecycle`] starts and stops processes, [`delivery`] writes to them, [`node_output`] reads from them,
-//! and [`crash_point`] kills one between two outputs.
+//! and [`injection`] kills one between two outputs.
 
 mod delivery;
 mod injection;
