@@ -2,7 +2,7 @@
 //! sets.
 //!
 //! [`lifecycle`] starts and stops processes, [`delivery`] writes to them, [`node_output`] reads from them,
-//! and [`injection`] kills one between two outputs.
+//! and [`injection`] arms crash points, stalls and clock jumps.
 
 mod delivery;
 mod injection;
