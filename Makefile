@@ -162,6 +162,17 @@ bench: ## Measure simulated runs and sweeps, the embedded runner and the node (a
 	$(CARGO) build --release --locked -p glomers-node
 	node/benches/process.py
 
+# Each entry is a bug of bench-cli/tests/fixtures/nodes/ids.go, and the faults that it needs.
+ZOO := race:none seconds:kill late-save:kill wall-clock:clock refuses:none
+
+.PHONY: zoo
+zoo: build ## Give soak two minutes for each bug of a faulty node, and 1,000 runs of the correct one (needs Go)
+	mkdir -p target/zoo && go build -o target/zoo/ids bench-cli/tests/fixtures/nodes/ids.go
+	cd target/zoo && for entry in $(ZOO); do echo "$${entry%:*}:"; \
+		$(BENCH) soak --bin ./ids -w unique-ids --nemesis $${entry#*:} --for 2m -- $${entry%:*} | sed -n '2,3s/^/  /p'; \
+	done
+	cd target/zoo && $(BENCH) soak --bin ./ids -w unique-ids --nemesis partition,kill,pause,clock --rate 100 --runs 1000
+
 .PHONY: soak
 soak: build ## Search 10,000 random simulated runs for lost values
 	$(BENCH) soak --runs 10000

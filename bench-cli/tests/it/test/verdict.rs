@@ -141,5 +141,5 @@ fn an_interrupted_run_is_checked_with_its_own_settings() {
     assert_eq!(child.wait().unwrap().code(), Some(130));
     let check = |flags| stdout(&run(&place, &format!("check store/latest {flags}")));
     assert_eq!(check(""), check("--consistency-models read-committed --availability total"));
-    assert!(check("").contains(":availability"));
+    assert!(check("").contains(":availability {:valid? true"), "{}", check(""));
 }

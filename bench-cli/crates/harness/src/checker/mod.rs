@@ -181,7 +181,8 @@ pub struct AvailabilityReport {
 
 impl AvailabilityReport {
     pub(crate) fn new(stats: &Stats, demanded: Option<Availability>) -> AvailabilityReport {
-        let ok_fraction = ratio(stats.all().ok, stats.invocations);
+        // Only an interrupted run has invocations without a completion, and those have not failed.
+        let ok_fraction = ratio(stats.all().ok, stats.all().count());
         let reached = f64::from(ok_fraction.unwrap_or(1.0));
         let holds = match demanded {
             None => true,
