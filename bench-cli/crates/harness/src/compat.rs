@@ -1,4 +1,5 @@
-//! Methods of earlier releases. Nothing in this workspace may use them, and nothing new belongs here.
+//! Deprecated methods, kept for compatibility with earlier releases. Do not call them from this workspace,
+//! and do not add new ones.
 
 use node::Time;
 

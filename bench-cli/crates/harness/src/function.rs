@@ -2,8 +2,8 @@
 
 use crate::named;
 
-/// The function of an operation: Jepsen's `:f`. Client functions are in alphabetical order, as in
-/// `results.edn`, and the nemesis's functions come last.
+/// What an operation does, such as `read` or `kill`. Jepsen calls this the operation's function (`:f`).
+/// Client functions are in alphabetical order, as in `results.edn`, and the nemesis's functions come last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Function {
     /// Adds an element to a set, or a number to a counter.

@@ -58,14 +58,14 @@ pub struct Generator {
     pub(super) process_rng: RngStream,
     dispatch_rng: RngStream,
     lateness_share: f64,
-    /// Whether the next operation has had to wait for a free client. If so, the interval after it starts at
-    /// its dispatch instead of its scheduled time. Initially true, since the first operation has no scheduled
-    /// time.
+    /// Whether the next operation has had to wait for a free client. If so, the following interval is
+    /// measured from the time at which the operation was actually sent, not from its scheduled time.
+    /// Initially true, since the first operation has no scheduled time.
     blocked: bool,
     partitioned: bool,
     /// The number of operations that clients may still invoke. `None` if there is no limit.
     operations_left: Option<u64>,
-    /// The enabled process faults (kill, pause), each with whether it is currently active.
+    /// The enabled process faults (kill, pause). Each is paired with a flag that is true while it is active.
     process_faults: Vec<(Fault, bool)>,
 }
 
@@ -84,7 +84,7 @@ impl Stagger {
 
     /// Creates a schedule with a mean interval of `mean_seconds`. The first event is due immediately.
     fn new(mean_seconds: f64) -> Stagger {
-        /// 73 years, so that no interval reaches [`Time::NEVER`].
+        /// The cap on an interval, about 73 years. It keeps scheduled times below [`Time::NEVER`].
         const MAX_NANOS: u64 = u64::MAX / 8;
         Stagger { max_nanos: ((2.0 * mean_seconds * 1e9) as u64).min(MAX_NANOS), next: Time::ZERO }
     }
@@ -172,8 +172,8 @@ impl Generator {
     }
 
     fn take_operation(&mut self, now: Time) -> Due {
-        // Leave the driver's own lateness out of the model: start the next interval at this operation's
-        // scheduled time, unless the operation had to wait for a free client.
+        // Measure the next interval from this operation's scheduled time, so that a driver that calls late
+        // does not lower the rate. If the operation had to wait for a free client, measure from now instead.
         let from = if self.blocked { now } else { self.clients.next };
         let late = DISPATCH_LATENESS.nanos(&mut self.dispatch_rng) as f64 * self.lateness_share;
         self.clients.advance(Time::from_nanos(from.as_nanos() + late as u64), &mut self.rng);
@@ -194,7 +194,8 @@ impl Generator {
         }
     }
 
-    /// Picks a process fault at random, and starts it or, if it is active, ends it.
+    /// Picks one of the enabled process faults (kill, pause) at random and toggles it: an inactive fault
+    /// starts, and an active one ends.
     fn take_process_fault(&mut self, now: Time) -> Due {
         self.processes.advance(now, &mut self.process_rng);
         let kind = self.process_rng.index(self.process_faults.len());

@@ -23,8 +23,8 @@ pub enum NotJson {
 /// The maximum nesting depth of arrays and objects, as in Maelstrom's parser.
 const MAX_DEPTH: usize = 1_000;
 
-/// Returns whether `text` has enough opening brackets to exceed the nesting limit. This is a quick test
-/// without false negatives.
+/// Returns whether `text` has enough opening brackets that it might exceed the nesting limit. This is a cheap
+/// pre-check: if it returns false, the text is certainly within the limit.
 pub fn may_be_too_deep(text: &str) -> bool {
     text.len() > MAX_DEPTH && memchr::memchr2_iter(b'[', b'{', text.as_bytes()).count() > MAX_DEPTH
 }
@@ -39,7 +39,7 @@ pub fn first_value(text: &str) -> Result<Value, NotJson> {
     }
     let first = |text: &str| {
         let mut reader = serde_json::Deserializer::from_str(text);
-        // `serde_json` would stop at 127 levels.
+        // By default, `serde_json` allows only 127 levels of nesting, fewer than Maelstrom does.
         reader.disable_recursion_limit();
         reader.into_iter().next()
     };

@@ -1,8 +1,9 @@
 //! The nodes' launch times.
 //!
 //! Maelstrom launches all nodes in parallel, one thread each. The threads compete for the processors, so the
-//! processes start at different times. Periodic timers in the nodes keep these offsets for the whole run: a
-//! batch that arrives just before its receiver's tick in one launch arrives just after it in another.
+//! processes start at different times. The nodes' periodic timers keep these offsets for the whole run, which
+//! affects latency: a batch may arrive just before the receiver's timer fires in one run, and just after it
+//! in another.
 //!
 //! The launch times are not evenly spread. They also depend on the nodes' order, since the threads start in
 //! that order (except for the first node, which has more to set up). So this module replays whole recorded
@@ -23,14 +24,15 @@ use crate::rng_streams::{Purpose, RngStream};
 /// the start of its process. On a quieter machine, Maelstrom's log lines about the launches spread over 28,
 /// 57 and 75 ms in a similar order.
 ///
-/// The launch matters: simulated runs at 100 ms with the same launch agree in their median latency within 20
-/// ms. With different launches they differ by up to 150 ms, and so do real runs.
+/// Launch times have a large effect on the results. At 100 ms, the median latencies of simulated runs that
+/// use the same recorded launch agree within 20 ms. With different launches they differ by up to 150 ms, as
+/// do those of real runs.
 const RECORDED: &str = include_str!("../data/launches.csv");
 
 /// Returns each node's launch time, earliest first and starting at zero. The seed selects a recorded launch.
 ///
-/// For node counts other than 25, the recorded times are interpolated and scaled, because each launch takes
-/// the same processor time.
+/// For node counts other than 25, the recorded times are interpolated. They are also scaled in proportion to
+/// the node count, because every node takes the same processor time to launch.
 pub fn schedule(nodes: usize, seed: u64) -> Vec<(Duration, NodeId)> {
     let chosen = RngStream::new(seed, Purpose::Launch).index(RECORDED.lines().count());
     let recorded = RECORDED.lines().nth(chosen).unwrap_or_default().split(',');

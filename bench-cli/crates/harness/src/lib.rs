@@ -1,4 +1,4 @@
-//! A run as Maelstrom conducts it: network, clients, nemesis, services, workloads and checkers.
+//! A reimplementation of Maelstrom's test run: network, clients, nemesis, services, workloads and checkers.
 //!
 //! [`run::Run`] is the whole run as one state machine. Its *driver* passes in the time and the nodes'
 //! messages, and polls for deliveries and the next deadline. `bench-test` drives it with child processes, in

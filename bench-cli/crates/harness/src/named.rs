@@ -1,4 +1,4 @@
-//! Enums whose variants have names in flags and files.
+//! A macro for enums whose variants are parsed from and printed as names, in command-line flags and files.
 
 /// The error for an invalid setting. It holds the message for the user.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -27,13 +27,14 @@ pub trait Payload: Clone {
 
     /// Returns the set elements in `field` if this is a well-formed reply to the read `msg_id`.
     ///
-    /// This is an optional fast path. Parsing long lists dominates a run, and [`Payload::reply`] is much
-    /// slower. `None` makes the caller fall back to it.
+    /// This is an optional fast path: parsing long lists takes most of a run's time, and [`Payload::reply`]
+    /// is much slower at it. If this method returns `None`, the caller uses `reply` instead.
     fn elements(&self, _msg_id: u64, _field: &str) -> Option<Vec<Element>> {
         None
     }
 
-    /// Returns the body's `type`. Only runs that follow a scenario call this, but for every message.
+    /// Returns the body's `type`. Runs that follow a scenario call this for every message. Other runs never
+    /// call it.
     fn kind(&self) -> Option<Cow<'_, str>> {
         Some(self.body().get("type")?.as_str()?.to_owned().into())
     }
@@ -68,8 +69,8 @@ impl Call {
 /// A node's reply.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
-    /// A success that needs no validation, as in-process nodes report it. Holds the completion's value if
-    /// that differs from the invocation's.
+    /// A successful reply from an in-process node, which needs no validation. Holds the operation's result,
+    /// or `None` if the result is the same as the invocation's value.
     Done(Option<OpValue>),
     /// A reply of type `error`.
     Error {

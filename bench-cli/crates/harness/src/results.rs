@@ -1,4 +1,4 @@
-//! `results.edn`: the checkers' report with Maelstrom's keys, shapes and conventions.
+//! Builds `results.edn`, the checkers' report, in the same format as Maelstrom.
 
 use crate::checker::set_full::{Quantiles, SetFull, Stale};
 use crate::checker::{

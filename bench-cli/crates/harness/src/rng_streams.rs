@@ -49,8 +49,8 @@ impl RngStream {
 
     /// Draws a uniform integer from `0..bound`. Returns 0 if `bound` is 0.
     ///
-    /// Lemire, "Fast random integer generation in an interval" (2019): unbiased, and mostly without a
-    /// division.
+    /// Uses the method from Lemire, "Fast random integer generation in an interval" (2019), which is unbiased
+    /// and rarely needs a division.
     pub fn below(&mut self, bound: u64) -> u64 {
         if bound == 0 {
             return 0;
@@ -66,7 +66,8 @@ impl RngStream {
 
     /// Returns true with the given probability.
     pub fn chance(&mut self, probability: f64) -> bool {
-        // 53 bits: every such fraction is an exact `f64`, so the comparison is the same on every platform.
+        // Use 53 random bits, which an `f64` represents exactly, so that the comparison gives the same result
+        // on every platform.
         ((self.bits() >> 11) as f64) < probability * (1_u64 << 53) as f64
     }
 

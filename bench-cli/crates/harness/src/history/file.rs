@@ -40,8 +40,8 @@ pub fn operation(history: &History, index: u32) -> Value {
     Value::Tagged("jepsen.history.Op", Box::new(event(history, index, function)))
 }
 
-/// Returns the EDN key that marks a final operation. Kafka's final `assign` has its own key, which makes
-/// polls restart at the first message.
+/// Returns the EDN key that marks an operation as final, meaning that it runs after the recovery period.
+/// Kafka's final `assign` uses a different key, which makes later polls restart at the first message.
 fn final_flag(function: Function) -> &'static str {
     if function == Function::Assign { ":seek-to-beginning?" } else { ":final?" }
 }
@@ -123,8 +123,9 @@ pub fn read_edn_of(text: &str, workload: WorkloadKind) -> Result<History, Histor
 
 /// Infers the workload from the text of `history.edn`.
 ///
-/// Several workloads use `add` and `read`. If the values read do not tell them apart, `named` decides, and
-/// without it the result is `None`. A history without operations gets the default workload.
+/// Several workloads use `add` and `read`. If the values read do not identify the workload, the caller's hint
+/// `named` is used. Without a usable hint, the result is then `None`. A history without operations gets the
+/// default workload.
 pub fn workload_of(text: &str, named: Option<WorkloadKind>) -> Option<WorkloadKind> {
     use WorkloadKind::{Broadcast, GCounter, GSet, PnCounter};
     let of_line = |line: &str| {
@@ -132,7 +133,8 @@ pub fn workload_of(text: &str, named: Option<WorkloadKind>) -> Option<WorkloadKi
         let Value::Keyword(function) = event.get(":f")? else { return None };
         WorkloadKind::of_operation(function.parse().ok()?, event.get(":value").unwrap_or(&Value::Nil))
     };
-    // Try other functions first: most lines are reads, and several workloads have those.
+    // Look at operations other than reads first. Most lines are reads, but several workloads have reads, so
+    // they are weaker evidence.
     let is_read = |line: &&str| line.contains(":f :read");
     if let Some(workload) = text.lines().filter(|line| !is_read(line)).find_map(of_line) {
         return Some(workload);
@@ -153,7 +155,8 @@ pub fn lacks_messages(history: &History) -> bool {
     history.events().iter().any(Op::lacks_messages)
 }
 
-/// Restores the poll results that `history.edn` lacks from `text`, the same run's `history.txt`.
+/// Fills in the poll results that are missing from `history.edn`. They are taken from `text`, the contents of
+/// the same run's `history.txt`.
 pub fn add_messages(history: &mut History, text: &str) {
     let lines: Vec<&str> = text.lines().collect();
     if lines.len() != history.events().len() {
@@ -161,7 +164,8 @@ pub fn add_messages(history: &mut History, text: &str) {
     }
     for (index, line) in (0..).zip(lines) {
         let event = history.event(index);
-        // Such a `history.edn` also lists assigned keys as numbers instead of names.
+        // A `history.edn` that lacks poll results also lists assigned keys as numbers instead of names, so
+        // restore `assign` events too.
         let is_incomplete = event.lacks_messages() || event.function == Function::Assign;
         let columns: Vec<&str> = line.splitn(4, '\t').collect();
         if let [_, kind, function, value] = columns[..]
@@ -198,7 +202,8 @@ fn read_event(history: &mut History, open: &mut FxHashMap<Process, u32>, line: &
     let value = read_value(history, map, function, process)?;
     match open.remove(&process).filter(|_| kind != OpType::Invoke) {
         Some(invocation) => history.complete(time, invocation, kind, Some(value), failure),
-        // Both events of a nemesis operation have type `info`, but its operations never overlap.
+        // A nemesis operation has type `info` for both its invocation and its completion. Nemesis operations
+        // never overlap, so if none is pending, this event is an invocation.
         None if kind == OpType::Invoke || process == Process::Nemesis => {
             open.insert(process, history.invoke(time, process, Invocation { function, value, is_final }));
         }

@@ -1,8 +1,8 @@
 //! The history of a run: every invocation and completion of clients and the nemesis, in order.
 //!
-//! In set workloads, every read returns the whole set. To save memory, the history stores elements as
-//! numbers, and reads that extend each other as prefixes of one log. Other workloads' values are stored as
-//! EDN.
+//! In set workloads, every read returns the whole set. To save memory, the history stores each element as a
+//! number. When a read returns the previous read's elements plus some more, both reads are stored as prefixes
+//! of one shared list, called a log. Other workloads' values are stored as EDN.
 
 pub mod file;
 
@@ -24,7 +24,8 @@ use crate::{json, named};
 pub struct Element(u32);
 
 impl Element {
-    /// Elements from this number on are indices into `History::others`, offset by this number.
+    /// The first number used for interned values. Subtracting it from such an element's number gives an index
+    /// into `History::others`.
     const FIRST_OTHER: u32 = 1 << 31;
 
     /// Creates the element for a number that a workload generated, which must be below 2³¹.
@@ -45,8 +46,8 @@ impl Element {
     }
 }
 
-/// The result of a read of a set: the first `len` entries of a log. Reads that extend each other share a log,
-/// so a history's memory grows with the values delivered, not with the values read.
+/// The result of reading a set, stored as the first `len` entries of a log. Successive reads share a log
+/// where possible, so an element is not stored again for every read that returns it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadValue {
     /// The log that holds the elements.
@@ -77,7 +78,8 @@ pub enum OpType {
     Ok,
     /// A definite failure: the operation did not take effect.
     Fail,
-    /// An unknown outcome; also both events of a nemesis operation.
+    /// A completion whose outcome is unknown. The nemesis uses this type for both its invocations and its
+    /// completions.
     Info,
 }
 
@@ -95,7 +97,8 @@ impl fmt::Display for Process {
 /// The value of an operation.
 #[derive(Clone, Debug, PartialEq)]
 pub enum OpValue {
-    /// No value. For a successful read of a set, the reply had `null` for the list, which counts as empty.
+    /// No value. In a successful read of a set, this means that the reply had `null` instead of a list, which
+    /// counts as an empty set.
     Nil,
     /// An element that is added to a set.
     Element(Element),
@@ -234,9 +237,9 @@ impl History {
         self.workload
     }
 
-    /// Sets the node names and the number of clients, which map processes to nodes. If the number of clients
-    /// is unknown, pass a very large one: the mapping is then right whenever the real number is a multiple of
-    /// the node count, as it usually is.
+    /// Sets the node names and the number of clients, which together determine the node that each process
+    /// talks to. If the number of clients is unknown, pass a very large number. The mapping is then correct
+    /// as long as the real number is a multiple of the node count, as it usually is.
     pub fn set_nodes(&mut self, names: &[String], clients: usize) {
         self.cluster = (names.to_vec(), clients);
     }
@@ -372,7 +375,8 @@ impl History {
         self.logs[log.0 as usize].extend(elements);
     }
 
-    /// Stores the result of a read, extending the log of the process's previous read if that log is a prefix.
+    /// Stores the result of a read. If `elements` starts with the log of the process's previous read, that
+    /// log is extended and shared. Otherwise a new log is created.
     pub fn add_read(&mut self, process: Process, elements: &[Element]) -> ReadValue {
         let len = elements.len() as u32;
         if let Some(&log) = self.last_read.get(&process) {

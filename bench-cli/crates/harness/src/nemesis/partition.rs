@@ -4,7 +4,7 @@ use crate::address::NodeId;
 use crate::named;
 use crate::rng_streams::RngStream;
 
-/// Jepsen's description of a partition: each node with the nodes whose messages it drops.
+/// A partition as Jepsen describes it: a list that pairs each node with the senders whose messages it drops.
 pub type Grudge = Vec<(NodeId, Vec<NodeId>)>;
 
 /// The kinds of partition that Jepsen's combined nemesis chooses from. All are equally likely.
@@ -57,7 +57,8 @@ fn majority(nodes: usize) -> usize {
     nodes / 2 + 1
 }
 
-/// Arranges the nodes in a random ring. Each drops messages from outside the majority centred on itself.
+/// Arranges the nodes in a random ring. Each node accepts messages only from its nearest neighbours, which
+/// together with the node itself form a majority.
 fn ring(mut order: Vec<NodeId>, rng: &mut RngStream) -> Grudge {
     rng.shuffle(&mut order);
     let nodes = order.len();
@@ -70,7 +71,8 @@ fn ring(mut order: Vec<NodeId>, rng: &mut RngStream) -> Grudge {
     around.collect()
 }
 
-/// Repeatedly links the nodes with the fewest links until each reaches a majority, and cuts all other links.
+/// Builds a partition in which every node can reach a majority. Links are added between the least connected
+/// nodes until that holds, and all other links are cut.
 fn woven_majorities(nodes: usize, rng: &mut RngStream) -> Grudge {
     let size = majority(nodes);
     let mut linked = vec![vec![false; nodes]; nodes];

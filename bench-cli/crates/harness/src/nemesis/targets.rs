@@ -12,11 +12,12 @@ pub enum Targets {
     Some,
     /// One node.
     One,
-    /// The largest number below a third of the nodes: zero in a cluster of fewer than four.
+    /// As many nodes as possible while staying below a third of the cluster. This is zero if the cluster has
+    /// fewer than four nodes.
     MinorityThird,
     /// One node less than a majority.
     Minority,
-    /// The smallest number above half of the nodes.
+    /// The smallest possible majority of the nodes.
     Majority,
     /// Every node.
     All,

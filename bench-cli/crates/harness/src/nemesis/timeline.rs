@@ -1,4 +1,4 @@
-//! Extracts the injected faults from a history, for plots, pages and explanations.
+//! Extracts the injected faults from a history, so that plots, reports and explanations can show them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,8 @@ pub struct FaultChange {
     pub fault: Fault,
     /// True if the fault started, false if it ended.
     pub begins: bool,
-    /// The affected nodes. For a partition, the smaller side, or empty unless there are exactly two sides.
+    /// The affected nodes. For a partition into exactly two sides, these are the nodes on the smaller side.
+    /// For any other partition, the list is empty.
     pub nodes: Vec<String>,
 }
 
@@ -57,7 +58,8 @@ pub fn periods(history: &History) -> Vec<FaultPeriod> {
         if begins {
             periods.push(FaultPeriod { fault, nodes, began: time, ended: u64::MAX });
         } else {
-            // Jepsen's results list all nodes. A scenario restarts and resumes one node at a time.
+            // End only the faults of the nodes that this event lists. Jepsen lists all nodes, whereas a
+            // scenario restarts or resumes one node at a time.
             let listed = event.value.edn().entries().unwrap_or_default();
             let is_listed = |period: &FaultPeriod| {
                 listed.is_empty() || listed.iter().any(|(node, _)| period.hits(&name(node)))
@@ -107,7 +109,8 @@ fn smaller_side(result: &Value) -> Option<Vec<String>> {
         }
     }
     let smallest = sides.values().min_by_key(|side| side.len())?;
-    // Links that are cut in one direction do not make sides.
+    // The partition has two sides only if each group drops exactly the other group's messages. Links that are
+    // cut in only one direction do not qualify.
     let is_split = sides.len() == 2 && sides.iter().all(|(dropped, side)| sides.get(side) == Some(dropped));
     Some(if is_split { smallest.iter().cloned().collect() } else { Vec::new() })
 }

@@ -24,7 +24,8 @@ pub struct Count {
     pub received: u64,
 }
 
-/// The time that messages spent queued before delivery, excluding the driver's own lateness.
+/// Statistics on how long messages were queued before delivery. Extra time caused by the driver polling late
+/// is not counted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Delays {
     /// The number of messages.

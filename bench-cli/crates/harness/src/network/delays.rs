@@ -14,8 +14,8 @@
 //!
 //! The first 1.5 s of each run are excluded. Starting 25 processes occupies the runner for up to 47 ms,
 //! during which the nodes' output waits. That happens once, to all nodes, and before the first operation. If
-//! the tables included these delays, one simulated hub run in five at 200 ms would have a maximum latency 20
-//! ms too high. None of 42 real runs does.
+//! the tables included these delays, one in five simulated hub runs at 200 ms would have a maximum latency
+//! that is 20 ms too high. None of 42 real runs shows such a latency.
 //!
 //! ## Quiet and crowded
 //!
@@ -119,14 +119,15 @@ impl HostDelays {
 pub struct RecentDeliveries {
     /// The receiver of the latest delivery.
     latest: Option<NodeId>,
-    /// For each of the last [`CROWD`] changes of receiver, the time at which it stops counting as recent.
-    /// Latest first.
+    /// The times at which the last [`CROWD`] deliveries stop counting as recent, latest first. Consecutive
+    /// deliveries to the same node count as one.
     recent_until: [Time; CROWD],
 }
 
 /// The machine is crowded if this many successive receivers got messages within [`RECENT`].
 const CROWD: usize = 4;
-/// How long a delivery counts as recent. The bound is exclusive, so exactly 400 µs still counts.
+/// How long a delivery counts as recent. The bound is exclusive, so the extra nanosecond makes a delivery
+/// that is exactly 400 µs old still count.
 const RECENT: Duration = Duration::from_nanos(400_001);
 
 impl RecentDeliveries {
@@ -146,8 +147,8 @@ impl RecentDeliveries {
 /// The timing of the thread that delivers messages to a node.
 ///
 /// Every driver imitates Maelstrom's JVM threads, whose timers are less precise than the operating system's.
-/// This matters when sender and receiver tick in phase: a tenth of a millisecond then decides whether two
-/// messages end up in one batch.
+/// This matters when the timers of a sender and a receiver fire at almost the same time: a tenth of a
+/// millisecond then decides whether two messages end up in one batch.
 #[derive(Clone, Copy, Debug)]
 pub struct DeliveryTiming {
     /// The delay from sending a message to an idle node until its delivery thread takes the message. The
@@ -164,18 +165,18 @@ impl DeliveryTiming {
         DeliveryTiming { take_delay: Self::TAKE_DELAY, overshoot: Some(&HostDelays::of(noise).overshoot) }
     }
 
-    /// A rough time to wake a thread. The exact value does not matter, since any nonzero delay shortens the
-    /// sleep by one millisecond.
+    /// An estimate of how long it takes to wake a thread. The exact value does not matter: sleeps are rounded
+    /// down to whole milliseconds, so any small nonzero delay shortens the sleep by one millisecond.
     const TAKE_DELAY: Duration = Duration::from_micros(50);
 }
 
 /// The delay from an operation's scheduled time until Jepsen's interpreter dispatches it.
 ///
-/// Intervals between operations are uniform from 0 to 2/rate plus this lateness, since each interval is
-/// counted from the actual dispatch of the previous operation. Hence the density of the recorded intervals
-/// below 1 ms is proportional to the lateness's distribution function, and the share of intervals above
-/// 2/rate gives its tail. Measured on 23,268 intervals of 12 recorded runs. Their mean lateness was 0.31 ms
-/// (0.06 to 0.70 ms in single runs), which lowers the rate from 100 op/s to 97.
+/// Each interval between operations is a uniform time from 0 to 2/rate plus this delay, because it is counted
+/// from the actual dispatch of the previous operation. The delay can therefore be derived from recorded
+/// intervals. Their density below 1 ms is proportional to the delay's distribution function, and the share of
+/// intervals above 2/rate gives its tail. The table is based on 23,268 intervals from 12 runs. The mean delay
+/// was 0.31 ms (0.06 to 0.70 ms in single runs), which lowers a rate of 100 op/s to 97.
 pub static DISPATCH_LATENESS: DelayDistribution =
     DelayDistribution([50, 65, 80, 110, 170, 250, 400, 800, 1_800, 3_000, 10_000, 19_000, 20_000]);
 

@@ -42,9 +42,9 @@ const MILLISECOND: u64 = 1_000_000;
 
 /// Draws ⌊mean × X⌋, where X is exponentially distributed with mean 1.
 ///
-/// Uses von Neumann's method (1951), which only compares uniform numbers, because a logarithm's last digit
-/// would differ between platforms. X is the first number of the first descending run of odd length, plus the
-/// number of even runs before it.
+/// Uses von Neumann's method (1951), which only compares uniform random numbers. The usual formula needs a
+/// logarithm, whose last digit can differ between platforms. The method draws descending runs of numbers
+/// until one has an odd length. X is the first number of that run plus the number of runs before it.
 fn exponential(mean: u64, rng: &mut RngStream) -> u64 {
     let mut whole = 0_u64;
     loop {

@@ -37,7 +37,8 @@ pub struct Delivery<M> {
     pub payload: M,
     /// The time at which the message was sent.
     pub sent: Time,
-    /// The time at which the message would have been delivered if the driver had never been late.
+    /// The delivery time according to the network model. The actual delivery is later if the driver polls
+    /// late.
     pub due: Time,
 }
 
@@ -71,7 +72,8 @@ pub enum Loss {
 #[derive(Debug)]
 pub struct Network<M> {
     inboxes: Vec<Inbox<M>>,
-    /// For each node, the time at which its delivery thread wakes, and the message's ID to break ties.
+    /// For each node, the time at which its delivery thread wakes, paired with the ID of the message that it
+    /// will deliver. The ID breaks ties.
     wake_ups: TimerQueue<(Time, u64)>,
     /// The links that a partition has cut, as `(sender, receiver)`. Each entry blocks one direction.
     pub(super) cut_links: FxHashSet<(NodeId, NodeId)>,
@@ -94,7 +96,8 @@ pub struct Network<M> {
 struct Inbox<M> {
     /// The queued messages, ordered by deadline and then by ID.
     waiting: VecDeque<InFlight<M>>,
-    /// The message that the delivery thread is sleeping on, with its [`Delivery::due`] time.
+    /// The message that the delivery thread has taken from the queue and will deliver when it wakes, with the
+    /// message's [`Delivery::due`] time.
     taken: Option<(Time, InFlight<M>)>,
     is_paused: bool,
 }
@@ -289,8 +292,11 @@ impl<M: Clone> Network<M> {
         }
     }
 
-    /// Takes the next queued message, dropping those that a partition blocks. `free` is the time at which the
-    /// delivery thread would have become free if the driver had never been late; it is at most `now`.
+    /// Hands the next queued message to the node's delivery thread, dropping any that a partition blocks.
+    ///
+    /// `free` is the time at which the thread finished its previous delivery according to the model. It is
+    /// earlier than `now` if the driver polled late, and is used to keep that lateness out of the message's
+    /// `due` time.
     fn take_next(&mut self, now: Time, free: Time, node: NodeId) {
         while let Some(message) = self.inboxes[node.index()].waiting.pop_front() {
             if !self.is_cut_off(node, &message) {

@@ -1,4 +1,5 @@
-//! The network in a run that follows a scenario: stable random choices, and faults aimed at one message.
+//! Network features for runs that follow a scenario: faults that affect a single message, and random choices
+//! that do not change when other messages are added or removed.
 
 use std::time::Duration;
 
@@ -9,11 +10,12 @@ use super::{Delivery, InFlight, Loss, Network};
 use crate::address::{Address, NodeId};
 use crate::rng_streams::Purpose;
 
-/// What the planned faults do to one message. The default is nothing.
+/// The combined effect of a scenario's faults on one message. By default, the message is unaffected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fate {
     pub(crate) is_dropped: bool,
-    /// Whether the message passes cut links, because they were cut just after it was sent.
+    /// Whether the message is delivered even though its link is cut. This is set when sending the message
+    /// triggered the cut, which then affects only later messages.
     pub(crate) is_spared: bool,
     pub(crate) duplicates: usize,
     pub(crate) delay: Duration,
@@ -23,21 +25,23 @@ pub(crate) struct Fate {
 #[derive(Debug)]
 pub(super) struct PlannedTraffic<M> {
     pub(super) streams: StableStreams,
-    /// The IDs of the messages that pass cut links.
+    /// The IDs of the messages that are delivered even if their link is cut.
     pub(super) spared: Vec<u64>,
-    /// The delayed messages. They stay out of their queues until their deadlines, so that they block nothing.
+    /// The messages that a fault has delayed. They are kept out of the receivers' queues until their
+    /// deadlines, so that they do not hold up other messages.
     pub(super) held: Vec<(NodeId, InFlight<M>)>,
 }
 
 impl<M: Clone> Network<M> {
-    /// Makes each message's random choices independent of the other messages.
+    /// Gives each message its own random stream, so that its latency, loss and duplication do not depend on
+    /// which other messages are sent.
     pub(crate) fn stabilise(&mut self, seed: u64) {
         let traffic =
             PlannedTraffic { streams: StableStreams::new(seed), spared: Vec::new(), held: Vec::new() };
         self.planned = Some(Box::new(traffic));
     }
 
-    /// Sends a message of type `kind`, and applies its fate.
+    /// Sends a message of type `kind`, dropping, duplicating or delaying it as `fate` specifies.
     pub(crate) fn send_planned(
         &mut self,
         now: Time,
@@ -66,8 +70,8 @@ impl<M: Clone> Network<M> {
         }
     }
 
-    /// Applies a fate to a message between servers that was about to be delivered. Returns the message unless
-    /// it is dropped or delayed.
+    /// Drops, duplicates or delays a message between servers just before its delivery, as `fate` specifies.
+    /// Returns the message if it should still be delivered now.
     pub(crate) fn intercept(&mut self, now: Time, delivery: Delivery<M>, fate: Fate) -> Option<Delivery<M>> {
         let is_delivered = !fate.is_dropped && fate.delay.is_zero();
         if is_delivered && fate.duplicates == 0 {

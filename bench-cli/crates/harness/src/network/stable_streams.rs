@@ -12,7 +12,8 @@ use crate::rng_streams::{Purpose, RngStream};
 pub(crate) struct StableStreams {
     seed: u64,
     millisecond: u64,
-    /// How often each hash has occurred in this millisecond, which tells equal messages apart.
+    /// How many times each hash of message attributes has occurred in the current millisecond. The count
+    /// gives otherwise identical messages different streams.
     repeats: FxHashMap<u64, u64>,
 }
 
@@ -21,7 +22,8 @@ impl StableStreams {
         StableStreams { seed, millisecond: 0, repeats: FxHashMap::default() }
     }
 
-    /// Returns the stream for the next message of type `kind` on a link in the millisecond of `now`.
+    /// Returns the random stream for a message of type `kind` that travels on `link`. The stream depends on
+    /// the time only through the millisecond that contains `now`.
     pub(crate) fn next(
         &mut self,
         purpose: Purpose,
@@ -36,7 +38,8 @@ impl StableStreams {
         let src = match link.0 {
             Address::Node(node) => u64::from(node.0),
             Address::Service(service) => (1 << 32) + service as u64,
-            // A client's number depends on earlier crashes.
+            // Treat all clients alike. A client's number depends on how many clients crashed earlier, so it
+            // would make the stream depend on the rest of the run.
             Address::Client(_) => u64::MAX,
         };
         let attributes = [purpose as u64, millisecond, src, u64::from(link.1.0)];
@@ -47,7 +50,8 @@ impl StableStreams {
     }
 }
 
-/// Adds a word to a hash with SplitMix64's finaliser. A change here changes what committed scenarios do.
+/// Mixes `word` into `hash` with SplitMix64's finaliser. Changing this function changes the behaviour of all
+/// saved scenarios.
 fn mix(hash: u64, word: u64) -> u64 {
     let bits = (hash ^ word).wrapping_add(0x9e37_79b9_7f4a_7c15);
     let bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -30,7 +30,7 @@ struct PendingRequest {
     kind: &'static str,
 }
 
-/// The part of the run that a client sends requests for.
+/// The purpose for which a client was opened, which determines how its replies are handled.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Owner {
     /// Sends `init` to a node at the start of the run.
@@ -74,7 +74,8 @@ impl<P: Payload> Run<P> {
         client.expired = client.waiting_for.take().or(client.expired);
     }
 
-    /// Returns the index of the thread that owns `client`, or `None` for an unknown or a set-up client.
+    /// Returns the index of the thread that owns `client`. Returns `None` if the client is unknown, or is
+    /// only used to initialize or set up a node.
     pub fn thread_of(&self, client: ClientId) -> Option<usize> {
         match self.clients.get(client.0 as usize)?.owner {
             Owner::Thread(thread) => Some(thread),
@@ -95,13 +96,14 @@ impl<P: Payload> Run<P> {
         let msg_id = caller.next_msg_id;
         caller.next_msg_id += 1;
         caller.waiting_for = Some(PendingRequest { msg_id, kind });
-        // Maelstrom's client reads and discards earlier late replies while it waits, so they count as
-        // received.
+        // Count the late replies to earlier requests as received, because Maelstrom's client reads and
+        // discards them while it waits for this reply.
         let unread = std::mem::take(&mut caller.unread);
         self.network.count_received_by_client(unread);
         self.network.send(now, Address::Client(client), node, request(msg_id));
         let at = now + self.timeout_of(kind);
-        // Insert in order: `init` has a different timeout from the other requests.
+        // Keep the queue sorted by deadline. Appending is not enough, because `init` has a different timeout
+        // from the other requests.
         let position = self.timeouts.partition_point(|other| other.at <= at);
         self.timeouts.insert(position, Timeout { at, client, msg_id });
     }

@@ -16,7 +16,7 @@ use crate::nemesis::targets::Targets;
 use crate::payload::Payload;
 use crate::settings::Fault;
 
-/// The delay before a node that was killed at a crash point is restarted.
+/// How long a node stays down after being killed at a crash point, that is, after a chosen number of outputs.
 pub(super) const RESTART_DELAY: Duration = Duration::from_millis(100);
 
 /// What the driver must do to a node's process.
@@ -50,7 +50,8 @@ pub(super) struct NemesisState {
     starting: Option<Starting>,
     /// The time at which to restart nodes killed at a crash point, or [`Time::NEVER`].
     restart: Time,
-    /// The remaining steps that heal all faults after the time limit. `None` until healing begins.
+    /// The nemesis steps that are still needed to end all faults after the time limit. `None` until the
+    /// nemesis begins to end them.
     last: Option<VecDeque<Due>>,
 }
 
@@ -143,7 +144,7 @@ impl<P: Payload> Run<P> {
     /// Heals all faults one after the other, as Jepsen does. Returns whether healing is complete.
     pub(super) fn end_faults(&mut self, now: Time) -> bool {
         if self.is_following {
-            // Each planned fault has ended by itself.
+            // A scenario's faults all have a duration, and have already ended by this point.
             return true;
         }
         let faults = self.settings.nemesis.faults;

@@ -153,7 +153,7 @@ impl<P: Payload> Run<P> {
         let timing = DeliveryTiming::maelstrom(settings.noise);
         let mut network = Network::new(nodes, settings.latency, timing, seed);
         network.faults = settings.message_faults;
-        // A node's queue exists before its process: messages to it wait for the launch.
+        // The nodes have not been launched yet, so hold messages in their queues until they start.
         (0..nodes as u32).for_each(|node| network.pause(NodeId(node)));
         let mut generator = Generator::new(&settings, seed);
         let mut history = History::new(settings.workload);
@@ -199,7 +199,8 @@ impl<P: Payload> Run<P> {
         &self.history
     }
 
-    /// Returns the history mutably, so that a driver can append the elements that a node learns to its log.
+    /// Returns the history mutably, so that a driver can append the set elements that a node learns to that
+    /// node's log.
     pub fn history_mut(&mut self) -> &mut History {
         &mut self.history
     }
@@ -260,8 +261,8 @@ impl<P: Payload> Run<P> {
     /// Routes a message that a node or a service has sent.
     ///
     /// # Errors
-    /// If the receiver is a client that cannot accept the message. Of the rejected messages, only
-    /// [`Undeliverable::NoAnswer`] counts as sent.
+    /// If the receiver is a client that cannot accept the message. A rejected message is counted as sent only
+    /// if the error is [`Undeliverable::NoAnswer`].
     pub fn handle_message(
         &mut self,
         now: Time,
@@ -300,14 +301,15 @@ impl<P: Payload> Run<P> {
         if self.is_following { self.poll_planned_delivery(now) } else { self.network.poll_delivery(now) }
     }
 
-    /// Peeks at the message that `node` is certain to receive next. See [`Network::next_delivery`]. With a
-    /// scenario nothing is certain, since any message may trigger a fault.
+    /// Peeks at the message that `node` is certain to receive next. See [`Network::next_delivery`]. Always
+    /// returns `None` if the run follows a scenario, since any message may trigger a fault that changes what
+    /// is delivered.
     pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &P)> {
         if self.is_following { None } else { self.network.next_delivery(node) }
     }
 
-    /// Returns a time before which nodes receive only messages that are already in flight, whatever they send
-    /// now.
+    /// Returns the earliest time at which a message that has not been sent yet could reach a node. Until
+    /// then, nodes receive only messages that are already in flight.
     pub fn quiet_until(&mut self, now: Time) -> Time {
         let is_planned = matches!(self.phase, RunPhase::Main | RunPhase::Recovery(_))
             && self.free_threads > 0
@@ -322,7 +324,8 @@ impl<P: Payload> Run<P> {
         let served = self.services.poll(now)?;
         if let Some(answer) = &served.answer {
             let src = Address::Service(served.service);
-            // A node may have forged the address of a closed client as the sender. The reply is then dropped.
+            // Delivery fails only if a node put the address of a closed or unknown client in its request. The
+            // reply is then dropped.
             let _ = self.handle_message(now, src, served.src, answer.clone());
         }
         Some(served)

@@ -17,7 +17,7 @@ use crate::workload::{Caller, ErrorPolicy, FinalTurn, Step, Threads, Turn};
 pub(super) struct Thread {
     node: NodeId,
     process: u32,
-    /// The client, and the process that it was opened for.
+    /// The thread's current client, with the number of the Jepsen process for which it was opened.
     client: Option<(ClientId, u32)>,
     /// The history index of the pending operation's invocation.
     pending: Option<u32>,
@@ -108,8 +108,8 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Returns whether a run without further operations must still wait for its time limit, and if so
-    /// schedules the wake-up.
+    /// Returns whether the run has no more operations to generate but has not reached its time limit yet. If
+    /// so, also schedules a wake-up at the time limit.
     fn must_sleep(&mut self, now: Time) -> bool {
         if self.is_following || self.generator.has_operations() {
             return false;
@@ -172,8 +172,8 @@ impl<P: Payload> Run<P> {
         self.free_threads == self.threads.len() && self.wake == Time::NEVER
     }
 
-    /// Advances the round-robin turn over all threads and the nemesis. Every operation advances it, whoever
-    /// performs the operation.
+    /// Passes the turn to the next thread in round-robin order, with the nemesis counting as the last thread.
+    /// This is called for every operation, regardless of which thread performs it.
     pub(super) fn count_turn(&mut self) {
         let is_nemesis = self.next_thread == self.threads.len();
         self.next_thread = if is_nemesis { 0 } else { self.next_thread + 1 };

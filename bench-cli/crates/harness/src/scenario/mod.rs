@@ -1,10 +1,11 @@
 //! A run as an explicit plan: its operations, faults and stalls. [`Run::follow`](crate::run::Run::follow)
 //! executes it.
 //!
-//! Entries do not depend on each other, so any subset of a scenario is a scenario. A correct node shows no
-//! anomaly in it, but a small one may prove nothing: a lone `cas` never succeeds, which Maelstrom's `:stats`
-//! rejects, and the checkers do not accept a set without additions or independent transactions. Judge such a
-//! run with [`WorkloadResult::has_anomaly`](crate::checker::WorkloadResult::has_anomaly).
+//! Entries do not depend on each other, so any subset of a scenario is also a valid scenario. A correct node
+//! shows no anomaly in any scenario, but a very small one may still fail Maelstrom's checks for lack of
+//! evidence. For example, a lone `cas` never succeeds, which `:stats` rejects. The checkers also reject a set
+//! history without additions, and transactions that are all independent of each other. Judge such a run with
+//! [`WorkloadResult::has_anomaly`](crate::checker::WorkloadResult::has_anomaly).
 //!
 //! # Text format
 //!
@@ -58,7 +59,8 @@ use crate::address::NodeId;
 use crate::function::Function;
 use crate::history::OpValue;
 
-/// Everything that clients and the nemesis do in a run's main phase. Times count from the history's origin.
+/// Everything that clients and the nemesis do in a run's main phase. Times count from the moment at which all
+/// nodes have answered `init`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Scenario {
     pub operations: Vec<PlannedOperation>,
@@ -78,8 +80,8 @@ impl Scenario {
 /// A client operation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PlannedOperation {
-    /// The time of the invocation. It waits while the client is busy, or its restarted node has yet to answer
-    /// `init`.
+    /// The time at which to invoke the operation. The invocation is postponed while the client is busy, or
+    /// while its node is restarting and has not answered `init`.
     pub at: Duration,
     /// The client thread. Its node is `client % nodes`.
     pub client: usize,
@@ -99,9 +101,9 @@ pub struct PlannedFault {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trigger {
     At(Duration),
-    /// The first matching message to which the action can apply.
+    /// Fires at the first matching message to which the fault's action can be applied.
     Message {
-        /// The earliest time of a match.
+        /// Messages before this time do not trigger the fault.
         from: Duration,
         /// The sender or receiver. `None` matches any node.
         node: Option<NodeId>,
@@ -109,18 +111,20 @@ pub enum Trigger {
         /// The body's `type`.
         kind: String,
     },
-    /// An output of one process. If the action kills that process, this is a crash point, and the driver
-    /// counts the outputs. Otherwise the run counts the messages that the process sends in the main phase.
+    /// Fires when one process of a node has produced `outputs` outputs. If the action kills that same
+    /// process, the fault is called a crash point, and the driver counts the outputs. Otherwise the run
+    /// counts the messages that the process sends in the main phase.
     Output {
         node: NodeId,
-        /// The number of restarts before the process: 0 for the node's first process.
+        /// Selects one of the node's processes by the number of restarts before it: 0 for the first process.
         start: u32,
         outputs: u64,
     },
 }
 
 impl Trigger {
-    /// Returns the trigger's earliest time. Outputs have none, and come last.
+    /// Returns the earliest time at which the trigger can fire. Output triggers have no time, so they sort
+    /// last.
     fn sort_key(&self) -> Duration {
         match *self {
             Trigger::At(time) | Trigger::Message { from: time, .. } => time,
@@ -129,7 +133,7 @@ impl Trigger {
     }
 }
 
-/// The end of a message at which a trigger waits.
+/// Whether a fault is triggered by sending a message or by receiving it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Direction {
     Sends,
@@ -142,7 +146,7 @@ pub enum Target {
     Node(NodeId),
     /// The node that sent or received the triggering message.
     Subject,
-    /// The other end of the triggering message. Only messages between two nodes have one.
+    /// The other node involved in the triggering message. Only messages between two nodes have a peer.
     Peer,
 }
 
@@ -159,11 +163,12 @@ pub enum FaultAction {
     Kill { node: Target, duration: Duration },
     /// Suspends a node's process.
     Pause { node: Target, duration: Duration },
-    /// Delays the triggering message, which must not be a client's. Later messages overtake it.
+    /// Delays the triggering message, so that later messages can overtake it. Messages to or from clients
+    /// cannot be delayed.
     Delay(Duration),
-    /// Loses the triggering message, which must be between two nodes.
+    /// Drops the triggering message. Applies only to messages between two nodes.
     Drop,
-    /// Delivers the triggering message twice, which must be between two nodes.
+    /// Delivers the triggering message twice. Applies only to messages between two nodes.
     Duplicate,
     /// Offsets a node's wall clock. The run passes this on to the driver.
     Clock { node: Target, offset_ms: i64 },
@@ -175,7 +180,8 @@ impl FaultAction {
         matches!(self, FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate)
     }
 
-    /// Returns whether the action refers to a message or its ends, which [`Trigger::At`] does not have.
+    /// Returns whether the action refers to the triggering message, or to its sender or receiver. Such an
+    /// action cannot be used with [`Trigger::At`], which involves no message.
     pub fn needs_message(&self) -> bool {
         self.is_on_message() || self.targets().iter().any(|target| !matches!(target, Target::Node(_)))
     }
@@ -194,13 +200,14 @@ impl FaultAction {
     }
 }
 
-/// A thread that is held at a line of the node's code. The driver performs it.
+/// A stall: one of a node's threads is suspended for a while at a given line of source code. The driver
+/// carries out stalls.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedStall {
     pub node: NodeId,
-    /// The earliest time at which a thread is held.
+    /// The earliest time at which the stall can begin.
     pub from: Duration,
-    /// The stall point, such as `main.go:30`.
+    /// The source location at which the thread is suspended, such as `main.go:30`.
     pub location: String,
     pub duration: Duration,
 }
@@ -212,6 +219,7 @@ pub struct FiredFault {
     pub index: usize,
     /// The time of the trigger.
     pub at: Duration,
-    /// The action's targets. For an action on a message, those of its sender and receiver that are nodes.
+    /// The nodes that the fault affected. If the action applies to a message, these are the message's sender
+    /// and receiver, excluding services.
     pub nodes: Vec<NodeId>,
 }

@@ -26,8 +26,9 @@ impl Scenario {
                 Due::Wait(until) => now = until,
                 Due::Operate => {
                     let at = Duration::from_millis(now.as_nanos() / 1_000_000);
-                    // `lin-kv` replaces a key after some crashes, to bound its checker's work. A plan cannot
-                    // react to crashes, so assume that half of the clients always time out.
+                    // The `lin-kv` workload switches to a new key after a number of client crashes, to limit
+                    // its checker's work. A scenario is generated before any crash is known, so estimate
+                    // their number by assuming that half of the clients always time out.
                     let crashes = (at.as_millis() / (2 * workload.timeout()).as_millis()) as usize;
                     let threads = FreeThreads { count: settings.client_count(), crashes };
                     let turn = Turn { now, threads: &threads, next: operations.len() % threads.count };
@@ -85,11 +86,13 @@ fn examples(workload: WorkloadKind) -> &'static [(Function, &'static str)] {
     }
 }
 
-/// Parses the operations of one scenario. Rejects those with which a correct node could fail the checker.
+/// Parses the operations of one scenario. Rejects operations that could make the checker fail a correct node,
+/// such as writing the same value twice.
 #[derive(Debug)]
 pub(super) struct OperationReader {
     workload: WorkloadKind,
-    /// The line of each write that the checker expects to be unique, by its description.
+    /// Maps the description of each write that must be unique to the number of the line that contains it, so
+    /// that duplicates can be reported.
     writes: FxHashMap<String, usize>,
 }
 
@@ -98,7 +101,8 @@ impl OperationReader {
         OperationReader { workload, writes: FxHashMap::default() }
     }
 
-    /// Parses the function `name` and its value, `text`, which is empty for nil.
+    /// Parses an operation from its function `name` and the EDN `text` of its value. Empty text stands for
+    /// nil.
     pub(super) fn read(
         &mut self,
         line: usize,
@@ -130,7 +134,8 @@ impl OperationReader {
         Ok((function, value))
     }
 
-    /// Describes the operation's writes that must be unique. Returns `None` if the value has the wrong shape.
+    /// Returns a description of each write in the operation that the checker requires to be unique. Returns
+    /// `None` if `value` is not valid for `function`.
     fn unique_writes(&self, function: Function, value: &Value) -> Option<Vec<String>> {
         use Value::{Int, Keyword, Nil, Str};
         use WorkloadKind::{GCounter, LinKv, PnCounter, TxnListAppend};
@@ -142,7 +147,7 @@ impl OperationReader {
                 matches!(pair[..], [Int(_), Int(_)])
             }
             (LinKv, ..) => false,
-            // The bound keeps the checker's sums from overflowing.
+            // Limit increments to 32 bits, so that the checker's sums cannot overflow.
             (GCounter, Function::Add, Int(delta), _) => u32::try_from(*delta).is_ok(),
             (PnCounter, Function::Add, Int(delta), _) => i32::try_from(*delta).is_ok(),
             (_, Function::Add | Function::Broadcast, Int(element), _) => {

@@ -14,9 +14,9 @@ use crate::settings::Settings;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {problem}")]
 pub struct ScenarioError {
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// The problem and its fix.
+    /// A message that says what is wrong and how to fix it.
     pub problem: String,
 }
 

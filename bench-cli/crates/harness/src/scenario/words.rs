@@ -8,10 +8,10 @@ use crate::json;
 /// The longest time or duration in a file: one year.
 const MAX_DURATION: Duration = Duration::from_secs(365 * 24 * 3600);
 
-/// Each unit with the number of decimal places down to a nanosecond.
+/// The time units, each with the number of decimal places that gives nanosecond precision in that unit.
 const UNITS: [(&str, usize); 5] = [("ns", 0), ("us", 3), ("µs", 3), ("ms", 6), ("s", 9)];
 
-/// Keywords that can stand where a name can.
+/// Keywords that may appear in the same position as a name. A name that equals one of them must be quoted.
 const RESERVED: [&str; 4] = ["it", "peer", "any", "for"];
 
 /// Formats a name as one word, in quotes if necessary.
@@ -100,7 +100,7 @@ impl<'a> Words<'a> {
         if self.accept(keyword) { Ok(()) } else { Err(self.expected(&format!("`{keyword}`"))) }
     }
 
-    /// Describes the mismatch between the next word and `what`.
+    /// Builds the error message for an unexpected or missing word. `what` describes the expected word.
     pub(super) fn expected(self, what: &str) -> String {
         match self.peek() {
             "" => format!("the line ends early; add {what}"),
@@ -128,7 +128,7 @@ impl<'a> Words<'a> {
     }
 }
 
-/// Reverses [`word`].
+/// Parses a name that [`word`] has formatted, removing the quotes if there are any.
 pub(super) fn unquote(word: &str) -> Option<String> {
     if word.starts_with('"') {
         serde_json::from_str(word).ok()

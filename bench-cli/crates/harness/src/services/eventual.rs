@@ -1,8 +1,8 @@
 //! `lww-kv`: an eventually consistent, last-write-wins store with two replicas.
 //!
-//! Each request first merges one replica, chosen at random, into another. Then a replica chosen at random
-//! answers. Writes carry Lamport timestamps. Two replicas can give different writes the same timestamp, or a
-//! later write an earlier one, so updates can be lost.
+//! Each request first merges one randomly chosen replica into another, and is then answered by a random
+//! replica. Writes carry Lamport timestamps. The two replicas can assign the same timestamp to different
+//! writes, or a lower timestamp to the later write, so updates can be lost.
 
 use std::collections::BTreeMap;
 

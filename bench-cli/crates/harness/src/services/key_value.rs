@@ -15,7 +15,7 @@ pub(super) fn field(request: &Object, name: &str) -> Json {
 pub(super) fn evaluate(request: &Object, current: Option<&Json>) -> Option<(Json, Option<Json>)> {
     let error =
         |code: ErrorCode, text: String| (json!({"type": "error", "code": code.number(), "text": text}), None);
-    // Anything but `null` and `false` counts as true.
+    // As in Clojure, any value other than `null` and `false` enables the option.
     let creates = !matches!(request.get("create_if_not_exists"), None | Some(Json::Null | Json::Bool(false)));
     Some(match (request.get("type")?.as_str()?, current) {
         ("write", _) => (json!({"type": "write_ok"}), Some(field(request, "value"))),

@@ -1,8 +1,8 @@
 //! Maelstrom's services: built-in nodes that any node can call, in any workload.
 //!
-//! Their ids do not begin with `c`, so messages to and from them have the network's latency and count as
-//! messages between servers. Each service has an inbound queue as a node has. Partitions separate nodes from
-//! each other and never from a service.
+//! Maelstrom treats only IDs that begin with `c` as clients. Messages to and from services therefore have the
+//! network's latency, and count as messages between servers. Like a node, each service has an inbound queue.
+//! Partitions separate nodes from each other, but never from a service.
 //!
 //! [`Stores`] holds the services' state, and [`Services`] connects it to the network.
 
@@ -82,7 +82,7 @@ impl Stores {
 
 /// Estimates the memory of an entry of a map, in bytes.
 fn entry_bytes((key, value): (&String, &Json)) -> usize {
-    // Nodes of a B-tree are about half full.
+    // Double the entry's size, because the nodes of a B-tree are about half full.
     2 * size_of::<(String, Json)>() + key.len() + heap_bytes(value)
 }
 
@@ -126,9 +126,11 @@ impl<P: Payload> Services<P> {
         Services { stores: Stores::new(rng), network, streams: None }
     }
 
-    /// Makes each request's random choices independent of the other requests.
+    /// Gives each request its own random stream, so that its latency and its result do not depend on how many
+    /// random numbers other requests have used.
     pub(crate) fn stabilise(&mut self, seed: u64) {
-        // The queues have the numbers of nodes, so they need a seed of their own.
+        // The services' queues are numbered from 0, just like the nodes. Derive a separate seed, so that a
+        // service does not get the same random streams as the node with the same number.
         let seed = RngStream::new(seed, Purpose::Services).bits();
         self.network.stabilise(seed);
         self.streams = Some(StableStreams::new(seed));

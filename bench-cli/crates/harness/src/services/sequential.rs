@@ -1,7 +1,8 @@
 //! `seq-kv`: a sequentially consistent store, in which reads may be stale.
 //!
-//! Every change makes a new state. A request that changes nothing is answered from a state chosen at random,
-//! not older than the last one that this client saw. Any other request is answered from the newest state.
+//! Every change creates a new, numbered state of the store. A request that changes nothing is answered from a
+//! random state that is at least as new as the last one that the client saw. Any other request is applied to
+//! the newest state.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -58,8 +59,9 @@ impl Sequential {
         self.versions.iter().flat_map(|(key, versions)| versions.iter().map(move |(_, value)| (key, value)))
     }
 
-    /// Maps state `chosen` to the retained state that is actually read. For a state that is too old,
-    /// Maelstrom wraps around its ring buffer, so a long-idle client may read any retained state.
+    /// Returns the number of the state to read in place of state `chosen`, which may no longer be retained.
+    /// Maelstrom keeps the states in a ring buffer and wraps around if a state is too old, so a client that
+    /// has been idle for a long time may read any retained state.
     fn retained(&self, chosen: u64) -> u64 {
         let count = (self.newest + 1).min(RETAINED);
         let age = self.newest + 1 - chosen;

@@ -11,10 +11,12 @@ use crate::named::InvalidSetting;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsistencyModels(Vec<&'static str>);
 
-/// The only model name that contains `+`, which also separates names in a CSV cell.
+/// The only model name that contains `+`. It needs special handling, because `+` also separates names in a
+/// CSV cell.
 const PL_2_PLUS: &str = "PL-2+";
 
-/// Aliases from the literature that Maelstrom accepts and `adya` does not, each with `adya`'s name.
+/// Model names from the literature that Maelstrom accepts but the `adya` crate does not. Each is paired with
+/// the name that `adya` uses for the same model.
 const ALIASES: [(&str, &str); 10] = [
     (PL_2_PLUS, "consistent-view"),
     ("PL-2L", "monotonic-view"),

@@ -56,11 +56,12 @@ pub struct Settings {
 
 impl Eq for Settings {}
 
-/// Hashes the settings that sweeps commonly vary. Equal settings have equal hashes, which is all that `Hash`
-/// requires.
+/// Hashes only the settings that sweeps commonly vary. Omitting the others is valid, because `Hash` only
+/// requires that equal values have equal hashes.
 impl Hash for Settings {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        // Adding zero turns -0.0 into 0.0, which compares equal.
+        // -0.0 and 0.0 are equal but have different bits. Adding zero turns -0.0 into 0.0, so that both have
+        // the same hash.
         let fractions = [self.rate, self.message_faults.loss].map(|number| (number + 0.0).to_bits());
         let durations = [self.time_limit, self.latency.mean, self.nemesis.interval];
         (self.workload, self.node_count, self.topology.name(), self.nemesis.faults, fractions, durations)
@@ -112,7 +113,7 @@ pub fn node_names(count: usize) -> Vec<String> {
 pub enum Concurrency {
     /// A fixed number of clients.
     Clients(usize),
-    /// This many clients per node.
+    /// A number of clients for each node.
     PerNode(usize),
 }
 
@@ -241,7 +242,7 @@ impl Default for Nemesis {
 }
 
 /// Random loss and duplication of messages between nodes, throughout the run. Real Maelstrom has no such
-/// options, so its engine accepts only zeros.
+/// options, so both probabilities must be zero for runs that use it.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct MessageFaults {
     /// The probability that a message is lost, from 0 to 1.

@@ -1,4 +1,4 @@
-//! The names of the workloads, and the properties that settings and histories need.
+//! The list of workloads, with the basic facts about each that the `settings` and `history` modules need.
 
 use crate::edn::Value;
 use crate::function::Function;
@@ -77,8 +77,8 @@ impl WorkloadKind {
         }
     }
 
-    /// Infers the workload from one operation. For a read, which several workloads have, the type of `value`
-    /// decides. Returns `None` if the operation is ambiguous.
+    /// Infers the workload from one operation. Several workloads have reads, so for a read the type of
+    /// `value` is used to tell them apart. Returns `None` if the operation is ambiguous.
     pub fn of_operation(function: Function, value: &Value) -> Option<WorkloadKind> {
         Some(match (function, value) {
             (Function::Broadcast, _) => WorkloadKind::Broadcast,
@@ -88,7 +88,7 @@ impl WorkloadKind {
             (Function::Write | Function::Cas, _) => WorkloadKind::LinKv,
             (Function::Assign | Function::Crash | Function::Poll | Function::Send, _) => WorkloadKind::Kafka,
             (Function::Read, Value::Vector(_)) => WorkloadKind::GSet,
-            // Both counters have the same checker.
+            // The history may also be from `g-counter`, but both counter workloads use the same checker.
             (Function::Read, Value::Int(_)) => WorkloadKind::PnCounter,
             _ => return None,
         })

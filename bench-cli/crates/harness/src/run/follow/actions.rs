@@ -1,6 +1,7 @@
 //! Performs the scenario's faults on links and processes, and records them as nemesis operations.
 //!
-//! Every operation completes instantly, so that overlapping faults still form a sequential nemesis process.
+//! Each nemesis operation is recorded as completing instantly. The nemesis thus performs one operation at a
+//! time in the history, even when faults overlap.
 
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use crate::run::{ProcessAction, Run};
 /// One direction of a link: `(sender, receiver)`.
 pub(super) type Link = (NodeId, NodeId);
 
-/// A scheduled consequence of a fault.
+/// A change that a fault has scheduled, such as killing a node or healing the links that the fault cut.
 #[derive(Debug)]
 pub(super) enum Effect {
     Heal(Vec<Link>),
@@ -36,11 +37,11 @@ pub(super) struct NodeState {
     pub(super) restarts: u32,
     /// The number of messages that the current process has sent in the main phase.
     pub(super) sent: u64,
-    /// The end of the last pause, if the current process has been paused.
+    /// The time at which the latest pause ends, or `None` if the current process has never been paused.
     pub(super) paused_until: Option<Time>,
-    /// The end of the last kill, if the node is dead.
+    /// The time at which the killed node is due to restart, or `None` if the node is alive.
     dead_until: Option<Time>,
-    /// The history index of the completion of the last `start`.
+    /// The index of the history event that completed the node's most recent `start` operation.
     start_event: u32,
 }
 
@@ -52,7 +53,7 @@ pub(super) enum Boot {
     Done,
     /// The driver has yet to start the process.
     Launching,
-    /// This client waits for the reply to `init`.
+    /// The process has started, and the given client is waiting for its reply to `init`.
     Init(ClientId),
 }
 
@@ -101,7 +102,8 @@ impl<P: Payload> Run<P> {
         if cuts.len() == self.network.cut_links.len() {
             return;
         }
-        // A history can only heal the whole network, so the remaining cuts start again.
+        // The history format can only record healing the whole network. So record that, and then record a new
+        // partition for the links that are still cut.
         self.stop_partition(now);
         if !self.progress.cuts.is_empty() {
             self.network.cut_links.extend(self.progress.cuts.keys());
@@ -121,7 +123,7 @@ impl<P: Payload> Run<P> {
     pub(super) fn mark_killed(&mut self, now: Time, node: NodeId, duration: Duration) {
         let before = std::mem::replace(self.nemesis.state(node), ProcessState::Dead);
         if before == ProcessState::Paused {
-            // Otherwise the pause would never end in the history.
+            // Record a resume before the kill, so that the history shows the end of the pause.
             self.record_process(now, Function::Resume, node, "resumed");
         }
         if before != ProcessState::Dead {
@@ -150,8 +152,9 @@ impl<P: Payload> Run<P> {
         self.record_process(now, Function::Start, node, "started");
     }
 
-    /// Handles a restarted process, to which `client` has sent `init`. Requests to the dead process are lost,
-    /// so their clients stop waiting, as after a connection reset.
+    /// Handles the restart of a node, to which `client` has just sent `init`. Requests sent to the old
+    /// process will never be answered, so their clients give up at once, as they would after a connection
+    /// reset.
     pub(in crate::run) fn handle_planned_restart(&mut self, now: Time, node: NodeId, client: ClientId) {
         self.set_boot(node, Boot::Init(client));
         for thread in (node.index()..self.threads.len()).step_by(self.names.len()) {
@@ -171,7 +174,8 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Changes the progress of a restart, and abandons an earlier `init`.
+    /// Sets the node's restart state. If a client was still waiting for the node's reply to `init`, it stops
+    /// waiting.
     fn set_boot(&mut self, node: NodeId, boot: Boot) {
         if let Boot::Init(client) = std::mem::replace(&mut self.progress.nodes[node.index()].boot, boot) {
             self.abandon_request(client);

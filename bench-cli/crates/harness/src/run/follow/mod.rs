@@ -17,18 +17,20 @@ use crate::history::Invocation;
 use crate::payload::Payload;
 use crate::scenario::{FiredFault, PlannedFault, PlannedOperation, Scenario, Trigger};
 
-/// How long the main phase waits for a message or an output that a fault is aimed at, once nothing else is
-/// left to do.
+/// How long the main phase keeps waiting for faults whose triggering message or output has not occurred, once
+/// the rest of the scenario has finished.
 const TRIGGER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The progress of a run through its scenario.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
-    /// Each thread's remaining operations, with their ranks in the order of all operations.
+    /// Each thread's remaining operations. Each operation is paired with its position in the time-ordered
+    /// list of all operations.
     operations: Vec<VecDeque<(usize, PlannedOperation)>>,
-    /// The faults that wait for a time, with their indices in the scenario, earliest first.
+    /// The pending faults that fire at a fixed time, earliest first, with their indices in the scenario.
     timed: VecDeque<(Duration, usize, PlannedFault)>,
-    /// The faults that wait for a message or an output, with their indices in the scenario.
+    /// The pending faults that are triggered by a message or by a node's output count, with their indices in
+    /// the scenario.
     aimed: Vec<(usize, PlannedFault)>,
     fired: Vec<FiredFault>,
     /// The pending effects of fired faults, by time.
@@ -37,7 +39,8 @@ pub(super) struct Progress {
     cuts: BTreeMap<Link, usize>,
     nodes: Vec<NodeState>,
     clock_changes: VecDeque<(NodeId, i64)>,
-    /// The time since which only aimed faults are left.
+    /// The time at which the run became idle, with nothing left to do but wait for the triggers of the faults
+    /// in `aimed`.
     idle_since: Option<Time>,
 }
 
@@ -51,9 +54,10 @@ impl<P: Payload> Run<P> {
     /// Replaces the generator's operations and faults with those of `scenario`. Call this before any node
     /// starts.
     ///
-    /// The main phase ends when the operations have completed and the faults have ended, whatever the time
-    /// limit. It waits two seconds for triggers that have not occurred. A fault that names a node outside the
-    /// cluster never fires, and client numbers wrap around.
+    /// The time limit is ignored: the main phase ends when all operations have completed and all faults have
+    /// ended. If some faults have not been triggered by then, it waits two more seconds for them. A fault
+    /// that names a node outside the cluster never fires. Client numbers are taken modulo the number of
+    /// clients.
     pub fn follow(&mut self, scenario: Scenario) {
         let Scenario { mut operations, faults, .. } = scenario;
         let mut progress = Progress {
@@ -78,7 +82,7 @@ impl<P: Payload> Run<P> {
         self.services.stabilise(self.seed);
     }
 
-    /// Returns the scenario's faults that have fired, in that order.
+    /// Returns the scenario's faults that have fired, in the order in which they fired.
     pub fn fired_faults(&self) -> &[FiredFault] {
         &self.progress.fired
     }
@@ -165,7 +169,8 @@ impl<P: Payload> Run<P> {
         earliest.max().map_or(now, |time| time + TRIGGER_TIMEOUT)
     }
 
-    /// Returns whether faults can fire. They would break the set-up, and spoil the final reads.
+    /// Returns whether faults may fire now. They fire only in the main phase, because they would otherwise
+    /// disrupt the nodes' set-up or the final reads.
     fn is_armed(&self) -> bool {
         self.phase == RunPhase::Main
     }

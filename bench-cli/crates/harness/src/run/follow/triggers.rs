@@ -1,4 +1,5 @@
-//! Matches the scenario's faults against messages, outputs and times.
+//! Decides when a scenario's faults fire, by matching their triggers against messages, output counts and
+//! times.
 
 use std::time::Duration;
 
@@ -13,7 +14,8 @@ use crate::run::faults::RESTART_DELAY;
 use crate::run::{Run, Undeliverable};
 use crate::scenario::{Direction, FaultAction, FiredFault, PlannedFault, Target, Trigger};
 
-/// The time that a node gets to handle a triggering message before a kill or a pause.
+/// How long a node may keep running after receiving a message that triggers a kill or a pause. This gives it
+/// time to handle the message.
 const HANDLING_TIME: Duration = Duration::from_millis(2);
 
 /// A message, as seen by the node that sends or receives it.
@@ -25,7 +27,9 @@ struct Sighting<'a> {
     kind: &'a str,
 }
 
-/// Returns the output count and the downtime if `fault` is a crash point of process `start` of `node`.
+/// Checks whether `fault` is a crash point of `node`: a fault that kills the node after a number of its own
+/// outputs. If so, returns that number and how long the node stays down. `start` selects one of the node's
+/// processes by the number of restarts before it.
 fn as_crash_point(fault: &PlannedFault, node: NodeId, start: u32) -> Option<(u64, Duration)> {
     let Trigger::Output { node: own, start: process, outputs } = fault.trigger else { return None };
     let FaultAction::Kill { node: target, duration } = fault.action else { return None };
@@ -34,13 +38,14 @@ fn as_crash_point(fault: &PlannedFault, node: NodeId, start: u32) -> Option<(u64
 }
 
 impl<P: Payload> Run<P> {
-    /// Returns the output count at which the driver must kill process `start` of `node`, and then call
-    /// [`Run::handle_killed`]. The node's first process is 0.
+    /// Returns the number of outputs after which the driver must kill `node` and call [`Run::handle_killed`],
+    /// if any. `start` is the number of times that the node has been restarted: 0 for its first process.
     pub fn crash_point(&self, node: NodeId, start: u32) -> Option<u64> {
         self.first_crash_point(node, start).map(|(outputs, ..)| outputs)
     }
 
-    /// Returns the output count, the position among the aimed faults, and the downtime.
+    /// Finds the process's earliest crash point. Returns its output count, its index in `progress.aimed`, and
+    /// how long the node stays down.
     fn first_crash_point(&self, node: NodeId, start: u32) -> Option<(u64, usize, Duration)> {
         let all = self.progress.aimed.iter().enumerate().filter_map(|(position, (_, fault))| {
             as_crash_point(fault, node, start).map(|(outputs, duration)| (outputs, position, duration))
@@ -66,7 +71,7 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Routes a message, and fires the faults that wait for its sending.
+    /// Routes a message, and fires the faults that are triggered by sending it.
     pub(in crate::run) fn route_planned(
         &mut self,
         now: Time,
@@ -91,7 +96,8 @@ impl<P: Payload> Run<P> {
             }
             Address::Client(client) => {
                 match self.deliver_to_client(now, src, client, payload) {
-                    // A paused node cannot help answering late.
+                    // Ignore a late reply from a node that was paused, since the pause may have caused the
+                    // delay.
                     Err(Undeliverable::Late { .. }) if self.was_paused(src) => {}
                     result => result?,
                 }
@@ -106,7 +112,8 @@ impl<P: Payload> Run<P> {
         matches!(address, Address::Node(node) if self.progress.nodes[node.index()].paused_until.is_some())
     }
 
-    /// Returns the next delivery, and fires the faults that wait for it.
+    /// Returns the next message that is due at a node, and fires the faults that are triggered by receiving
+    /// it.
     pub(in crate::run) fn poll_planned_delivery(&mut self, now: Time) -> Option<Delivery<P>> {
         loop {
             let delivery = self.network.poll_delivery(now)?;
@@ -123,7 +130,7 @@ impl<P: Payload> Run<P> {
         }
     }
 
-    /// Fires all faults that wait for this message, and returns what they do to it.
+    /// Fires all faults that `message` triggers, and returns their combined effect on the message.
     fn fire_aimed(&mut self, now: Time, message: Sighting<'_>) -> Fate {
         let mut fate = Fate::default();
         if !self.is_armed() {
@@ -150,7 +157,7 @@ impl<P: Payload> Run<P> {
                 _ => {}
             }
             self.fire(now, stop_at, index, &action, nodes);
-            // The end of the main phase depends on the faults that are left.
+            // Wake the run, so that it checks whether the main phase can end now that this fault has fired.
             self.wake = now;
         }
         Fate { is_spared: !was_cut && is_cut(self), ..fate }
@@ -180,7 +187,8 @@ impl<P: Payload> Run<P> {
             return match (peer, direction) {
                 (Address::Node(peer), Direction::Sends) => Some(vec![subject, peer]),
                 (Address::Node(peer), Direction::Receives) => Some(vec![peer, subject]),
-                // Nodes may rely on services to get each message exactly once.
+                // Messages to or from a service may be delayed, but never dropped or duplicated, because
+                // nodes may rely on them arriving exactly once.
                 (Address::Service(_), _) if matches!(action, FaultAction::Delay(_)) => Some(vec![subject]),
                 _ => None,
             };
@@ -194,7 +202,8 @@ impl<P: Payload> Run<P> {
         action.targets().into_iter().map(resolve).collect()
     }
 
-    /// Starts a fault on its resolved `nodes`. Links are cut at once, and processes stop at `stop_at`.
+    /// Starts a fault that affects `nodes`. Links are cut immediately, whereas kills and pauses take effect
+    /// at `stop_at`.
     fn fire(&mut self, now: Time, stop_at: Time, index: usize, action: &FaultAction, nodes: Vec<NodeId>) {
         match *action {
             FaultAction::Isolate { duration, .. } | FaultAction::Partition { duration, .. } => {

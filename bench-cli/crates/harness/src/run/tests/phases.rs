@@ -31,7 +31,7 @@ fn turns_go_round_over_clients_and_one_more() {
     let invoked = outcome.history().events().iter().filter(|event| event.kind == OpType::Invoke);
     let processes: Vec<Process> =
         invoked.filter(|event| !event.is_final).map(|event| event.process).take(9).collect();
-    // As in the recorded histories: the nemesis's turn falls to the first client.
+    // When it is the nemesis's turn, the first client performs the operation, as in recorded histories.
     assert_eq!(processes, [0, 1, 2, 0, 0, 1, 2, 0, 0].map(Process::Client));
 }
 

@@ -17,7 +17,8 @@ use crate::settings::{
 };
 use crate::verdict;
 
-/// Three nodes with a latency of 10 ms, and faults that a scenario must suppress.
+/// Returns settings for three nodes with a latency of 10 ms. They enable random faults, which a run must not
+/// inject while it follows a scenario.
 fn settings() -> Settings {
     Settings {
         latency: Latency { mean: ms(10), distribution: LatencyDistribution::Constant },
@@ -236,7 +237,7 @@ fn a_correct_node_has_no_anomaly_in_any_subset() {
             let history = cluster.run.history();
             let result = verdict::check(history, &settings).workload;
             let text = scenario.to_text(&node_names(3));
-            // A few operations may be too few for a verdict.
+            // A small subset of the scenario may have too few operations for the checker to call it valid.
             let is_valid = result.validity == Validity::Valid || share < 0.2;
             assert!(is_valid && !result.has_anomaly(), "{workload}: {result:?}\n{text}");
             let invoked = history.events().iter().filter(|event| event.kind == OpType::Invoke).count();
