@@ -22,8 +22,8 @@ enum Request {
     Read,
 }
 
-/// The value stored in `seq-kv`. Even a read increments the version, because `seq-kv` may serve a request
-/// that writes nothing from a stale state.
+/// The value stored in `seq-kv`. Even a client's read increments the version, because `seq-kv` may return
+/// stale data to a request that does not write.
 #[derive(Clone, Copy, Default, Deserialize, Serialize)]
 struct Total {
     value: i64,

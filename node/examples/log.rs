@@ -12,8 +12,8 @@
 //! In a round, each node sends one message to each other node, however much clients write. So a longer batch
 //! timeout saves messages, and clients wait longer. Polls are answered at once.
 //!
-//! While a node cannot be reached, no round ends, and clients that write wait. Nodes keep everything in
-//! memory only, so a killed node cannot return.
+//! While any node is unreachable, no round can end, so clients' writes have to wait. Nodes keep their state
+//! only in memory, so a killed node cannot rejoin.
 //!
 //! ```sh
 //! cargo build --release --example log
@@ -68,7 +68,7 @@ struct Log {
     round: u64,
     /// Batches by round and node, for the previous, current and next round.
     batches: BTreeMap<u64, BTreeMap<String, Batch>>,
-    /// Writes for this node's next batch.
+    /// The client writes collected so far, which this node will send in its next batch.
     collected: Vec<Write>,
     /// The last round whose batch timeout has expired on this node.
     due: Option<u64>,

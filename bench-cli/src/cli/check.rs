@@ -46,7 +46,7 @@ pub struct CheckArgs {
     pub page: Option<PathBuf>,
 }
 
-/// Runs the command. The exit status is the one of Maelstrom after a run with this history.
+/// Runs the command. The exit status is the same as Maelstrom's would be for a run with this history.
 ///
 /// # Errors
 /// If the results cannot be printed.
@@ -91,7 +91,7 @@ pub(super) fn check(
         fs::write(path, page.html()).with_context(|| format!("cannot write {}", path.display()))
     };
     if let Some(crash) = &run.crash {
-        // Anomalies are not explained: values that look lost may have been in flight.
+        // The run crashed, so do not explain anomalies: values that look lost may still have been in flight.
         errln!("\nThe run broke: {crash}");
         write_page(Validity::Invalid, &[], crash)?;
         return Ok(Validity::Invalid.exit_status());

@@ -151,10 +151,11 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     Ok(if failed { ExitCode::from(REGRESSION) } else { ExitCode::SUCCESS })
 }
 
-/// Returns the missing runs of a sweep, or `None` if it has all, or its plan is unknown.
+/// Describes how many of a sweep's planned runs are done, and how to resume it. Returns `None` if the sweep
+/// is complete or its planned runs are unknown.
 fn unfinished(sweep: &StoredSweep, label: &str) -> Option<Unfinished> {
     let folder = sweep.csv.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
-    // A search and a shard execute only a part of their grid.
+    // Skip shards and `tune` searches, which by design run only some of the parameter combinations.
     let is_shard = Origin::read(folder).ok().flatten().is_some_and(|origin| origin.shard.is_some());
     let spec = sweep.spec.as_ref().filter(|_| !is_shard && !tune::is_search(sweep))?;
     let (planned, ended) = (spec.runs().ok()?, ended_runs(&sweep.records, false));

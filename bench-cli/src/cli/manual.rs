@@ -78,7 +78,8 @@ fn program() -> clap::Command {
     )
 }
 
-/// Returns the definition of a subcommand. Avoids building the others for `test`, which every run starts.
+/// Returns the clap definition of a subcommand. For `test`, the other subcommands are not built, which saves
+/// time because a sweep starts `test` for every run.
 pub(super) fn command(name: &str) -> Option<clap::Command> {
     match name {
         "test" => Some(bench_test::options::test_args::TestArgs::command()),

@@ -100,8 +100,8 @@ enum Command {
     },
 }
 
-/// Runs the command line and prints its errors. The exit status is 0 for done, 1 for failed, 2 for wrong
-/// usage and 130 for interrupted. `test` and `check` have Maelstrom's own.
+/// Runs the command line and prints any error. The exit status is 0 on success, 1 on failure, 2 for a usage
+/// error and 130 after an interrupt. `test` and `check` use Maelstrom's exit statuses instead.
 pub fn run() -> ExitCode {
     // This dispatches `test` and `node`, which parse their own flags.
     if let Some(status) = run_as_child() {
@@ -137,8 +137,8 @@ pub fn run() -> ExitCode {
 /// Handles the invocations by which a sweep starts its own executable: as a node, as the runner (`test`), or as
 /// the guard that kills leftover nodes. Returns `None` for any other command line.
 ///
-/// A sweep re-executes the current program only if that has called this function. A program that uses this
-/// library calls it first in `main`, and returns the status if there is one:
+/// A sweep re-executes the current program only if the program has called this function. A program that uses
+/// this library should call it first in `main`, and exit with the returned status if there is one:
 ///
 /// ```standalone_crate
 /// use std::process::ExitCode;
@@ -167,14 +167,14 @@ pub fn run_as_child() -> Option<ExitCode> {
     let mut arguments = std::env::args_os().skip(1);
     let command = arguments.next()?;
     if command == NODE_COMMAND {
-        // Runs start many nodes, so nothing else is set up for one.
+        // Start the node before any other setup, such as logging, because each run starts many nodes.
         return Some(node::command::main(std::iter::once(command).chain(arguments)));
     }
     crate::logging::start();
     if let Some(status) = init::run() {
         return Some(status);
     }
-    // `test` parses its flags as Maelstrom does, "--" and all, so clap must not touch them.
+    // `test` parses its own arguments as Maelstrom does, including `--`, so they must bypass clap.
     if command == "test" {
         usage::warn_of_dashes(manual::flags);
         usage::warn_of_overridden(manual::command);

@@ -14,9 +14,9 @@ use tokio::sync::watch;
 /// The exit status of an interrupted sweep: 128 + SIGINT.
 pub(super) const INTERRUPTED: u8 = 130;
 
-/// Printed at the first signal by a command that executes runs.
+/// The notice that a command executing runs prints when it receives the first signal.
 pub const STOPPING: &str = "stopping; finished runs are saved (press Ctrl-C again to quit now)";
-/// Printed at the first signal by a command that follows jobs on a cluster.
+/// The notice that a command following cluster jobs prints when it receives the first signal.
 pub const DETACHING: &str = "detaching; nothing is stopped";
 
 /// Whether every run has ended.

@@ -119,7 +119,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
             problems: "",
         };
         artifacts::write(out, [(HISTORY, history.as_slice()), (RESULTS, results.as_bytes())])?;
-        // The folder may hold the explanation of an earlier run that failed.
+        // Remove any explanation that an earlier, failed run left in the folder.
         let _ = std::fs::remove_file(out.join(bench_test::explain::EXPLANATION_FILE));
         artifacts::write(out, page.files())?;
     }

@@ -1,4 +1,4 @@
-//! `bench-cli tune`: races configurations to find the best one within limits, and confirms it with fresh
+//! `bench-cli tune`: searches for the best configuration that meets the limits, and confirms it with fresh
 //! runs.
 
 use bench_sweep::campaign::sweep::Watch;
@@ -161,7 +161,8 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let found =
         tune::run_from(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
     if args.force && given.is_some() {
-        // The screen did not see the earlier search being replaced, so its reports are still there.
+        // `screen` was not notified that `--force` replaced the earlier search, so remove the stale reports
+        // here.
         artifacts::remove(&directory)?;
     }
     if found.ending == Ending::Interrupted {
@@ -194,11 +195,12 @@ impl TuneArgs {
                 "tune takes the limits of one challenge, or your own; tune once for each"
             )),
         };
-        // A sweep of single runs is a valid start, but a check needs more.
+        // Ignore a repetition count of 1 from the spec: one run per configuration is enough to start the
+        // search, but not to confirm its result.
         file.repetitions = self.description.repetitions.or(file.repetitions.filter(|&runs| runs > 1));
         if let Some(engine) = file.engine {
-            // A user's node needs processes even in simulated time, so it gets the smaller number of check
-            // runs.
+            // A user's node runs as separate processes even in simulated time, which is slower. It therefore
+            // gets the smaller number of confirmation runs that real time uses.
             let engine = if file.node.bin.is_some() { EngineKind::Embedded } else { engine };
             file.repetitions.get_or_insert(tune::check_runs(engine));
         }
@@ -227,9 +229,10 @@ fn add_default_search_space(file: &mut SpecFile, limits: &Limits) {
     }
 }
 
-/// Lists batch timeouts in milliseconds, doubling up to just below the longest that can meet the limits.
+/// Returns a comma-separated list of batch timeouts to try, in milliseconds. Each is double the previous one,
+/// except the last, which is just below the longest timeout that can meet the limits.
 ///
-/// Only the bundled node gets 0 (`with_zero`), since another program might busy-loop on it.
+/// `with_zero` adds a timeout of 0. Use it only for the bundled node, since another program might busy-loop.
 fn timeouts_within(limits: &Limits, with_zero: bool) -> String {
     const DOUBLING: [u64; 11] = [25, 50, 100, 200, 400, 800, 1600, 3200, 6400, 12800, 25600];
     let longest = limits.timeout_bound_ms().map_or(1600, |bound| bound - bound.div_ceil(32));
@@ -333,8 +336,8 @@ fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, l
     }
 }
 
-/// Prints the best configuration that beats the recommended one and has met the limits in several runs, but
-/// too narrowly for a verdict.
+/// Prints the best near miss: a configuration that beats the recommended one and met the limits in several
+/// runs, but by too small a margin to be confirmed.
 fn print_near_miss(
     recommendation: &Recommendation,
     series: &[Series<'_>],

@@ -1,4 +1,4 @@
-//! Usage errors, which have the exit status of an unknown flag.
+//! Errors in the command line. They exit with status 2, as clap does for an unknown flag.
 
 mod overridden;
 
@@ -69,8 +69,9 @@ pub(super) fn node_command(bin: &str, more: &[String]) -> Option<(String, String
     (!rest.is_empty()).then(|| (program, shell::join(&rest)))
 }
 
-/// Warns of words that begin with a wrong dash, such as `-jobs` or `–jobs` from a web page, if the command
-/// has this long flag. `test` would give them to the node. `flags` lists a command's long flags.
+/// Warns about arguments that look like a long flag with the wrong dash, such as `-jobs`, or `–jobs` copied
+/// from a web page. `test` would otherwise pass them on to the node without comment. `flags` returns the long
+/// flags of a subcommand.
 pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
     let words: Vec<String> =
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
@@ -79,8 +80,8 @@ pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
     }
 }
 
-/// Warns of flags that a later flag overrides, and of placeholders that are not expanded. `definition` looks
-/// up a command.
+/// Warns about flags that a later flag overrides, and about placeholders that are not expanded. `definition`
+/// returns the clap definition of a subcommand, given its name.
 pub(super) fn warn_of_overridden(definition: impl Fn(&str) -> Option<clap::Command>) {
     let mut words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
     let Some(command) = words.next().and_then(|name| definition(&name)) else { return };
@@ -117,7 +118,7 @@ pub(super) fn exit_status(error: &anyhow::Error) -> ExitCode {
 pub(super) fn one_of<T: Copy + Send + Sync + 'static>(
     all: &'static [(&'static str, T)],
 ) -> impl TypedValueParser<Value = T> {
-    // Whether capitals are allowed is the flag's choice.
+    // Ignore case here: clap has already rejected a wrong case unless the flag allows it.
     let named = |name: &str| all.iter().find(|(own, _)| own.eq_ignore_ascii_case(name));
     let value = move |name: String| named(&name).expect("clap refuses other names").1;
     PossibleValuesParser::new(all.iter().map(|(name, _)| *name)).map(value)

@@ -1,4 +1,4 @@
-//! `--challenge` of the commands that sweep.
+//! The `--challenge` flag of the commands that run sweeps.
 
 use bench_sweep::spec::Limits;
 use bench_sweep::spec::file::SpecFile;

@@ -256,7 +256,7 @@ pub(crate) fn complete(
     default_seed: impl FnOnce() -> u64,
 ) -> anyhow::Result<SweepSpec> {
     let seed = seed_in(directory, resumes, default_seed)?;
-    // `Embedded` applies only if the file names no engine.
+    // `Embedded` is only a fallback for a file that does not name an engine.
     file.resolve(EngineKind::Embedded, seed).map_err(|error| UsageError::caused_by(&error).into())
 }
 

@@ -50,7 +50,7 @@ const ENGINES: [(&str, EngineChoice); 4] = [
     ("simulated", Some(EngineKind::Simulated)),
 ];
 
-/// Why an engine was chosen.
+/// The reason why an engine was chosen.
 #[derive(Debug)]
 pub(crate) struct EngineReason {
     text: String,
@@ -67,7 +67,8 @@ enum EngineSource {
 }
 
 impl EngineArgs {
-    /// Chooses the engine: from `--engine`, else `described` (from the spec), else automatically.
+    /// Chooses the engine. `--engine` takes precedence over `described`, the engine named in the sweep's
+    /// spec. If neither is given, the engine is chosen automatically.
     ///
     /// `on_engine` builds the sweep for a candidate engine, or returns `None` if that is impossible. Fails if
     /// Maelstrom is chosen but not found, or if `--maelstrom` is given for another engine.
@@ -117,7 +118,8 @@ impl EngineArgs {
         let run = spec.first_run()?;
         let node = self.programs()?.unchecked_node_command(&run)?;
         let probed = match chosen.source {
-            // Another engine could not resume this sweep. Each run falls back to real time individually.
+            // Skip the probe, because a resumed sweep cannot switch engines. If the node cannot be simulated,
+            // each run falls back to real time on its own.
             EngineSource::EarlierRuns => Ok(()),
             EngineSource::Flag | EngineSource::Description => probe::simulates(&node),
             EngineSource::Auto => probe::simulates_workload(&node, &run.settings),
@@ -156,7 +158,7 @@ fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(
     let [simulated, embedded] = [EngineKind::Simulated, EngineKind::Embedded].map(&accepted);
     let why = match Places::of_process(None).find()? {
         None => "there is no Maelstrom in MAELSTROM, on PATH or in ./maelstrom".to_owned(),
-        // No engine supports the sweep. Validation reports why later.
+        // No engine supports the sweep. Return Maelstrom anyway; validation reports the problem later.
         Some(launcher) if simulated.is_none() && embedded.is_none() => {
             return Ok((EngineKind::Maelstrom, launcher.shown));
         }

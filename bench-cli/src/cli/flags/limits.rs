@@ -51,8 +51,9 @@ impl LimitArgs {
         self.limit.iter().copied().chain(own).collect()
     }
 
-    /// Returns the limits to check `series` against: from the flags, else from `spec`, else those of the
-    /// challenges if the runs have the challenges' settings.
+    /// Returns the limits to check `series` against. Limits given as flags take precedence over those in
+    /// `spec`. If there are neither, the challenges' limits apply, provided that the runs use the challenges'
+    /// settings.
     pub fn for_series(&self, series: &[Series<'_>], spec: Option<&SweepSpec>) -> Vec<Limits> {
         let given = self.given();
         if !given.is_empty() {

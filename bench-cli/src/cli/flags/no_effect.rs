@@ -1,4 +1,4 @@
-//! Warnings about flags of a sweep that would otherwise be ignored in silence.
+//! Warnings about sweep flags that would otherwise be silently ignored.
 //!
 //! They are not errors, because scripts that pass such flags must keep their exit status.
 
@@ -15,12 +15,12 @@ use bench_test::options::settings_args::SettingsArgs;
 use bench_test::options::shell;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 
-/// Warns that `flag` has no effect. `why` continues the sentence.
+/// Warns that `flag` has no effect. `why` is printed directly after the words "has no effect".
 pub(crate) fn warn(flag: &str, why: &str) {
     errln!("warning: {flag} has no effect {why}");
 }
 
-/// Warns of given settings that none of `runs` uses, such as `--key-count` for broadcast.
+/// Warns about settings on the command line that none of `runs` uses, such as `--key-count` for broadcast.
 pub(crate) fn of_settings(given: &SettingsArgs, runs: &[Settings]) {
     for setting in SettingDef::ALL.iter().filter(|setting| given.given.contains_key(setting.name)) {
         if !runs.iter().any(|settings| setting.scope.includes(settings)) {
@@ -40,8 +40,9 @@ pub(crate) fn of_environment(spec: &SweepSpec) {
     }
 }
 
-/// Says which arguments and variables of the `--spec` file the `merged` node keeps for another program, and
-/// which it loses.
+/// Tells the user whether the node arguments in the `--spec` file still apply when `--bin` selects another
+/// program, and warns about the file's environment variables that were dropped. `merged` is the node after
+/// `flags` have been applied to `file`.
 pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTable) {
     let kept = file.node.args.as_ref().filter(|_| flags.bin.is_some() && flags.args.is_none());
     match kept {
@@ -57,7 +58,8 @@ pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTabl
     }
 }
 
-/// Warns if the relative path of a stored sweep's node names another file here than next to that sweep.
+/// Warns if a stored sweep names its node by a relative path that is ambiguous: it resolves to one file from
+/// the current directory, and to another from the sweep's folder or one of its parents.
 pub(crate) fn of_other_node(spec: &SweepSpec, stored_at: &Path) {
     let Node::Program(program) = &spec.node else { return };
     let (Ok(here), Ok(stored_at)) = (program.canonicalize(), stored_at.canonicalize()) else { return };

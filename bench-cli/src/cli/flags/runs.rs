@@ -124,7 +124,8 @@ impl RunArgs {
         words
     }
 
-    /// Warns of the flags that are about processes or their files, if the runs of `spec` have neither.
+    /// Warns that `--run-timeout` and `--keep` have no effect if the runs of `spec` execute inside this
+    /// process, since such runs have no child processes or files.
     pub(crate) fn warn_if_in_process(&self, spec: &SweepSpec) {
         let given = [("--run-timeout", self.run_timeout.is_some()), ("--keep", self.keep != Keep::All)];
         for (flag, _) in given.iter().filter(|(_, is_given)| *is_given && !spec.backend().spawns_process()) {

@@ -14,9 +14,9 @@ pub(crate) const REPORT: &str = "report.html";
 pub(crate) const JSON: &str = "sweep.json";
 /// The summary tables in Markdown.
 pub(crate) const SUMMARY: &str = "summary.md";
-/// The medians of each configuration.
+/// The CSV file with the median results of each configuration.
 pub(crate) const SUMMARY_CSV: &str = "summary.csv";
-/// The fitted lines.
+/// The CSV file with the lines fitted to the results.
 pub(crate) const FITS_CSV: &str = "fits.csv";
 /// The results of `bench-cli confirm`.
 pub(crate) const CONFIRMATION: &str = "confirm.md";
@@ -26,16 +26,16 @@ pub(crate) const PARITY_TEXT: &str = "parity.txt";
 pub(crate) const PARITY_CSV: &str = "parity.csv";
 /// The plot that overlays several sweeps. It is written into the last sweep's folder.
 pub(crate) const COMPARISON: &str = "comparison.svg";
-/// The file stem of the latency plot. Plots of a single series append `-SERIES`.
+/// The file stem of the latency plot. A plot that shows only one series has `-SERIES` appended to the stem.
 pub(crate) const LATENCY_FIT: &str = "latency-fit";
-/// The formats of every plot.
+/// The file formats in which every plot is written.
 pub(crate) const PICTURE_FORMATS: [&str; 2] = ["svg", "png"];
 
 /// The subfolder for publication figures.
 pub(crate) const FIGURES: &str = "figures";
 pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 
-/// All artifacts except the plots of a sweep.
+/// The file names of all artifacts other than a sweep's own plots.
 const OTHERS: [&str; 9] =
     [REPORT, JSON, SUMMARY, SUMMARY_CSV, FITS_CSV, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
 
@@ -92,7 +92,7 @@ pub(crate) fn write<'a>(
     })
 }
 
-/// Removes all artifacts from `folder`, for when its records are replaced.
+/// Removes all artifacts from `folder`. Call this when the sweep's records are replaced.
 pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     for file in found(folder).with_context(|| format!("cannot read {}", folder.display()))? {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;

@@ -108,7 +108,8 @@ fn write_texts(
     files.push((SUMMARY_CSV, data::summary(records)?));
     match data::fits(&Series::group_on(report.sweep.axis, records))? {
         Some(fits) => files.push((FITS_CSV, fits)),
-        // Lines against another axis would be stale. Usually there is no such file.
+        // There are no fits for this axis. Remove any file left from fits against another axis, since it
+        // would be stale. The file usually does not exist, so ignore errors.
         None => drop(std::fs::remove_file(outputs.file(FITS_CSV))),
     }
     if formats.has_json() || outputs.file(JSON).exists() {
@@ -162,7 +163,7 @@ fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
     pictures
 }
 
-/// With more series than this, none gets a separate plot.
+/// The maximum number of series that get their own plots. If a sweep has more, no such plots are drawn.
 const MAX_SEPARATE_PLOTS: usize = 24;
 
 /// Draws every plot of a sweep. If there are several series, each one with at least two points also gets a

@@ -96,7 +96,7 @@ fn with_flags(mut words: Vec<String>, flags: impl IntoIterator<Item = String>) -
     words
 }
 
-/// Returns the command that resumes the sweep of this process in `directory`, with another flag.
+/// Returns this process's command line, changed to resume the sweep in `directory` and with `flag` added.
 pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
     let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     resume(&with_flags(words, [flag.to_owned()]), directory)

@@ -15,7 +15,8 @@ use crate::cli::flags::limits::LimitArgs;
 
 /// The minimum time between two updates.
 const MIN_INTERVAL: Duration = Duration::from_secs(2);
-/// Updates take at most 1/`MIN_INTERVAL_FACTOR` of the sweep's wall-clock time.
+/// The interval between updates is at least this many times the duration of an update, which limits the share
+/// of wall-clock time spent on updates.
 const MIN_INTERVAL_FACTOR: u32 = 20;
 
 /// Keeps `report.html` up to date.

@@ -57,7 +57,8 @@ pub fn print(sweep: Sweep<'_>, folder: &Path, extent: Extent) {
     }
     let here = std::env::current_dir().ok();
     let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
-    // `.` would mean another folder if the command is pasted elsewhere.
+    // Use an absolute path if a relative one such as `.` could refer to another folder when the suggested
+    // command is run.
     let is_named = folder.components().any(|part| matches!(part, Component::Normal(_)));
     let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
@@ -87,8 +88,8 @@ pub(super) fn prose_width() -> usize {
     terminal::columns().map_or(usize::MAX, |columns| columns.min(brief::WIDEST))
 }
 
-/// Formats advice for the terminal. Wraps the prose but not the suggested commands, which first change to the
-/// directory `start` if it is given.
+/// Formats advice for the terminal, wrapping the prose but not the suggested commands. If `start` is given,
+/// each command begins by changing to that directory.
 pub(super) fn format_advice(mut answer: Answer, start: Option<&Path>) -> String {
     for (_, command) in &mut answer.next {
         *command = invocation::as_typed(command, start);

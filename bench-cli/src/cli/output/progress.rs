@@ -29,7 +29,7 @@ pub struct Screen {
     jobs: usize,
     /// The total duration of the finished runs.
     spent: Duration,
-    /// Whether only a finished run can tell how long runs take.
+    /// Whether to withhold time estimates until a run has finished.
     needs_measurement: bool,
 }
 
@@ -53,13 +53,14 @@ impl Screen {
         Screen { live: Some(live), ..self }
     }
 
-    /// Withholds estimates until a run has finished. In simulated time, a node's speed decides, which varies
-    /// tenfold between nodes.
+    /// Withholds time estimates until a run has finished. In simulated time, the duration of a run depends on
+    /// the speed of the node program, which can differ by a factor of ten between programs.
     pub(crate) fn await_measurement(&mut self) {
         self.needs_measurement = true;
     }
 
-    /// Formats the estimated duration of `plan`, unless it would be a guess.
+    /// Formats the estimated duration of `plan`. Returns `None` if an estimate needs a finished run and there
+    /// is none yet.
     fn estimate(&self, plan: &Plan<'_>) -> Option<String> {
         (!self.needs_measurement || plan.done > 0).then(|| rounded(plan.duration()))
     }
@@ -205,8 +206,8 @@ impl Observer for Screen {
 
 /// Estimates the time until `unfinished` runs are done, if each takes `each` and `jobs` run in parallel.
 ///
-/// `running` holds the elapsed times of those already started. A partial last wave takes as long as a full
-/// one.
+/// `running` holds the elapsed times of the runs in progress. The other runs are assumed to start in batches
+/// of `jobs`, and a smaller last batch takes as long as a full one.
 fn time_left(each: Duration, running: &[Duration], unfinished: usize, jobs: usize) -> Duration {
     let waves = unfinished.saturating_sub(running.len()).div_ceil(jobs.max(1));
     let of_running: Duration = running.iter().map(|elapsed| each.saturating_sub(*elapsed)).sum();

@@ -195,7 +195,7 @@ fn respond(status: StatusCode, (kind, is_untrusted): (&'static str, bool), bytes
     set(header::CONTENT_TYPE, kind);
     set(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     set(header::REFERRER_POLICY, "no-referrer");
-    // A running sweep rewrites its files.
+    // Disable caching, because a running sweep keeps rewriting its files.
     set(header::CACHE_CONTROL, "no-cache");
     if is_untrusted {
         let policy = "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; sandbox";

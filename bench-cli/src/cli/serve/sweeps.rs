@@ -46,7 +46,7 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
     let mut folders: Vec<_> = folders
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
         .map(|entry| entry.file_name())
-        // A run's folder has stores and logs, but no sweeps.
+        // Skip the folder of the individual runs: it contains their output and logs, but no sweeps.
         .filter(|name| name != RUNS_FOLDER)
         .collect();
     folders.sort();

@@ -19,7 +19,7 @@ use crate::cli::output::invocation;
 use crate::cli::test::text::{CHECKING_REPETITION, print_page, spinner};
 use crate::cli::{signals, usage};
 
-/// Searches, and prints the smallest run that fails.
+/// Searches for a run in which the node `bin` fails, and prints the smallest such run.
 pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let explorer = args.explorer(bin)?;
     let search = &explorer.search;
@@ -100,7 +100,7 @@ fn print_explanation(report: &RunReport) {
     print_page(report);
 }
 
-/// Prints the final run of the smallest failing trial.
+/// An observer that prints the explanation when the smallest failing run is repeated for the report.
 struct FailurePrinter {
     spinner: ProgressBar,
 }
@@ -123,7 +123,8 @@ impl Observer for FailurePrinter {
     }
 }
 
-/// Describes the challenge's latency if the run's network is slower, or can reorder messages.
+/// Describes the challenge's network latency if the run's network is slower than the challenge's or can
+/// reorder messages. Returns `None` otherwise.
 fn slower(run: &Settings, challenge: &Settings) -> Option<String> {
     let (own, Latency { mean, distribution }) = (run.latency, challenge.latency);
     let is_slower = own.mean > mean || own.distribution != distribution && !own.mean.is_zero();
@@ -153,7 +154,8 @@ fn tried(explorer: &Explorer) -> String {
 
 fn size(FailedTrial { trial, failure }: &FailedTrial) -> String {
     let mut parts = vec![count(trial.settings.node_count, "node")];
-    // A crash ends a seeded run before its operations are counted.
+    // If the node crashed before the run's operations were counted, omit the counts instead of printing
+    // zeros.
     if !failure.is_crash() || failure.operations > 0 {
         parts.extend([count(failure.operations, "operation"), count(failure.faults, "fault")]);
     }

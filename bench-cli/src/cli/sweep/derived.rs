@@ -1,4 +1,4 @@
-//! Sweeps that `confirm` and `parity` derive from another one.
+//! Executes the sweeps that `confirm` and `parity` derive from an existing sweep.
 
 use std::path::Path;
 

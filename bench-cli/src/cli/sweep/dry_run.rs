@@ -11,13 +11,14 @@ use bench_test::{errln, outln};
 
 use crate::cli::output::progress::{describe_parallelism, rounded};
 
-/// Prints the commands of the runs that are `left`, or of all runs if that is `None`.
+/// Prints the command for each run in `left`, the runs that remain to be done. If `left` is `None`, prints
+/// the commands of all runs.
 pub(super) fn print_plan(
     spec: &SweepSpec,
     left: Option<Vec<RunSpec>>,
     options: &Options,
 ) -> anyhow::Result<ExitCode> {
-    /// Keeps the output of a huge sweep readable.
+    /// The maximum number of runs to list, which keeps the output of a huge sweep readable.
     const MAX_LISTED_RUNS: usize = 1000;
     if left.as_ref().is_some_and(Vec::is_empty) {
         errln!("all runs are done already; nothing was done");

@@ -13,7 +13,8 @@ const UNMET: &str = "unmet";
 /// A value of `--fail-if`.
 #[derive(Clone, Debug)]
 pub(super) enum Condition {
-    /// For one of the sweep's limits, no configuration stays within it in every run.
+    /// At least one of the sweep's sets of limits is unmet: no configuration stays within it in all of its
+    /// runs.
     Unmet,
     Threshold(Threshold),
 }
@@ -31,7 +32,7 @@ impl FromStr for Condition {
 }
 
 impl Condition {
-    /// Prints whether the condition holds, and returns that.
+    /// Evaluates the condition, prints the outcome, and returns whether the condition holds.
     pub(super) fn report(&self, records: &[RunRecord], limits: &[Limits]) -> bool {
         let (name, crossings) = match self {
             Condition::Threshold(threshold) => (threshold.to_string(), threshold.crossings(records)),
@@ -51,7 +52,8 @@ impl Condition {
 
 /// Returns a message for each of `limits` that no configuration meets in all of its runs.
 ///
-/// This needs no confidence interval, so that a CI job can have a single repetition.
+/// This check does not use a confidence interval, so it also works in a CI job that runs each configuration
+/// only once.
 pub(super) fn unmet(records: &[RunRecord], limits: &[Limits]) -> Vec<String> {
     let series = Series::group(records);
     let is_met = |limits: &Limits| {

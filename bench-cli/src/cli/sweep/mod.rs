@@ -153,7 +153,8 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let existing = args.existing();
     let resumes = existing != Existing::Replace;
-    // Shards do not communicate, but all need the same seed.
+    // All shards need the same seed but cannot communicate, so they default to a fixed seed instead of a
+    // random one.
     let seed_of_whole = description::seed_in(&whole, resumes, || SHARD_SEED)?;
     let default_seed = || if shard.is_some() { seed_of_whole } else { random_seed() };
     let (spec, why) =
@@ -185,7 +186,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         Err(error) => return end_unrecommended(args, &error.downcast()?, spec, &directory),
     };
     match shard {
-        // A shard has too few runs for plots, and many shards would draw at the same time.
+        // Do not draw plots for a shard: it has too few runs, and many shards would be drawing at once.
         Some(shard) => screen.note(&format!(
             "shard {shard}: {} in {}; bench-cli merge {} puts the shards together",
             done(&ended),
@@ -210,8 +211,9 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     Ok(exit_status(args, &ended))
 }
 
-/// Ends a sweep whose node ignores a parameter. Writes the usual files, without a recommendation. The exit
-/// status is that of the finished runs, since nothing has failed.
+/// Finishes a sweep that was stopped because its node ignores a parameter. Writes the usual files, but does
+/// not recommend a configuration. Stopping early is not a failure, so the exit status depends only on the
+/// finished runs.
 fn end_unrecommended(
     args: &SweepArgs,
     ignored: &IgnoredParameter,

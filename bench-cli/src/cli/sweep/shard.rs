@@ -92,8 +92,8 @@ impl ShardChoice {
 /// In a Slurm job, waits while another process is writing this shard's CSV. Returns false if `stop` ended the
 /// wait.
 ///
-/// Slurm requeues a task when it loses contact with its machine, where the old task may still be running.
-/// Failing here would not requeue the task again.
+/// Slurm requeues a task when it loses contact with the task's machine, but the old task may still be running
+/// there. The new task must wait instead of failing, because Slurm would not requeue it again.
 pub(super) fn wait_for_predecessor(csv: &Path, stop: &StopSignal, screen: &Screen) -> bool {
     const PAUSE: Duration = Duration::from_secs(1);
     if std::env::var_os("SLURM_JOB_ID").is_none() || !csv_file::is_being_written(csv) {

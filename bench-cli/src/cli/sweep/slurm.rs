@@ -49,7 +49,7 @@ type SbatchOptions = Vec<Vec<String>>;
 
 /// Executes a sweep on a cluster in `shards` parts, follows the jobs, and prints the results.
 pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCode> {
-    // Jobs may start in another working directory.
+    // Make the path absolute, because the jobs may start in another working directory.
     let directory = std::path::absolute(args.directory()?).context("--out")?;
     let (commands, existing) = (Commands::new(std::env::args_os(), &directory), args.existing());
     let replaces = existing == Existing::Replace;

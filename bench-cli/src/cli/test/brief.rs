@@ -1,4 +1,5 @@
-//! A test on a terminal, or with `--quiet`: the verdict first, then only what the user needs next.
+//! The brief output of `bench-cli test`, used on a terminal or with `--quiet`. It shows the verdict first,
+//! followed only by what the user needs for the next step.
 
 use bench_harness::plural::count;
 use bench_test::options::engine::ClockKind;
@@ -13,7 +14,7 @@ use super::with_address_notice;
 use crate::cli::check::{self, CheckArgs};
 use crate::cli::output::invocation;
 
-/// The most rows of a terminal that a passing test fills.
+/// The maximum number of terminal rows that the output of a passing test should take up.
 const MAX_ROWS: usize = 12;
 
 /// Runs the plan, printing one verdict per challenge. Returns the exit status.
@@ -35,15 +36,15 @@ pub(super) fn run(mut plan: TestPlan, is_quiet: bool) -> u8 {
 struct Printer {
     is_quiet: bool,
     cases: usize,
-    /// The cases that have not started.
+    /// The number of test cases that have not started yet.
     cases_left: usize,
-    /// The runs of the current case that have not started.
+    /// The number of runs of the current test case that have not started yet.
     runs_left: u64,
-    /// The runs of the current challenge so far.
+    /// The number of runs of the current challenge so far.
     runs: usize,
-    /// The rows that passing challenges have filled.
+    /// The number of terminal rows printed so far for challenges that passed.
     rows: usize,
-    /// The warnings of the current challenge, which wait for its verdict.
+    /// The warnings about the current challenge. They are held back until its verdict is printed.
     notes: Vec<String>,
     spinner: ProgressBar,
 }
@@ -67,7 +68,7 @@ impl Observer for Printer {
         self.spinner.finish_and_clear();
         let has_passed = report.verdict == Verdict::Passed;
         if !has_passed {
-            // The warnings of earlier runs would be mistaken for causes.
+            // Drop the warnings of earlier runs, which the user could mistake for causes of this failure.
             self.notes.clear();
         }
         let mut notes = report.warnings.clone();
@@ -113,7 +114,7 @@ impl Printer {
         if !self.is_quiet && self.cases_left == 0 {
             self.notes.extend(text::ranking(report));
             footer = screen.wrapped(&self.summary(report, run));
-            // A path and a command stay in one piece, so that they can be copied.
+            // Do not wrap the path and the command, so that the user can copy them.
             footer.extend(text::page_line(report).into_iter().chain(text::soak_advice(report)));
         }
         let notes = self.notes.iter().flat_map(|note| screen.wrapped(note)).filter(|line| !line.is_empty());
@@ -146,7 +147,8 @@ impl Printer {
         let explanation = text::explanation(report);
         let details = without_prefix(&explanation, &report.headline);
         if !details.is_empty() {
-            // The details of the headline follow it directly; another cause is a paragraph of its own.
+            // If the explanation continues the headline, print it directly below. If it describes a different
+            // cause, separate it with a blank line.
             outln!("{}{details}", if details.len() == explanation.len() { "\n" } else { "" });
         }
         let traffic = run.result.as_ref().ok().filter(|_| !self.is_quiet).and_then(text::traffic);
@@ -168,14 +170,14 @@ fn print_interrupted(config: &TestConfig) {
     }
 }
 
-/// Removes the lines of `headline` from the start of `text`, however they are wrapped there.
+/// Removes `headline` from the start of `text`, ignoring differences in line wrapping.
 fn without_prefix<'a>(text: &'a str, headline: &str) -> &'a str {
     let rest = headline.split_whitespace().try_fold(text, |rest, word| rest.trim_start().strip_prefix(word));
     let rest = rest.filter(|rest| rest.is_empty() || rest.starts_with('\n'));
     rest.map_or(text, |rest| rest.trim_start_matches('\n'))
 }
 
-/// Counts rows as a terminal does, which continues a long line on the next row.
+/// Counts the terminal rows that text takes up, including the extra rows of lines that wrap.
 #[derive(Clone, Copy)]
 struct Screen {
     columns: usize,
@@ -190,7 +192,8 @@ impl Screen {
         lines.iter().map(|line| line.chars().count().div_ceil(self.columns).max(1)).sum()
     }
 
-    /// Shortens `lines` to `rows`, and says how to see the rest. The first line always stays.
+    /// Drops lines from the end until `lines` fits into `rows` terminal rows, and adds a hint on how to see
+    /// the rest. The first line is always kept.
     fn cut(self, mut lines: Vec<String>, rows: usize) -> Vec<String> {
         if lines.len() > 1 && self.rows(&lines) > rows {
             while lines.len() > 1 && self.rows(&lines) >= rows {

@@ -1,4 +1,4 @@
-//! A test as JSON lines or as a JUnit report.
+//! Prints the results of `bench-cli test` as JSON lines or as a JUnit report.
 
 use bench_test::options::usage::PROGRAM;
 use bench_test::output::terminal;
@@ -20,7 +20,7 @@ pub(super) fn run(mut plan: TestPlan, format: fn(&[RunReport]) -> String) -> u8 
     report.exit_status()
 }
 
-/// Prints warnings on stderr, since stdout is for programs.
+/// An observer that prints warnings on stderr, since stdout is reserved for the machine-readable report.
 struct Warnings;
 
 impl Observer for Warnings {
@@ -75,7 +75,8 @@ pub(super) fn junit(runs: &[RunReport]) -> String {
 }
 
 fn junit_case(run: &RunReport) -> TestCase {
-    // The serializer would drop control characters, which may be what is wrong with a reply.
+    // Make control characters visible. The XML serializer would drop them, and they may be the very reason
+    // why a reply is wrong.
     let plain = |text: &str| terminal::plain(text).into_owned();
     let mut status = TestCaseStatus::success();
     if run.verdict != Verdict::Passed {

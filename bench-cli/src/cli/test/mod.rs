@@ -33,7 +33,8 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
 }
 
 fn run(Invocation { plan, format, is_quiet, warnings }: Invocation) -> u8 {
-    // A sweep has checked the flags and ended leftover nodes for all its runs.
+    // Skip this if a sweep started the test: the sweep has already checked the flags and killed any leftover
+    // nodes.
     if !orphans::is_marked() {
         warnings.iter().for_each(|warning| errln!("warning: {warning}"));
         orphans::end(Path::new(".")).iter().for_each(|message| errln!("{message}"));
@@ -46,7 +47,8 @@ fn run(Invocation { plan, format, is_quiet, warnings }: Invocation) -> u8 {
     }
 }
 
-/// Calls `show` if address randomisation keeps runs from repeating, at most once per process.
+/// Calls `show` with a notice if address space randomisation makes runs irreproducible. The notice is shown
+/// at most once per process.
 fn with_address_notice(show: impl FnOnce(&str)) {
     static SHOWN: Once = Once::new();
     SHOWN.call_once(|| probe::address_notice().map_or((), show));

@@ -1,4 +1,4 @@
-//! A test in a pipe: Maelstrom's output, with explanations added.
+//! The output of `bench-cli test` when stdout is not a terminal: Maelstrom's output, with explanations added.
 
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -33,7 +33,7 @@ pub(super) fn run(plan: &TestPlan) -> u8 {
 
 struct Printer {
     cases: usize,
-    /// The runs of the current case that have not started.
+    /// The number of runs of the current test case that have not started yet.
     runs_left: u64,
     spinner: ProgressBar,
 }
@@ -48,7 +48,8 @@ impl Observer for Printer {
 
     fn run_started(&mut self, config: &TestConfig) {
         self.runs_left -= 1;
-        // The log of a simulated run is held back until its clock is certain.
+        // Show a spinner, because a simulated run prints no log until it is certain that the run will not
+        // fall back to real time.
         if config.clock == ClockKind::Simulated && !config.verbosity.shows_traffic() {
             self.spinner = spinner("Running");
         }
@@ -78,7 +79,7 @@ impl Observer for Printer {
     fn run_finished(&mut self, report: &RunReport) {
         self.spinner.finish_and_clear();
         let is_last = is_last_of_challenge(report, self.runs_left);
-        // A sweep's log is no place for advice.
+        // Omit the advice if a sweep started this test, since the output then only goes to a log file.
         if let Some(advice) = soak_advice(report).filter(|_| is_last && !orphans::is_marked()) {
             outln!("\n{advice}");
         }
@@ -111,19 +112,22 @@ impl Observer for Printer {
     }
 }
 
-/// Returns whether no further run of the same challenge, or of a test without one, follows `report`.
+/// Returns whether `report` is the last run of its challenge, or the last run of the test if there is no
+/// challenge. A run that did not pass is always the last.
 pub(super) fn is_last_of_challenge(report: &RunReport, runs_left: u64) -> bool {
     let is_last_stage = report.case.stage_number().is_none_or(|(stage, stages)| stage == stages);
     report.verdict != Verdict::Passed || runs_left == 0 && is_last_stage
 }
 
-/// Points to `soak` after a pass in simulated time, which has tried only one schedule of threads per run.
+/// Suggests running `soak` after a test has passed in simulated time. Each simulated run tries only one
+/// thread schedule, so it can miss race conditions.
 pub(super) fn soak_advice(report: &RunReport) -> Option<String> {
     (report.verdict == Verdict::Passed && report.case.config.clock == ClockKind::Simulated)
         .then(|| format!("Races need soak: {}", report.case.soak_command(&invocation::program())))
 }
 
-/// Returns the run's explanation, or better advice if `--bin` got a whole command.
+/// Returns the run's explanation. If `--bin` was given a whole command instead of a file, returns advice on
+/// the correct flags instead.
 pub(super) fn explanation(report: &RunReport) -> String {
     let node = &report.case.config.node;
     let advice = || usage::advice(&node.bin.to_string_lossy(), &node.args);
@@ -133,7 +137,8 @@ pub(super) fn explanation(report: &RunReport) -> String {
         .unwrap_or_else(|| report.explanation.clone())
 }
 
-/// Shows on a terminal that silent work is in progress, until the spinner is dropped.
+/// Shows a spinner on the terminal during work that prints nothing. The spinner disappears when it is
+/// dropped.
 pub(in crate::cli) fn spinner(message: &'static str) -> ProgressBar {
     let style = ProgressStyle::with_template("{msg}, {elapsed}").expect("the template is well-formed");
     let spinner = ProgressBar::no_length().with_style(style).with_finish(ProgressFinish::AndClear);
@@ -176,7 +181,8 @@ pub(in crate::cli) fn print_page(report: &RunReport) {
     page_line(report).iter().for_each(|line| out!("\n{line}\n"));
 }
 
-/// Names `run.html`. A terminal gets the shorter, relative path.
+/// Returns the line that tells the user where `run.html` is. On a terminal, it uses the shorter, relative
+/// path.
 pub(super) fn page_line(report: &RunReport) -> Option<String> {
     let here = std::env::current_dir().ok().filter(|_| std::io::stdout().is_terminal());
     Some(match report.page.as_ref()? {
@@ -191,7 +197,7 @@ pub(super) fn page_line(report: &RunReport) -> Option<String> {
 fn print_interrupted(config: &TestConfig) {
     outln!("Interrupted; the nodes were killed. The operations until then are checked without last reads:");
     let args = CheckArgs { history: config.directory.join("store/latest"), ..CheckArgs::default() };
-    // A sweep discards its interrupted runs.
+    // Skip the check if a sweep started this test, because a sweep discards interrupted runs.
     if !orphans::is_marked()
         && let Err(error) = check::run(&args)
     {
@@ -213,7 +219,7 @@ fn print_challenge_verdict(report: &RunReport) {
     }
 }
 
-/// Compares a passing run of 3d or 3e with published solutions.
+/// Compares a passing run of challenge 3d or 3e with published solutions.
 pub(super) fn ranking(report: &RunReport) -> Option<String> {
     let verdict = report.challenge.as_ref().filter(|verdict| verdict.is_passed())?;
     let ChallengeOutcome::Efficiency { msgs_per_op, .. } = verdict.outcome else { return None };

@@ -1,24 +1,26 @@
-//! Finds the flags of any command line that clap accepts, but that would not do what they seem to.
+//! Finds flags that clap accepts but that would not have the effect that the user expects.
 
 use clap::{Arg, ArgAction, Command};
 
 /// Repeatable flags whose values are `NAME=…`. Only the last value of each name counts.
 const KEYED: [&str; 2] = ["param", "node-env"];
-/// Flags that name or build something once for a whole sweep, and so expand no placeholders.
+/// Flags that apply once to a whole sweep instead of to each run. Placeholders such as `{fanout}` are
+/// therefore not expanded in their values.
 const LITERAL: [&str; 6] = ["name", "out", "label", "build", "bin", "sbatch"];
 /// Flags that a node is unlikely to have. After `--`, they were probably meant for bench-cli.
 const OWN: [&str; 8] =
     ["--name", "--out", "--repetitions", "--force", "--dry-run", "--challenge", "--engine", "--fail-if"];
 
-/// Returns a warning for each flag in `words`, the arguments of `command`, that is overridden by a later one,
-/// has a placeholder that is not expanded, or goes to the node by mistake.
+/// Checks `words`, the arguments of `command`. Returns a warning for each flag that is overridden by a later
+/// one, contains a placeholder that is not expanded, or is passed to the node by mistake.
 pub(super) fn warnings(command: &Command, words: &[String]) -> Vec<String> {
     let (given, for_node) = split(command, words);
     let mut warnings = Vec::new();
     for (index, flag) in given.iter().enumerate() {
         let last = given[index + 1..].iter().rfind(|later| flag.key.is_some() && later.key == flag.key);
         if let Some(last) = last.filter(|last| last.setting() != flag.setting()) {
-            // Between `--param` and a setting's own flag, the order does not decide.
+            // If a setting is given both through `--param` and through its own flag, the later one does not
+            // necessarily win, so report a contradiction.
             let verb =
                 if flag.long == last.long { "has no effect, since it is followed by" } else { "contradicts" };
             warnings.push(format!(
@@ -48,7 +50,7 @@ pub(super) fn warnings(command: &Command, words: &[String]) -> Vec<String> {
 struct Flag<'a> {
     long: &'a str,
     value: &'a str,
-    /// What the flag sets, or `None` if repeating the flag adds to it.
+    /// The name of the setting that the flag assigns, or `None` if repeated uses of the flag accumulate.
     key: Option<String>,
 }
 

@@ -35,7 +35,8 @@ pub struct Counterexample {
     pub picture: Diagram,
     /// The keys and values involved, used to find the related messages between nodes.
     pub subjects: Vec<Json>,
-    /// For a value lost from a set: the history index of the last read of each node that lacks the value.
+    /// If a value was lost from a set, the history indices of the last reads of the nodes that lack the
+    /// value.
     pub lacking: Vec<u32>,
 }
 
@@ -112,7 +113,7 @@ impl Counterexample {
     }
 }
 
-/// Keeps the first counterexample with each title, and adds the rest to its count of `others`.
+/// Keeps the first counterexample with each title, and counts the later ones in its `others` field.
 pub fn merged(stories: impl IntoIterator<Item = Counterexample>) -> Vec<Counterexample> {
     let mut merged: Vec<Counterexample> = Vec::new();
     for story in stories {
@@ -145,7 +146,7 @@ impl WitnessOp {
     }
 }
 
-/// Truncates a text for display. A node may reply with megabytes.
+/// Truncates a text for display, because a node's reply may be megabytes long.
 fn truncated(text: String) -> String {
     const MAX_CHARS: usize = 1000;
     match text.char_indices().nth(MAX_CHARS) {
@@ -177,8 +178,8 @@ pub fn error_in_words(error: &Value) -> String {
     }
 }
 
-/// Returns a counterexample for each function that never succeeded. Each shows up to three operations that
-/// failed with different errors.
+/// Returns a counterexample for each type of operation, such as `read`, that never succeeded. Each
+/// counterexample shows up to three operations that failed with different errors.
 pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample> {
     const SHOWN: usize = 3;
     let never = stats.by_function.iter().filter(|(of, outcomes)| *of != Function::Crash && outcomes.ok == 0);
@@ -203,7 +204,8 @@ pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample>
 
 /// Returns a counterexample if a node returned a number as a JSON string, such as `"7"` for `7`.
 pub(crate) fn number_as_text(history: &History) -> Option<Counterexample> {
-    /// A node with this bug shows it in every reply, so it is enough to scan this many events at the end.
+    /// The number of events to scan at the end of the history. A node with this bug shows it in every reply,
+    /// so a sample is enough.
     const SCANNED_EVENTS: usize = 200;
     if !history.workload().has_only_numbers() {
         return None;

@@ -15,8 +15,8 @@ const SHOWN_NODES: usize = 2;
 /// Describes which values the nodes lacked in their final reads, and when those values were broadcast.
 /// Returns `None` if no node lacked a value, or if there were no final reads.
 ///
-/// Only values that were acknowledged or appear in some final read count. `clients` and `nodes` are counts:
-/// process `p` talks to node `p % clients % nodes`.
+/// A value is considered only if it was acknowledged or appears in some final read. `clients` and `nodes` are
+/// the numbers of clients and nodes; process `p` talks to node `p % clients % nodes`.
 pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option<String> {
     let mut seen: BTreeMap<usize, FxHashSet<Element>> = BTreeMap::new();
     for event in history.events().iter().filter(|event| event.is_final && event.kind == OpType::Ok) {

@@ -130,7 +130,7 @@ impl Outcomes {
 /// The outcomes of the clients' operations: Maelstrom's `:stats`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
-    /// The outcomes of each function that has at least one completed operation.
+    /// The outcomes for each type of operation, such as `read`, that completed at least once.
     pub by_function: Vec<(Function, Outcomes)>,
     /// The number of operations invoked, whether or not they completed.
     pub invocations: u64,
@@ -163,7 +163,8 @@ impl Stats {
         })
     }
 
-    /// Returns `Valid` if every function succeeded at least once. `crash` is exempt, since it never succeeds.
+    /// Returns `Valid` if every type of operation succeeded at least once. `crash` is exempt, since it never
+    /// succeeds.
     pub fn validity(&self) -> Validity {
         let able = self.by_function.iter().filter(|(function, _)| *function != Function::Crash);
         able.map(|(_, outcomes)| outcomes.validity()).max().unwrap_or(Validity::Valid)
@@ -173,7 +174,7 @@ impl Stats {
 /// The share of operations that succeeded.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct AvailabilityReport {
-    /// Whether the share meets `--availability`.
+    /// Whether the fraction of successful operations is at least what `--availability` requires.
     pub validity: Validity,
     /// Successful operations divided by invocations. `None` if there were no invocations.
     pub ok_fraction: Option<f32>,
@@ -247,7 +248,7 @@ pub fn acknowledged(history: &History) -> impl Iterator<Item = Element> + '_ {
     })
 }
 
-/// Returns the values that were acknowledged or that some read returned. A node may not lose these.
+/// Returns the values that were acknowledged or that some read returned. Losing any of them is an anomaly.
 pub fn known_to_clients(history: &History) -> FxHashSet<Element> {
     let mut longest: FxHashMap<LogId, ReadValue> = FxHashMap::default();
     for event in history.events() {

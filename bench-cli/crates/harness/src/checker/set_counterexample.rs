@@ -32,7 +32,8 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     let (having, lacking): (Vec<&LastRead>, Vec<&LastRead>) =
         reads.iter().partition(|read| read.values.contains(&value));
     if lacking.is_empty() {
-        // No last read lacks the value. If no read succeeded at all, `never_successful` reports that.
+        // Every node's last read contains the value, or no read succeeded at all. `never_successful` reports
+        // the second case.
         return None;
     }
     let names = |reads: &[&LastRead]| list(reads.iter().map(|read| &read.node));
@@ -40,7 +41,7 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     let adds = || events().filter(|(_, event)| event.value == OpValue::Element(value));
     let (index, added) = adds().max_by_key(|(_, event)| event.kind == OpType::Ok)?;
     if lacking.iter().all(|read| history.event(read.index).invocation < index) {
-        // Every read that lacks the value began before the value was added.
+        // Every read that lacks the value began before the value was added, so none of them proves a loss.
         return None;
     }
     let origin = history.node_of(added.process);

@@ -27,17 +27,17 @@ use crate::history::{Element, History, LogId, OpType, OpValue, Process};
 /// The result of the `set-full` checker.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SetFull {
-    /// Invalid if values were lost, unknown if none is stable.
+    /// The verdict: invalid if any value was lost, and unknown if no value is stable.
     pub validity: Validity,
     /// The number of values that clients tried to add.
     pub attempts: usize,
     /// The number of stable values.
     pub stable: usize,
-    /// Values that were known and that the last reads missed.
+    /// The values that were acknowledged or read at some point, but that the last reads did not return.
     pub lost: Vec<Element>,
     /// Values that were neither stable nor lost.
     pub never_read: Vec<Element>,
-    /// Stable values that a read missed after they were known.
+    /// The stable values that some read failed to return after they had been acknowledged or read.
     pub stale: Vec<Element>,
     /// The stale values with the longest latencies, longest first, at most eight.
     pub worst_stale: Vec<Stale>,
@@ -49,13 +49,13 @@ pub struct SetFull {
     pub lost_latencies: Option<Quantiles>,
 }
 
-/// A value that a read missed after it was known.
+/// A value that some read failed to return after the value had been acknowledged or read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stale {
     pub element: Element,
     /// The time from when the value became known until it was stable, in milliseconds.
     pub stable_latency: u64,
-    /// The history index of the completion that made the value known.
+    /// The history index of the first completion that acknowledged or returned the value.
     pub known: u32,
     /// The history index of the invocation of the last read that missed the value, if any did.
     pub last_absent: Option<u32>,
@@ -91,9 +91,10 @@ pub fn quantile<T: Copy>(sorted: &[T], point: f64) -> Option<T> {
 #[derive(Clone, Copy, Debug)]
 struct ValueState {
     element: Element,
-    /// The invocation of the value's broadcast. Reads that completed earlier are ignored.
+    /// The history index at which the value's broadcast was invoked. Reads that completed earlier are
+    /// ignored.
     added: u32,
-    /// The completion that made the value known, or [`NEVER`].
+    /// The history index of the first completion that acknowledged or returned the value, or [`NEVER`].
     known: u32,
     /// The invocations of the last read that saw the value and of the last that missed it. Each is the
     /// history index plus one, or 0 if there is no such read.
@@ -103,12 +104,12 @@ struct ValueState {
     listed_by: u32,
 }
 
-/// The index of an event that did not happen. It is greater than all real indices.
+/// A placeholder index for an event that did not happen. It is greater than all real indices.
 const NEVER: u32 = u32::MAX;
 
-/// Successive reads of one process in which each list extends the previous one.
+/// Successive reads by one process, where each read returned the previous read's list as a prefix.
 struct ReadSequence {
-    /// `None` if the node replied without a list.
+    /// The list that the reads returned prefixes of, or `None` if the node replied without a list.
     log: Option<LogId>,
     reads: Vec<Read>,
 }
@@ -202,7 +203,8 @@ impl ValueState {
         ValueState { element, added: index, known: NEVER, last_present: 0, last_absent: 0, listed_by: NEVER }
     }
 
-    /// Records that the reads of `series` contain the value from the read at `position` on.
+    /// Records that the value is present in the read at `position` and in all later reads of `series`, and
+    /// absent from the earlier ones.
     fn observe(&mut self, series: &ReadSequence, position: usize) {
         let (without, with) = series.reads.split_at(position);
         // A node may return a value before its broadcast is invoked. Such reads do not count.
@@ -215,7 +217,8 @@ impl ValueState {
         }
     }
 
-    /// Marks the value as known at `completed`: the index of its acknowledgement, or of a read that saw it.
+    /// Marks the value as known at the history index `completed`, which is either its acknowledgement or the
+    /// completion of a read that returned it.
     fn learn(&mut self, completed: u32) {
         self.known = self.known.min(completed);
     }

@@ -37,7 +37,7 @@ pub enum Value {
     Set(Vec<Value>),
     /// `{ … }`, in the order written.
     Map(Vec<(Value, Value)>),
-    /// `#tag value`. Only for output: [`parse`] drops tags.
+    /// A tagged value, `#tag value`. It is used only for output, because [`parse`] drops tags.
     Tagged(&'static str, Box<Value>),
 }
 

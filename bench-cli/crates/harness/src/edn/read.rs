@@ -1,20 +1,21 @@
-//! A recursive-descent parser for the subset of EDN that Maelstrom writes. Anything else is an error with line
-//! and column.
+//! A recursive-descent parser for the subset of EDN that Maelstrom writes. Any other input is an error, which
+//! is reported with its line and column.
 
 use rustc_hash::FxHashSet;
 
 use super::Value;
 
-/// A history quotes the replies of nodes, whose JSON may nest 1,000 deep.
+/// The maximum nesting depth. It exceeds 1,000 because a history includes the nodes' replies, whose JSON may
+/// be nested 1,000 levels deep.
 const MAX_DEPTH: usize = 1_020;
 
 /// A syntax error and its position.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {problem}")]
 pub struct ReadError {
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// The column in characters, from 1.
+    /// The column in characters, starting at 1.
     pub column: usize,
     /// A description of the error.
     pub problem: String,

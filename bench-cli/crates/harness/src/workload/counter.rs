@@ -96,9 +96,10 @@ pub(super) fn check(history: &History) -> WorkloadResult {
 
 /// Explains the first wrong final read, with the sum of the additions that each node acknowledged.
 fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<Counterexample> {
-    /// With more nodes, too many subsets of them would match the sum by chance.
+    /// The maximum number of nodes to consider when looking for nodes whose additions are missing. With more
+    /// nodes, too many subsets would match the sum by chance.
     const MAX_NODES: usize = 8;
-    /// The maximum number of wrong reads to show, and also of additions.
+    /// The maximum number of wrong reads to show. The same limit applies to the additions shown.
     const SHOWN: usize = 3;
     /// One second in nanoseconds.
     const SECOND: u64 = 1_000_000_000;
@@ -128,7 +129,8 @@ fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) ->
         };
         choices.filter(fits).collect()
     };
-    // A single read may match by chance, so require an explanation for every wrong read.
+    // Blame particular nodes only if missing additions explain every wrong read, because a single read may
+    // match by chance.
     let all_fit = possible.len() == 1 && wrong.iter().all(|&read| !fitting(read).is_empty());
     let missing: Vec<&String> = match fitting(first)[..] {
         [chosen] if all_fit => without(chosen).map(|(name, _)| name).collect(),
@@ -161,7 +163,8 @@ fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) ->
     let is_missing = |op: &Op| missing.iter().any(|name| **name == *history.node_of(op.process));
     let is_repeated = |op: &Op| added(op) != 0 && possible.contains(&(value - added(op)));
     let is_forgotten = |op: &Op| added(op) != 0 && possible.contains(&(value + added(op)));
-    // Of the additions that would explain the sum, prefer one that took seconds: it is the likeliest cause.
+    // Find the additions that would explain the wrong sum if they were lost or applied twice. Prefer the one
+    // that took the most seconds to complete, since it is the likeliest cause.
     let explaining = all.iter().filter(|(_, op)| is_repeated(op) || is_forgotten(op));
     let explaining =
         explaining.max_by_key(|(index, op)| ((op.time - history.event(op.invocation).time) / SECOND, *index));

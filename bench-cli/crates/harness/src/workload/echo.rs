@@ -26,8 +26,8 @@ impl Workload for Echo {
 /// Checks that each reply repeats the text of its request, and that no operation definitely failed.
 pub(super) fn check(history: &History) -> WorkloadResult {
     let (mut errors, mut first) = (Vec::new(), None);
-    // A failed operation keeps the request's text as its value. That has no `:echo`, so it counts as an
-    // error.
+    // A failed operation keeps the request's text as its value. Such a value has no `:echo` field, so the
+    // operation counts as an error.
     let has_ended = |event: &Op| matches!(event.kind, OpType::Ok | OpType::Fail);
     for (index, event) in (0..).zip(history.events()).filter(|(_, event)| has_ended(event)) {
         let (sent, reply) = (history.event(event.invocation).value.edn(), event.value.edn());

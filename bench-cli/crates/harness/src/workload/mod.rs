@@ -43,8 +43,9 @@ pub trait Workload: fmt::Debug {
 
     /// Generates a thread's next final operation, with the delay before its invocation.
     ///
-    /// After the recovery, the run calls this whenever the thread is free, until it returns `None`. If it
-    /// returns `None` for `FinalTurn::default()`, the run ends with the main phase.
+    /// The run calls this method after the recovery period, whenever the thread is free, until it returns
+    /// `None`. If it returns `None` for `FinalTurn::default()`, the workload has no final operations and the
+    /// run ends after the main phase.
     fn last(&mut self, _turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {
         None
     }
@@ -81,7 +82,7 @@ pub struct FinalTurn {
     pub thread: usize,
     /// The number of final operations that the thread has completed.
     pub done: usize,
-    /// The time since the recovery ended.
+    /// The time since the end of the recovery period, which follows the main phase.
     pub elapsed: Duration,
 }
 
@@ -105,7 +106,7 @@ pub struct Caller<'a> {
     pub request: &'static str,
     /// The pending operation.
     pub operation: &'a Invocation,
-    /// The history so far, which holds the elements of reads.
+    /// The history recorded so far. It also stores the lists that reads return.
     pub history: &'a mut History,
 }
 
@@ -115,7 +116,8 @@ pub enum ErrorPolicy {
     /// The completion records the error. Its type is `:fail` if the error is definite or the function is
     /// idempotent, and `:info` otherwise.
     Recorded {
-        /// The function, such as `read`, whose indefinite errors also count as failures.
+        /// The type of operation, such as `read`, that is recorded as failed even if its error leaves the
+        /// outcome unknown.
         idempotent: Option<Function>,
     },
     /// Every error crashes the client, as in Maelstrom's counters and `g-set`.
@@ -123,8 +125,8 @@ pub enum ErrorPolicy {
 }
 
 impl WorkloadKind {
-    /// Creates the workload's clients. This may draw from `rng`, so it must be the generator's first use of
-    /// it.
+    /// Creates the workload's clients. This may draw random numbers, so call it before the operation
+    /// generator makes any other use of `rng`.
     pub fn clients(self, settings: &Settings, rng: &mut RngStream) -> Box<dyn Workload> {
         match self {
             WorkloadKind::Broadcast => Box::new(set::Set::new(Some(settings.topology), rng)),

@@ -13,7 +13,7 @@ use crate::settings::Topology;
 /// probability.
 #[derive(Debug)]
 pub(super) struct Set {
-    /// The topology that `broadcast` sends to nodes. `None` selects `g-set`.
+    /// The topology that `broadcast` sends to the nodes, or `None` if the workload is `g-set`.
     topology: Option<Topology>,
     next_value: u32,
     next_is_read: bool,

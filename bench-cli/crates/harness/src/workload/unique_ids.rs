@@ -83,8 +83,8 @@ fn counterexample(history: &History, others: usize) -> Option<Counterexample> {
     Some(Counterexample { others, subjects: vec![json::from_edn(id)], ..story })
 }
 
-/// Returns whether Clojure's `compare` accepts the two values: they have one type, are both numbers, or one
-/// is nil.
+/// Returns whether Clojure's `compare` accepts the two values. It does if they have the same type, if both
+/// are numbers, or if either is nil.
 fn are_comparable(one: &Value, other: &Value) -> bool {
     let is_number = |value: &Value| matches!(value, Value::Int(_) | Value::Float(_) | Value::Number(_));
     let is_nil = |value: &Value| *value == Value::Nil;

@@ -24,19 +24,20 @@ pub(super) struct Anomaly {
 /// The type of an [`Anomaly`], with its details.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum AnomalyKind {
-    /// An offset has several messages.
+    /// Several different messages were seen at the same offset.
     SharedOffset { offset: i64, index: usize },
-    /// A message has several offsets.
+    /// The same message was seen at several offsets.
     Repeated { offsets: Vec<i64> },
     /// An acknowledged message was never polled, although a later message was. The anomaly's operations are
-    /// that poll and the `send`.
+    /// the poll of the later message and the `send` of the lost one.
     Lost { index: usize, later_index: usize },
     /// A poll saw a message whose `send` had failed.
     Aborted,
     /// A poll saw a message before its `send` was invoked. The anomaly's operations are the `send` and the
     /// poll.
     Early,
-    /// Two successive messages of a client are `delta` indices apart in the log, instead of 1.
+    /// Two messages that a client sent or polled in succession are `delta` positions apart in the log,
+    /// although they should be adjacent.
     Jump { delta: i64, skipped: Vec<i64> },
 }
 
@@ -143,8 +144,8 @@ impl KeyLog {
         (delta != 1).then(|| Anomaly::new(AnomalyKind::Jump { delta, skipped }, [from, to], operations))
     }
 
-    /// Returns the acknowledged messages that no poll returned, and an anomaly for each one that polls have
-    /// passed.
+    /// Returns the acknowledged messages that no poll returned. Also returns a `Lost` anomaly for each of
+    /// them that a poll skipped by returning a later message.
     fn unseen(&self) -> (Vec<i64>, Vec<Anomaly>) {
         let read = self.messages.values().filter_map(|message| Some((message.indices?.0, message.reader?)));
         let latest = read.max();
@@ -167,7 +168,8 @@ impl KeyLog {
     }
 }
 
-/// The last message that a process polled from each key and sent to it, with the operation's history index.
+/// A process's position in each log: the last message that it polled and the last one that it sent, each with
+/// the history index of the operation.
 #[derive(Debug, Default)]
 struct Positions {
     polled: FxHashMap<usize, (Option<i64>, u32)>,

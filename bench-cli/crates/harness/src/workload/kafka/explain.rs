@@ -17,7 +17,8 @@ pub(super) fn counterexamples(
     operations: &LogOperations<'_>,
     analysis: &Analysis,
 ) -> Vec<Counterexample> {
-    // The `(key, message)` pairs reported so far. Another anomaly of the same messages is only a consequence.
+    // The `(key, message)` pairs reported so far. Further anomalies that involve the same messages are
+    // treated as consequences and skipped.
     let mut reported: BTreeSet<(usize, i64)> = BTreeSet::new();
     let about = |kind: &str| {
         let explainer = |key| Explainer::new(history, operations, key);
@@ -143,7 +144,8 @@ impl Explainer<'_> {
         })
     }
 
-    /// Builds a counterexample from two operations on one message. Its text names the node of the first.
+    /// Builds a counterexample from two operations on the same message. The text names the node that handled
+    /// the first operation.
     fn pair(&self, name: &str, value: i64, [first, second]: [u32; 2], remark: &str) -> Counterexample {
         let moments = vec![self.witness(first, value), self.witness(second, value).remark(remark)];
         self.counterexample(
@@ -182,7 +184,7 @@ impl Explainer<'_> {
         Some(self.counterexample(name, &details, moments, &[first, second]))
     }
 
-    /// Explains an acknowledged message that polls passed over.
+    /// Explains an acknowledged message that was never polled, although a later message was.
     fn lost(&self, value: i64, writer: u32, later_reader: u32) -> Option<Counterexample> {
         let offset = self.sent(writer)?;
         let later = || self.seen.iter().filter(|seen| !seen.is_sent && seen.offset > Some(offset));
@@ -246,7 +248,8 @@ impl Explainer<'_> {
         moments.extend(send.map(|send| self.witness(send, affected.unwrap_or_default()).remark("skipped")));
         moments.sort_by_key(|witness| witness.operation);
         let value = affected.unwrap_or(first);
-        // `skipped` is truncated, but still has more messages than `list` prints.
+        // `skipped` holds only the first skipped messages. Padding it is safe, because `list` prints fewer
+        // messages than it holds and only counts the rest.
         let message = |position: usize| skipped.get(position).copied().unwrap_or_default();
         let all = list((0..delta.max(1) as usize - 1).map(message));
         let details: [(&str, &dyn Display); 6] = [
@@ -288,8 +291,8 @@ impl Explainer<'_> {
         }
     }
 
-    /// Returns the offset that the send at history index `index` got, or `None` if that is not a successful
-    /// send.
+    /// Returns the offset assigned to the send at history index `index`, or `None` if that operation is not a
+    /// successful send.
     fn sent(&self, index: u32) -> Option<i64> {
         self.seen.iter().find(|seen| seen.is_sent && seen.index == index)?.offset
     }
@@ -304,7 +307,8 @@ impl Explainer<'_> {
         Some(self.seen.iter().find(|seen| (seen.is_sent, seen.offset, seen.value) == wanted)?.index)
     }
 
-    /// Describes the operation at `index`. For a poll, shows only the messages around `near`.
+    /// Describes the operation at history index `index`. For a poll, only the messages surrounding the
+    /// message `near` are shown.
     fn witness(&self, index: u32, near: i64) -> WitnessOp {
         /// The maximum number of a poll's messages to show.
         const SHOWN: usize = 4;

@@ -5,8 +5,8 @@ use rustc_hash::FxHashMap;
 use super::operations::{LogAction, LogOperations, OffsetMessage};
 use crate::workload::prelude::*;
 
-/// Finds the greatest lag: the age, at a poll's invocation, of the oldest known message that the process
-/// still had not seen after the poll.
+/// Finds the greatest lag of any poll. A poll's lag is the age of the oldest known message that the process
+/// still has not seen after the poll, measured at the poll's invocation.
 ///
 /// Lag only grows until the process sees more of a key or is reassigned, so only the last poll before such a
 /// change needs checking.

@@ -18,7 +18,8 @@ use self::operations::{LogAction, LogOperations};
 use super::prelude::*;
 use super::txn::{MicroOperation, TxnGenerator};
 
-/// The maximum interval between two crashes with one client. It is divided by the number of clients.
+/// The maximum interval between two client crashes if there is only one client. With several clients, the
+/// interval is divided by their number.
 const MAX_CRASH_INTERVAL: Duration = Duration::from_secs(60);
 /// The time limit for the final polls.
 const FINAL_POLLS_TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -28,8 +29,8 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_millis(400);
 /// A map from keys to offsets.
 type Offsets = BTreeMap<String, i64>;
 
-/// The `kafka` clients. About half of the operations send and half poll. Occasionally a client assigns keys
-/// or crashes.
+/// The `kafka` clients. About half of the operations are sends, and half are polls. Occasionally a client
+/// changes the set of keys that it polls (`assign`), or crashes.
 #[derive(Debug)]
 pub(super) struct Kafka {
     generator: TxnGenerator,
@@ -37,7 +38,8 @@ pub(super) struct Kafka {
     next_crash: Time,
     /// The highest offset sent or polled for each key.
     known: Offsets,
-    /// The highest offsets `(sent, polled)` of each key that has messages not yet polled.
+    /// For each key with messages that have not been polled yet, the highest offset sent and the highest
+    /// offset polled.
     unseen: BTreeMap<String, (i64, i64)>,
 }
 
@@ -46,8 +48,8 @@ struct KafkaClient {
     process: u32,
     /// The offset to poll next for each assigned key.
     positions: Offsets,
-    /// The result of the current poll while its offsets are being committed, and each key's highest offset in
-    /// it.
+    /// The result of the current poll and the highest offset that it returned for each key. They are kept
+    /// here while the client commits those offsets.
     polled: Option<(Value, Offsets)>,
     /// The offset that the final polls must still reach for each key.
     behind: Offsets,
@@ -75,7 +77,8 @@ impl Kafka {
         thread
     }
 
-    /// Records an offset that was sent or polled. The other argument is -1.
+    /// Records that an offset of `key` was sent or polled. Pass the offset as either `sent` or `polled`, and
+    /// set the other argument to -1.
     fn note(&mut self, key: &str, sent: i64, polled: i64) {
         let known = self.known.entry(key.to_owned()).or_insert(-1);
         *known = sent.max(polled).max(*known);
@@ -308,8 +311,8 @@ pub(super) fn check(history: &History) -> WorkloadResult {
 
 /// Returns a warning if the offsets are so large that real Maelstrom would run out of memory.
 fn huge_offsets_warning(operations: &LogOperations<'_>) -> Option<String> {
-    /// Maelstrom's checker allocates a slot for every offset of every key from 0 on. This many take
-    /// gigabytes.
+    /// The limit on the sum of all keys' highest offsets. Maelstrom's checker allocates a slot for every
+    /// offset from 0 to the highest, so at this limit it needs gigabytes of memory.
     const MAX_OFFSET_SUM: i64 = 500_000_000;
     let mut highest = vec![0_i64; operations.keys.len()];
     for operation in &operations.all {

@@ -29,7 +29,7 @@ pub(super) enum LogAction {
     Send {
         key: usize,
         value: i64,
-        /// `None` if the send did not succeed.
+        /// The offset assigned to the message, or `None` if the send did not succeed.
         offset: Option<i64>,
     },
     /// A successful poll, with the messages returned for each key.

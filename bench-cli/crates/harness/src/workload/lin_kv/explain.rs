@@ -42,8 +42,8 @@ pub(super) fn counterexample(
     let old = in_words(needed);
     let witness = |done: &RegisterOp| witness(history, end(done.begin));
     let writes = || before.iter().filter(|done| !done.action.is_read() && done.action.leaves == needed);
-    // Find the latest write of the needed value. A pending write counts as latest, since it may still take
-    // effect.
+    // Find the latest write of the value that the impossible operation expected to find. A pending write
+    // counts as the latest, since it may still take effect.
     let written = writes().max_by_key(|done| done.end.unwrap_or(u32::MAX));
     let replaced = written.and_then(|written| {
         let is_between = |done: &&RegisterOp| {
@@ -93,7 +93,8 @@ pub(super) fn counterexample(
         Function::Cas => "unchecked-cas",
         _ => name,
     };
-    // Tracing the messages about the newer value tells more than tracing the stale one.
+    // If the value was overwritten, show the messages between nodes that carry the newer value. They reveal
+    // more about the bug than those that carry the stale value.
     let subject = match replaced.map(|(_, newer)| newer.action.leaves) {
         Some(RegisterValue::Int(newer)) => json!(newer),
         _ => crate::json::from_edn(value),

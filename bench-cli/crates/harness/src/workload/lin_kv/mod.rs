@@ -22,14 +22,15 @@ use crate::settings::InvalidSetting;
 /// The number of processes that may use a key before it is replaced by a new one.
 const PROCESSES_PER_KEY: usize = 20;
 
-/// The `lin-kv` clients. Threads form groups of `2 × nodes`, each with its own key. Half of the first group
-/// only read; all other threads write and compare-and-set.
+/// The `lin-kv` clients. The threads are divided into groups of `2 × nodes`, and each group has its own key.
+/// Half of the threads in the first group only read. All other threads perform writes and compare-and-sets.
 #[derive(Debug)]
 pub(super) struct LinKv {
     nodes: usize,
     threads: usize,
     timeout: Duration,
-    /// Each group's current key, and the group's number of crashes when that key was introduced.
+    /// For each group of threads, its current key and the number of crashes that the group had had when it
+    /// switched to that key.
     keys: Vec<(i64, usize)>,
 }
 
@@ -238,7 +239,8 @@ fn action(line: &Op) -> Option<RegisterAction> {
     })
 }
 
-/// Builds Knossos's entries in `results.edn` for a key that is not linearizable.
+/// Builds the `results.edn` entries that Knossos, Maelstrom's linearizability checker, writes for a key that
+/// is not linearizable.
 fn proof(
     history: &History,
     key: i64,

@@ -60,7 +60,7 @@ pub(super) struct RegisterOp {
 pub(super) enum NotLinearized {
     /// The register is not linearizable: no order explains one operation's result.
     Impossible {
-        /// The history index of that operation's completion.
+        /// The history index at which the unexplainable operation completed.
         number: u32,
         /// A sample of the states tried. Each has the register's value and the completion indices of the
         /// running operations not yet applied.
@@ -70,17 +70,17 @@ pub(super) enum NotLinearized {
     TooManyOrders,
 }
 
-/// The remaining work budget, in state comparisons. Each event tops it up, so only unusual histories exhaust
-/// it.
+/// The amount of work that the search may still do, measured in state comparisons. Each event adds to the
+/// budget, so only unusual histories exhaust it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Budget(u64);
 
 impl Budget {
     /// The initial and maximum budget, which also bounds memory use.
     const MAX_COMPARISONS: u64 = 40_000_000;
-    /// The budget that each event adds.
+    /// The number of comparisons added to the budget for each event in the history.
     const PER_EVENT: u64 = 20_000;
-    /// The cost of creating a state.
+    /// The number of comparisons charged to the budget for creating one state.
     const PER_STATE: usize = 20;
 
     pub(super) const fn new() -> Budget {
@@ -99,7 +99,8 @@ struct RegisterState {
     value: RegisterValue,
     /// The running operations already applied, as a bit mask of their slots in [`Register::running`].
     done: u128,
-    /// The number of unanswered operations of each kind already applied.
+    /// How many unanswered operations (those with an unknown outcome) have been applied, counted separately
+    /// for each distinct effect.
     used: Counts,
 }
 
@@ -117,7 +118,8 @@ struct Running {
 struct Register {
     /// The running operations. Each keeps its index, or *slot*, until it completes.
     running: Vec<Option<Running>>,
-    /// The distinct effects of unanswered operations. `unanswered` counts the operations of each kind.
+    /// The distinct effects of the operations whose outcome is unknown. `unanswered` holds the number of such
+    /// operations for each effect.
     kinds: Vec<RegisterAction>,
     unanswered: Counts,
     states: Vec<RegisterState>,
@@ -203,7 +205,8 @@ impl Register {
         for state in self.states.drain(..) {
             self.waiting[state.used.total()].push(state);
         }
-        // Explore states with fewer unanswered operations first, since they make others redundant.
+        // Explore the states that have applied the fewest unanswered operations first, since they can make
+        // the other states redundant.
         for used in 0..=self.unanswered.total() {
             while let Some(mut state) = self.waiting[used].pop() {
                 let read = RegisterAction { needs: Some(state.value), leaves: state.value };
@@ -231,9 +234,9 @@ impl Register {
         Ok(())
     }
 
-    /// Queues the successors of `state`, which has applied `used` unanswered operations, and returns how many
-    /// there are. `same[kind]` masks the running operations with the same effect as that kind of unanswered
-    /// one.
+    /// Queues the successors of `state` and returns their number. `used` is the number of unanswered
+    /// operations that `state` has applied. `same[kind]` is a bit mask of the running operations whose effect
+    /// equals `self.kinds[kind]`.
     fn add_successors(&mut self, state: RegisterState, used: usize, same: &[u128]) -> usize {
         let before = self.waiting[used].len() + self.waiting[used + 1].len();
         for (slot, running) in self.running.iter().enumerate() {
@@ -282,7 +285,7 @@ impl Counts {
 
     /// Returns whether every count is at most the corresponding count in `other`.
     fn is_part_of(self, other: Counts) -> bool {
-        // Without short-circuiting, this compiles to one vector comparison.
+        // Use `&` instead of the short-circuiting `&&`, so that this compiles to a single SIMD comparison.
         self.0.iter().zip(other.0).fold(true, |is_part, (own, other)| is_part & (*own <= other))
     }
 

@@ -16,7 +16,8 @@ use serde_json::Value as Json;
 use super::{ConsistencyModels, KeyType, cycle_search, explain, refused, registers};
 use crate::workload::prelude::*;
 
-/// Anomaly types that mean `adya` cannot analyse the history. It reports them only on request.
+/// The anomaly types that indicate that `adya` cannot analyse the history. `adya` reports them only if they
+/// are requested explicitly.
 const NOT_ANALYSED: [&str; 3] = ["duplicate-appends", "duplicate-writes", "unexpected-txn-micro-op-types"];
 
 /// Checks that the history satisfies all of the consistency `models`.
@@ -49,7 +50,8 @@ pub(in super::super) fn check(
     let mut ruled_out = (BTreeSet::from_iter(not), BTreeSet::from_iter(also_not));
     let mut is_valid = report.valid != adya::Valid::False;
     if store == KeyType::Registers {
-        // Maelstrom's register checker ignores an abandoned search; any other anomaly makes the run invalid.
+        // Maelstrom's register checker ignores a cycle search that timed out. Any other anomaly makes the run
+        // invalid.
         anomalies.remove(cycle_search::TIMEOUT);
         let own = registers::reads_of_later_writes(&transactions);
         if !own.is_empty() && model::prohibited_by(models.names()).contains("G1c") {
@@ -83,7 +85,8 @@ pub(in super::super) fn check(
             true if store == KeyType::Lists => Vec::new(),
             true => vec![("anomaly-types", Value::List(Vec::new())), ("anomalies", Value::Nil)],
         },
-        // Failed transactions or mismatched replies already explain an empty dependency graph.
+        // Do not report an empty dependency graph if failed transactions or mismatched replies already
+        // explain it.
         stories: if is_empty && (is_refused || mismatch.is_some()) {
             Vec::new()
         } else {
@@ -119,7 +122,8 @@ fn details(
 
 /// Returns a note if every read was empty despite writes. Weak models allow that, but it suggests a bug.
 fn empty_reads(history: &adya::History) -> Option<String> {
-    /// With fewer reads or writes, a correct node may never be asked for a key that was written.
+    /// The minimum number of reads and of writes for this note. With fewer, it may be that no client ever
+    /// read a key that had been written.
     const MIN_OPERATIONS: usize = 20;
     let done = history.ops.iter().filter(|op| op.kind == AdyaOpType::Ok).flat_map(|op| &op.value);
     let (reads, writes): (Vec<&Mop>, Vec<&Mop>) = done.partition(|mop| matches!(mop, Mop::Read { .. }));

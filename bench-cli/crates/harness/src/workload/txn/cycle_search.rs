@@ -16,13 +16,15 @@ pub(super) const TIMEOUT: &str = "cycle-search-timeout";
 /// The largest component, in transactions, that is searched exhaustively.
 const MAX_COMPONENT: usize = 1_000;
 
-/// A century. `adya` adds its timeout to the current time, so `Duration::MAX` would overflow.
+/// A timeout that never expires in practice: one century. `Duration::MAX` would overflow, because `adya` adds
+/// the timeout to the current time.
 const NO_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 
 /// Checks a history as `adya::check` does, but ignores `options.timeout`.
 ///
-/// If a component exceeds [`MAX_COMPONENT`], the linear tests of the whole history decide the verdict, and
-/// example cycles come from windows of consecutive transactions.
+/// If a strongly connected component has more than [`MAX_COMPONENT`] transactions, the verdict comes from
+/// `adya`'s linear-time tests of the whole history. Example cycles are then searched for in windows of
+/// consecutive transactions.
 pub(super) fn check(history: &History, workload: Workload, options: &Opts) -> Report {
     let run =
         |history: &History, timeout| adya::check(history, workload, &Opts { timeout, ..options.clone() });
@@ -34,7 +36,8 @@ pub(super) fn check(history: &History, workload: Workload, options: &Opts) -> Re
     let is_conclusive = has_linear_tests(options);
     if !report.anomalies.is_empty() || !is_conclusive {
         let anomalies = windows(history).flat_map(|window| run(&window, NO_TIMEOUT).anomalies.into_values());
-        // Only cycles carry over: other anomalies of a window may come from the transactions that it lacks.
+        // Take only the cycles from each window. Its other anomalies may be false alarms, caused by the
+        // absence of the transactions outside the window.
         add_cycles(&mut report, anomalies.flatten().filter(is_cycle));
     }
     report.valid = if !report.anomalies.is_empty() {
@@ -49,8 +52,9 @@ pub(super) fn check(history: &History, workload: Workload, options: &Opts) -> Re
     report
 }
 
-/// Returns whether the linear tests detect every cycle that the models prohibit. They do not for models such as
-/// consistent-view, which prohibit G-single but are weaker than snapshot isolation and repeatable read.
+/// Returns whether `adya`'s linear-time tests detect every cycle that the requested consistency models
+/// prohibit. This is false for models such as consistent-view, which prohibit G-single but are weaker than
+/// snapshot isolation and repeatable read.
 fn has_linear_tests(options: &Opts) -> bool {
     let prohibited = model::prohibited_by(&options.models.iter().map(String::as_str).collect::<Vec<_>>());
     !prohibited.contains("G-single-item")
@@ -74,8 +78,9 @@ fn is_cycle(anomaly: &Anomaly) -> bool {
     anomaly.detail["steps"].is_array()
 }
 
-/// Adds cycles to a report, with the models that they rule out. As in `adya`, a cycle replaces the weaker cycle
-/// types that it implies, and the `…-cycle-exists` anomalies of the models that it rules out.
+/// Adds cycles to a report, along with the consistency models that they violate. As in `adya`, adding a cycle
+/// removes the weaker cycle types that it implies. It also removes the `…-cycle-exists` anomalies of the
+/// violated models.
 fn add_cycles(report: &mut Report, cycles: impl Iterator<Item = Anomaly>) {
     let identity =
         |cycle: &Anomaly| (cycle.kind.clone(), cycle.ops.iter().copied().collect::<BTreeSet<u64>>());

@@ -8,8 +8,8 @@ use serde_json::Value as Json;
 use crate::checker::counterexample::CAUSES_FIRST;
 use crate::workload::prelude::*;
 
-/// Returns one counterexample per anomaly type, causes first, each from the anomaly with the fewest
-/// transactions.
+/// Returns one counterexample per anomaly type, with causes ordered before their effects. For each type, the
+/// anomaly that involves the fewest transactions is used.
 pub(super) fn counterexamples(
     history: &History,
     anomalies: &BTreeMap<String, Vec<adya::Anomaly>>,
@@ -135,8 +135,8 @@ fn counterexample(history: &History, anomaly: &adya::Anomaly, name: &str) -> Cou
     }
 }
 
-/// Removes the trailing parenthesis from `adya`'s explanation. An `(expected …)` becomes part of the
-/// sentence.
+/// Removes the trailing parenthesized note from `adya`'s explanation. A note of the form `(expected …)` is
+/// worked into the sentence instead.
 fn without_notes(text: &str) -> String {
     match text.strip_suffix(')').and_then(|text| text.rsplit_once(" (")) {
         Some((start, note)) => match note.strip_prefix("expected ") {

@@ -15,8 +15,8 @@ pub struct MicroOperation {
 /// is written to a key twice.
 #[derive(Debug)]
 pub struct TxnGenerator {
-    /// The active keys, each with the last value written to it. Each slot is twice as likely as the previous
-    /// one.
+    /// The active keys, each with the last value written to it. Each entry is twice as likely to be chosen as
+    /// the one before it.
     pool: Vec<(i64, i64)>,
     next_key: i64,
     max_length: u64,

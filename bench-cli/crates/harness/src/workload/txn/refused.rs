@@ -57,7 +57,8 @@ fn odd_key(history: &adya::History) -> Option<Uncheckable> {
 /// Finds an element of a key's longest list that no transaction appended. Elle looks only at the longest
 /// list.
 fn invented_element(history: &adya::History) -> Option<Uncheckable> {
-    // The end of a history can have invocations without a completion.
+    // Take each transaction's appends from its completion, or from its invocation if the history ends before
+    // the transaction completes.
     let ended = history
         .ops
         .iter()

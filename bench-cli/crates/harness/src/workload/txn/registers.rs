@@ -52,8 +52,8 @@ pub(super) fn ambiguous_read(history: &adya::History) -> Option<(u32, Id, Id)> {
     })
 }
 
-/// Makes duplicate writes that no transaction read unique. Elle checks such a history, but `adya` would
-/// refuse it.
+/// Renames values that several transactions wrote but none read, so that every write is unique. Elle accepts
+/// a history with such duplicates, but `adya` would refuse it.
 ///
 /// As in Elle, each of the writes is ordered after every value that any of the writers read from the
 /// register.
@@ -70,7 +70,8 @@ pub(super) fn disambiguate_writes(history: &mut adya::History) {
     }
 }
 
-/// Replaces the value of a transaction's last write to a key, and of its later reads, by a unique string.
+/// Replaces the value of a transaction's last write to a key with a unique string. The transaction's later
+/// reads of that value are updated to match.
 fn rename(history: &mut adya::History, writer: usize, write: (Id, Id)) {
     let name = format!("{} of T{}", history.show(write.1), history.ops[writer].index);
     let new = history.interner.intern(Scalar::Str(name));
