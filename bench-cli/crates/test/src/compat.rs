@@ -1,4 +1,4 @@
-//! Methods of earlier releases. Nothing in this workspace may use them, and nothing new belongs here.
+//! Methods kept for compatibility with earlier releases. Do not use them in this workspace or add new ones.
 
 use bench_harness::run::SetupError;
 

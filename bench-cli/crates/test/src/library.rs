@@ -13,7 +13,7 @@ use crate::options::usage::PROGRAM;
 use crate::plan::{Keep, RunReport, TestPlan};
 use crate::runner::Repetition;
 
-/// Without optimization, deeply nested replies need more stack than a test thread has.
+/// The stack size in bytes. In a debug build, deeply nested replies would overflow a test thread's stack.
 const STACK_BYTES: usize = 16 << 20;
 
 /// Tests a node as `bench-cli test` does with these flags, with the same verdict.
@@ -72,8 +72,9 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
     }
 }
 
-/// Splits `flags` at white space. Quotes group words only in flags that need them, so that a node's arguments
-/// after `--` can contain JSON.
+/// Builds the command line by splitting `flags` at white space. Shell quoting applies only if `flags`
+/// contains `--node-args` or `--node-env`. Otherwise quotes are kept, so that a node's arguments after `--`
+/// can contain JSON.
 fn arguments(bin: &Path, flags: &str) -> Vec<OsString> {
     let plain = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
     let may_quote = flags.contains("--node-args") || flags.contains("--node-env");
@@ -97,7 +98,7 @@ fn run_plan(mut plan: TestPlan) -> Result<(), NodeFailure> {
     report.failure().map_or(Ok(()), |run| Err(NodeFailure::from_run(run, folder.keep())))
 }
 
-/// Why a node failed a test, as text for people.
+/// A human-readable explanation of why a node failed a test.
 #[derive(thiserror::Error)]
 #[error("{0}")]
 pub struct NodeFailure(String);
@@ -108,7 +109,8 @@ impl NodeFailure {
     }
 
     fn from_run(run: &RunReport, folder: PathBuf) -> NodeFailure {
-        // Without a challenge, the explanation itself begins with what went wrong.
+        // Only a challenge needs a verdict line. Otherwise the explanation already begins with what went
+        // wrong.
         let verdict = run.case.challenge.map(|_| run.sentence()).unwrap_or_default();
         let mut paragraphs = vec![verdict, run.explanation.trim().to_owned()];
         paragraphs.extend(run.page.iter().map(|page| match page {

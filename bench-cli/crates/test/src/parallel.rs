@@ -14,7 +14,7 @@ pub fn cores() -> NonZeroUsize {
 
 thread_local!(static IS_WORKER: Cell<bool> = const { Cell::new(false) });
 
-/// Returns whether [`in_parallel`] spawned this thread, so that its siblings keep the other cores busy.
+/// Returns whether [`in_parallel`] spawned this thread. If so, its other threads are using the other cores.
 pub(crate) fn is_worker_thread() -> bool {
     IS_WORKER.get()
 }
@@ -28,8 +28,8 @@ pub fn in_parallel<I: Send, R: Send>(
     take: impl FnMut(R) -> bool,
 ) {
     let (sender, results) = mpsc::channel();
-    // Each item queues a channel for its result, which fixes the order. Once `results` is dropped, no further
-    // item starts.
+    // Each item gets a channel for its result, and the channels are queued in the order of the items. Once
+    // `results` is dropped, no further item is started.
     let items = items.map_while(move |item| {
         let (slot, result) = mpsc::channel();
         sender.send(result).ok().map(|()| (item, slot))

@@ -21,7 +21,7 @@ pub struct Challenge {
     pub limits: Option<EfficiencyLimits>,
 }
 
-/// One `maelstrom test` command of a challenge. Only 6b has two.
+/// One `maelstrom test` command of a challenge. Challenge 6b has two stages, and all others have one.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Stage {
     workload: WorkloadKind,
@@ -36,7 +36,7 @@ pub struct Stage {
     partitions: bool,
 }
 
-/// Exclusive upper bounds on the cost of a broadcast.
+/// Exclusive upper bounds on the messages per operation and the latencies of a broadcast run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct EfficiencyLimits {
     pub msgs_per_op: f64,
@@ -181,7 +181,7 @@ impl Stage {
         }
     }
 
-    /// Returns the settings that the challenge's page spells out, as names and values.
+    /// Returns the names and values of the settings that the challenge's web page states explicitly.
     pub fn explicit_settings(&self) -> Vec<(&'static str, String)> {
         let all = [
             ("workload", Some(self.workload.to_string())),
@@ -216,7 +216,8 @@ impl Stage {
     }
 }
 
-/// Returns the settings of `maelstrom test` without flags, except that Maelstrom's workload is `lin-kv`.
+/// Returns the default settings of `maelstrom test`. Only the workload differs: Maelstrom's default is
+/// `lin-kv`.
 pub fn maelstrom_defaults() -> Settings {
     Settings {
         node_count: 5,

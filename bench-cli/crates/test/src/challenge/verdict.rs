@@ -25,16 +25,17 @@ pub enum ChallengeOutcome {
     PassedWithoutMessages,
     /// The run overrode these flags of the challenge, so it proves nothing about the challenge.
     Deviates(String),
-    /// Maelstrom's checker passes a counter that was never read at the end. The challenge does not.
+    /// The counter was never read at the end of the run. Maelstrom's checker accepts this, but the challenge
+    /// fails.
     NoFinalRead,
-    /// The cost of a broadcast, which may be within the limits or not.
+    /// The measured message count and latencies of a broadcast run, whether or not they meet the limits.
     Efficiency {
         limits: EfficiencyLimits,
         msgs_per_op: f64,
         median_ms: f64,
         max_ms: f64,
     },
-    /// Passed 5c, which asks for few messages but sets no limit.
+    /// The run passed challenge 5c, which asks for a low message count but sets no limit on it.
     LogCost {
         msgs_per_op: f64,
         lin_kv_per_op: f64,
@@ -126,7 +127,8 @@ fn is_unread_counter(history: &History) -> bool {
         && !history.events().iter().any(|event| event.is_final && event.kind == OpType::Ok)
 }
 
-/// A metric that the run lacks counts as infinite, and so exceeds its limit.
+/// Compares a broadcast run's measurements with `limits`. A missing measurement is treated as infinite, and
+/// so exceeds its limit.
 fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> ChallengeOutcome {
     let [median_ms, max_ms] =
         measured.stable_latencies.map_or([f64::INFINITY; 2], |ms| [ms.median as f64, ms.max as f64]);
@@ -164,7 +166,7 @@ impl fmt::Display for ChallengeVerdict {
             ChallengeOutcome::Efficiency { .. } => {
                 let is_passed = self.is_passed();
                 let metrics = self.outcome.limited_metrics();
-                // A failure lists only the metrics that caused it.
+                // If the run failed, show only the metrics that exceeded their limits.
                 let shown = metrics.iter().filter(|metric| is_passed || !metric.is_within_limit());
                 let shown: Vec<String> = shown.map(ToString::to_string).collect();
                 let verb = if is_passed { "is passed" } else { "failed" };

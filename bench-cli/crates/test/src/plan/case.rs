@@ -26,7 +26,7 @@ pub struct TestCase {
     pub count: u64,
     /// Whether an anomaly that Maelstrom's checker overlooks fails the run.
     pub strict: bool,
-    /// Replaces the generated operations and faults.
+    /// A fixed schedule of operations and faults to use instead of randomly generated ones.
     pub scenario: Option<Arc<Scenario>>,
 }
 
@@ -53,7 +53,8 @@ impl TestCase {
             .map(move |index| TestConfig { seed: first.wrapping_add(index), ..self.config.clone() })
     }
 
-    /// Returns the shell command for the runs of this case. `program` is the name of bench-cli in it.
+    /// Returns the shell command that repeats the runs of this case. `program` is the name used to invoke
+    /// bench-cli.
     pub fn command(&self, program: &str) -> String {
         self.command_with(program, self.flags())
     }
@@ -74,7 +75,8 @@ impl TestCase {
         Some(replay::plan_text(&shell::join(&self.flags()), self.scenario.as_ref()?, &self.config.names))
     }
 
-    /// Returns the flags of `test` that describe the runs, without those for the node.
+    /// Returns the `bench-cli test` flags that describe the runs, excluding those that specify the node
+    /// program.
     fn flags(&self) -> Vec<String> {
         let TestConfig { settings, names, seed, clock, max_operations, output_kill, .. } = &self.config;
         let (node_count, workload) = (settings.node_count, settings.workload);
@@ -106,7 +108,8 @@ impl TestCase {
         words
     }
 
-    /// Returns the `soak` command that holds the node to the same faults and guarantees as this case.
+    /// Returns a `soak` command that tests the node with the same faults and required guarantees as this
+    /// case.
     pub fn soak_command(&self, program: &str) -> String {
         const DEMANDS: [&str; 7] = [
             "workload",
@@ -132,7 +135,7 @@ impl TestCase {
                 words.extend([format!("--{}", setting.flag()), setting.text_of(settings)]);
             }
         }
-        // A search gives each run a folder of its own.
+        // Omit `DATA_DIR` from the command, since `soak` gives each run its own data directory.
         let mut node = node.clone();
         node.env.retain(|(name, _)| name != DATA_VARIABLE);
         command_line(program, words, &node)
@@ -148,7 +151,7 @@ fn command_line(program: &str, mut words: Vec<String>, node: &NodeCommand) -> St
         words.push("--".to_owned());
         words.extend(node.args.iter().cloned());
     }
-    // Nodes inherit this variable, so it is an input of the run.
+    // Nodes inherit this environment variable, so the command must set it to reproduce the run.
     let variable = std::env::var(BATCH_TIMEOUT_VARIABLE)
         .map(|value| format!("{BATCH_TIMEOUT_VARIABLE}={} ", shell::quote(&value)));
     format!("{}{program} {}", variable.unwrap_or_default(), shell::join(&words))

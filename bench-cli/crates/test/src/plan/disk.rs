@@ -1,4 +1,4 @@
-//! The disk space of a plan: which runs keep their files, and whether those fit.
+//! Decides which runs of a test plan keep their files, and warns if those files will not fit on the disk.
 
 use std::fs;
 use std::path::Path;
@@ -25,7 +25,7 @@ impl Keep {
         match self {
             Keep::All => true,
             Keep::Failed => verdict != Verdict::Passed,
-            // The caller has yet to check the history of an interrupted run.
+            // Keep an interrupted run's files, because the caller still has to check its history.
             Keep::None => verdict == Verdict::Interrupted,
         }
     }
@@ -38,8 +38,9 @@ pub(super) struct DiskWatch {
 }
 
 impl DiskWatch {
-    /// Checks the space for the rest of `plan`, of which `done` runs of the case at `index` have finished.
-    /// `last` is the folder of the last of those; its size replaces the estimate, which lacks the nodes' logs.
+    /// Checks whether the remaining runs of `plan` will fit on the disk. `index` is the current case, and
+    /// `done` is the number of its finished runs. `last` is the folder of the latest run. If given, its
+    /// actual size is used instead of the estimate, which does not include the nodes' logs.
     pub(super) fn check(&mut self, plan: &TestPlan, index: usize, done: u64, last: Option<&Path>) {
         if self.has_warned {
             return;
@@ -60,7 +61,8 @@ impl DiskWatch {
     }
 }
 
-/// Describes the lack of space, if any. `runs` holds a number of runs and the bytes of each, per case.
+/// Returns a warning if the runs need more than `free` bytes. `runs` has one entry per case: the number of
+/// runs, and the size of one run in bytes.
 fn shortage(runs: &[(u64, u64)], keep: Keep, free: u64) -> Option<String> {
     let largest = runs.iter().map(|&(_, size)| size).max()?;
     let total = runs.iter().map(|&(runs, size)| runs.saturating_mul(size)).fold(0, u64::saturating_add);
@@ -81,14 +83,16 @@ fn shortage(runs: &[(u64, u64)], keep: Keep, free: u64) -> Option<String> {
     })
 }
 
-/// Estimates the bytes in a run's folder. The constants are from runs of echo, broadcast and kafka.
+/// Estimates the size of a run's folder in bytes. The constants were measured on the echo, broadcast and
+/// kafka workloads.
 fn estimated_size(config: &TestConfig) -> u64 {
     const BYTES_PER_RUN: f64 = 150e3;
     const BYTES_PER_OPERATION: f64 = 600.0;
     let settings = &config.settings;
     let operations = settings.rate * settings.time_limit.as_secs_f64();
     let operations = config.max_operations.map_or(operations, |max| operations.min(max as f64));
-    // Half of a set's operations are reads, which list half of all values on average, in two history files.
+    // In a set workload, half of the operations are reads. On average, a read lists half of all values, and
+    // it is written to two history files.
     let values = if settings.workload.is_set() { operations / 2.0 } else { 0.0 };
     let reads = values * values * (values.max(1.0).log10() + 1.0);
     (BYTES_PER_RUN + BYTES_PER_OPERATION * operations + reads) as u64

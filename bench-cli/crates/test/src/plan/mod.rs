@@ -1,4 +1,5 @@
-//! The test loop. `bench-cli test` in all formats, `soak` and the library functions are views of its report.
+//! The loop that executes the runs of a test. `bench-cli test`, `soak` and the library functions all produce
+//! their output from its report.
 
 mod case;
 mod disk;
@@ -22,18 +23,19 @@ pub struct TestPlan {
     pub keep: Keep,
 }
 
-/// Follows a plan as it runs. The methods are listed in the order in which they are called.
+/// Receives progress callbacks while a plan runs. The methods are listed in the order in which they are
+/// called.
 pub trait Observer {
     fn case_started(&mut self, _index: usize, _case: &TestCase) {}
 
     fn run_started(&mut self, _config: &TestConfig) {}
 
-    /// Called once the clock of a run that was to be simulated is certain, with the reason if it fell back
-    /// to real time.
+    /// Called once it is known whether a run can use simulated time as requested. If it cannot, `fallback` is
+    /// the reason why it uses real time instead.
     fn clock_decided(&mut self, _config: &TestConfig, _fallback: Option<&str>) {}
 
-    /// Called with the verdict and the full history. For a failed run, the check that its seed repeats it
-    /// follows, which can take as long again.
+    /// Called when a run has been judged, with its report and full history. A failed run is then repeated to
+    /// check that its seed reproduces it, which can take as long as the run itself.
     fn run_judged(&mut self, _report: &RunReport, _run: &ExecutedRun) {}
 
     fn run_finished(&mut self, _report: &RunReport) {}

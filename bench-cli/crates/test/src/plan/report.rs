@@ -1,4 +1,4 @@
-//! The outcome of a test plan: one verdict per run, and everything that its views show.
+//! The outcome of a test plan: one verdict per run, and the details that the output formats need.
 
 use bench_harness::scenario::Scenario;
 use std::path::PathBuf;
@@ -20,7 +20,8 @@ use crate::runner::{ExecutedRun, FAILED_STATUS, PLAN_FILE, Repetition, RunError,
 /// Maelstrom's exit status for a run that ended without results.
 pub const CRASHED_STATUS: u8 = 255;
 
-/// The runs that a plan executed. Of each challenge, only the last run can have failed.
+/// The reports of the runs that a plan executed. A challenge stops at its first failure, so only its last run
+/// can have failed.
 #[derive(Debug)]
 pub struct TestReport {
     pub runs: Vec<RunReport>,
@@ -55,21 +56,21 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Whether the run shows a fault in the node's behaviour, which is worth repeating.
+    /// Returns whether the verdict points to a bug in the node, so that the run is worth reproducing.
     pub fn blames_node(self) -> bool {
         matches!(self, Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Unknown | Verdict::Crashed)
     }
 }
 
-/// The outcome of one run. It holds no history, so a plan can keep thousands.
+/// The outcome of one run. It does not include the history, so thousands of reports fit in memory.
 #[derive(Debug)]
 pub struct RunReport {
-    /// The case as it was run: with this run's seed, and the clock that it really had.
+    /// The test case, with the seed and the clock that this run actually used.
     pub case: TestCase,
     pub verdict: Verdict,
     /// The checker's verdict, if the run has results.
     pub validity: Option<Validity>,
-    /// Present for a valid run of a challenge.
+    /// Whether the run passed its challenge. `None` if there is no challenge, or the run is not valid.
     pub challenge: Option<ChallengeVerdict>,
     /// What is wrong, in one line. Empty if the run passed.
     pub headline: String,
@@ -84,13 +85,13 @@ pub struct RunReport {
     pub page: Option<Result<PathBuf, String>>,
     /// Why the run fell back to real time.
     pub fallback: Option<String>,
-    /// The stalls and message faults that took effect, in words.
+    /// A description of the thread stalls and message faults that took effect.
     injections: String,
     /// The file with the run's plan, if it followed one.
     plan: Option<PathBuf>,
-    /// Whether the seed repeats a failure.
+    /// For a failed run, whether a second run with the same seed reproduced it.
     pub repetition: Option<Repetition>,
-    /// The signal that ended the run, or the check of its repetition.
+    /// The signal that interrupted either the run or the second run that tried to reproduce it.
     pub signal: Option<Signal>,
     pub elapsed: Duration,
 }
@@ -190,7 +191,7 @@ impl RunReport {
         }
     }
 
-    /// Saves the plan in the run's folder, where the repeat command finds it.
+    /// Saves the run's scenario as a plan file in its folder, so that `--replay` can repeat the run.
     pub(super) fn write_plan(&mut self) {
         let (Some(text), Some(directory)) = (self.case.plan_text(), &self.directory) else { return };
         let file = directory.join(PLAN_FILE);
@@ -247,7 +248,8 @@ impl RunReport {
         }
     }
 
-    /// Returns Maelstrom's exit status for this verdict, or the shell's for a signal.
+    /// Returns the exit status that Maelstrom uses for this verdict. After a signal, returns 128 plus the
+    /// signal's number, as shells do.
     pub fn exit_status(&self) -> u8 {
         if let Some(signal) = self.signal {
             return 128 + signal.as_raw() as u8;
@@ -261,8 +263,8 @@ impl RunReport {
         }
     }
 
-    /// Returns the command that repeats this run. One of several stages is spelled out in flags, since
-    /// `--challenge` would run the others, too.
+    /// Returns the command that repeats this run. If its challenge has several stages, the command lists this
+    /// stage's flags explicitly, since `--challenge` would run all stages.
     pub fn command(&self, program: &str) -> String {
         if let Some(plan) = &self.plan {
             return self.case.replay_command(program, plan);
@@ -271,7 +273,8 @@ impl RunReport {
         TestCase { challenge, ..self.case.clone() }.command(program)
     }
 
-    /// Offers the command of a failed run. Promises an exact repetition only if a second run has shown one.
+    /// Returns advice on how to repeat a failed run, including the command. The text promises an exact
+    /// repetition only if a second run has confirmed it.
     pub fn repeat_advice(&self, program: &str) -> String {
         let command = self.command(program);
         let caveat = match self.repetition.unwrap_or(Repetition::Unchecked) {

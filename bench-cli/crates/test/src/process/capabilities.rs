@@ -15,18 +15,18 @@ pub fn drop_sys_time() -> std::io::Result<()> {
 
     // Changing the bounding set needs CAP_SETPCAP, which ordinary users lack.
     let is_bounded = remove_capability_from_bounding_set(CapabilitySet::SYS_TIME).is_ok();
-    // A sandbox that hides capabilities is no reason to refuse a run.
+    // Some sandboxes do not allow reading capabilities. Let the run proceed in that case.
     let Ok(mut sets) = capabilities(None) else { return Ok(()) };
     if !(sets.permitted | sets.inheritable).contains(CapabilitySet::SYS_TIME) {
         return Ok(());
     }
-    // The kernel removes from the ambient set whatever is not inheritable.
+    // The ambient set needs no change: the kernel clears a capability there once it is not inheritable.
     for set in [&mut sets.effective, &mut sets.permitted, &mut sets.inheritable] {
         set.remove(CapabilitySet::SYS_TIME);
     }
     set_capabilities(None, sets)?;
     if !is_bounded && rustix::process::geteuid().is_root() {
-        // Otherwise execve gives root the whole bounding set again.
+        // Without `no_new_privs`, `execve` would give root all capabilities in the bounding set again.
         set_no_new_privs(true)?;
     }
     Ok(())

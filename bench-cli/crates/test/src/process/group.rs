@@ -8,7 +8,8 @@ use rustix::process::{Pid, Signal, getpgid, kill_process, kill_process_group, te
 
 use super::guard;
 
-/// A process group, killed when dropped. The guard kills it if this process is killed.
+/// A process group that is killed when this value is dropped. If this process is killed first, the guard
+/// process kills the group.
 #[derive(Debug)]
 pub struct ProcessGroup(Pid);
 
@@ -30,7 +31,8 @@ impl ProcessGroup {
         }
     }
 
-    /// Sends SIGQUIT to the processes that handle it, such as Go and the JVM. Others would dump core.
+    /// Sends SIGQUIT to the processes that have a handler for it, such as Go programs and the JVM. Other
+    /// processes are skipped, because the signal would make them dump core.
     ///
     /// # Errors
     /// If the system has no `/proc`.

@@ -37,7 +37,8 @@ impl Guard {
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
-            // Do not keep the working directory's file system from being unmounted.
+            // Leave the current directory, so that the guard does not prevent its file system from being
+            // unmounted.
             .current_dir("/")
             // Signals to this process's group (Ctrl-C, a supervisor) must not reach the guard.
             .process_group(0)
@@ -75,7 +76,7 @@ pub fn main() {
     let _ = std::fs::write("/proc/self/comm", "bench-guard");
     let guarded = orphans::identity(parent_id());
     for group in remaining_groups(io::stdin().lock()) {
-        // ESRCH: the group ended by itself.
+        // Ignore errors: ESRCH means that the group has already exited.
         let _ = kill_process_group(group, Signal::KILL);
     }
     if let Some(guarded) = guarded {
@@ -88,7 +89,7 @@ fn remaining_groups(changes: impl BufRead) -> Vec<Pid> {
     let mut groups = BTreeSet::new();
     for line in changes.lines().map_while(Result::ok) {
         let Some((change, number)) = line.split_at_checked(1) else { continue };
-        // Killing group 1 means `kill(-1)`, which signals every process that this user may signal.
+        // Never accept group 1: killing it means `kill(-1)`, which signals all of this user's processes.
         let Some(group) = number.parse::<i32>().ok().filter(|&number| number > 1) else { continue };
         match change {
             "+" => drop(groups.insert(group)),

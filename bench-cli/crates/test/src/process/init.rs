@@ -42,7 +42,8 @@ fn start() -> io::Result<(Child, Signals)> {
     let mut arguments = env::args_os();
     let mut program = Command::new(env::current_exe()?);
     program.arg0(arguments.next().unwrap_or_default()).args(arguments);
-    // In its own process group, the child gets Ctrl-C only once: forwarded by this process.
+    // Give the child its own process group, so that it receives Ctrl-C only once, when this process forwards
+    // it.
     let child = program.process_group(0).spawn()?;
     Ok((child, Signals::new([SIGINT, SIGTERM, SIGHUP])?))
 }

@@ -39,14 +39,15 @@ use self::traced::{SimulatedProcess, Start, Workers};
 use crate::runner::error::RunError;
 use crate::wire::protocol_error::ProtocolError;
 
-/// The longest line that is read as a message, in bytes. A read of ten million values fits.
+/// The maximum length of a message line, in bytes. It is enough for a reply that lists ten million values.
 pub(crate) const MAX_LINE_BYTES: usize = 128 << 20;
 /// The size above which an unterminated line on stderr is treated as complete.
 const MAX_STDERR_LINE_BYTES: usize = 64 << 10;
 const LOG_BUFFER_BYTES: usize = 32 << 10;
 
-/// Variables that depend on where and how a shell started bench-cli. Their lengths would shift a node's heap,
-/// and with it the garbage collections of a run that is to repeat.
+/// Environment variables that depend on where and how a shell started bench-cli. Simulated nodes do not get
+/// them: their lengths would change a node's heap layout and the timing of its garbage collections, so that
+/// the same seed could give a different run.
 const SHELL_STATE: [&str; 4] = ["_", "PWD", "OLDPWD", "SHLVL"];
 
 /// A running node.
@@ -124,7 +125,7 @@ impl NodeProcess {
         capabilities::drop_sys_time()?;
         // The orphan mark identifies the run by a path inside its directory.
         let mark = orphans::mark(&log_path);
-        // Someone may follow the log of a run in real time.
+        // In real time, do not buffer the log, since the user may be watching it with `tail -f`.
         let log = NodeLog::open(log_path, if let Host::Real = host { 0 } else { LOG_BUFFER_BYTES })?;
         let mut execute = |mut command: Command| {
             command.envs(program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
@@ -135,8 +136,8 @@ impl NodeProcess {
                     command.envs(mark.clone());
                     RealProcess::start(command).map(Execution::Real).map_err(simtime::Error::Start)
                 }
-                // No orphan mark: traced processes cannot outlive the run, and their environment must be the
-                // same in every run.
+                // Do not set the variable that marks orphans. Traced processes cannot outlive the run, and
+                // their environment must be the same in every run.
                 Host::Simulated { workers, start } => {
                     for name in SHELL_STATE {
                         command.env_remove(name);
@@ -180,7 +181,8 @@ impl NodeProcess {
         !self.stdout.is_closed && self.refused.is_none()
     }
 
-    /// Writes `line`, the message `id`, to the node's stdin. Returns the number of input bytes still pending.
+    /// Writes `line`, which holds the message with ID `id`, to the node's stdin. Returns the number of input
+    /// bytes still pending.
     pub(crate) fn send(&mut self, now: Time, id: u64, line: &str) -> usize {
         match &mut self.execution {
             Execution::Real(process) => {
@@ -231,7 +233,8 @@ impl NodeProcess {
         self.stdout.lines = LineSplitter::default();
     }
 
-    /// Copies new stderr output to the node's log. Returns how much the log kept, and the complete lines.
+    /// Copies new stderr output to the node's log. Returns whether the log truncated or skipped the output,
+    /// along with the new complete lines.
     pub(crate) fn read_stderr(&mut self, now: Time) -> io::Result<(LogWrite, Vec<String>)> {
         let write = self.log.write(self.execution.read(now, Stream::Stderr, &mut self.stderr))?;
         Ok((write, self.stderr.take_lines(MAX_STDERR_LINE_BYTES)))
@@ -249,7 +252,8 @@ impl NodeProcess {
         }
     }
 
-    /// Describes how the node exited, with the cause if its executable reveals one. `None` while it runs.
+    /// Describes how the node exited, and adds the cause if inspecting its executable reveals one. Returns
+    /// `None` while the node is running.
     pub(crate) fn end(&mut self) -> Option<String> {
         /// The exit codes with which `env` and shells report that they could not run a program.
         const NOT_RUN: [i32; 2] = [126, 127];

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use crate::store::explain;
 
-/// How much of a node's stderr is kept, in bytes. The beginning shows how a failure started.
+/// The maximum size of a node's log, in bytes. The beginning is kept, since it shows how a failure started.
 pub const MAX_LOG_BYTES: u64 = 64 << 20;
 
 /// The note at the end of a truncated file.
@@ -26,11 +26,11 @@ pub(crate) struct NodeLog {
 /// How much of a write the log kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogWrite {
-    /// The whole write.
+    /// All of the bytes were written.
     Complete,
-    /// A part: this write reached the limit. The log keeps nothing from here on.
+    /// This write reached the size limit and was cut short. Later writes are discarded.
     Truncated,
-    /// Nothing: an earlier write reached the limit.
+    /// Nothing was written, because an earlier write reached the size limit.
     Skipped,
 }
 

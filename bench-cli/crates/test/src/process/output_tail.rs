@@ -24,7 +24,7 @@ pub struct OutputTail {
     pub stderr: String,
     /// The protocol error after which stdout was no longer read, if there was one.
     pub(crate) refused: Option<ProtocolError>,
-    /// What a node that had stopped answering printed on SIGQUIT.
+    /// The thread dump that an unresponsive node printed when it was sent SIGQUIT.
     pub(crate) thread_dump: Vec<String>,
 }
 

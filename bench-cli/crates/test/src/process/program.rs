@@ -69,7 +69,7 @@ pub(crate) fn shell_command(bin: &Path, error: &io::Error) -> Option<Command> {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}")]
 pub struct Unrunnable {
-    /// What is wrong with the program, without a subject, such as "does not exist".
+    /// What is wrong with the program, as a phrase to follow its name, such as "does not exist".
     problem: String,
     /// How to fix the problem, as a command if possible.
     pub remedy: String,
@@ -129,7 +129,7 @@ impl Unrunnable {
                 format!("is built for {other}, this is {this}"),
                 "build it for this machine (Rust: cargo build --release; Go: go build)",
             )),
-            // The executable exists, so `ENOENT` must refer to its dynamic loader.
+            // The executable exists, so `ENOENT` must mean that its dynamic loader is missing.
             Some(_) => error.filter(|error| error.kind() == io::ErrorKind::NotFound).map(|_| {
                 Unrunnable::new(
                     "needs a program loader that does not exist: it is built for another C library",
@@ -140,7 +140,8 @@ impl Unrunnable {
         }
     }
 
-    /// Diagnoses a failed program that `/bin/sh` ran because it is neither a binary nor starts with `#!`.
+    /// Diagnoses a program that failed when run with `/bin/sh`. The shell is the fallback for files that are
+    /// not binaries and do not start with `#!`.
     pub(crate) fn from_shell_fallback(bin: &Path) -> Option<Unrunnable> {
         let head = head(bin).filter(|head| target_platform(head).is_none() && !head.starts_with(b"#!"))?;
         let source = Unrunnable::from_source_file(bin);
@@ -161,7 +162,7 @@ impl Unrunnable {
 fn build_advice(file: &Path) -> Option<String> {
     let extension = file.extension()?;
     let (_, tool, build) = COMPILED.iter().find(|(own, ..)| extension == *own)?;
-    // Go builds the folder, since other files there may be part of the program.
+    // For Go, suggest building the whole folder, since other files in it may be part of the program.
     let folder = file.parent().map(|folder| if folder == Path::new("") { Path::new(".") } else { folder });
     let source = if *tool == "go" { folder? } else { file };
     Some(build.replace("{}", &shell::path(source)))

@@ -14,7 +14,7 @@ use crate::process::group::ProcessGroup;
 
 /// How many bytes are read at once: the capacity of a pipe.
 const READ_BYTES: usize = 64 << 10;
-/// The number of bytes read from one stream before the others get their turn.
+/// The approximate maximum number of bytes to read from one stream at a time, so that others are not starved.
 const TURN_BYTES: usize = 1 << 20;
 
 /// A running program.
@@ -81,7 +81,7 @@ impl RealProcess {
         self.outgoing.len()
     }
 
-    /// Appends what the program has written. Returns false at the end of the stream.
+    /// Appends the program's new output on `stream` to `into`. Returns false at the end of the stream.
     pub(crate) fn read(&mut self, stream: Stream, into: &mut Vec<u8>) -> bool {
         let pipe = &mut self.pipes[stream as usize];
         pipe.take_if(|pipe| !read_available(pipe, into));

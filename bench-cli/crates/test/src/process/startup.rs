@@ -24,11 +24,12 @@ use bench_harness::rng_streams::{Purpose, RngStream};
 use node::Time;
 use serde::Deserialize;
 
-/// The core count of the measured machine, not of this one, so that a seed gives the same run everywhere.
+/// The number of cores of the machine on which start-up times were measured. The local core count is not
+/// used, so that a seed gives the same run on every machine.
 const CORES: f64 = 2.0;
 
-/// Limits the mean delay, in seconds. A node has 10 s to answer `init`, and may pass through several runtimes
-/// before that. The modelled machine must not be the reason for a failure.
+/// The maximum mean start-up delay, in seconds. A node has 10 s to answer `init`, and may start several
+/// runtimes in that time. The cap keeps the modelled delays from causing a timeout.
 const MAX_MEAN: f64 = 2.0;
 
 static MEASURED: LazyLock<Measurements> =
@@ -38,7 +39,7 @@ static MEASURED: LazyLock<Measurements> =
 struct Measurements {
     /// The distribution of start-up times, normalised to a mean of one second.
     spread: DelayDistribution,
-    /// The CPU time of one start, by runtime.
+    /// The CPU time that each runtime needs to start, in milliseconds.
     cpu_ms: BTreeMap<String, u32>,
 }
 
@@ -57,14 +58,15 @@ pub(crate) fn delay(executable: &Path, nodes: usize, seed: u64) -> Duration {
 /// Derives the key in [`Measurements::cpu_ms`]: `python` for `python3.13t`, `pypy` for `pypy3.9-c`.
 fn runtime_name(executable: &Path) -> Option<&str> {
     let name = executable.file_name()?.to_str()?;
-    // A .NET apphost is named after its application, and reads this file.
+    // A .NET launcher is named after its application, so recognise it by the configuration file next to it.
     if executable.with_file_name(format!("{name}.runtimeconfig.json")).is_file() {
         return Some("dotnet");
     }
     let (stem, version) = name.split_at(name.find(|c: char| c.is_ascii_digit()).unwrap_or(name.len()));
     match stem {
         "nodejs" => Some("node"),
-        // `node` and `node3` are likely names for a native node, too. Node.js is installed in a `bin` folder.
+        // A user's own binary may also be called `node` or `node3`. Treat it as Node.js only if it is in a
+        // `bin` folder and the name does not end in a one-digit version.
         "node" if !executable.parent()?.ends_with("bin") || version.len() == 1 => None,
         _ => Some(stem),
     }

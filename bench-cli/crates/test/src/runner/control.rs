@@ -1,4 +1,5 @@
-//! What steers and observes a run beyond its [`TestConfig`](super::TestConfig): a scenario, and line coverage.
+//! Options of a run that are not in its [`TestConfig`](super::TestConfig): a scenario to follow, and the
+//! collection of line coverage.
 
 use std::sync::Arc;
 
@@ -7,14 +8,14 @@ use bench_harness::history::History;
 use bench_harness::scenario::{FaultAction, FiredFault, Scenario};
 use simtime::{Coverage, StallEvent};
 
-/// The file of a run that holds its scenario, for `test --replay`.
+/// The name of the file in a run's directory that holds its scenario. `test --replay` reads this file.
 pub const PLAN_FILE: &str = "plan.txt";
 
 #[derive(Clone, Default)]
 pub struct RunControl {
-    /// Replaces the generated operations and faults.
+    /// A fixed schedule of operations and faults to use instead of randomly generated ones.
     pub scenario: Option<Arc<Scenario>>,
-    /// Collects the lines of the node's code that run.
+    /// Records which lines of the node's source code are executed.
     pub coverage: Option<Coverage>,
     /// Whether the run fails instead of falling back to real time.
     pub keeps_clock: bool,
@@ -31,11 +32,11 @@ impl RunControl {
 #[derive(Clone, Debug, Default)]
 pub struct Injections {
     pub faults: Vec<FiredFault>,
-    /// In time order. Times count from the history's origin.
+    /// The stalls that took effect, in time order. Times are relative to the start of the history.
     pub stalls: Vec<(NodeId, StallEvent)>,
 }
 
-/// What the driver records of a run, even of one that fails.
+/// The data that the driver records during a run. It is available even if the run fails.
 #[derive(Default)]
 pub(super) struct Recording {
     pub(super) history: History,

@@ -21,7 +21,7 @@ pub enum RunError {
     Node {
         /// The node's name.
         node: String,
-        /// What the node did, without a subject, such as "crashed with exit status 3".
+        /// What the node did, as a phrase to follow its name, such as "crashed with exit status 3".
         what: String,
         /// The node's last output.
         tail: Box<OutputTail>,
@@ -104,8 +104,8 @@ impl RunError {
         matches!(self, RunError::SetUp { error: SetupError::Silent { .. }, .. })
     }
 
-    /// Returns whether the error is the runner's own, where Maelstrom might have continued. Such an error
-    /// says nothing about the node's correctness.
+    /// Returns whether the error was caused by the runner rather than by a node. Maelstrom might have
+    /// completed such a run, so the error says nothing about the node's correctness.
     pub fn is_runners(&self) -> bool {
         match self {
             RunError::Launch { error, .. } => is_exhausted(error),
@@ -127,7 +127,8 @@ pub struct Refusal {
     pub error: RunError,
     /// The last warning about the node's output.
     pub warning: Option<String>,
-    /// Whether the node sent messages to peers, which a probe does not launch. It may be waiting for them.
+    /// Whether the node sent messages to other nodes. A probe launches only one node, so that node may be
+    /// waiting for replies that will never come.
     pub may_await_others: bool,
 }
 

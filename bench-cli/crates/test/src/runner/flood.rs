@@ -19,20 +19,23 @@ const MAX_BACKLOG: usize = 128 << 20;
 const MAX_TOTAL_BACKLOG: usize = 384 << 20;
 /// The maximum size of the data in the key-value services, in bytes.
 const MAX_STORED: usize = 256 << 20;
-/// The maximum number of messages that a node may send to clients beyond [`REPLIES_PER_MESSAGE`].
+/// The maximum number of messages that a node may send to clients, in addition to its allowance of
+/// [`REPLIES_PER_MESSAGE`] per received message.
 const MAX_SURPLUS_REPLIES: u64 = 100_000;
-/// The maximum total size of the surplus messages to clients.
+/// The maximum total size, in bytes, of the messages that a node sends to clients beyond its allowance.
 const MAX_SURPLUS_BYTES: usize = 128 << 20;
-/// The maximum number of messages that a node may send to nodes and services beyond [`SENDS_PER_MESSAGE`].
+/// The maximum number of messages that a node may send to nodes and services, in addition to its allowance of
+/// [`SENDS_PER_MESSAGE`] per received message.
 const MAX_SURPLUS_SENDS: u64 = 1_000_000;
-/// The maximum number of bytes that a node may write to stderr beyond [`STDERR_PER_MESSAGE`].
+/// The maximum number of bytes that a node may write to stderr, in addition to its allowance of
+/// [`STDERR_PER_MESSAGE`] per received message.
 const MAX_SURPLUS_STDERR: u64 = 256 << 20;
 
-/// Each received message allows a node this many messages to clients.
+/// The number of messages that a node may send to clients for each message that it receives.
 const REPLIES_PER_MESSAGE: u64 = 4;
-/// Each received message allows a node this many messages to nodes and services.
+/// The number of messages that a node may send to nodes and services for each message that it receives.
 const SENDS_PER_MESSAGE: u64 = 100;
-/// Each received message allows a node this many bytes on stderr.
+/// The number of bytes that a node may write to stderr for each message that it receives.
 const STDERR_PER_MESSAGE: u64 = 64 << 10;
 
 /// The minimum number of bytes sent between two calls of [`FloodGuard::audit`].
@@ -42,9 +45,9 @@ const MIN_AUDIT_INTERVAL: usize = 4 << 20;
 #[derive(Clone, Copy, Debug, Default)]
 struct NodeTraffic {
     received: u64,
-    /// Messages to nodes and services.
+    /// The number of messages sent to nodes and services.
     sent: u64,
-    /// Messages to clients.
+    /// The number of messages sent to clients.
     replies: u64,
     surplus_bytes: usize,
     service_bytes: usize,
@@ -106,7 +109,8 @@ impl FloodGuard {
         Ok(())
     }
 
-    /// Counts lines on stderr, and fails if the node logs far more than its received messages explain.
+    /// Counts output on stderr, and fails if the node logs far too much for the number of messages it
+    /// received.
     pub(crate) fn count_stderr(
         &mut self,
         names: &AddressBook,
@@ -131,7 +135,7 @@ impl FloodGuard {
     pub(crate) fn audit(&mut self, names: &AddressBook, run: &Run<Body>) -> Result<(), RunError> {
         let mut backlogs = vec![0; self.nodes.len()];
         for (src, dest, Body(text)) in run.undelivered() {
-            // The reply of a service counts for the node that asked.
+            // A service's reply is added to the backlog of the node that sent the request.
             if let (Address::Node(node), _) | (_, Address::Node(node)) = (src, dest) {
                 backlogs[node.index()] += text.len() + OVERHEAD;
             }

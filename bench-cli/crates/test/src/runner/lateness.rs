@@ -16,7 +16,7 @@ pub struct Lateness {
     pub max: Duration,
 }
 
-/// The 99th percentile of real Maelstrom's own lateness, measured on a 2-core machine under other load.
+/// The 99th percentile of how late real Maelstrom delivers messages, measured on a busy 2-core machine.
 const MAELSTROM_P99: Duration = Duration::from_micros(2_700);
 
 /// Returns whether deliveries were late enough to distort the run's metrics: `p99` exceeds both 2.7 ms and

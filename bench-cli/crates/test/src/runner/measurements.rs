@@ -5,14 +5,14 @@ use bench_harness::checker::set_full::Quantiles;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::settings::{Settings, WorkloadKind};
 
-/// The same numbers as in `results.edn`, as typed values. All zero for a run without results.
+/// The metrics from `results.edn`, as typed values. They are all zero if the run has no results.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Measurements {
-    /// Invocations by clients.
+    /// The number of operations that clients invoked.
     pub operations: u64,
-    /// Messages between nodes, and between nodes and services.
+    /// The number of messages between nodes, and between nodes and services.
     pub server_messages: u64,
-    /// In milliseconds. Only set workloads have them.
+    /// How long values took to become visible to all reads, in milliseconds. Only set workloads measure this.
     pub stable_latencies: Option<Quantiles>,
 }
 
@@ -29,7 +29,8 @@ impl Measurements {
         (self.operations > 0).then(|| self.server_messages as f64 / self.operations as f64)
     }
 
-    /// Whether several nodes sent nothing to each other or to a service, although they must share state.
+    /// Returns whether the workload requires the nodes to share state, but the nodes of a multi-node cluster
+    /// sent no messages to each other or to a service.
     pub fn never_communicated(&self, settings: &Settings) -> bool {
         let shares_state = !matches!(settings.workload, WorkloadKind::Echo | WorkloadKind::UniqueIds);
         shares_state && settings.node_count > 1 && self.server_messages == 0

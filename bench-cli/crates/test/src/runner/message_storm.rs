@@ -16,8 +16,8 @@ pub fn flooding(nodes: usize) -> usize {
     nodes * nodes.saturating_sub(1)
 }
 
-/// Fails if the nodes have `sent` each other far more messages than the clients' requests explain. In real
-/// time the machine's speed limits such a storm, but simulated time would hardly advance.
+/// Fails if `sent`, the number of messages between nodes, is far too high for the number of client requests.
+/// In real time, the machine's speed limits such a storm. In simulated time, the clock would almost stop.
 ///
 /// `requests` counts the messages from clients, one per operation. `busiest` returns the name of the node
 /// that sent the most.

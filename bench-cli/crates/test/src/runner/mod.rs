@@ -93,9 +93,9 @@ pub struct TestConfig {
     pub output_kill: Option<CrashPoint>,
     /// The directory that holds `store/`.
     pub directory: PathBuf,
-    /// What the terminal shows.
+    /// How much output is printed to the terminal.
     pub verbosity: Verbosity,
-    /// Whether the caller will plot the run afterwards, which `results.edn` records.
+    /// Whether the caller will draw plots of the run afterwards. This is recorded in `results.edn`.
     pub plots: Plots,
 }
 
@@ -134,7 +134,7 @@ pub struct ExecutedRun {
     pub measurements: Measurements,
     pub injections: Injections,
     control: RunControl,
-    /// The first warning in the run's log, unless the result's `cause` covers it.
+    /// The first warning in the run's log, unless the result's `cause` already reports the same problem.
     pub warning: Option<String>,
     /// The run's directory, or `None` if the run ended before its history was written.
     directory: Option<PathBuf>,
@@ -191,10 +191,10 @@ pub fn run_without_fallback(spec: &TestConfig) -> Result<TestResult, RunError> {
     execute(spec, &RunControl { keeps_clock: true, ..RunControl::default() }, &mut |_| ()).result
 }
 
-/// What a run yields besides its result.
+/// The data that a run produces in addition to its result.
 #[derive(Default)]
 struct RunOutput {
-    /// Set as soon as the history is written.
+    /// The run's directory, which is set as soon as the history has been written.
     directory: Option<PathBuf>,
     measurements: Measurements,
     injections: Injections,
@@ -205,7 +205,7 @@ struct RunOutput {
 enum Attempt<'a> {
     /// The run may still fall back to real time.
     First,
-    /// The run must keep its clock.
+    /// The run must not fall back to real time.
     Only,
     /// The run is being repeated in real time, for the given reason.
     Fallback(&'a str),
@@ -255,7 +255,7 @@ fn run_once(
     output.injections = recording.injections;
     orphans::end_run(store.path());
     if machine.needs_lockstep() {
-        // `on_machine` will repeat the run in lockstep, so discard this outcome.
+        // Discard this outcome: `on_machine` will repeat the run with the nodes executing one at a time.
         outcome = Err(RunError::NotSimulated("nodes share a file".to_owned()));
     } else if let Attempt::First = attempt {
         let has_failed = || match &outcome {
@@ -264,7 +264,8 @@ fn run_once(
         };
         outcome = ensure_exact(spec, machine, has_failed).and(outcome);
     }
-    // A signal overrides any other outcome: it may have caused the error, and the next run would miss it.
+    // A caught signal takes precedence over any other outcome. It may have caused the error, and if it were
+    // not reported now, the next run would not see it.
     let outcome = signals.arrived().map_or(outcome, |signal| Err(RunError::Interrupted(signal)));
     drop(signals);
     if let Err(error @ RunError::NotSimulated(_)) = outcome {
@@ -336,11 +337,11 @@ fn with_data_folder(spec: &TestConfig, control: &RunControl, store: &Store) -> R
     Ok(spec)
 }
 
-/// Raises the soft limit on file descriptors to the hard limit, as a JVM does. Each node needs four. The low
-/// default only protects programs that call `select`.
+/// Raises the soft limit on file descriptors to the hard limit, as a JVM does, because each node needs four
+/// descriptors. The default soft limit is low only to protect programs that call `select`.
 fn raise_file_limit() {
     let limit = getrlimit(Resource::Nofile);
-    // If the system refuses, the old limit remains, and a run that exceeds it reports that.
+    // Ignore errors: the old limit then remains, and a run that exceeds it fails with its own error message.
     let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
 }
 

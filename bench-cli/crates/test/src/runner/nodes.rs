@@ -16,13 +16,13 @@ use crate::process::output_tail::OutputTail;
 use crate::process::traced::{SimulatedProcess, Workers};
 use crate::wire::names::AddressBook;
 
-/// The longest timeout of one `poll`. It bounds the delay in noticing a signal that arrives just before the
-/// call, and keeps Linux's timer slack (0.1 % of the timeout) at its minimum of 50 µs.
+/// The maximum timeout of one `poll` call. A signal that arrives just before the call goes unnoticed for at
+/// most this long. This value also keeps Linux's timer slack (0.1 % of the timeout) at its minimum of 50 µs.
 const MAX_WAIT: Duration = Duration::from_millis(50);
 
 /// The processes of all nodes of a run.
 pub(crate) struct Nodes {
-    /// `None` until a node's process starts, and while it is dead.
+    /// The process of each node, or `None` if the node has not started yet or has been killed.
     processes: Vec<Option<NodeProcess>>,
     /// Declared after `processes`, which must be dropped first: dropping `workers` joins their threads.
     workers: Workers,
@@ -105,7 +105,7 @@ impl Nodes {
     /// Kills nodes, and waits for them to exit. As under Maelstrom, unread output is lost and exit hooks do
     /// not run.
     pub(crate) fn kill(&mut self, nodes: impl Iterator<Item = NodeId> + Clone) {
-        // Kills all before waiting for any, because ending a process takes the system a millisecond or more.
+        // Kill all nodes before waiting for any of them, because each takes a millisecond or more to exit.
         for node in nodes.clone() {
             if let Some(process) = &mut self.processes[node.index()] {
                 let _ = process.signal(Time::ZERO, Signal::KILL);

@@ -67,7 +67,7 @@ pub fn can_simulate() -> Result<(), String> {
 
 /// Checks that an idle node can run in simulated time. The error says why it cannot.
 ///
-/// A node that fails to start or to answer passes, since simulation is not its problem.
+/// A node that fails to start or to answer passes this check, since simulated time is not the cause.
 pub fn simulates(node: &NodeCommand) -> Result<(), String> {
     // Busy-polling is only detected after a second without messages.
     let idle = Settings {
@@ -98,7 +98,7 @@ pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(),
     match start(node, &names, brief, ClockKind::Simulated, driver::drive_main_phase) {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
-        // The node may be written for another workload.
+        // The node may not support this workload, so fall back to checking an idle node.
         _ => simulates(node),
     }
 }

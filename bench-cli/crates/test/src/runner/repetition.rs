@@ -42,7 +42,7 @@ impl ExecutedRun {
             return Repetition::RealTime;
         }
         let is_about_node = !self.result.as_ref().is_err_and(RunError::is_runners);
-        // Skip runs that a sweep supervises, since nobody would see the answer.
+        // Skip the check for runs that are part of a sweep, since nobody would see its result.
         let Some(first) = self.directory.as_ref().filter(|_| is_about_node && !orphans::is_marked()) else {
             return Repetition::Unchecked;
         };
@@ -88,7 +88,7 @@ impl ExecutedRun {
     }
 }
 
-/// How the lines of a second file compare with those of a first.
+/// The result of comparing two files line by line.
 #[derive(Debug, PartialEq, Eq)]
 enum Overlap {
     Whole,

@@ -22,7 +22,8 @@ struct Flags {
     holders: AtomicUsize,
 }
 
-/// Whether the handlers are installed. Reading [`FLAGS`] would install them.
+/// Whether the signal handlers are installed. [`FLAGS`] cannot be used to check this, because the first
+/// access to it installs them.
 static IS_CATCHING: AtomicBool = AtomicBool::new(false);
 
 static FLAGS: LazyLock<io::Result<Flags>> = LazyLock::new(|| {

@@ -1,4 +1,5 @@
-//! Runs with faults that are aimed at events: at rare messages, and at the first outputs of a process.
+//! Generates runs whose faults are triggered by specific events: rare messages, and the first outputs of a
+//! process.
 
 use std::time::Duration;
 
@@ -48,7 +49,7 @@ impl Explorer {
         (trial.settings, trial.output_kill) = (settings, None);
         let mut trial = search.normalise(trial);
 
-        // Each run uses only some kinds of fault (swarm testing), since they can mask each other.
+        // Each run uses a random subset of the fault kinds (swarm testing), since one kind can mask another.
         let mut kinds = self.allowed_kinds();
         rng.shuffle(&mut kinds);
         kinds.truncate(1 + rng.index(kinds.len()));
@@ -69,12 +70,13 @@ impl Explorer {
         Candidate::planned(trial, scenario)
     }
 
-    /// Lists the kinds that the user or the challenge allows. A kind that appears twice is drawn twice as often.
+    /// Lists the kinds of fault that the user or the challenge allows. A kind is listed more than once to
+    /// make it more likely to be drawn.
     fn allowed_kinds(&self) -> Vec<Kind> {
         let Settings { nemesis, message_faults, .. } = &self.search.settings;
         let allows = |fault| nemesis.faults.contains(fault);
         let table: [(bool, &[Kind]); 6] = [
-            // A brief partition can drop any one message.
+            // A node that tolerates partitions must also tolerate a single dropped or delayed message.
             (
                 allows(Fault::Partition),
                 &[Kind::Isolate, Kind::Isolate, Kind::Partition, Kind::Cut, Kind::Delay, Kind::Drop],
@@ -102,7 +104,8 @@ struct Drawing<'a> {
 }
 
 impl Drawing<'_> {
-    /// Draws one fault, repeated at the next few messages of its type.
+    /// Draws one to four faults of the same kind, triggered by successive messages of one random type.
+    /// Sometimes draws a single fault at a random time instead.
     fn chain(&mut self) -> Vec<PlannedFault> {
         let kind = choose(self.rng, self.kinds);
         let mut from = Duration::from_millis(self.rng.below(self.settings.time_limit.as_millis() as u64));
@@ -161,7 +164,8 @@ impl Drawing<'_> {
         }
     }
 
-    /// Mostly draws an immediate restart, which leaves the rest of the cluster no time to move on.
+    /// Draws a very short downtime for a killed node with probability 0.6, and otherwise returns `None`. A
+    /// quick restart brings the node back before the rest of the cluster has reacted.
     fn downtime(&mut self) -> Option<Duration> {
         self.rng.chance(0.6).then(|| Duration::from_millis(1 + self.rng.below(5)))
     }

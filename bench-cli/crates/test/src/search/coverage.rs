@@ -1,4 +1,4 @@
-//! Which lines of a node's own code a search has run.
+//! Line coverage: which lines of a node's own source code were executed during a search.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,14 +6,14 @@ use std::path::Path;
 
 use simtime::Site;
 
-/// The number of stretches that are listed.
+/// The maximum number of unexecuted line ranges to list.
 const MAX_STRETCHES: usize = 5;
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct LineCoverage {
     reached: usize,
     lines: usize,
-    /// The longest stretches that never ran, longest first.
+    /// The longest ranges of lines that were never executed, longest first.
     gaps: Vec<Gap>,
 }
 
@@ -23,13 +23,14 @@ struct Gap {
     file: String,
     first: u32,
     last: u32,
-    /// The number of lines in it that have code.
+    /// The number of lines in the range that contain code.
     lines: usize,
     function: String,
 }
 
 impl LineCoverage {
-    /// Returns `None` if no site has a source line.
+    /// Summarises code locations, each paired with whether it was reached. Returns `None` if none of them has
+    /// a source line.
     pub(super) fn new(sites: &[(Site, bool)]) -> Option<LineCoverage> {
         LineCoverage::from_lines(sites.iter().filter_map(|(site, is_reached)| {
             let (path, line) = site.source.as_ref()?;

@@ -24,7 +24,8 @@ pub(super) struct Checked {
 }
 
 impl Session<'_> {
-    /// Runs candidates in parallel, and returns the first that fails, in the way of `like` if that is given.
+    /// Runs candidates in parallel, and returns the first that fails. If `like` is given, only failures of
+    /// the same kind count.
     pub(super) fn first_failing(
         &self,
         candidates: impl Iterator<Item = Candidate> + Send,
@@ -54,7 +55,8 @@ impl Session<'_> {
     fn check(&self, candidate: &Candidate, like: Option<&Failure>) -> Result<Checked, RunError> {
         let mut checked = self.execute(candidate)?;
         checked.failure.take_if(|found| like.is_some_and(|like| !found.is_like(like)));
-        // A failure that does not repeat is useless to the user. While shrinking, the final run checks that.
+        // Run a failing candidate again, since a failure that cannot be reproduced is useless to the user.
+        // Skip this while shrinking, because the shrunk run is repeated at the end anyway.
         if let Some(failure) = checked.failure.as_ref().filter(|_| like.is_none() && !self.is_real_time)
             && !self.execute(candidate)?.failure.is_some_and(|again| again.is_like(failure))
         {
@@ -77,11 +79,12 @@ impl Session<'_> {
         let run = runner::execute(&config, &control, &mut |_| ());
         let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
         let mut failure = Failure::from_candidate(candidate, &case, &run);
-        // With more latency than the node must tolerate, running out of time is not a failure.
+        // If the trial's latency is higher than the node is required to tolerate, ignore failures that may
+        // only mean that the run ended too soon.
         let is_slower = candidate.trial.settings.latency.mean > self.search.settings.latency.mean;
         failure.take_if(|_| is_slower && run.result.as_ref().is_ok_and(failure::needs_more_time));
         if let Some(failure) = failure.as_mut().filter(|_| self.is_real_time) {
-            // No seed repeats this run, so its own files are all that the user gets.
+            // A real-time run cannot be reproduced from its seed, so keep its report and files for the user.
             let mut report = RunReport::new(&TestCase { strict: failure.is_overlooked(), ..case }, &run);
             report.write_page(&run);
             report.repetition = Some(run.check_repetition());

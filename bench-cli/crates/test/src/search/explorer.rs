@@ -15,47 +15,52 @@ use crate::challenge::{Challenge, Stage};
 use crate::runner::{CaughtSignals, RunError};
 
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(60);
-/// Shrinking gets at least this fraction (one over) of the search's time, even after that has run out.
+/// Shrinking may take the search's time limit divided by this number, even if the search has used up its own
+/// time. `MAX_SHRINK_TIME` still applies.
 const SHRINK_TIME_DIVISOR: u32 = 6;
 
-/// Each batch is drawn from what the earlier ones showed, and is twice as large, up to the maximum. Fixed
-/// sizes keep the result independent of `--jobs`.
+/// The number of runs in the first batch. Each later batch is twice as large, up to `MAX_BATCH`, and uses
+/// what the earlier batches revealed about the node. The sizes are fixed, so that the result does not depend
+/// on `--jobs`.
 const FIRST_BATCH: u64 = 4;
 const MAX_BATCH: u64 = 128;
 
-/// One in this many runs is the challenge itself.
+/// When searching with a challenge, one in this many runs uses the challenge's official settings.
 const CHALLENGE_PERIOD: u64 = 64;
-/// The first runs keep to the challenge's latency, so that a failure which needs no slower network comes first.
+/// The number of initial runs whose latency is capped at the challenge's latency. The search thus tends to
+/// find failures under the official latency before those that need a slower network.
 const RUNS_AT_CHALLENGE_LATENCY: u64 = 48;
 
-/// Real-time runs mostly sleep, so each core takes several short ones.
+/// The number of parallel runs per core in real time, where runs spend most of their time sleeping.
 const REAL_TIME_JOBS_PER_CORE: usize = 4;
 const REAL_TIME_LIMIT: Duration = Duration::from_secs(5);
 
-/// A [`Search`], with the options that its public fields do not have.
+/// A [`Search`] together with additional options: a challenge, and clock faults.
 #[derive(Clone, Debug)]
 pub struct Explorer {
     pub search: Search,
     pub challenge: Option<&'static Challenge>,
-    /// Whether wall clocks may differ and jump.
+    /// Whether the search may shift the nodes' wall clocks, so that they disagree and jump.
     pub has_clock_faults: bool,
 }
 
 #[derive(Debug)]
 pub struct Exploration {
     pub result: SearchResult,
-    /// `None` if the node has no line table.
+    /// The source lines that the runs executed. `None` if the node's binary has no line-number information,
+    /// or if the search ran in real time.
     pub coverage: Option<LineCoverage>,
-    /// Whether the node has stall points, without which races stay hidden.
+    /// Whether the runs reached any source line at which a thread can be stalled. If not, the search is
+    /// unlikely to find race conditions.
     pub has_stall_points: bool,
     /// Why the search ran in real time, if it did.
     pub fallback: Option<String>,
 }
 
-/// What an [`Explorer`] reports while it works.
+/// A progress update from a running [`Explorer`].
 pub enum Progress<'a> {
     Stage(SearchStage<'a>),
-    /// The search continues in real time, for this reason.
+    /// The search has fallen back from simulated to real time. Holds the reason.
     RealTime(&'a str),
 }
 
@@ -64,7 +69,8 @@ pub enum Progress<'a> {
 pub(super) struct Candidate {
     pub(super) trial: Trial,
     pub(super) scenario: Option<Arc<Scenario>>,
-    /// Whether the run is long and calm enough for the whole verdict of `test`, and not only its anomalies.
+    /// Whether the run is long and mild enough to be judged as `bench-cli test` would judge it. Other runs
+    /// are checked only for incorrect behaviour, such as anomalies and crashes.
     pub(super) is_full_test: bool,
     pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
 }
@@ -146,7 +152,7 @@ impl Explorer {
     }
 
     fn next_batch(&self, start: u64, is_real_time: bool) -> Range<u64> {
-        // Real-time runs learn nothing from each other.
+        // In real time, runs do not depend on the results of earlier runs, so one batch holds them all.
         let size = if is_real_time { u64::MAX } else { (start + FIRST_BATCH).min(MAX_BATCH) };
         start..start.saturating_add(size).min(self.search.runs.unwrap_or(u64::MAX))
     }
@@ -167,7 +173,8 @@ impl Explorer {
         ShrunkFailure { first, smallest }
     }
 
-    /// Draws run `number`. Runs with stalls, runs with aimed faults and purely random runs take turns.
+    /// Generates the run with index `number`. The search alternates between runs that stall threads, runs
+    /// with targeted faults, and purely random runs.
     fn draw(&self, number: u64, known: &Knowledge, is_real_time: bool) -> Candidate {
         if number == 0 || (self.challenge.is_some() && number.is_multiple_of(CHALLENGE_PERIOD)) {
             return self.full_test(number);
@@ -191,7 +198,8 @@ impl Explorer {
         self.search.allows_faults() || self.has_clock_faults
     }
 
-    /// Returns a stage of the challenge, or else a calm run that is long enough to elect a leader.
+    /// Returns a run with the settings of one of the challenge's stages. Without a challenge, returns a run
+    /// that has no message faults and is long enough for the nodes to elect a leader.
     fn full_test(&self, number: u64) -> Candidate {
         let search = &self.search;
         let challenge = self.challenge.map(|challenge| {

@@ -27,11 +27,11 @@ pub struct Failure {
     pub faults: usize,
     /// The plan that the run followed, if any.
     pub(super) scenario: Option<Arc<Scenario>>,
-    /// What took effect in the run, as a plan.
+    /// A plan made of the operations, faults and stalls that actually took effect in the run.
     pub(super) recorded: Option<Arc<Scenario>>,
-    /// The challenge, if only its own requirements failed the run.
+    /// The challenge and stage, if the run had no anomaly but still failed the challenge.
     pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
-    /// The report of a run in real time, which cannot be repeated.
+    /// The run's report, which is kept only for real-time runs because they cannot be reproduced.
     pub(super) report: Option<Arc<RunReport>>,
 }
 
@@ -52,15 +52,16 @@ pub(super) enum FailureKind {
     Verdict,
 }
 
-/// Returns whether the run may have failed only for lack of time: a set's messages were still in flight at
-/// the end, or the journal is incomplete, as after a late reply.
+/// Returns whether the run may have failed only because it ended too soon. That is the case if a set workload
+/// still had messages in flight at the end, or if the journal is incomplete (for example after a late reply).
 pub(super) fn needs_more_time(run: &TestResult) -> bool {
     let is_on_its_way = |message: &Message| message.lost.is_some_and(|(_, why)| why == Loss::Ended);
     !run.journal.is_complete()
         || run.history.workload().is_set() && run.journal.messages().iter().any(is_on_its_way)
 }
 
-/// An operation that fails this often without one success does not fail by chance.
+/// If a type of operation is invoked this many times and never succeeds, the search reports a failure instead
+/// of attributing it to chance.
 const MIN_HOPELESS_INVOCATIONS: u64 = 40;
 
 fn never_succeeds(result: &TestResult) -> bool {
@@ -117,7 +118,7 @@ impl Failure {
         self.scenario.as_ref().map_or(0, |scenario| scenario.stalls.len())
     }
 
-    /// Returns the report of a run in real time. Other runs are repeated for their report.
+    /// Returns the run's report if it ran in real time. To get the report of a simulated run, repeat the run.
     pub fn report(&self) -> Option<&RunReport> {
         self.report.as_deref()
     }
@@ -126,7 +127,8 @@ impl Failure {
         self.kind == FailureKind::Overlooked
     }
 
-    /// Returns whether a smaller run could fail in the same way. The verdict of a whole test needs that test.
+    /// Returns whether a smaller run could fail in the same way. A `Verdict` failure cannot be shrunk,
+    /// because it is only meaningful for a full-length test.
     pub(super) fn can_shrink(&self) -> bool {
         self.kind != FailureKind::Verdict
     }
@@ -150,12 +152,13 @@ impl Failure {
         let is_invalid = |part| finished.results.at(&[part, ":valid?"]) == Some(&Value::Bool(false));
         let anomalies: Vec<String> = finished.stories.iter().map(|story| story.kind.clone()).collect();
         let kind = match () {
-            // The run is too small for the checker.
+            // The run had too few transactions for the checker to analyse, which is not the node's fault.
             () if anomalies == ["empty-transaction-graph"] => return None,
             () if is_invalid(":workload") && !anomalies.is_empty() => FailureKind::Anomalies(anomalies),
             () if is_invalid(":workload") || is_invalid(":availability") => FailureKind::Invalid,
             () if finished.overlooked.is_some() => FailureKind::Overlooked,
-            // A type of operation never succeeded, which may be chance.
+            // The run is invalid only because some type of operation never succeeded, which can happen by
+            // chance.
             () => return None,
         };
         Some(Failure { operations, faults, ..Failure::new(kind) })
@@ -166,8 +169,8 @@ impl Failure {
         matches!(self.kind, FailureKind::Crash | FailureKind::SetUp)
     }
 
-    /// Returns whether both failures have the same kind. For anomalies, `self` must include the first of
-    /// `other`.
+    /// Returns whether both failures are of the same kind. If both have anomalies, the anomaly types of
+    /// `self` must include the first anomaly type of `other`.
     pub(super) fn is_like(&self, other: &Failure) -> bool {
         match (&self.kind, &other.kind) {
             (FailureKind::Anomalies(own), FailureKind::Anomalies(others)) => {

@@ -10,7 +10,7 @@ use simtime::Coverage;
 
 use crate::store::journal::Journal;
 
-/// The number of messages of a run that are looked at.
+/// The maximum number of messages per run to inspect when counting message types.
 const MAX_MESSAGES: usize = 5_000;
 
 /// The number of messages of each `type`.
@@ -18,11 +18,11 @@ pub(super) type MessageCounts = BTreeMap<String, u64>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Knowledge {
-    /// The stall points that have been reached.
+    /// The source locations that earlier runs have reached, and at which a thread can be stalled.
     pub(super) sites: Vec<String>,
     /// The shortest stall that lets another thread run, in nanoseconds.
     pub(super) min_stall: u64,
-    /// The messages between nodes.
+    /// How many messages of each type the nodes have sent each other.
     message_types: MessageCounts,
 }
 
@@ -43,8 +43,8 @@ impl Knowledge {
         }
     }
 
-    /// Draws a type of message. Rare types mark the turning points of a protocol, such as an election, so they
-    /// weigh more.
+    /// Picks a message type at random. Rare types are more likely to be picked, because they tend to mark
+    /// important steps of a protocol, such as an election.
     pub(super) fn draw_message_type(&self, rng: &mut RngStream) -> Option<&str> {
         let weight = |count: u64| 1_000 / count.isqrt().isqrt().clamp(1, 1_000);
         let mut rest = rng.below(self.message_types.values().map(|count| weight(*count)).sum());

@@ -10,11 +10,14 @@ use super::shrink::reduce;
 use super::simplify;
 use super::{FailedTrial, SearchStage, Trial};
 
-/// How many seeds a simpler trial gets to fail. The first pass removes what does not matter at all.
+/// The number of seeds to try for each simplified trial, in each pass. The first pass uses few seeds, to
+/// quickly remove settings that have no effect on the failure.
 const SEEDS_PER_PASS: [u64; 2] = [3, 16];
-/// A recording has other latencies than its run, so it gets several seeds to fail.
+/// The number of seeds to try when replaying a recorded run. A replay has different message latencies than
+/// the original, so one attempt may not reproduce the failure.
 const SEEDS_PER_RECORDING: u64 = 6;
-/// A run of this size needs no plan: its seed is the shorter way to repeat it.
+/// A failing run is converted to an explicit plan only if it has more operations or faults than these limits.
+/// A smaller run is easier to reproduce from its seed.
 const MAX_SEEDED_OPERATIONS: usize = 20;
 const MAX_SEEDED_FAULTS: usize = 3;
 
@@ -34,7 +37,8 @@ impl Session<'_> {
         smallest
     }
 
-    /// Replaces a large seeded run by its recording, if that fails too.
+    /// Converts a large, randomly generated run into an explicit plan of its operations and faults, which can
+    /// then be deleted one by one. Leaves `smallest` unchanged if the plan does not reproduce the failure.
     fn convert_to_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
         let failure = &smallest.failure;
         let is_large = failure.operations > MAX_SEEDED_OPERATIONS || failure.faults > MAX_SEEDED_FAULTS;
@@ -60,7 +64,8 @@ impl Session<'_> {
         )
     }
 
-    /// Replaces `smallest` by the first candidate that fails in the same way. Returns whether there is one.
+    /// Replaces `smallest` with the first candidate that fails in the same way. Returns whether one was
+    /// found.
     fn improve(
         &self,
         smallest: &mut FailedTrial,
@@ -74,7 +79,8 @@ impl Session<'_> {
         found.map(|found| *smallest = found).is_some()
     }
 
-    /// Makes one pass over a plan. Returns whether it got smaller.
+    /// Tries once to delete or simplify each entry of the failing run's plan. Returns whether the plan
+    /// changed.
     fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
         let Some(before) = smallest.failure.scenario.clone() else { return false };
         if let Some(effective) = smallest.failure.recorded.clone().filter(|effective| *effective != before) {
@@ -91,8 +97,8 @@ impl Session<'_> {
         smallest.failure.scenario != Some(before)
     }
 
-    /// Deletes chunks of one list, from halves down to single entries (delta debugging). It works from the end,
-    /// where entries cannot have caused the failure.
+    /// Deletes the entries of one of the plan's lists that are not needed for the failure, in ever smaller
+    /// chunks (delta debugging). Starts at the end, since entries after the failure cannot have caused it.
     fn delete_entries<T>(
         &self,
         smallest: &mut FailedTrial,
@@ -124,7 +130,7 @@ impl Session<'_> {
         }
     }
 
-    /// Returns plans that are simpler in one respect.
+    /// Returns variants of the failing run, each with one simplification to its plan or settings.
     fn simplifications(&self, failed: &FailedTrial) -> Vec<Candidate> {
         let scenario = failed.failure.scenario.as_deref().cloned().unwrap_or_default();
         let changed = |change: &dyn Fn(&mut Settings), scenario: Scenario| {

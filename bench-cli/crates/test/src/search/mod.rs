@@ -54,7 +54,7 @@ pub struct Search {
     pub seed: u64,
     /// The maximum number of trials.
     pub runs: Option<u64>,
-    /// How long to look for a failure. Shrinking a late one takes a little longer.
+    /// How long to look for a failure. If one is found near the end, shrinking it may exceed this limit.
     pub time: Option<Duration>,
     /// The number of parallel runs. It does not affect which failure is found.
     pub jobs: NonZeroUsize,
@@ -64,7 +64,7 @@ pub struct Search {
 pub struct SearchResult {
     /// How many runs passed.
     pub passed: u64,
-    /// How many runs failed, and passed when they were repeated.
+    /// The number of flaky runs, which failed once but did not fail in the same way when repeated.
     pub unsteady: u64,
     /// The failure, if one was found.
     pub found: Option<ShrunkFailure>,
@@ -93,7 +93,7 @@ pub struct FailedTrial {
 pub enum SearchStage<'a> {
     /// Looking for a failing trial.
     Search,
-    /// Shrinking. Holds the smallest failing trial so far.
+    /// Shrinking a failure. Holds the smallest failing trial so far.
     Reduce(&'a FailedTrial),
 }
 
@@ -112,7 +112,7 @@ impl Search {
         exploration.map(|exploration| exploration.result)
     }
 
-    /// Returns the plan that runs a failing trial once more, to keep its files in `directory`.
+    /// Returns a test plan that repeats a failing trial and keeps the run's files in `directory`.
     pub fn plan(&self, failed: &FailedTrial, directory: &Path) -> TestPlan {
         let failure = &failed.failure;
         let case = TestCase {

@@ -10,7 +10,7 @@ use bench_harness::settings::Fault;
 
 use crate::runner::{Injections, TestConfig};
 
-/// The downtime of a node after `--kill-after-output`.
+/// How long a node stays down after `--kill-after-output` has killed it.
 const CRASH_DOWNTIME: Duration = Duration::from_millis(100);
 
 /// Returns `scenario` without the faults and stalls that never took effect.
@@ -26,7 +26,8 @@ pub(super) fn effective(scenario: &Scenario, injections: &Injections) -> Scenari
     }
 }
 
-/// Approximates a seeded run. Latencies are drawn anew, and a partition becomes a split in two.
+/// Builds a scenario from the history of a randomly generated run. It is only an approximation: message
+/// latencies are not recorded, and every partition becomes a split of the cluster into two groups.
 pub(super) fn from_history(history: &History, config: &TestConfig) -> Scenario {
     let clients = config.settings.client_count();
     let invocations = history.events().iter().filter(|event| event.kind == OpType::Invoke && !event.is_final);

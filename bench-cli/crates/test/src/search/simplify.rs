@@ -1,12 +1,13 @@
-//! Rewrites of a plan that make it simpler, other than deleting entries.
+//! Ways to simplify a failing plan other than deleting its entries.
 
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::scenario::{FaultAction, PlannedStall, Scenario, Target, Trigger};
 
-/// Returns the plan with only one of several stalls, for each of them. That stall waits from the start and
-/// lasts as long as all together, since the others often only delayed a thread until its rival came.
+/// Returns variants of the plan that each keep only one of its stalls, extended to the total duration of all
+/// stalls. Each stall is tried from time 0 and from its original start time. This often works because the
+/// other stalls merely delayed a thread until the thread that it races with arrived.
 pub(super) fn single_stalls(scenario: &Scenario) -> impl Iterator<Item = Scenario> {
     let duration = scenario.stalls.iter().map(|stall| stall.duration).sum();
     let stalls = scenario.stalls.iter().filter(|_| scenario.stalls.len() > 1);
@@ -19,7 +20,8 @@ pub(super) fn single_stalls(scenario: &Scenario) -> impl Iterator<Item = Scenari
     })
 }
 
-/// Moves all entries forward, so that the first operation is at time 0. Returns `None` if it is already.
+/// Shifts all entries earlier, so that the first operation is at time 0. Returns `None` if it is already at
+/// time 0.
 pub(super) fn without_idle_start(scenario: &Scenario) -> Option<Scenario> {
     let idle = scenario.operations.first().map(|operation| operation.at).filter(|at| !at.is_zero())?;
     let mut scenario = scenario.clone();

@@ -1,4 +1,5 @@
-//! Runs that look for races: a burst of overlapping requests, while threads are held at random lines.
+//! Generates runs that look for race conditions. Each sends a burst of overlapping requests while stalling
+//! (briefly suspending) the node's threads at random source lines.
 
 use std::time::Duration;
 
@@ -14,9 +15,10 @@ use super::trial::{choose, has_keys};
 
 const OPERATIONS: usize = 120;
 const STALLS_PER_NODE: usize = 50;
-/// Long enough for the next requests to arrive, and short against any timeout.
+/// The upper bound on the random time added to a stall's minimum duration. It is long enough for further
+/// requests to arrive, but much shorter than any timeout.
 const MAX_EXTRA_STALL_MS: u64 = 12;
-/// The delay of some bursts, for nodes that must first elect a leader.
+/// How long some runs wait before sending requests, so that the nodes have time to elect a leader.
 const WARM_UP: Duration = Duration::from_secs(3);
 
 impl Search {
@@ -28,19 +30,19 @@ impl Search {
         let mut settings = Settings {
             node_count: node_count.min(self.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 6])),
-            // The slow rate spreads requests over a node's timers.
+            // The lowest rate makes the run long enough for requests to overlap with the node's timers.
             rate: choose(rng, &[60.0, 400.0, 1_000.0, 1_000.0]),
             time_limit: Duration::from_secs(2),
             noise: Noise::Idle,
             nemesis: Nemesis::default(),
             message_faults: MessageFaults::default(),
-            // A stalled node may miss its own deadlines, and say so.
+            // Do not check availability: a stalled node may hit its own timeouts and reply with errors.
             availability: None,
             ..trial.settings
         };
         settings.latency.mean = settings.latency.mean.min(Duration::from_millis(choose(rng, &[0, 0, 5])));
         if has_keys(&settings) {
-            // Many fresh keys exercise the code that creates them.
+            // Replace keys after only a few writes, to exercise the node's code for creating a key.
             settings.key_count = choose(rng, &[1, 1, 2]);
             settings.max_writes_per_key = choose(rng, &[2, 4, 16]);
         }
@@ -52,7 +54,8 @@ impl Search {
         let start = choose(rng, &[Duration::ZERO, Duration::ZERO, WARM_UP]);
         operations.iter_mut().for_each(|operation| operation.at += start);
 
-        // Stalls at all lines slow every handler alike, which hides some races. So most runs take a subset.
+        // Most runs stall at only a subset of the lines. Stalling at every line slows all handlers equally,
+        // which hides some races.
         let mut sites: Vec<&String> = known.sites.iter().collect();
         rng.shuffle(&mut sites);
         sites.truncate(sites.len().div_ceil(choose(rng, &[1, 2, 4])));
@@ -62,7 +65,7 @@ impl Search {
             let operation = &operations[rng.index(operations.len())];
             PlannedStall {
                 node: NodeId((operation.client % nodes) as u32),
-                // Initialisation runs only once, so it needs stalls that wait from the beginning.
+                // Arm some stalls before the first request, to catch initialisation code that runs only once.
                 from: if rng.chance(0.15) { start } else { operation.at },
                 location: sites[rng.index(sites.len())].clone(),
                 duration: Duration::from_millis(

@@ -12,13 +12,15 @@ use super::{FailedTrial, Search};
 use crate::options::setting_table::SettingDef;
 use crate::runner::CrashPoint;
 
-/// The largest cluster, unless the node count is given. More nodes take longer, and seldom show more.
+/// The maximum number of nodes, unless the user sets the count. Larger clusters are slower to run, and rarely
+/// reveal more bugs.
 const MAX_NODES: usize = 5;
 
 /// The maximum number of clients per node.
 const MAX_CLIENTS_PER_NODE: usize = 10;
 
-/// The approximate maximum number of operations in a trial. Cheap workloads get ten times as many.
+/// The approximate maximum number of operations in a trial. The echo and unique-ids workloads are cheap to
+/// run, and get ten times as many.
 const MAX_OPERATIONS: u64 = 1_000;
 
 /// A run that `bench-cli test` can repeat.
@@ -36,7 +38,7 @@ pub struct Trial {
 impl Search {
     /// Draws the trial with index `number`. The first trials are the mildest.
     pub fn draw(&self, number: u64) -> Trial {
-        /// The number of trials at each level during the initial ramp-up.
+        /// The number of trials at each intensity level at the start of a search, while the level rises.
         const TRIALS_PER_LEVEL: u64 = 8;
         /// The number of intensity levels. Level 0 is the mildest.
         const LEVELS: u64 = 4;
@@ -51,8 +53,9 @@ impl Search {
         let has_faults = level > 0 && self.allows_faults() && rng.chance(0.75);
         let chosen = pick(&mut rng, level, &[2, 3, 1, MAX_NODES]);
         let node_count = if self.has_all_nodes { MAX_NODES } else { chosen }.min(self.settings.node_count);
-        // Short runs are not much cheaper, since starting the nodes costs more than a few hundred requests.
-        // Runs with faults must be longer: clients wait up to 5 s for a reply before they try again.
+        // Choose the run's length. Going below a second would save little time, since starting the nodes
+        // costs more than a few hundred requests. Runs with faults must be longer, because clients wait up to
+        // 5 s for a reply before they try again.
         let seconds = if has_faults { [10, 20, 5] } else { [1, 5, 2] };
         let seconds = pick(&mut rng, level, &seconds);
         // These workloads have short replies and little other traffic, so they can afford a higher rate.
@@ -61,9 +64,9 @@ impl Search {
         let rate = pick::<f64>(&mut rng, level, &[20.0, 100.0, 300.0, 1_000.0])
             .min((MAX_OPERATIONS / seconds) as f64);
         let latency = Latency {
-            // Many nodes retransmit after a second, which only a slow network triggers.
+            // Include high latencies, to trigger the one-second retransmission timeout that many nodes use.
             mean: pick(&mut rng, level + 1, &[0, 10, 100, 300].map(Duration::from_millis)),
-            // Only unequal latencies let messages overtake each other.
+            // Include random distributions, since messages are only reordered if their latencies vary.
             distribution: pick(&mut rng, 2 * level, LatencyDistribution::ALL),
         };
         // Limit the clients, so that a node that handles requests sequentially can still answer in time.
@@ -109,7 +112,8 @@ impl Search {
         settings.nemesis.interval = pick(rng, level, &[10_000, 3_000, 1_000, 300].map(Duration::from_millis));
         if settings.nemesis.faults.contains(Fault::Kill) && rng.chance(0.6) {
             settings.nemesis.faults = settings.nemesis.faults.without(Fault::Kill);
-            // Draw the upper bound at random too, which favours early crash points.
+            // Pick a crash point below a bound that is itself random, which makes early crash points more
+            // likely.
             let operations = settings.rate * settings.time_limit.as_secs_f64() / settings.node_count as f64;
             let max = 1 + rng.below(3 * operations as u64);
             let node = node_names(settings.node_count).swap_remove(rng.index(settings.node_count));
@@ -140,7 +144,7 @@ impl Search {
         {
             settings.availability = None;
         }
-        // Some workloads need more clients.
+        // Add clients until there are as many as the workload requires.
         while let Concurrency::PerNode(clients @ ..MAX_CLIENTS_PER_NODE) = settings.concurrency
             && settings.workload.validate(settings).is_err()
         {
@@ -152,7 +156,7 @@ impl Search {
     /// Returns variants of a failed trial that are simpler in one respect, the largest steps first.
     pub(super) fn shrink_candidates(&self, FailedTrial { trial, failure }: &FailedTrial) -> Vec<Trial> {
         let mut trials: Vec<Trial> = Vec::new();
-        // A prefix of the same run is the most likely to fail too.
+        // First try stopping the same run earlier, since that is the most likely to reproduce the failure.
         let now = trial.operations.unwrap_or(failure.operations as u64);
         for operations in [now / 4, now / 2, now * 3 / 4, now.saturating_sub(1)] {
             let simpler = Trial { operations: Some(operations), ..trial.clone() };
@@ -180,7 +184,7 @@ impl Search {
             with(&|settings| settings.node_count = settings.node_count.min(2));
             with(&|settings| settings.node_count = (settings.node_count - 1).max(1));
         }
-        // The default interval is long, which tends to leave a single lasting fault.
+        // Try the default interval between faults. It is long, so the run often has just one long fault.
         with(&|settings| settings.nemesis.interval = Nemesis::default().interval);
         with(&|settings| settings.concurrency = Concurrency::PerNode(1));
         with(&|settings| {

@@ -62,7 +62,7 @@ struct Envelope<'a> {
     dest: Cow<'a, str>,
     #[serde(borrow)]
     body: &'a RawValue,
-    /// Not an `Option`: Maelstrom does not take `null` for an id.
+    /// This is not an `Option`, because Maelstrom rejects a message whose `id` is `null`.
     #[serde(default, rename = "id")]
     _id: i64,
 }
@@ -98,7 +98,7 @@ fn from_fields(mut message: Object) -> Result<NodeMessage<'static>, BadLine> {
     let (src, dest) = (name("src"), name("dest"));
     let body = match message.remove("body").unwrap_or_default() {
         Json::Object(body) => Json::Object(body).to_string(),
-        // Maelstrom reads all these as a body without fields.
+        // Maelstrom treats each of the following values as an empty body.
         Json::Null => "{}".to_owned(),
         Json::String(text) if text.is_empty() => "{}".to_owned(),
         Json::Array(items) if items.is_empty() => "{}".to_owned(),
@@ -185,7 +185,7 @@ impl Payload for Body {
         }
         match serde_json::from_str::<Typed<'_>>(&self.0) {
             Ok(body) => Some(body.r#type),
-            // serde rejects a repeated key, which Maelstrom accepts.
+            // Fall back to the lenient parser: serde rejects duplicate keys, but Maelstrom accepts them.
             Err(_) => Some(self.body().get("type")?.as_str()?.to_owned().into()),
         }
     }

@@ -23,7 +23,7 @@ pub enum ProtocolError {
     NotJson(String),
     /// The line is JSON, but not a message. Holds the reason and the line.
     Malformed(String, String),
-    /// The message's `src`, given here, is not on the network.
+    /// The message's `src` is not a name on the network. Holds that name.
     Sender(String),
     /// The message's `dest` is not on the network. Holds that name and the line.
     Receiver(String, String),
@@ -48,7 +48,8 @@ impl ProtocolError {
         }
     }
 
-    /// Describes what the node did, without a subject, such as "printed an empty line to STDOUT".
+    /// Describes what the node did, as a phrase to follow its name, such as "printed an empty line to
+    /// STDOUT".
     pub fn what(&self) -> String {
         match self {
             ProtocolError::Empty => "printed an empty line to STDOUT".to_owned(),

@@ -1,7 +1,8 @@
 //! Gives each tracing thread a core of its own.
 //!
-//! Tracer and tracee take turns, so they are fastest on one core, where no wake-up crosses processors. Two
-//! such pairs on one core would halve each other's speed, so threads lease their cores, across processes.
+//! A tracer and its tracee never run at the same time, so they are fastest on one core, which avoids wake-ups
+//! across processors. Two such pairs on one core would halve each other's speed. So each thread reserves
+//! (leases) its core, in a way that other bench-cli processes can see.
 
 pub(super) use self::platform::{Core, Pinned, lease};
 
@@ -12,20 +13,23 @@ mod platform {
 
     use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
-    /// The most threads that lease one core. Further ones take the core that they are on.
+    /// The maximum number of threads that can lease the same core. If all cores are full, a thread stays on
+    /// its current core without a lease.
     const MAX_TENANTS: usize = 8;
 
     pub struct Core {
         number: usize,
-        /// The lease is a name in the abstract socket namespace, which the kernel frees however we exit.
+        /// A socket bound to an abstract name, which reserves the core. The kernel releases the name even if
+        /// this process is killed.
         _lease: Option<UnixDatagram>,
     }
 
-    /// Leases up to `count` idle cores. If there is none, leases the one with the fewest tenants.
+    /// Leases up to `count` cores that no other thread has leased. If there are none, shares the core with
+    /// the fewest leases.
     pub fn lease(count: usize) -> Vec<Core> {
         let Ok(allowed) = sched_getaffinity(None) else { return Vec::new() };
         let mut allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|&core| allowed.is_set(core)).collect();
-        // Prefer the kernel's own choice, since it knows of other programs.
+        // Try the current core first, since the scheduler chose it knowing the load from other programs.
         let current = sched_getcpu();
         let first = allowed.iter().position(|&core| core == current).unwrap_or(0);
         allowed.rotate_left(first);
@@ -44,14 +48,16 @@ mod platform {
         Some(Core { number, _lease: Some(UnixDatagram::bind_addr(&name).ok()?) })
     }
 
-    /// Keeps the current thread, and the programs that it starts, on one core until it is dropped.
+    /// A guard that pins the current thread, and the programs that it starts, to one core until it is
+    /// dropped.
     pub struct Pinned {
         _core: Option<Core>,
         previous: Option<CpuSet>,
     }
 
     impl Pinned {
-        /// If the system refuses, the affinity stays as it is.
+        /// Pins the current thread to `core`. The affinity is unchanged if `core` is `None` or the call
+        /// fails.
         pub fn new(core: Option<Core>) -> Pinned {
             let previous = sched_getaffinity(None).ok();
             if let Some(core) = &core {
@@ -93,7 +99,7 @@ mod platform {
     }
 }
 
-/// Other systems have no simulated time, and so nothing to pin.
+/// Stubs for systems other than Linux, which do not support simulated time and so have no threads to pin.
 #[cfg(not(target_os = "linux"))]
 mod platform {
     pub enum Core {}

@@ -22,7 +22,8 @@ use self::timed_program::{Activity, TimedProgram};
 use self::workers::Worker;
 pub use self::workers::Workers;
 
-/// Runs `attempt` with nodes in parallel, and again in lockstep if they turn out to share a file.
+/// Calls `attempt` with a machine that executes nodes in parallel. If the nodes turn out to share a file,
+/// calls it again with a machine that executes them one at a time.
 pub fn on_machine<T>(mut attempt: impl FnMut(&Machine) -> T) -> T {
     let parallel = Machine::new(Schedule::Parallel, crate::runner::signals::has_arrived);
     let outcome = attempt(&parallel);
@@ -40,7 +41,7 @@ pub struct SimulatedProcess {
     /// The earliest time at which the program's own timer, or a queued action, can have a visible
     /// effect.
     next_wake: Time,
-    /// The ID of the last message delivered ahead of the clock.
+    /// The ID of the last message that was delivered early, before the clock reached its due time.
     given: Option<u64>,
     is_stdout_ignored: bool,
     status: Option<ExitStatus>,
@@ -85,8 +86,8 @@ impl SimulatedProcess {
         self.act(self.next_wake, move |program| program.advance(until));
     }
 
-    /// Delivers message `id`, which is due at the future time `at`, ahead of the clock. Does nothing if the
-    /// program already has it.
+    /// Delivers message `id` before the clock reaches its due time `at`, so that the program can handle it in
+    /// the background. Does nothing if the message has already been delivered.
     pub fn give(&mut self, at: Time, id: u64, line: impl FnOnce() -> String) {
         if self.given != Some(id) {
             self.given = Some(id);
@@ -147,7 +148,8 @@ impl SimulatedProcess {
         Ok(())
     }
 
-    /// Appends what the program has written by now. Returns false at the end of the stream.
+    /// Appends the output on `stream` that is readable at `now` to `into`. Returns false at the end of the
+    /// stream.
     pub(crate) fn read(&mut self, now: Time, stream: Stream, into: &mut Vec<u8>) -> bool {
         let is_due = |(at, output): &(Time, Output)| *at <= now && output.stream == stream;
         for (_, output) in self.outbox.iter().filter(|entry| is_due(entry)) {

@@ -38,7 +38,7 @@ pub(super) struct TimedProgram {
     /// The program's next deadline, and the slightly later time at which it actually wakes.
     timer: Option<(Time, Time)>,
     is_paused: bool,
-    /// When the latest output becomes readable. Later output must not overtake it.
+    /// The time at which the latest output becomes readable. Later output must not become readable before it.
     last_written: Time,
     delays: &'static HostDelays,
     stages: &'static StageDelays,
@@ -52,13 +52,13 @@ pub(super) struct TimedProgram {
 pub struct Start {
     pub(crate) node: NodeId,
     pub(crate) machine: Machine,
-    /// How many nodes start together, and compete for the processors.
+    /// The number of nodes that start at the same time and so compete for CPU time.
     pub(crate) competitors: usize,
     /// The simulated time at which the program first runs.
     pub(crate) at: Time,
     /// The seed of the program's random numbers and delays.
     pub(crate) seed: u64,
-    /// The load of the simulated machine, which selects the delays.
+    /// The background load on the simulated machine, which determines the I/O and timer delays.
     pub(crate) noise: Noise,
     /// Whether to count the program's outputs, as a crash point requires.
     pub(crate) counts_outputs: bool,
@@ -67,7 +67,7 @@ pub struct Start {
     pub(crate) coverage: Option<Coverage>,
 }
 
-/// The stalls of a run, which outlive the processes that they held.
+/// A record of the thread stalls that took effect in a run. It is shared, so that it survives node crashes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StallLog(Arc<Mutex<Vec<(NodeId, StallEvent)>>>);
 

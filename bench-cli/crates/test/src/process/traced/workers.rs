@@ -1,8 +1,9 @@
 //! The threads that execute simulated programs. With ptrace, only the thread that started a program can trace
 //! it.
 //!
-//! The driver's own thread is always one of them, and for the runs of a sweep or a search the only one. It
-//! executes its programs' actions when it needs their results, or would otherwise wait for another thread.
+//! The driver's own thread is always one of these threads. In a sweep or a search, it is the only one. It
+//! executes the queued actions of its programs when it needs their results, or when it would otherwise be
+//! waiting for another thread.
 
 use std::cell::RefCell;
 use std::collections::{HashMap, VecDeque};
@@ -21,8 +22,8 @@ use super::timed_program::{Activity, Start, TimedProgram};
 use crate::parallel;
 use crate::process::orphans;
 
-/// The shares of the programs that the driver's thread and each other thread execute. The driver has the
-/// harness to run, too.
+/// The relative number of programs assigned to the driver's thread and to each other thread. The driver's
+/// thread gets fewer, because it also runs the harness.
 const DRIVER_SHARE: usize = 2;
 const THREAD_SHARE: usize = 3;
 
@@ -35,7 +36,7 @@ enum Job {
     Kill,
 }
 
-/// The programs of one thread, and the jobs that wait for them.
+/// The programs that one thread executes, and the queue of jobs for those programs.
 #[derive(Default)]
 struct Executor {
     programs: HashMap<usize, (TimedProgram, Sender<Reply>), FxBuildHasher>,
@@ -43,11 +44,12 @@ struct Executor {
 }
 
 impl Executor {
-    /// Executes the oldest job of `preferred`, or else the oldest of all. Returns false if there is none.
+    /// Executes the oldest job for the program with ID `preferred`, or else the oldest job for any program.
+    /// Returns false if the queue is empty.
     fn step(&mut self, preferred: usize) -> bool {
         let index = self.queue.iter().position(|(id, _)| *id == preferred).unwrap_or(0);
         let Some((id, job)) = self.queue.remove(index) else { return false };
-        // Sending fails only after the run has ended.
+        // Errors from sending a reply are ignored, since they occur only after the run has ended.
         match job {
             Job::Start(arguments, replies) => match TimedProgram::start(arguments.0, arguments.1) {
                 Ok(program) => {
@@ -61,7 +63,7 @@ impl Executor {
                     let _ = replies.send(action(program));
                 }
             }
-            // The tuple drops the program first, so the closed channel tells that it has exited.
+            // The program is dropped before its reply channel, so a closed channel means that it has exited.
             Job::Kill => drop(self.programs.remove(&id)),
         }
         true
@@ -72,7 +74,7 @@ impl Executor {
 #[derive(Clone)]
 struct Remote {
     jobs: Sender<(usize, Job)>,
-    /// The program whose reply the driver waits for.
+    /// The ID of the program whose reply the driver is waiting for. The thread executes its jobs first.
     awaited: Arc<AtomicUsize>,
 }
 
@@ -83,7 +85,7 @@ pub struct Workers {
     remotes: Vec<(Remote, JoinHandle<()>)>,
     /// The cores for threads that have not been spawned yet.
     spare_cores: Vec<Core>,
-    /// Holds the driver's thread on its core, from the first program's start.
+    /// Pins the driver's thread to one core. It is `None` until the first program starts.
     pinned: Option<Pinned>,
     /// How many programs have been started.
     started: usize,
@@ -108,10 +110,11 @@ impl Workers {
         worker.next_reply().transpose().map(|_| worker)
     }
 
-    /// Chooses the thread of a program. `None` stands for the driver's own.
+    /// Chooses the thread that will execute program `id`. Returns `None` for the driver's own thread.
     fn assign(&mut self, id: usize) -> Result<Option<Remote>, Error> {
         let others = self.remotes.len() + self.spare_cores.len();
-        // Round robin over all threads, in which the driver's sits out the last rounds of each cycle.
+        // Assign programs round-robin. The driver's thread has a smaller share, so it is skipped in the last
+        // rounds of each cycle.
         let slot = id % (DRIVER_SHARE + THREAD_SHARE * others);
         let index = match slot.checked_sub(DRIVER_SHARE * (others + 1)) {
             Some(rest) => rest % others,
@@ -161,7 +164,7 @@ pub(super) struct Worker {
     local: Rc<RefCell<Executor>>,
     remote: Option<Remote>,
     replies: Receiver<Reply>,
-    /// How many replies have not been taken.
+    /// The number of queued actions whose replies have not been received yet.
     pending: usize,
 }
 
@@ -185,13 +188,14 @@ impl Worker {
 
     fn submit(&self, job: Job) {
         match &self.remote {
-            // If the thread has ended, the channel of replies is closed, too.
+            // Ignore send errors: if the thread has ended, the caller will find the reply channel closed.
             Some(remote) => drop(remote.jobs.send((self.id, job))),
             None => self.local.borrow_mut().queue.push_back((self.id, job)),
         }
     }
 
-    /// Returns the next reply, or `None` once the program is gone. Executes local jobs while there is none.
+    /// Returns the next reply, or `None` once the program is gone. While waiting, executes the jobs queued on
+    /// the driver's own thread.
     fn receive(&self) -> Option<Reply> {
         loop {
             match self.replies.try_recv() {

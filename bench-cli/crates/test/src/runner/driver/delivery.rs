@@ -11,7 +11,7 @@ use crate::runner::error::RunError;
 use crate::wire::message;
 use crate::wire::protocol_error::shortened;
 
-/// The number of unread bytes in a node's stdin above which deliveries to the node pause.
+/// Deliveries to a node are paused when it has more than this many unread bytes of input.
 const MAX_UNREAD_BYTES: usize = 1 << 20;
 
 impl Driver<'_> {

@@ -10,7 +10,7 @@ use crate::runner::control::Injections;
 use crate::runner::error::RunError;
 
 impl Driver<'_> {
-    /// Returns after how many outputs the node's current process is to be killed.
+    /// Returns the node's crash point: the number of outputs after which its current process will be killed.
     pub(super) fn crash_point(&self, node: NodeId) -> Option<u64> {
         let by_flag = self.spec.output_kill.as_ref().filter(|kill| kill.node == self.names.of(node));
         by_flag.map(|kill| kill.outputs).or_else(|| self.run.crash_point(node, self.restarts[node.index()]))
@@ -21,7 +21,8 @@ impl Driver<'_> {
         self.names.nodes().try_for_each(|node| self.arm(node, self.crash_point(node)))
     }
 
-    /// Prepares a restarted process. Only a scenario has crash points after a restart.
+    /// Sets the crash point, stalls and wall clock offset of a restarted process. Only a scenario can specify
+    /// a crash point after a restart; the command-line flag applies to the first process.
     pub(super) fn arm_restarted(&mut self, node: NodeId) -> Result<(), RunError> {
         let is_main = matches!(self.run.phase(), RunPhase::Main);
         self.arm(node, self.run.crash_point(node, self.restarts[node.index()]).filter(|_| is_main))?;
@@ -37,7 +38,8 @@ impl Driver<'_> {
         let mut stalls = Vec::new();
         for (index, planned) in scenario.stalls.iter().enumerate().filter(|(_, stall)| stall.node == node) {
             let from = origin + planned.from.as_nanos() as u64;
-            // An earlier stall belonged to the previous process.
+            // After a restart, skip stalls whose start time has passed: they were meant for the previous
+            // process.
             if let (Ok(location), false) =
                 (planned.location.parse(), is_restart && from < self.now().as_nanos())
             {

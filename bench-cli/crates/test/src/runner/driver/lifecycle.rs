@@ -79,7 +79,8 @@ impl Driver<'_> {
                 ProcessAction::Resume => self.signal(now, node, Signal::CONT)?,
             }
         }
-        // Kills are batched, so that the nodes die together. Only a restart has to wait for an earlier kill.
+        // Kill the nodes in one batch, so that they die together. Only a restart forces a pending kill to
+        // happen earlier.
         self.nodes.kill(killed.into_iter());
         Ok(())
     }

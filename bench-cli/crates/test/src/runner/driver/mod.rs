@@ -139,19 +139,19 @@ struct Driver<'a> {
     run: Run<Body>,
     clock: Clock,
     machine: Machine,
-    /// `None` if signals are not caught, and so terminate this process.
+    /// The guard that catches signals. If it is `None`, signals terminate this process.
     signals: Option<CaughtSignals>,
     /// The real time at which the run is aborted.
     deadline: Option<Instant>,
     names: AddressBook,
     nodes: Nodes,
-    /// Each node with its launch time, relative to the start of the run.
+    /// The launch time of each node, relative to the start of the run.
     launches: Vec<(Duration, NodeId)>,
     /// The number of processes started so far, including restarts.
     starts: u64,
     /// How often each node has been restarted.
     restarts: Vec<u32>,
-    /// The offset of each node's wall clock in milliseconds, which outlives its process.
+    /// The offset of each node's wall clock, in milliseconds. It is kept here so that it survives a restart.
     wall_clock_offsets: Vec<Option<i64>>,
     control: RunControl,
     stall_log: StallLog,
@@ -197,7 +197,7 @@ impl<'a> Driver<'a> {
             control: RunControl::default(),
             stall_log: StallLog::default(),
             lateness: Vec::new(),
-            // The runs of a sweep do without stderr on their pages.
+            // Record the nodes' stderr for the run's HTML page, unless the run is part of a sweep.
             journal: Journal::new(!crate::process::orphans::is_marked()),
             flood: FloodGuard::new(count),
             log,
@@ -213,8 +213,8 @@ impl<'a> Driver<'a> {
         self.machine.schedule() == Schedule::Parallel
     }
 
-    /// Launches the nodes, and runs the event loop until the run ends or `should_stop` accepts its phase.
-    /// Returns how long the set-up took.
+    /// Launches the nodes, and runs the event loop until the run ends or `should_stop` returns true for the
+    /// current phase. Returns how long the set-up took.
     fn run_until(&mut self, should_stop: impl Fn(&RunPhase) -> bool) -> Result<Duration, RunError> {
         let start = self.now();
         if let Clock::Simulated(_) = self.clock {
@@ -270,8 +270,8 @@ impl<'a> Driver<'a> {
         Ok(set_up.unwrap_or_default())
     }
 
-    /// Waits until the harness's next deadline, `limit`, or a node's pipe is ready. Then flushes the input
-    /// and reads the output of each ready node. May return early in real time.
+    /// Waits until the harness's next deadline or `limit` is reached, or until a node's pipe is ready. Then
+    /// flushes the input and reads the output of each ready node. May return early in real time.
     fn wait(&mut self, limit: Time) -> Result<(), RunError> {
         self.run_ahead();
         let ready = self.nodes.advance(&mut self.clock, self.run.next_deadline().min(limit), &self.names)?;
@@ -311,7 +311,7 @@ impl<'a> Driver<'a> {
         if !self.flood.is_audit_due() {
             return Ok(());
         }
-        // Move lost messages to the journal, whose size is bounded. The network's list is not.
+        // The network's list of lost messages can grow without limit, so move them to the bounded journal.
         self.journal.lose(self.run.drain_lost(), |Body(text)| text);
         self.flood.audit(&self.names, &self.run)
     }

@@ -9,11 +9,12 @@ use super::Driver;
 use crate::explain::silence::silenced;
 use crate::process::output_tail::OutputTail;
 
-/// The number of nodes that are asked. All run the same program, so more would only repeat the stacks.
+/// The maximum number of nodes to request a thread dump from. All nodes run the same program, so further
+/// dumps would repeat the same stacks.
 const MAX_NODES: usize = 2;
 /// How long a runtime may take to begin its dump.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// The pause in the output after which a dump counts as complete.
+/// A thread dump is considered complete once the node has written nothing for this long.
 const QUIET: Duration = Duration::from_millis(100);
 const MAX_LINES: usize = 200_000;
 
