@@ -32,7 +32,8 @@ impl Cell {
             // Always print a fraction, so that CSV readers infer a float column.
             Cell::Number(number) => format!("{number:?}"),
             Cell::Flag(flag) => flag.to_string(),
-            // Remove control characters: with one line per record, a torn write can be detected.
+            // Remove control characters, so that each record is exactly one line. This makes it possible to
+            // detect a partly written record.
             Cell::Text(text) => {
                 text.split(char::is_control).filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
             }

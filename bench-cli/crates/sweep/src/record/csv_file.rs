@@ -22,15 +22,15 @@ pub struct CsvFile {
     file: File,
     /// The length in bytes to which the file is truncated after a failed write.
     length: u64,
-    /// The existing rows in the current format, if the file is in another one (from an earlier version or a
-    /// spreadsheet). The next append replaces the file with these rows and the new one.
+    /// If the file was saved by an earlier version or a spreadsheet, this holds its rows converted to the
+    /// current format. The next append then replaces the file with these rows and the new one.
     rewritten: Option<Vec<u8>>,
     durable: bool,
     parameters: ParameterColumns,
 }
 
 impl CsvFile {
-    /// Opens and locks the file, and returns its rows. `replace` discards the rows instead.
+    /// Opens and locks the file, and returns its rows. If `replace` is true, discards the rows instead.
     ///
     /// If `durable`, every append is synced to disk; otherwise only [`CsvFile::sync`] syncs. A new file gets
     /// columns for `parameters`; a file with rows keeps its own.
@@ -51,8 +51,8 @@ impl CsvFile {
             csv.truncate().with_context(|| format!("cannot write to {}", path.display()))?;
         }
         if matches!(csv.file.try_lock(), Err(TryLockError::Error(_))) {
-            // This file system has no locks. Swap in a copy, so any other sweep is left with the unlinked
-            // file.
+            // This file system does not support locks. Replace the file with a copy, so that any other sweep
+            // that has it open can no longer write to the file at `path`.
             let rewritten = csv.rewritten.take();
             csv.replace(&fs::read(path)?)?;
             csv.rewritten = rewritten;
@@ -62,7 +62,8 @@ impl CsvFile {
 
     /// Reads the existing rows, and notes whether the file needs rewriting.
     fn read(&mut self) -> anyhow::Result<Rows> {
-        // A lock on an SMB share lets no other descriptor read the file, not even one of this process.
+        // Read through the descriptor that holds the lock. On an SMB share, no other descriptor can read a
+        // locked file, not even one in the same process.
         let mut bytes = Vec::new();
         let text = (&self.file).read_to_end(&mut bytes).and_then(|_| text::saved(bytes));
         let text = text.with_context(|| format!("cannot read {}", self.path.display()))?;
@@ -93,11 +94,11 @@ impl CsvFile {
         if let Some(rows) = &self.rewritten {
             return self.replace(&[rows.as_slice(), &bytes].concat());
         }
-        // One write, so that a crash leaves at most one torn line, the last.
+        // Use a single write, so that a crash can leave only the last line incomplete.
         let written = self.file.write_all(&bytes);
         let written = written.and_then(|()| if self.durable { self.file.sync_data() } else { Ok(()) });
         if let Err(error) = written {
-            // If truncating fails too, the torn line is detected when the file is next read.
+            // If truncating fails too, the incomplete line is detected when the file is next read.
             let _ = self.truncate();
             return Err(error).with_context(|| format!("cannot write to {}", self.path.display()));
         }
@@ -205,7 +206,7 @@ fn lock(file: &File, path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The rows of a file, and whether its last line was torn.
+/// The rows of a `sweep.csv`, and whether its last line was only partly written.
 #[derive(Debug, Default)]
 pub struct Rows {
     /// The complete rows, in the file's order.
@@ -247,7 +248,7 @@ fn parse_for_append(text: &str, path: &Path) -> anyhow::Result<Rows> {
     let rows = parse(text).with_context(|| unreadable(path))?;
     let parameters = rows.parameters();
     let lost = rows.more.iter().find(|name| parameters.names().all(|own| own != **name));
-    // Without rows no data would be lost, so accept the header of another version.
+    // Refuse a file with unknown columns only if it has rows. Without rows, no data can be lost.
     if let Some(name) = lost.filter(|_| !rows.records.is_empty()) {
         bail!(
             "{} has a column {name:?}, added by you or another version of bench-cli, that would be lost; give \
@@ -281,7 +282,7 @@ pub fn parse(text: &str) -> anyhow::Result<Rows> {
     let mut lines = table.rows().peekable();
     while let Some(Row { line, fields }) = lines.next() {
         let Some(columns) = columns.as_ref().filter(|_| !layout::is_header(&fields)) else {
-            // A header line. Concatenated files have several.
+            // This line is a header. There can be several if the user has concatenated files.
             let header = ColumnLayout::from_header(fields.iter())
                 .map_err(|problem| anyhow!("line {line}: {problem}"))?;
             rows.more.extend(header.extra_names().map(str::to_owned));

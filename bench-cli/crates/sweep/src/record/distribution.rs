@@ -76,7 +76,7 @@ impl LatencyFile {
             latencies.file.write_all(header.as_bytes())?;
             latencies.write(lines(&text).0.iter().map(|(run, distribution)| (run, distribution)))?;
         } else if !text.ends_with('\n') {
-            // Terminate a torn last line, so that the next line is not joined to it.
+            // End a partly written last line with a newline, so that the next line is not joined to it.
             latencies.file.write_all(b"\n")?;
         }
         Ok(latencies)
@@ -127,7 +127,7 @@ fn lines(text: &str) -> (Vec<(RunSpec, Distribution)>, usize) {
     for fields in rows {
         match line(&fields) {
             Some(line) => read.push(line),
-            // A short line is a torn write, which does not count as malformed.
+            // A line with too few fields comes from an interrupted write, and is not counted as malformed.
             None => unread += usize::from(fields.len() >= names.len()),
         }
     }

@@ -10,7 +10,8 @@ use super::{RunRecord, localized, parameter_columns};
 
 /// The field index of each column in one file.
 pub(super) struct ColumnLayout {
-    /// In the order of [`all`], because parsing some columns depends on earlier ones.
+    /// The fixed columns with their field indices. They are in the order of [`all`], because parsing some
+    /// columns depends on earlier ones.
     fixed: Vec<(usize, &'static Column)>,
     parameters: Vec<(usize, String)>,
     /// The number of fields up to the last named column. Spreadsheets may append empty ones.
@@ -36,7 +37,7 @@ impl ColumnLayout {
         };
         let is_fixed = |name: &str| all().iter().any(|column| name.eq_ignore_ascii_case(column.name));
         let parameters = named.iter().filter(|(_, name)| !is_fixed(name));
-        // Some programs write all names in capitals.
+        // Some programs convert all column names to upper case. Undo that for parameter columns.
         let restored =
             |name: &str| if name.starts_with("PARAM_") { name.to_lowercase() } else { name.to_owned() };
         Ok(ColumnLayout {

@@ -33,8 +33,8 @@ pub(super) fn time(text: &str) -> Result<Timestamp, String> {
     time.ok_or_else(|| format!("{text:?} is not a time such as 2026-11-28T09:30:00Z"))
 }
 
-/// Rewrites a spreadsheet's timestamp in a form that [`time`] parses. If day and month are ambiguous,
-/// `is_day_first` supplies the file's order.
+/// Rewrites a spreadsheet's timestamp in a form that [`time`] parses. If the order of day and month is
+/// ambiguous, calls `is_day_first` to learn which order the file uses.
 ///
 /// # Errors
 /// If the date is ambiguous and `is_day_first` returns `None`.
@@ -62,7 +62,8 @@ pub(super) fn normalize_time(
     Ok(time.to_string().into())
 }
 
-/// Returns whether the day precedes the month in `text`, or `None` unless exactly one order is valid.
+/// Returns whether the day precedes the month in `text`. Returns `None` if both orders give a valid date, or
+/// if neither does.
 pub(super) fn is_day_first(text: &str) -> Option<bool> {
     let [day_first, month_first] = parse_both_orders(text);
     (day_first.is_some() != month_first.is_some()).then_some(day_first.is_some())

@@ -52,11 +52,12 @@ pub struct Measured {
     pub figures: Option<Metrics>,
     /// The distribution of stable latencies, if known. Stored in `latencies.csv`, not in `sweep.csv`.
     pub distribution: Option<Distribution>,
-    /// The 99th percentile of timer lateness, if the engine reports it.
+    /// The 99th percentile of how late timers fired, if the engine reports it.
     pub timer_p99: Option<Duration>,
-    /// Whether timers fired late enough to inflate the latencies; `None` without `timer_p99`.
+    /// Whether timers fired late enough to inflate the latencies. `None` if `timer_p99` is unknown.
     pub late: Option<bool>,
-    /// The clock actually used, after any fallback; `None` in files that predate the `clock` column.
+    /// The clock that the run actually used, since a simulated run may fall back to real time. `None` in
+    /// files that predate the `clock` column.
     pub clock: Option<ClockKind>,
     /// The version of the engine; empty if it is not known.
     pub engine_version: String,
@@ -80,8 +81,8 @@ impl RunRecord {
         self.measured.status == Status::Ok
     }
 
-    /// Returns whether the run passed or failed on the node's own merits. Resuming a sweep repeats other
-    /// runs.
+    /// Returns whether the run says something about the node, that is, whether the runner itself did not
+    /// fail. When a sweep is resumed, it repeats the runs for which this is false.
     pub fn is_result(&self) -> bool {
         self.measured.status != Status::RunnerFailed
     }
@@ -207,10 +208,10 @@ impl Quantile {
     }
 }
 
-/// How a run ended. Only [`Status::Ok`] runs enter fits and medians.
+/// How a run ended. Only runs with [`Status::Ok`] are used for curve fits and medians.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Status {
-    /// Valid, and every value became stable.
+    /// The run is valid, and every value eventually appeared in all reads.
     Ok,
     /// The checker found the run invalid.
     Invalid,
@@ -248,9 +249,10 @@ pub struct Outcome {
 impl Outcome {
     /// Classifies a run that produced metrics.
     ///
-    /// Final reads happen `recovery` after the last operation, so a value that they miss has a stable latency
-    /// of at least `recovery`. A value delayed by a partition can too, so in that case `missed` is called to
-    /// count the values missing from final reads. If it returns `None`, values are assumed to be lost.
+    /// Final reads happen `recovery` after the last operation, so a value that is missing from them has a
+    /// stable latency of at least `recovery`. But a value that a partition merely delayed can have such a
+    /// latency too. To tell the two apart, `missed` is called to count the values that are missing from final
+    /// reads. If it returns `None`, values are assumed to be lost.
     pub fn of(figures: Metrics, recovery: Duration, missed: impl FnOnce() -> Option<usize>) -> Outcome {
         let (status, reason) = match figures.validity {
             Validity::Invalid => (Status::Invalid, figures.complaint()),

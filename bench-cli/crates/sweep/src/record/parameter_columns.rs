@@ -34,7 +34,8 @@ impl ParameterColumn {
         format!("{PREFIX}{}{}", self.parameter, if self.in_ms { UNIT } else { "" })
     }
 
-    /// Returns the cell for `run`. Integers have no fraction, so that CSV readers infer an integer column.
+    /// Returns the cell for `run`. Whole numbers are written without a decimal point, so that CSV readers
+    /// infer an integer column.
     fn cell(&self, run: &RunSpec) -> Cell {
         match run.parameters.iter().find(|(name, _)| *name == self.parameter).map(|(_, value)| value) {
             None => Cell::Empty,
@@ -96,10 +97,12 @@ pub(super) fn read(record: &mut RunRecord, name: &str, text: &str) -> Result<(),
     Ok(())
 }
 
-/// Restores parameter values `true` and `false` that another program saved as `TRUE` or `WAHR`, for example.
+/// Changes boolean parameter values back to `true` and `false` after a spreadsheet has saved them as, for
+/// example, `TRUE` or the German `WAHR`.
 pub(super) fn restore_flags(record: &mut RunRecord) {
     for (_, value) in &mut record.run.parameters {
-        // Spreadsheets capitalise booleans, so a lowercase `faux` is the user's own value.
+        // Spreadsheets capitalise booleans. A lowercase word such as `faux` (French for false) must therefore
+        // be the user's own value, and is left unchanged.
         if let Value::Word(word) = value
             && let Some(flag) = localized::flag(word).filter(|_| *word != word.to_lowercase())
         {

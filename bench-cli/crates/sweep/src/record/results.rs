@@ -25,31 +25,34 @@ const MAX_BYTES: u64 = 64 << 20;
 pub struct Metrics {
     /// The verdict over all checkers.
     pub validity: Validity,
-    /// One message for each checker whose verdict is not valid, except a failure that `lost_count` explains.
+    /// One message for each checker that did not find the run valid. A failure that is explained by
+    /// `lost_count` is left out.
     pub complaints: Vec<String>,
-    /// Operations that clients invoked, reads and final reads included.
+    /// The number of operations that clients invoked, including reads and final reads.
     pub operations: u64,
-    /// Operations that definitely failed (`:fail`).
+    /// The number of operations that definitely failed (`:fail`).
     pub fail_count: u64,
-    /// Operations with an indeterminate outcome (`:info`), such as a timeout.
+    /// The number of operations with an indeterminate outcome (`:info`), such as a timeout.
     pub info_count: u64,
     /// The fraction of operations that succeeded.
     pub ok_fraction: Option<f64>,
-    /// Inter-node messages per operation, which the challenges limit. `None` if there were no operations.
+    /// The number of messages between nodes per operation, for which the challenges set a limit. `None` if
+    /// there were no operations.
     pub msgs_per_op: Option<f64>,
     /// Messages per operation, including client requests and replies.
     pub msgs_per_op_all: Option<f64>,
-    /// Values whose broadcast was attempted.
+    /// The number of values that clients tried to broadcast.
     pub attempt_count: u64,
-    /// Values that, from some time on, every read returned.
+    /// The number of values that became stable, meaning that eventually every read returned them.
     pub stable_count: u64,
-    /// Values that were acknowledged or read, but missing from all reads from some time on.
+    /// The number of values that were acknowledged or read, but were eventually missing from every read.
     pub lost_count: u64,
-    /// Values that no read returned.
+    /// The number of values that no read returned.
     pub never_read_count: u64,
     /// Quantiles of the time that values took to become stable. `None` if no value did.
     pub stable: Option<StableLatencies>,
-    /// Latency quantiles of successful operations. `None` without such operations or without a history.
+    /// The latency quantiles of successful operations. `None` if no operation succeeded or there is no
+    /// history.
     pub operation_latencies: Option<StableLatencies>,
 }
 
@@ -236,7 +239,7 @@ fn complaints(results: &Value, has_lost_values: bool) -> Vec<String> {
             Some(format!("{name} is {verdict}{detail}"))
         })
         .collect();
-    // Do not depend on the order of the checkers in the file.
+    // Sort the messages, so that the result does not depend on the order of the checkers in the file.
     complaints.sort_unstable();
     complaints
 }

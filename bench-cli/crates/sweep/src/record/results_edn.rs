@@ -1,4 +1,4 @@
-//! Parses a `results.edn` with the crate `edn-rs`, behind a lexical guard.
+//! Parses a `results.edn` with the crate `edn-rs`, after a preprocessing pass called the guard.
 //!
 //! On some input `edn-rs` 0.19 returns wrong data, panics or overflows the stack. The guard checks the text in
 //! one pass and rewrites it into the subset of EDN that `edn-rs` parses correctly.
@@ -26,7 +26,8 @@ use rustc_hash::FxHashSet;
 
 use bench_harness::edn::{ReadError, Value};
 
-/// Results can quote the replies of nodes, whose JSON may nest 1,000 deep.
+/// The maximum nesting depth. It is this high because results can quote a node's reply, whose JSON may be
+/// nested 1,000 levels deep.
 const MAX_DEPTH: usize = 1_020;
 
 /// Stack size for the recursion of `edn-rs`: enough for [`MAX_DEPTH`] levels in an unoptimized build.
@@ -101,7 +102,8 @@ impl<'a> Guard<'a> {
         Guard { text, position: 0, open: Vec::new(), output: String::with_capacity(text.len()) }
     }
 
-    /// Returns the text for `edn-rs`, in which exactly one space follows each value.
+    /// Rewrites the whole text into the form that is passed to `edn-rs`, with exactly one space after each
+    /// value.
     fn rewrite(mut self) -> Result<String, ReadError> {
         loop {
             let Some(start) = self.step()? else { continue };
@@ -294,7 +296,8 @@ fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Symbols must be ASCII. Keywords need not be, because Maelstrom turns any JSON key into a keyword.
+/// Returns whether `token` is a valid keyword or symbol. Symbols must be ASCII. Keywords need not be, because
+/// Maelstrom turns any JSON key into a keyword.
 fn is_keyword_or_symbol(token: &str) -> bool {
     let keyword = token.strip_prefix(':');
     let name = keyword.unwrap_or(token);

@@ -27,7 +27,7 @@ impl<'a> Table<'a> {
     /// Finds the header line and delimiter with which the table has all `required` columns.
     ///
     /// # Errors
-    /// Returns the first column that the closest match lacks.
+    /// If there is no such header, returns the first required column that the best candidate lacks.
     pub(super) fn find(text: &'a str, required: &[&'static str]) -> Result<Table<'a>, &'static str> {
         let starts = std::iter::once(0).chain(text.match_indices('\n').map(|(end, _)| end + 1));
         let tables = starts.take(MAX_HEADER_LINE).enumerate().flat_map(|(lines_above, start)| {
@@ -78,8 +78,8 @@ impl<'a> Table<'a> {
         !self.text.ends_with('\n') && others.any(|other| other != last && other.starts_with(last))
     }
 
-    /// Returns whether numbers use decimal commas. In a comma-delimited file, `1,935` is no evidence, because
-    /// it may mean 1935.
+    /// Returns whether numbers use decimal commas. In a comma-delimited file, a field such as `1,935` does
+    /// not count, because its comma may be a thousands separator.
     fn uses_decimal_commas(&self) -> bool {
         if self.delimiter == ',' && !self.text.contains('"') {
             return false;

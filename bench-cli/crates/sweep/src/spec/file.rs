@@ -52,7 +52,8 @@ pub struct SpecFile {
     /// The upper limits that the runs' metrics are compared with.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<Limits>,
-    /// Accepted but ignored: earlier versions listed here the grids that a sweep had extended.
+    /// Accepted for compatibility, but ignored. Earlier versions used this key to list the grids that a sweep
+    /// had extended.
     #[serde(skip_serializing)]
     pub extends: IgnoredAny,
 }
@@ -93,7 +94,8 @@ impl SpecFile {
         let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
         let mut file: SpecFile =
             toml::from_str(&text).with_context(|| format!("{} does not describe a sweep", path.display()))?;
-        // A complete file was written by a sweep. Older versions omitted `batch_timeout = "none"` from it.
+        // Older versions omitted `batch_timeout = "none"` when they stored a sweep, so restore it. A file
+        // counts as stored by a sweep, not written by hand, if it has both a seed and a node count.
         let is_complete = file.seed.is_some() && file.parameters.contains_key("node_count");
         if is_complete && file.node.bin.is_some() {
             let timeouts = file.parameters.entry(BATCH_TIMEOUT.to_owned());
@@ -102,8 +104,8 @@ impl SpecFile {
         Ok(file)
     }
 
-    /// Returns whether [`DEFAULT_BATCH_TIMEOUTS`] apply if none are given. They do unless the node is a
-    /// program that has user parameters and no batch timeout placeholder.
+    /// Returns whether the sweep uses [`DEFAULT_BATCH_TIMEOUTS`] when no batch timeouts are given. The only
+    /// exception is a user's program that has user parameters and no placeholder for the batch timeout.
     pub fn has_default_timeouts(&self) -> bool {
         let is_users = |name: &String| {
             ![BATCH_TIMEOUT, STRATEGY].contains(&name.as_str()) && SettingDef::named(name).is_none()
@@ -122,9 +124,10 @@ impl SpecFile {
         }
         self.parameters.extend(over.parameters);
         let node = match over.node.bin {
-            // The bundled node's arguments mean nothing to a program.
+            // When the user's program replaces the bundled node, drop the bundled node's arguments.
             Some(_) if self.node.bin.is_none() => over.node,
-            // Another version of a program needs the same arguments, but not the old one's label.
+            // When one program replaces another, assume that it is a new version: keep the arguments and the
+            // environment, but not the label.
             Some(_) => NodeTable {
                 args: over.node.args.or(self.node.args),
                 env: if over.node.env.is_empty() { self.node.env } else { over.node.env },

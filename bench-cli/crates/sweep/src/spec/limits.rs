@@ -15,11 +15,11 @@ use serde::{Deserialize, Deserializer, Serialize};
 pub struct Limits {
     /// The challenge's name for `--limit`, such as `3d`; empty for user-defined limits.
     pub name: &'static str,
-    /// Messages between nodes per operation.
+    /// The limit on messages between nodes per operation.
     pub msgs_per_op: Option<f64>,
-    /// The median stable latency.
+    /// The limit on the median stable latency, which is the time until a value is visible in all reads.
     pub median: Option<Duration>,
-    /// The maximum stable latency.
+    /// The limit on the maximum stable latency.
     pub max: Option<Duration>,
 }
 
@@ -39,8 +39,8 @@ impl Limits {
         self.msgs_per_op.is_none() && self.median.is_none() && self.max.is_none()
     }
 
-    /// Returns the flags and values that select `several`. Flags can express only one set of user-defined
-    /// limits, so any further ones are dropped.
+    /// Returns the command-line flags, with their values, that select the limits in `several`. Flags can
+    /// express only one set of user-defined limits, so any further sets are dropped.
     pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
         let (own, challenges): (Vec<&Limits>, Vec<&Limits>) =
             several.iter().partition(|limits| limits.name.is_empty());

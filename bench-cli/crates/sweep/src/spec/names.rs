@@ -11,9 +11,10 @@ const MAX_NAME_CHARS: usize = 60;
 /// Generates names for a set of runs from the parameters in which they differ.
 #[derive(Clone, Debug)]
 pub struct Names {
-    /// The horizontal axis of plots. Its value appears in the names of runs, but not of series.
+    /// The parameter on the horizontal axis of plots. A run's name includes its value of this parameter. The
+    /// name of a series (one line in a plot) does not, because a series spans all of its values.
     pub axis: Parameter,
-    /// Whether the engines differ, so that names include them.
+    /// Whether the runs use different engines, in which case names include the engine.
     engine: bool,
     settings: Vec<Parameter>,
     /// The node parameters that vary: the batch timeout and user parameters.
@@ -50,7 +51,8 @@ impl Names {
         engine.into_iter().chain(self.labels(&self.settings, run)).collect::<Vec<_>>().join(", ")
     }
 
-    /// Names the node of `run`, followed by its varying parameters other than the axis.
+    /// Returns the name of the node in `run`, followed by the values of the node's varying parameters. The
+    /// parameter on the horizontal axis is left out.
     pub fn subject(&self, run: &RunSpec) -> String {
         [vec![run.series()], self.labels(&self.choices, run)].concat().join(", ")
     }

@@ -21,7 +21,8 @@ pub const STRATEGY: &str = "strategy";
 
 /// Returns `; did you mean …?` if `name` resembles a built-in parameter, and an empty string otherwise.
 pub(super) fn did_you_mean(name: &str) -> String {
-    /// The Jaro-Winkler similarity of a likely typo. Real user parameters such as `fanout` score lower.
+    /// The minimum Jaro-Winkler similarity at which a name counts as a typo of a built-in parameter. Genuine
+    /// user parameters such as `fanout` score lower.
     const MIN_SIMILARITY: f64 = 0.8;
     let known =
         [BATCH_TIMEOUT, STRATEGY].into_iter().chain(SettingDef::ALL.iter().map(|setting| setting.name));
@@ -177,7 +178,7 @@ impl Parameter {
     /// Looks up the parameter that `--x` names as the horizontal axis.
     ///
     /// # Errors
-    /// If the runs have no such parameter, or not all have a number or a duration for it.
+    /// If the runs have no such parameter, or if its value is not a number or a duration in every run.
     pub fn axis<'a>(name: &str, runs: impl IntoIterator<Item = &'a RunSpec>) -> anyhow::Result<Parameter> {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
         let mut all = Parameter::all(runs.iter().copied());

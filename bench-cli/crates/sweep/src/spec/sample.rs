@@ -10,8 +10,8 @@ use std::collections::BTreeSet;
 /// The number of points that `sobol_burley` can generate.
 const MAX_SOBOL_POINTS: u32 = 1 << 16;
 
-/// Picks `count` points of a grid whose axes have `lengths` values, or all points if there are no more.
-/// Returns their row-major indices in ascending order.
+/// Picks `count` points from a grid, or all points if the grid has no more than `count`. `lengths` is the
+/// number of values on each axis. Returns the row-major indices of the points in ascending order.
 pub(crate) fn sample(lengths: &[usize], count: usize, seed: u64) -> Vec<usize> {
     let all: usize = lengths.iter().product();
     if count >= all {
@@ -20,7 +20,8 @@ pub(crate) fn sample(lengths: &[usize], count: usize, seed: u64) -> Vec<usize> {
     let seed = (seed ^ (seed >> 32)) as u32;
     let sequence = (0..MAX_SOBOL_POINTS).map(|point| sobol_index(lengths, point, seed));
     let mut chosen = BTreeSet::new();
-    // For a sample of nearly all of a large grid, the sequence may miss some points; fill up in index order.
+    // If the sample covers nearly all of a large grid, the Sobol sequence may yield too few distinct points.
+    // Take the remaining ones in index order.
     for index in sequence.chain(0..all) {
         chosen.insert(index);
         if chosen.len() == count {

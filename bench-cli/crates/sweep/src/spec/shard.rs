@@ -91,7 +91,8 @@ impl SweepSpec {
         let repetitions = self.grid.repetitions as usize;
         let points = runs.len() / repetitions;
         for (index, run) in runs.into_iter().enumerate() {
-            // Deal round-robin, with the repetitions of each point in consecutive turns.
+            // Assign runs to shards round-robin, ordered so that the repetitions of a point go to consecutive
+            // shards.
             let turn = index % points * repetitions + index / points;
             shards[turn % count as usize].1.push(run);
         }

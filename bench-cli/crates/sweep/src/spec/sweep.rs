@@ -48,8 +48,8 @@ pub struct Grid {
     pub repetitions: u32,
     /// The number of points to measure, spread evenly over the grid; `None` for all.
     pub sample: Option<u32>,
-    /// Each parameter with its values, from slowest- to fastest-varying: settings, strategy, user parameters,
-    /// batch timeout. Parameters that the node lacks are omitted.
+    /// Each parameter with its values. The order is settings, strategy, user parameters, batch timeout; the
+    /// last varies fastest from run to run. Parameters that the node does not have are omitted.
     pub axes: Vec<(Parameter, Vec<Choice>)>,
 }
 
@@ -155,7 +155,7 @@ impl SweepSpec {
         Backend::new(self.engine, &self.node)
     }
 
-    /// Fails if the engine or the node lacks a setting of the sweep.
+    /// Fails if the sweep uses a setting that its engine or node does not support.
     pub fn ensure_settings_exist(&self) -> anyhow::Result<()> {
         self.ensure_runnable(&self.outline()?)
     }
@@ -186,7 +186,8 @@ impl SweepSpec {
         Ok(())
     }
 
-    /// Fails if the sweep varies a setting that affects none of its runs, which would compare identical runs.
+    /// Fails if the sweep varies a setting that affects none of its runs, because it would then compare
+    /// identical runs.
     pub fn refuse_idle_settings(&self) -> anyhow::Result<()> {
         let runs = self.outline()?;
         for (parameter, values) in self.grid.axes.iter().filter(|(_, values)| values.len() > 1) {
@@ -265,7 +266,8 @@ impl SweepSpec {
         self.lengths().into_iter().fold(1, usize::saturating_mul)
     }
 
-    /// Returns one unseeded run per parameter value, with all other parameters at their first value.
+    /// Returns a small set of runs, without seeds, that covers every parameter value. Each run changes at
+    /// most one parameter and leaves all others at their first value.
     ///
     /// However large the grid is, these runs show which parameters vary and whether the templates can be
     /// filled.
@@ -304,7 +306,8 @@ impl SweepSpec {
         )
     }
 
-    /// Builds the first repetition of a point, given as one value index per axis.
+    /// Builds the run for the first repetition of a grid point. `point` has the index of a value on each
+    /// axis.
     fn run_at(&self, point: &[usize]) -> anyhow::Result<RunSpec> {
         let mut run = RunSpec::of(self.engine, self.node.clone());
         let mut bindings = Vec::new();
@@ -328,7 +331,7 @@ impl SweepSpec {
         self.grid.axes.iter().filter(move |(parameter, _)| is_bundled || *parameter != Parameter::Strategy)
     }
 
-    /// Returns the flat indices of the points to measure.
+    /// Returns the row-major indices of the grid points to measure.
     fn points(&self) -> Vec<usize> {
         match self.grid.sample {
             Some(count) => sample(&self.lengths(), count as usize, self.seed),
@@ -341,7 +344,8 @@ impl SweepSpec {
         self.axes().map(|(_, values)| values.len()).collect()
     }
 
-    /// Describes the sample for the user, or returns `None` if the whole grid is measured.
+    /// Describes, for the user, how much of the grid is sampled. Returns `None` if the whole grid is
+    /// measured.
     pub fn sampled(&self) -> Option<String> {
         let all = self.size();
         let sample = self.grid.sample.map(|sample| sample as usize).filter(|sample| *sample < all)?;
@@ -386,8 +390,8 @@ fn bundled_args(strategy: Option<StrategyKind>, batch_timeout: Option<Duration>)
 impl RunSpec {
     /// Reconstructs a sweep of this single run, for records whose `sweep.toml` is missing.
     ///
-    /// Returns `None` if the node has user-supplied arguments or variables: they may contain the batch
-    /// timeout, and would then be wrong for any other timeout.
+    /// Returns `None` if the node has user-supplied arguments or environment variables. These may have this
+    /// run's batch timeout filled in, and would then be wrong for any other timeout.
     pub fn as_sweep(&self) -> Option<SweepSpec> {
         let own = self.args.strip_prefix(bundled_args(self.strategy, self.batch_timeout).as_slice())?;
         let strategies = self.strategy.as_slice();

@@ -43,12 +43,13 @@ impl ArgsTemplate {
         self.words().iter().map(|word| fill(word, bindings)).collect()
     }
 
-    /// Appends `more`, which are already split into words.
+    /// Appends the arguments in `more`, each of which is a single word.
     ///
     /// # Errors
     /// If a word has an unmatched brace.
     pub fn extended(&self, more: &[String]) -> anyhow::Result<ArgsTemplate> {
-        // Leave braces unquoted where possible, so that both spellings of the arguments give one template.
+        // Do not quote a word just because it has braces. That way, the template is the same whether the
+        // arguments were given as one string or as separate words.
         let quote = |word: &String| {
             let bare = word.replace(['{', '}'], "");
             if shell::quote(&bare) == bare { word.clone() } else { shell::quote(word).into_owned() }
@@ -146,8 +147,8 @@ fn uses(word: &str, parameter: &str) -> bool {
     found.is_ok() && is_used
 }
 
-/// Looks up a placeholder. `{name}` is the value as typed; `{name_ms}` and `{name_s}` are a duration as a
-/// bare number.
+/// Returns the text that replaces a placeholder. `{name}` becomes the value as the user typed it. For a
+/// duration, `{name_ms}` and `{name_s}` become its number of milliseconds or seconds, without a unit.
 fn filled(name: &str, bindings: &Bindings<'_>) -> Option<String> {
     let of = |name: &str| bindings.iter().find(|(bound, ..)| *bound == name);
     let duration = |name: &str| of(name)?.1.as_duration();

@@ -11,8 +11,9 @@ use super::parameter::BATCH_TIMEOUT;
 use super::{Limits, SweepSpec};
 
 impl SweepSpec {
-    /// Returns the shell command that tests the first configuration, or `None` for the bundled node. `program`
-    /// is the quoted name of bench-cli. The command applies `limits` if they are those of a challenge.
+    /// Returns a shell command that tests the sweep's first configuration, or `None` for the bundled node.
+    /// `program` is the name of the bench-cli executable, quoted for a shell. If `limits` belong to a
+    /// challenge, the command runs that challenge.
     pub fn test_command(&self, program: &str, limits: &Limits) -> Option<String> {
         let Node::Program(bin) = &self.node else { return None };
         let run = self.first_run().ok()?;
@@ -34,13 +35,15 @@ impl SweepSpec {
             words.push("--".to_owned());
             words.extend(run.args.iter().cloned());
         }
-        // A node with a placeholder for its batch timeout does not need the default variable.
+        // If a placeholder already passes the batch timeout to the node, omit the variable
+        // `BATCH_TIMEOUT_MS`.
         let variables = if self.mentions(BATCH_TIMEOUT) { run.env } else { run.environment() };
         Some(format!("{}{program} {}", assignments(&variables), shell::join(&words)))
     }
 }
 
-/// Formats variables as the prefix of a shell command. Names that are not identifiers need `env`.
+/// Formats environment variables as the prefix of a shell command. Uses `env` if a name is not a valid shell
+/// identifier.
 fn assignments(variables: &[(String, String)]) -> String {
     let is_identifier = |name: &str| {
         !name.starts_with(|first: char| first.is_ascii_digit())

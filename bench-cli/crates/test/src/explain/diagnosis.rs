@@ -24,10 +24,12 @@ const MAX_QUOTED_CHARS: usize = 200;
 /// The name and last output of each node, in index order.
 type NodeTails = [(String, OutputTail)];
 
-/// Describes the likely root causes of a failure, one per paragraph: errors that nodes printed, protocol
-/// errors and unterminated lines, or else nodes that stopped answering. The text is empty if there are none.
+/// Describes the likely root causes of a failure, one per paragraph. These are errors that nodes printed,
+/// protocol errors and unterminated lines of output. Failing those, it describes nodes that stopped
+/// answering. Returns an empty string if it finds no cause.
 ///
-/// In a run that is not valid, silent nodes become a counterexample, and the text has only their stacks.
+/// If the run is not valid, a counterexample already reports the nodes that stopped answering, so the text
+/// contains only their stack traces.
 pub fn cause(
     history: &History,
     report: &Report,
@@ -67,8 +69,8 @@ pub fn cause(
     }
 }
 
-/// Describes the operations that failed, and quotes the last lines of a node that failed. Empty if nothing
-/// failed.
+/// Describes the operations that failed, and quotes the last output of a node on which they failed. Returns
+/// an empty string if nothing failed.
 pub fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String {
     let mut text = String::new();
     let (mut suspect, mut first_failed) = (None, None);

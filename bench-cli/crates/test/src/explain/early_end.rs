@@ -48,11 +48,13 @@ fn is_propagating(history: &History, journal: &Journal, story: &Counterexample) 
         }
     }
     if last_reads.iter().any(|(node, read)| arrivals.get(node).is_some_and(|at| at < read)) {
-        // A node received the value before its final read, and then lost it.
+        // A node received the value before its final read and then lost it, so more time would not have
+        // helped.
         return false;
     }
     let is_late = last_reads.keys().any(|node| arrivals.contains_key(node));
-    // The value counts as propagating if it reached a new node in the last third of the time available.
+    // The value counts as still propagating if it reached a new node recently: in the last third of the time
+    // between its addition and the first of these final reads.
     let progress = arrivals.values().filter(|at| **at < end).max().copied().unwrap_or(added);
     is_late || 3 * end.saturating_sub(progress) < end.saturating_sub(added)
 }

@@ -10,19 +10,20 @@ use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultPeriod;
 use bench_harness::settings::{Fault, WorkloadKind};
 
-/// A group of failed operations with the same function and the same error, ignoring its text.
+/// A group of failed operations that have the same function, such as `read`, and the same kind of error.
 pub(crate) struct Failures {
     pub(crate) function: Function,
     pub(crate) count: u64,
     /// The client process of the first failed operation.
     pub(crate) first: Process,
-    /// What the node did, without a subject, such as "did not answer in time".
+    /// What the node did, as a phrase that can follow its name, such as "did not answer in time".
     pub(crate) error: String,
-    /// The request's type, if the node seems not to know the reply format, so that an example would help.
+    /// The request's type, if the node seems not to know the format of the reply. The diagnosis can then show
+    /// an example.
     pub(crate) misunderstood: Option<String>,
 }
 
-/// Describes what the node did for each function, such as `read`, that never succeeded.
+/// Describes how the node responded to each kind of operation, such as `read`, that never succeeded.
 pub fn unanswered(history: &History) -> Vec<String> {
     let failures = failures(history);
     let first = never_succeeded(history).into_iter();
@@ -76,12 +77,13 @@ fn error_name(error: &Value) -> Option<&str> {
     if let Value::Keyword(name) = parts.first()? { Some(name) } else { None }
 }
 
-/// Returns whether an error is the right reply of a correct node.
+/// Returns whether a correct node may reply with this error in the normal course of the workload.
 fn is_expected(workload: WorkloadKind, error: &str) -> bool {
     workload == WorkloadKind::LinKv && ["key-does-not-exist", "precondition-failed"].contains(&error)
 }
 
-/// Returns whether the nemesis had `node` paused at or after `since`, in nanoseconds of the history's clock.
+/// Returns whether the nemesis kept `node` paused at any time at or after `since`, which is in nanoseconds on
+/// the history's clock.
 pub fn was_stopped(history: &History, node: &str, since: u64) -> bool {
     timeline::periods(history)
         .iter()

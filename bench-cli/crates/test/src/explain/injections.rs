@@ -1,4 +1,5 @@
-//! Describes the stalls and message faults of a scenario, which a history does not show.
+//! Describes the node stalls and message faults that were injected into a run. The history does not show
+//! them.
 
 use std::fmt::Write as _;
 
@@ -10,10 +11,11 @@ use simtime::StallEvent;
 
 use crate::runner::Injections;
 
-/// The number of stalls, and of faults, that are described. A shrunk run has fewer.
+/// The maximum number of stalls to describe, and likewise of faults. A run that has been shrunk has fewer.
 const MAX_ENTRIES: usize = 4;
 
-/// Returns a paragraph, which is empty if nothing of this kind took effect.
+/// Describes the injected stalls, message faults and clock offsets that took effect during a run. Returns an
+/// empty string if there were none.
 pub fn describe(
     scenario: &Scenario,
     injections: &Injections,

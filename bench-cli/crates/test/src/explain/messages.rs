@@ -1,4 +1,4 @@
-//! Explains an anomaly by the messages that carried its values.
+//! Explains an anomaly by tracing the messages that carried the values involved in it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -63,7 +63,8 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
             format!("{lost} of {} between nodes {} not delivered.", count(all.len(), "message"), were(lost))
         });
     }
-    // For each node, the first delivered message with the value, or else an undelivered one.
+    // For each node, find the first message that delivered the value to it. If none did, keep a message that
+    // contained the value but was not delivered.
     let mut first: BTreeMap<NodeId, &Message> = BTreeMap::new();
     let time = |message: &Message| message.delivered.unwrap_or(u64::MAX);
     for message in journal.of_story(history, story).filter(is_between_nodes) {
@@ -90,7 +91,8 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
     }
     arrived.sort_unstable();
     let never = (0..names.len() as u32).map(NodeId);
-    // These are claims about the whole run, so messages after the counterexample count, too.
+    // To say that a node never saw the value, check the whole run, including the messages that were sent
+    // after the counterexample.
     let all: Vec<&Message> = journal.about(&story.subjects).collect();
     let is_involved = |node: NodeId| all.iter().any(|it| it.src == node || it.dest == Address::Node(node));
     let never = never.filter(|node| !is_involved(*node));
@@ -108,7 +110,8 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
-/// Reports rejected `cas` requests, if fewer `cas` requests succeeded than additions were acknowledged.
+/// Advises the user to retry rejected `cas` requests. Applies only if fewer `cas` requests succeeded than the
+/// nodes acknowledged additions, which suggests that rejected updates were dropped.
 fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
     let changes = journal.messages().iter().filter(|message| message.body.contains("\"cas\""));
     let (done, refused): (Vec<&Message>, Vec<&Message>) = changes
@@ -129,7 +132,7 @@ fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
 /// Returns rows that show where a value was lost: the last message to each of up to two nodes that lack it,
 /// and the service write that overwrote it, if any.
 pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Journal) -> Vec<StoryLine> {
-    /// A counterexample shows at most this many reads that lack the value.
+    /// The maximum number of nodes to show. A counterexample has at most this many reads that lack the value.
     const MAX_NODES: usize = 2;
     let last = spread::last_messages(history, story, journal).into_iter().take(MAX_NODES).map(|last| {
         StoryLine { remark: last.remark(story), ..row(history.nodes(), &story.subjects, last.message) }
@@ -144,7 +147,7 @@ pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Jou
         (WorkloadKind::GCounter | WorkloadKind::PnCounter, _) => (&[][..], journal.overwritten_unread()),
         _ => return last.collect(),
     };
-    // The overwriting request lacks the value, so centre its excerpt on the key.
+    // The overwriting request does not contain the lost value, so centre its excerpt on the key instead.
     let key = &subjects[..subjects.len().saturating_sub(1)];
     let parts = [(subjects, ""), (key, "overwrote it: use cas instead")];
     let overwritten = overwritten.into_iter().flatten().zip(parts);
@@ -156,7 +159,8 @@ pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Jou
     last.chain(overwritten).collect()
 }
 
-/// Returns the part of `body` around the last of `values`, which are searched for in order.
+/// Returns an excerpt of `body` for display. Searches for each of `values` in turn, and cuts out the text
+/// around the last one.
 fn excerpt(body: &str, values: &[Json]) -> String {
     let mut at = 0;
     for value in values.iter().map(plain) {

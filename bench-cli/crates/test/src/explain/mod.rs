@@ -43,15 +43,16 @@ pub fn width() -> usize {
     terminal::columns().map_or(WIDTH, |columns| columns.clamp(WIDTH / 2, WIDTH))
 }
 
-/// The maximum height of an explanation on the terminal.
+/// The maximum number of lines that an explanation takes up on the terminal.
 const MAX_LINES: usize = 15;
 
 /// A row in a counterexample's timeline: an operation, a message or a nemesis event.
 #[derive(Default)]
 struct StoryLine {
-    /// Nanoseconds since operations began.
+    /// The start time, in nanoseconds since the run's operations began.
     began: u64,
-    /// `None` for an operation that never completed, an undelivered message, or a nemesis event.
+    /// The end time. `None` for an operation that never completed, an undelivered message, or a nemesis
+    /// event.
     ended: Option<u64>,
     who: String,
     what: String,
@@ -77,7 +78,7 @@ impl StoryLine {
     }
 
     fn from_fault(change: &FaultChange) -> StoryLine {
-        /// The largest side of a partition whose nodes are listed by name.
+        /// The nodes on one side of a partition are listed by name only if there are at most this many.
         const MAX_NAMED_NODES: usize = 4;
         let nodes = list(change.nodes.iter());
         let what = match (change.fault, change.begins, change.nodes.len()) {
@@ -100,8 +101,9 @@ impl StoryLine {
     }
 }
 
-/// Returns the time of a counterexample's decisive event, in nanoseconds: the message that the advice is about,
-/// or else the first operation with a remark, or else the earliest operation. A message comes with its link.
+/// Returns the time, in nanoseconds, of the event that best explains a counterexample. This is the first
+/// message that has a remark, or else the first operation that has one, or else the earliest row. If the
+/// event is a message, also returns its sender and receiver.
 pub(crate) fn decisive(
     history: &History,
     story: &Counterexample,
@@ -130,15 +132,18 @@ fn rows(history: &History, story: &Counterexample, journal: Option<&Journal>) ->
     }
     let times = || rows.iter().map(|row| row.began);
     let (Some(first), Some(last)) = (times().min(), times().max()) else { return rows };
-    // A single row has no later observation, so any later fault may be the cause.
+    // Show only the faults that happened before the last row. If there is just one row, any later fault may
+    // be the cause, so show those too.
     let last = if rows.len() > 1 { last } else { u64::MAX };
     let mut changes = timeline::changes(history);
     changes.retain(|change| change.time < last);
-    // The final recovery also heals faults that are not active. Drop these repeated events.
+    // The final recovery heals every kind of fault, even one that has already ended. Drop these redundant
+    // events.
     changes.dedup_by(|change, earlier| !change.begins && !earlier.begins && change.fault == earlier.fault);
     let before = changes.partition_point(|change| change.time < first);
-    // Start at the last earlier fault that can still matter: one that is still active, a kill (which loses
-    // unsaved state), or any fault for a counter, whose sum depends on the whole history.
+    // Of the faults that began before the first row, start with the latest one that can still matter. A fault
+    // matters if it is still active, or if it is a kill, which loses unsaved state. In a counter workload
+    // every fault matters, because the sum depends on the whole history.
     let is_sum = matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter);
     let counts = |&index: &usize| {
         changes[index].begins && (changes[index].fault == Fault::Kill || is_sum || index + 1 == before)

@@ -27,7 +27,7 @@ pub fn section(
             }
             (table(&rows))
             @match &counterexample.picture {
-                // The page's message diagram already is a timeline.
+                // No separate timeline is drawn, because the page's message diagram already serves as one.
                 Diagram::Timeline => {}
                 Diagram::Cycle => { (picture::cycle(&rows)) }
                 Diagram::Rows(rows) => { (picture::values(rows)) }
@@ -36,8 +36,8 @@ pub fn section(
     }
 }
 
-/// Renders the operations of a counterexample. `view.js` scrolls the message diagram to a row's `data-at`, in
-/// microseconds, when the row is clicked.
+/// Renders the operations of a counterexample as a table. Each row has its time, in microseconds, in the
+/// attribute `data-at`. When the row is clicked, `view.js` scrolls the message diagram to that time.
 fn table(rows: &[StoryLine]) -> Markup {
     let header =
         ["time", "took", "who", "what", "answer", ""].map(|name| (name, !["time", "took"].contains(&name)));

@@ -1,4 +1,5 @@
-//! Finds the node that actually performed an operation, which the client's node may have forwarded.
+//! Finds the node that actually performed an operation. The node that the client contacted may have forwarded
+//! the request to another one.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +26,7 @@ fn performed<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) ->
     let end = history.event(moment.operation);
     let asked = names.iter().position(|name| **name == *history.node_of(end.process))?;
     let (begin, function) = (history.event(end.invocation).time, end.function.name());
-    // The suffix also matches types such as `forwarded_read_ok`.
+    // Match only the end of the message type, so that types such as `forwarded_read_ok` are found too.
     let answer = format!("{function}_ok\"");
     let (mut place, mut at) = (NodeId(asked as u32), end.time);
     for _ in names {
@@ -53,7 +54,7 @@ pub(super) fn node<'a>(history: &'a History, journal: &Journal, moment: &Witness
     performed(history, journal, moment).map(|performed| performed.node)
 }
 
-/// Says which of two operations were forwarded, and where to.
+/// Describes which of the two operations were forwarded, and to which nodes.
 fn forwarding(operations: [&Performed<'_>; 2]) -> String {
     let mut sentences =
         Vec::from_iter(operations.into_iter().filter_map(|Performed { node, asked, function, .. }| {
@@ -63,7 +64,8 @@ fn forwarding(operations: [&Performed<'_>; 2]) -> String {
     sentences.concat()
 }
 
-/// Explains who assigned the same offset or id twice. Returns `None` unless a request was forwarded.
+/// Explains which nodes assigned the same offset or id twice. Returns `None` if neither request was
+/// forwarded.
 pub(super) fn of_duplicate(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
     let what = match story.kind.as_str() {
         "inconsistent-offsets" => "offset",

@@ -31,13 +31,15 @@ const ERROR_WORDS: [&str; 12] = [
     "unable",
 ];
 
-/// Returns the explanation of a run, causes first. It is empty if nothing is wrong.
+/// Returns the paragraphs that explain what went wrong in a run, with the likely causes first. Returns no
+/// paragraphs if nothing went wrong.
 pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
     let traffic = excess_traffic_warning(&config.settings, result, measured).unwrap_or_default();
     let wrapped = |text: &str| wrap::message(text, super::width());
     let anomalies = super::text(&result.history, &result.stories, Some(&result.journal));
     let causes = match result.stories.first() {
-        // The cause holds the stacks of the silent nodes, which are evidence for the anomaly.
+        // If nodes stopped answering, `result.cause` holds their stack traces. These are evidence for the
+        // anomaly, so they are printed after it.
         Some(first) if first.kind == STOPPED => [anomalies, result.cause.clone(), wrapped(&traffic)],
         _ => [wrapped(&traffic), wrapped(&result.cause), anomalies],
     };
@@ -46,7 +48,7 @@ pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measureme
     all.filter(|paragraph| !paragraph.is_empty()).collect()
 }
 
-/// Returns reasons to distrust a run that do not affect its verdict.
+/// Returns warnings that the run's results may be unreliable. They do not affect the verdict.
 pub fn warnings(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
     let settings = &config.settings;
     let mut warnings = Vec::new();
@@ -72,14 +74,16 @@ pub fn warnings(config: &TestConfig, result: &TestResult, measured: &Measurement
             kill.node, kill.outputs
         ));
     }
-    // Excess traffic overloads the machine, so late timers would only be a symptom.
+    // Excess traffic overloads the machine and makes timers fire late. Warn about late timers only if the
+    // traffic does not already explain them.
     if excess_traffic_warning(settings, result, measured).is_none() {
         warnings.extend(result.lateness.warning(settings.latency.mean));
     }
     warnings
 }
 
-/// Returns the last likely error that each node of the first anomaly logged, unless a cause is already known.
+/// Quotes the last line of stderr that looks like an error, for each node involved in the first anomaly.
+/// Returns an empty string if the cause of the failure is already known.
 fn logged_errors(result: &TestResult) -> String {
     let first = result.stories.first().filter(|_| result.cause.is_empty());
     let witnesses = first.map_or(&[][..], |anomaly| &anomaly.moments);
@@ -88,7 +92,7 @@ fn logged_errors(result: &TestResult) -> String {
     let nodes: BTreeSet<_> = asked.chain(deciders.map(Cow::Borrowed)).collect();
     let last_error = |node: &Cow<'_, str>| {
         let log = std::fs::read(result.directory.join(format!("node-logs/{node}.log"))).ok()?;
-        // Some libraries log every message as JSON, which may contain any word.
+        // Skip lines with JSON: some libraries log every message, and a message may contain an error word.
         let is_error = |line: &&str| {
             let line = line.to_lowercase();
             !line.contains('{') && ERROR_WORDS.iter().any(|word| line.contains(word))
@@ -99,7 +103,7 @@ fn logged_errors(result: &TestResult) -> String {
     nodes.iter().filter_map(last_error).collect::<Vec<_>>().join("\n")
 }
 
-/// Warns if the nodes of a set workload send far more messages than needed.
+/// Warns if the nodes send far more messages than needed. Applies only to workloads that replicate a set.
 fn excess_traffic_warning(
     settings: &Settings,
     result: &TestResult,

@@ -11,7 +11,7 @@ use crate::store::journal::Journal;
 /// A summary of the requests that nodes retransmitted before a reply could have arrived.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct PrematureRetries {
-    /// The retransmissions' fraction of all messages between nodes.
+    /// The fraction of all messages between nodes that are premature retransmissions.
     pub share: f64,
     /// The sender and receiver of the retransmission with the median delay.
     pub link: (NodeId, NodeId),
@@ -26,13 +26,13 @@ impl Journal {
     /// Summarises the requests between nodes that were retransmitted within `round_trip`. Returns `None` if
     /// they are less than a fifth of the messages.
     ///
-    /// A duplicate does not count if its sender had just received the same content: that is forwarding, not a
-    /// retransmission timer.
+    /// A repeated request does not count if its sender had just received the same content. In that case the
+    /// sender was forwarding the request, not retransmitting it after a timeout.
     pub fn hasty_resends(&self, round_trip: Duration) -> Option<PrematureRetries> {
-        /// Only this many messages are examined, which is enough to show the pattern.
+        /// The maximum number of messages to examine, which is enough to reveal the pattern.
         const MAX_MESSAGES: usize = 50_000;
         const MIN_SHARE: f64 = 0.2;
-        /// A message sent this soon after an identical one arrived counts as forwarded.
+        /// If a node sends a message within this time of receiving an identical one, it counts as forwarded.
         const FORWARDING_NANOS: u64 = 10_000_000;
         let messages = self.messages().iter().take(MAX_MESSAGES).filter_map(|message| match message.dest {
             Address::Node(dest) => Some((message, dest, content(&message.body))),
@@ -64,7 +64,8 @@ impl Journal {
     }
 }
 
-/// Hashes a request's body without its `msg_id`. Returns `None` if there is no `msg_id`, so no reply is due.
+/// Hashes a request's body without its `msg_id`. Returns `None` if the body has no `msg_id`, because the
+/// sender then expects no reply.
 fn content(body: &str) -> Option<RequestContent> {
     let (before, after) = body.split_once("\"msg_id\":")?;
     let mut hasher = FxHasher::default();

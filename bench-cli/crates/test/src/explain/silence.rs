@@ -17,7 +17,8 @@ use crate::process::output_tail::OutputTail;
 /// The kind of counterexample for nodes that stopped answering.
 pub(crate) const STOPPED: &str = "stopped-answering";
 
-/// A node that stopped answering for good. Operations are history indices of completions.
+/// A node that stopped answering and never resumed. Each operation is identified by the index of its
+/// completion in the history.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Silence {
     pub(crate) node: NodeId,
@@ -25,7 +26,7 @@ pub(crate) struct Silence {
     first_timeout: u32,
 }
 
-/// Returns the nodes whose last operations timed out without a nemesis fault to explain it.
+/// Returns the nodes whose last operations timed out although no injected fault was affecting them.
 pub(crate) fn silenced(history: &History) -> Vec<Silence> {
     if !history.events().iter().any(Op::is_time_out) {
         return Vec::new();
@@ -39,13 +40,15 @@ pub(crate) fn silenced(history: &History) -> Vec<Silence> {
         };
         let own: Vec<(u32, &Op)> = (0..).zip(history.events()).filter(is_own).collect();
         let (answered, timeouts) = own.split_at(own.iter().rposition(|(_, op)| !op.is_time_out())? + 1);
-        // A request that the node has never answered is more likely not implemented.
+        // Count a timeout only if no fault explains it and the node has answered this type of request before.
+        // Otherwise, the node may simply not implement the request.
         let is_telling = |op: &&Op| {
             fault_during(&faults, history, op).is_none()
                 && answered.iter().any(|(_, other)| other.function == op.function && !other.is_time_out())
         };
         let telling: Vec<&Op> = timeouts.iter().map(|(_, op)| *op).filter(is_telling).collect();
-        // One reply may be lost, but a final operation comes after the recovery period.
+        // A single timeout may be just a lost reply, so require two. One is enough for a final operation,
+        // because those run after the network has recovered.
         let is_silent = telling.len() > 1 || telling.iter().any(|op| op.is_final);
         let (last_reply, first_timeout) = (answered.last()?.0, timeouts.first()?.0);
         is_silent.then_some(Silence { node: NodeId(node), last_reply, first_timeout })
@@ -55,7 +58,7 @@ pub(crate) fn silenced(history: &History) -> Vec<Silence> {
 
 /// Returns a counterexample that names the silent nodes, if there are any.
 pub(crate) fn counterexample(history: &History) -> Option<Counterexample> {
-    /// The number of nodes whose operations are shown.
+    /// The maximum number of silent nodes whose operations the counterexample shows.
     const SHOWN: usize = 2;
     let mut silent = silenced(history);
     let nodes = list(silent.iter().map(|one| &history.nodes()[one.node.index()]));
@@ -69,7 +72,8 @@ pub(crate) fn counterexample(history: &History) -> Option<Counterexample> {
     Some(Counterexample::new(STOPPED, &[("nodes", &nodes), ("since", &since)], moments.collect()))
 }
 
-/// Lists where the threads of the first few nodes with a thread dump wait. Empty if there is no dump.
+/// Describes where the threads of a node are blocked, for the first few nodes that printed a thread dump.
+/// Returns an empty string if no node printed one.
 pub(crate) fn stacks(nodes: &[(String, OutputTail)]) -> String {
     const MAX_STACKS: usize = 4;
     let mut text = String::new();
@@ -85,7 +89,8 @@ pub(crate) fn stacks(nodes: &[(String, OutputTail)]) -> String {
     text.trim_end().to_owned()
 }
 
-/// Groups the threads of a Go or JVM dump by state and own frames. Threads that wait for a lock come first.
+/// Groups the threads of a Go or JVM thread dump by their state and by their stack frames in the node's own
+/// code. Threads that wait for a lock come first.
 fn distinct_stacks(dump: &[String]) -> Vec<(String, usize)> {
     const MAX_FRAMES: usize = 2;
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
@@ -106,7 +111,8 @@ fn distinct_stacks(dump: &[String]) -> Vec<(String, usize)> {
     stacks
 }
 
-/// Parses `goroutine 7 [select, 2 minutes]:` or `java.lang.Thread.State: BLOCKED (on object monitor)`.
+/// Extracts a thread's state from a line such as `goroutine 7 [select, 2 minutes]:` or
+/// `java.lang.Thread.State: BLOCKED (on object monitor)`.
 fn thread_state(line: &str) -> Option<&str> {
     match line.strip_prefix("goroutine ") {
         Some(rest) => rest.split_once('[')?.1.split([',', ']']).next(),

@@ -1,4 +1,4 @@
-//! Explains why a value of a set did not reach a node, or did not stay there.
+//! Explains why a value that was added to a set never reached a node, or why the node later lost it.
 
 use bench_harness::address::{Address, NodeId};
 use bench_harness::checker::counterexample::Counterexample;
@@ -20,12 +20,13 @@ pub(crate) struct LastMessage<'a> {
     has_value: bool,
     /// Whether the message arrived before the node's last read.
     has_arrived: bool,
-    /// When the sender got the value.
+    /// The time at which the message's sender first had the value.
     since: u64,
 }
 
-/// Returns, for each node that lacks the value, the last message to it that contained the value, or else the
-/// one that shows where a sender dropped the value. Messages with the value come first.
+/// Returns, for each node that lacks the value, the last message to that node that contained the value. If
+/// there is no such message, picks one that shows where a sender dropped the value. Messages that contain the
+/// value come first.
 pub(crate) fn last_messages<'a>(
     history: &'a History,
     story: &'a Counterexample,
@@ -37,7 +38,8 @@ pub(crate) fn last_messages<'a>(
     let lacking: Vec<(NodeId, u64)> = story.lacking_nodes(history).collect();
     let add = story.moments[0].operation;
     let added = history.began(add);
-    // The last successful read may be long before the end, so search the whole rest of the run.
+    // A node's last successful read may be long before the run ends, so search all messages that were sent
+    // after the value was added, not only those before that read.
     let carriers: Vec<&Message> = journal.about(&story.subjects).filter(|it| it.sent >= added).collect();
     let lacks = |node: NodeId| lacking.iter().any(|(other, _)| *other == node);
     let has_arrived = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
@@ -53,7 +55,8 @@ pub(crate) fn last_messages<'a>(
             carriers.iter().filter(|it| it.dest == Address::Node(src)).filter_map(|it| it.delivered);
         let is_origin = history.node_named(&history.node_at(add)) == Some(src);
         let since = received.min().filter(|_| !is_origin).unwrap_or(added);
-        // The value was dropped when a pending answer arrived, or else left out of the next message.
+        // If no message contained the value, show where the sender probably dropped it: a request that was
+        // still awaiting its reply when the sender got the value, or else the sender's next message.
         let before = others().rfind(|it| it.src == src && it.sent <= since);
         let message = with
             .or_else(|| before.filter(|before| is_answered_after(journal, before, since)))

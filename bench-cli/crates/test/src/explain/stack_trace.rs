@@ -45,7 +45,7 @@ const TRACEBACK: &str = "Traceback (most recent call last)";
 /// The maximum number of characters quoted from an error message.
 const MAX_QUOTED_CHARS: usize = 200;
 
-/// An error of a node, as its runtime reported it. Shown as `panic: no peers (main.go:7)`.
+/// An error that a node's language runtime reported. It is displayed like `panic: no peers (main.go:7)`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ErrorReport {
     /// The line with the error message.
@@ -77,13 +77,14 @@ impl ErrorReport {
     fn parse(lines: &[&str]) -> ErrorReport {
         let first = lines[0];
         let (what, locations) = if first == RACE {
-            // Both accesses, each with its stack.
+            // A race report begins with the stacks of the two conflicting accesses. Take a location from
+            // each.
             let stacks = lines.split(|line| line.is_empty()).take(2);
             let mut locations: Vec<String> = stacks.filter_map(|stack| top_location(stack.iter())).collect();
             locations.dedup();
             (first, locations)
         } else if first.starts_with(TRACEBACK) || is_python_frame(first) {
-            // The innermost call comes last, and then the error.
+            // A Python traceback lists the innermost call last, followed by the error message.
             let stack = 1 + lines[1..].iter().take_while(|line| line.starts_with(' ')).count();
             let what = lines.get(stack).copied().unwrap_or(first);
             (what, top_location(lines[..stack].iter().rev()).into_iter().collect())
@@ -111,7 +112,7 @@ fn reports(stderr: &str) -> Vec<ErrorReport> {
 /// Where an error report begins, relative to the line being examined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReportStart {
-    /// The line is the report's first.
+    /// The report begins on this line.
     Here,
     /// The line is the first stack frame, and the previous line is the error message.
     Before,
@@ -148,13 +149,14 @@ fn is_python_frame(line: &str) -> bool {
     line.starts_with("  File \"")
 }
 
-/// Returns whether `line` is a Java or Node.js stack frame, such as `at handle (/node.js:2:36)`, indented.
+/// Returns whether `line` is an indented Java or Node.js stack frame, such as `at handle (/node.js:2:36)`.
 fn is_frame(line: &str) -> bool {
     let is_indented = line.starts_with([' ', '\t']);
     is_indented && line.trim_start().starts_with("at ") && (line.ends_with(')') || location(line).is_some())
 }
 
-/// Returns the first source location in the node's own code, or else the first of any.
+/// Returns the first source location in the node's own code. If all frames are in libraries, returns the
+/// location of the first frame.
 fn top_location<'a>(stack: impl Iterator<Item = &'a &'a str> + Clone) -> Option<String> {
     let mut locations = stack.filter_map(|line| Some((line, location(line)?)));
     let is_own = |(line, _): &(&&str, String)| !LIBRARIES.iter().any(|part| line.contains(part));
@@ -182,7 +184,7 @@ fn location(line: &str) -> Option<String> {
         let mut parts = word.trim_end_matches(':').rsplitn(3, ':');
         let (last, before, file) = (parts.next()?, parts.next()?, parts.next());
         let (file, line) = match file {
-            // The last number is a column.
+            // In `file:line:column`, drop the column.
             Some(file) if number(before) => (file, before),
             Some(_) => return None,
             None => (before, last),

@@ -13,7 +13,8 @@ pub enum EngineKind {
     Maelstrom,
     /// `bench-cli test` with real processes and the real clock.
     Embedded,
-    /// Simulated time: the bundled node runs in this process, any other program under a simulated clock.
+    /// Simulated time. The bundled node runs inside this process; any other program runs with a simulated
+    /// clock.
     Simulated,
 }
 
@@ -40,7 +41,8 @@ impl EngineKind {
         }
     }
 
-    /// Returns whether a seed reproduces a run: exactly in simulated time, and its operations in real time.
+    /// Returns whether the engine accepts a seed. In simulated time, a seed reproduces a run exactly. In real
+    /// time, it reproduces only the clients' operations.
     pub const fn takes_seed(self) -> bool {
         !matches!(self, EngineKind::Maelstrom)
     }

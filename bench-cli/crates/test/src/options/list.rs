@@ -1,7 +1,7 @@
 //! Lists of values as a user writes them: `5,25`, `1..=5`, `50ms..=400ms:50ms`, `grid,tree2`.
 //!
-//! A list is values and ranges separated by commas. A range is `FROM..=TO:STEP` and includes its end if a
-//! step falls on it; between whole numbers the step may be left out and is 1 then.
+//! A list consists of values and ranges, separated by commas. A range is written `FROM..=TO:STEP`, and
+//! includes `TO` if a step lands on it. For a range of whole numbers, the step is optional and defaults to 1.
 
 use std::time::Duration;
 
@@ -38,15 +38,16 @@ impl From<Value> for Choice {
 
 /// Parses a list of values and ranges, dropping duplicates.
 ///
-/// With a `unit`, every value is a duration, bare numbers have that unit, and the result is sorted. Without
-/// one, durations in a list that also has words are treated as words, because a CSV column has only one unit.
+/// If `unit` is given, every value is a duration, bare numbers have that unit, and the result is sorted.
+/// Otherwise, if a list mixes durations and words, the durations are treated as words too, because a CSV
+/// column has only one unit.
 ///
 /// # Errors
 /// If a value is missing, a range is malformed, or bare numbers are mixed with durations.
 pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     let mut choices: Vec<Choice> = Vec::new();
     for part in text.split(',').map(str::trim) {
-        // A path such as ../node.toml is a word.
+        // A path such as `../node.toml` contains `..`, but is not a range.
         let is_range =
             part.contains("..=") || part.contains("..") && part.starts_with(|c: char| c.is_ascii_digit());
         let found = match unit {
@@ -126,21 +127,24 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     Ok(all.map(|ms| Value::Duration(Duration::from_millis(ms as u64)).into()).collect())
 }
 
-/// Formats the error for a range without a step. The suggested step is at least `min_step`, and is 1, 2 or 5
-/// times a power of ten that yields about five values.
+/// Formats the error for a range without a step, and suggests a step that yields about five values. The
+/// suggestion is 1, 2 or 5 times a power of ten, and at least `min_step`.
 fn missing_step_message(text: &str, [first, last]: [f64; 2], min_step: f64, unit: &str) -> String {
-    // Slightly more than a quarter of the span, because 0.5 - 0.1 is inexact.
+    // Five values need a step of a quarter of the span. Add a tiny margin, because differences such as
+    // `0.5 - 0.1` are inexact in floating point.
     let most = (last - first).abs() / 4.0 * (1.0 + 1e-9);
     let step = round_down(most);
     let step = if step.is_normal() { (step.max(min_step) * 1e9).round() / 1e9 } else { 1.0 };
     format!("the range {text:?} has no step; write {text}:{step}{unit} for steps of {step}{unit}")
 }
 
-/// Returns `first`, `first + step`, … up to and including `last`. `text` is the range, for errors.
+/// Returns `first`, `first + step`, … up to and including `last`. `text` is the range as the user typed it,
+/// and is quoted in error messages.
 fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<impl Iterator<Item = f64>> {
     ensure!(step > 0.0, "the range {text:?} has a step of 0; write one above 0");
     ensure!(first <= last, "the range {text:?} goes down; write its smaller end first");
-    // The epsilon keeps an end that falls on a step, although steps like 0.1 are inexact.
+    // Steps such as 0.1 are inexact in floating point. The epsilon keeps rounding errors from dropping
+    // `last`.
     let count = ((last - first) / step + 1e-9).floor();
     ensure!(count < MAX_VALUES as f64, "the list has more than {MAX_VALUES} points; use a larger step");
     // Round so that 0.1 + 0.2 prints as 0.3.
@@ -148,7 +152,8 @@ fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<impl It
     Ok((0..=count as u32).map(move |count| rounded(first + f64::from(count) * step)))
 }
 
-/// Rejects a range written as `50-200`. If it has no step, `hint` is appended to the suggested spelling.
+/// Rejects a range written as `50-200`, and suggests the correct syntax. If the range has no step, `hint` is
+/// appended to the suggestion.
 pub(crate) fn ensure_no_dash_range(text: &str, hint: &str) -> anyhow::Result<()> {
     let is_value = |end: &str| end.starts_with(|c: char| c.is_ascii_digit());
     let (ends, step) =

@@ -14,7 +14,8 @@ pub(super) fn settings(args: &SettingsArgs, runs: &[&Settings]) -> Vec<String> {
         .collect()
 }
 
-/// Warns of placeholders, which only sweeps expand, and of variables that are overwritten.
+/// Warns about placeholders in the node's command, because only `sweep` and `tune` expand them. Also warns
+/// about environment variables whose values will be overwritten.
 pub(super) fn node(node: &NodeCommand) -> Vec<String> {
     let words = node.args.iter().chain(node.env.iter().map(|(_, value)| value));
     let placeholders = words.filter_map(|word| placeholder(word)).map(|name| {

@@ -15,7 +15,7 @@ pub struct NodeArgs {
     node_env: Vec<(String, String)>,
 }
 
-/// A newtype, because clap reads a `Vec` as a repeated flag.
+/// The words of `--node-args`. A newtype is needed because clap would treat a plain `Vec` as a repeated flag.
 #[derive(Clone, Debug)]
 struct Words(Vec<String>);
 
@@ -27,7 +27,7 @@ impl NodeArgs {
     }
 }
 
-/// Splits as a shell does, without expanding anything.
+/// Splits `text` into words as a shell does, but without expanding variables or globs.
 fn words(text: &str) -> Result<Words, &'static str> {
     shlex::split(text).map(Words).ok_or("a quote is not closed")
 }

@@ -25,7 +25,7 @@ impl PlanFile {
         Ok(PlanFile { name, text })
     }
 
-    /// Returns the flags in the file, which those on the command line override.
+    /// Returns the flags stored in the plan file. Flags on the command line override them.
     pub(super) fn flags(&self) -> anyhow::Result<Vec<OsString>> {
         let mut flags = Vec::new();
         for (number, line) in (1..).zip(self.text.lines()) {
@@ -57,7 +57,7 @@ impl PlanFile {
     }
 }
 
-/// Returns the text of a plan file. `flags` are shell words.
+/// Returns the text of a plan file. `flags` must already be quoted for a shell.
 pub(crate) fn plan_text(flags: &str, scenario: &Scenario, names: &[String]) -> String {
     let usage = "# Run this plan with: bench-cli test --replay THIS_FILE --bin YOUR_NODE";
     format!("{usage}\n{FLAGS_PREFIX}{flags}\n\n{}", scenario.to_text(names))

@@ -19,10 +19,11 @@ use crate::parallel::cores;
 use crate::runner::DATA_VARIABLE;
 use crate::search::{Explorer, Search};
 
-/// The duration of a search without `--for` and `--runs`.
+/// How long a search runs if neither `--for` nor `--runs` is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);
 
-/// Settings that only allow a fault. Each run has some of the allowed faults, or none.
+/// The settings that permit a fault instead of forcing it. Each run injects some of the permitted faults, or
+/// none.
 const FAULT_SETTINGS: [&str; 3] = ["nemesis", "loss", "duplication"];
 
 #[derive(Clone, Debug, Args)]
@@ -55,7 +56,8 @@ pub struct SearchArgs {
     settings: SettingsArgs,
 }
 
-/// Removes the default from a setting's help, since the search draws the settings that no flag fixes.
+/// Removes the default value from a setting's help, because the search picks a random value for a setting
+/// whose flag is not given.
 fn without_default(arg: Arg) -> Arg {
     match SettingDef::named(arg.get_id().as_str()) {
         Some(setting) if setting.name == "nemesis" => {
@@ -69,7 +71,8 @@ fn without_default(arg: Arg) -> Arg {
     }
 }
 
-/// Removes `clock`, which only a search can inject, from a list of faults. Also returns whether it was there.
+/// Removes the fault `clock`, which only `soak` can inject, from a list of faults. Returns the remaining
+/// list, and whether it contained `clock`.
 fn without_clock(faults: &str) -> (String, bool) {
     let (clock, others): (Vec<&str>, Vec<&str>) =
         faults.split([',', '+']).partition(|name| name.trim().eq_ignore_ascii_case("clock"));

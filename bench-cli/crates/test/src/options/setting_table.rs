@@ -16,7 +16,7 @@ use super::{durations, list};
 /// The definition of one setting: its names, syntax, help and accessors.
 #[derive(Clone, Copy, Debug)]
 pub struct SettingDef {
-    /// The key in `sweep.toml`. With dashes for underscores, also the flag.
+    /// The setting's key in `sweep.toml`. Replacing its underscores with dashes gives the name of the flag.
     pub name: &'static str,
     /// The name of the column in `sweep.csv`.
     pub column: &'static str,
@@ -24,13 +24,13 @@ pub struct SettingDef {
     pub unit: &'static str,
     /// The type of the value, which determines the syntax of lists.
     pub kind: ValueKind,
-    /// The value that is written as an empty CSV field.
+    /// The value, if any, that is stored in `sweep.csv` as an empty field.
     pub left_empty: Option<&'static str>,
     /// The placeholder for the value in the flag's help.
     pub value_name: &'static str,
-    /// The flag's help. Short help ends at the first semicolon.
+    /// The flag's help text. `-h` shows only the part before the first semicolon.
     pub help: &'static str,
-    /// The engines that support the setting. Others accept only its default.
+    /// The engines that support the setting. Other engines accept only its default value.
     pub engines: &'static [EngineKind],
     /// The runs that the setting affects.
     pub scope: Scope,
@@ -51,7 +51,7 @@ pub enum ValueKind {
     Number,
     /// A duration; without a unit it is in milliseconds.
     Milliseconds,
-    /// A duration; without a unit it is in seconds, as for Maelstrom.
+    /// A duration. A number without a unit means seconds, as it does in Maelstrom.
     Seconds,
     /// A name or other text that the setting's own type parses.
     Word,
@@ -80,7 +80,7 @@ impl Scope {
         }
     }
 
-    /// Names the option that brings a run into scope, for the end of an error message.
+    /// Names the option that would make the setting take effect. The text is appended to an error message.
     pub fn remedy(self) -> String {
         match self {
             Scope::All => String::new(),
@@ -256,7 +256,8 @@ impl SettingDef {
             ValueKind::Set => vec![Value::word(text.replace(',', "+"))],
             _ => {
                 let read = list::choices(text, self.default_unit()).and_then(|choices| {
-                    // `choices` rejects `50-200` only for durations; otherwise it yields a word.
+                    // `choices` rejects a range written as `50-200` only in a list of durations. In other
+                    // lists it parses the range as a word, so check for that mistake here.
                     choices.iter().try_for_each(|choice| list::ensure_no_dash_range(&choice.text, ""))?;
                     Ok(choices)
                 });
@@ -280,13 +281,14 @@ impl SettingDef {
     /// Returns the value to pass to `maelstrom test` or `bench-cli test`, or `None` to omit the option.
     pub fn option(&self, settings: &Settings) -> Option<String> {
         let value = (self.get)(settings);
-        // Maelstrom's defaults differ from a sweep's, so its options are passed even at our default.
+        // Maelstrom's defaults differ from a sweep's. So an option that Maelstrom supports is passed even if
+        // it has the sweep's default value.
         let is_default = value == (self.get)(&Settings::default());
         let may_differ = self.engines.contains(&EngineKind::Maelstrom) && self.scope.includes(settings);
         let text = match (&value, self.kind) {
             (Value::Duration(duration), ValueKind::Seconds) => duration.as_secs_f64().to_string(),
             (Value::Duration(duration), _) => duration.as_millis().to_string(),
-            // Maelstrom splits some names only at commas surrounded by spaces.
+            // For some options, Maelstrom splits a list only at commas that are surrounded by spaces.
             (Value::Word(set), ValueKind::Set) => set.replace('+', " , "),
             _ => value.to_string(),
         };

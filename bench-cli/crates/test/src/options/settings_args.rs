@@ -52,7 +52,8 @@ pub fn with_lists(arg: Arg) -> Arg {
     }
 }
 
-/// Sets the short and long help of `arg`, showing the setting's value in `default`.
+/// Sets the short and long help of `arg`. Both show the setting's default value, which is read from
+/// `default`.
 pub fn described(arg: Arg, setting: &SettingDef, default: &Settings) -> Arg {
     let short = setting.help.split_once("; ").map_or(setting.help, |(short, _)| short);
     let with_default = |help: &str| format!("{help} [default: {}]", setting.text_of(default));

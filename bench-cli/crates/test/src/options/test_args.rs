@@ -32,14 +32,14 @@ pub const HELP_WIDTH: usize = 100;
 /// Maelstrom's exit status for invalid arguments.
 pub const BAD_ARGUMENTS_STATUS: u8 = 254;
 
-/// What a `test` command line asks for.
+/// A parsed `test` command line: the tests to run, and how to report their results.
 #[derive(Debug)]
 pub struct Invocation {
     pub plan: TestPlan,
     pub format: TestFormat,
     /// Whether a passing test prints only its verdict and warnings.
     pub is_quiet: bool,
-    /// One line for each flag that cannot take effect.
+    /// One warning for each flag that was given but has no effect.
     pub warnings: Vec<String>,
 }
 
@@ -53,7 +53,7 @@ pub enum TestFormat {
     Junit,
 }
 
-/// A command line that runs nothing: an error, or a request for help.
+/// The text and exit status for a command line that runs no test, because it is invalid or asks for help.
 #[derive(Debug)]
 pub struct EarlyExit {
     pub text: String,
@@ -107,7 +107,8 @@ impl Invocation {
     }
 }
 
-/// Takes the last occurrence of `flag` out of the arguments, for the flags that decide how the rest is parsed.
+/// Removes the last occurrence of `flag` from the arguments, and returns its value and the remaining
+/// arguments. This is for flags that determine how the remaining arguments are parsed.
 fn split_flag(arguments: &[OsString], flag: &str) -> (Option<String>, Vec<OsString>) {
     let mut rest = arguments.to_vec();
     let own = arguments.split(|word| word == "--").next().unwrap_or_default();
@@ -122,7 +123,7 @@ fn split_flag(arguments: &[OsString], flag: &str) -> (Option<String>, Vec<OsStri
     (Some(name), rest)
 }
 
-/// Rejects a latency on which Maelstrom crashes, with the exit status of that crash.
+/// Rejects latency settings that would crash Maelstrom, and exits with the same status as Maelstrom would.
 fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
     if latency::is_supported_by_maelstrom(settings.latency) {
         return Ok(());
@@ -155,7 +156,8 @@ pub struct TestArgs {
     /// Run a challenge, such as 3d, or several: 3b,3c; `list` shows all
     ///
     /// The challenges are those of Gossip Glomers, with their official flags. Flags next to it override them.
-    // Only for the help: `split_flag` takes it out of the arguments.
+    // This field exists only to appear in the help. `split_flag` removes the flag before clap parses the
+    // rest.
     #[arg(long, value_name = "NAME")]
     _challenge: Option<String>,
     /// Your node, a program
@@ -228,7 +230,8 @@ pub struct TestArgs {
     trailing_args: Vec<String>,
 }
 
-/// Gives a setting's flag Maelstrom's default, and removes the aliases that collide with Maelstrom's flags.
+/// Adapts a setting's flag to match `maelstrom test`: gives it Maelstrom's default, and removes aliases that
+/// collide with Maelstrom's flags.
 fn as_maelstroms(arg: Arg) -> Arg {
     let Some(setting) = SettingDef::named(arg.get_id().as_str()) else { return arg };
     let arg = arg.alias(Resettable::Reset);
@@ -250,7 +253,8 @@ fn ignored() -> impl Iterator<Item = Arg> {
 }
 
 impl TestArgs {
-    /// Applies the flags on top of a challenge's settings, or of Maelstrom's defaults.
+    /// Builds the test configuration. Starts from the challenge's settings, or from Maelstrom's defaults if
+    /// there is no challenge, and applies the flags on top.
     fn config(&self, stage: Option<&Stage>) -> anyhow::Result<TestConfig> {
         ensure!(
             stage.is_some() || self.settings.given.contains_key("workload"),

@@ -80,7 +80,7 @@ impl Value {
         Value::Number(Number(count as f64))
     }
 
-    /// Creates a number. Infinity and NaN become zero; settings are always finite.
+    /// Creates a numeric value. Infinity and NaN, which never occur in settings, become zero.
     pub fn number(number: f64) -> Value {
         Value::Number(Number::new(number).unwrap_or(Number(0.0)))
     }

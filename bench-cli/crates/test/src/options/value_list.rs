@@ -13,7 +13,8 @@ fn to_toml(text: &str) -> toml::Value {
     let number = |number: f64| number.is_finite().then_some(toml::Value::Float(number));
     let whole = text.parse().ok().map(toml::Value::Integer);
     let number = whole.or_else(|| text.parse().ok().and_then(number));
-    // Use a number only if it keeps the spelling, because placeholders expand to the original text.
+    // Write a TOML number only if it reads back as the same text, because placeholders expand to the text as
+    // the user typed it.
     number.filter(|number| from_toml(number).as_deref() == Some(text)).unwrap_or_else(|| text.into())
 }
 

@@ -85,7 +85,8 @@ pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
                     @if column == 0 {
                         th scope="row" { (cell) }
                     } @else if let Some((value, remark)) = cell.split_once(" (") {
-                        // Small print for ranges and remarks leaves room for more columns.
+                        // Show a parenthesised range or remark in small print, to leave room for more
+                        // columns.
                         td { (value) " " small { "(" (remark) } }
                     } @else if cell == "pass" || cell == "fail" {
                         td class=(cell) { (cell) }

@@ -18,7 +18,7 @@ const PLAIN: TableStyle = TableStyle::new()
 pub struct Sheet {
     /// The columns' names.
     pub header: Vec<String>,
-    /// The cells, as many in a row as there are columns.
+    /// The rows of the table. Each row has one cell per column.
     pub rows: Vec<Vec<String>>,
     /// The indices of the numeric columns, which are right-aligned. By default, all but the first.
     pub numbers: Range<usize>,
@@ -41,8 +41,9 @@ impl Sheet {
 
     /// Renders the table for a terminal that is `width` characters wide.
     ///
-    /// If the table is too wide, wraps the titles and the column with index `words`, and then splits it into
-    /// several tables. If even that fails, returns the table at its full width.
+    /// If the table is too wide, wraps the column titles and the cells of the column at index `words`. If
+    /// that is not enough, splits the table into several. If even that fails, returns the table at its full
+    /// width.
     pub fn text(&self, words: usize, width: usize) -> String {
         let fits = |text: &String| text.lines().all(|line| line.chars().count() <= width);
         let shown = |columns: &[usize]| {
@@ -68,9 +69,9 @@ impl Sheet {
 
     /// Renders `columns` within `width` if possible, by wrapping the titles and the column `words`.
     fn narrow(&self, columns: &[usize], words: usize, width: usize) -> String {
-        /// Titles are not wrapped to fewer characters than this.
+        /// The minimum width, in characters, to which a column title is wrapped.
         const MIN_TITLE_CHARS: usize = 8;
-        /// Longer words may be broken.
+        /// A word with more characters than this may be broken across lines.
         const MAX_WORD_CHARS: usize = 16;
         let length = |text: &str| text.chars().count();
         let mut table = self.table(columns);
@@ -99,8 +100,8 @@ impl Sheet {
         table.trim_fmt()
     }
 
-    /// Splits the table into several that `shown` can render. Each repeats the leading columns that identify
-    /// a row, followed by as many others as fit.
+    /// Splits a table that is too wide into several narrower ones. `shown` renders a set of columns, or
+    /// returns `None` if they do not fit. Each table repeats the leading columns that identify a row.
     fn divided(&self, shown: impl Fn(&[usize]) -> Option<String>) -> Option<String> {
         let all = self.header.len();
         let is_distinct = |first: &usize| {

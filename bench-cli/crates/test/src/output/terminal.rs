@@ -106,8 +106,8 @@ pub fn plain(text: &str) -> Cow<'_, str> {
     Cow::Owned(plain)
 }
 
-/// Replaces the characters that [`plain`] would with `\u001b` and the like, which JSON and EDN read back. Apply
-/// it to a serialized document before printing: such characters can occur only in its strings.
+/// Escapes the same characters as [`plain`], but in the form `\u001b`, which JSON and EDN parsers understand.
+/// It is safe to apply to a whole serialized document, because such characters occur only inside its strings.
 pub fn with_unicode_escapes(document: &str) -> String {
     let mut escaped = String::with_capacity(document.len());
     for character in document.chars() {

@@ -14,7 +14,8 @@ const OTHER_PROGRAMS: [&str; 8] = ["cd", "(cd", "sudo", "chmod", "curl", "sed", 
 /// Breaks `text` at spaces into lines for which `fits(line_index, line)` holds. An overlong word gets its own
 /// line.
 ///
-/// This serves proportional fonts. `textwrap` needs the width of each word, which a predicate does not give.
+/// This function is for text in proportional fonts. It cannot use `textwrap`, which needs the width of each
+/// word instead of a predicate.
 pub fn lines(text: &str, fits: impl Fn(usize, &str) -> bool) -> Vec<String> {
     let mut words = text.split(' ');
     let mut lines = vec![words.next().unwrap_or_default().to_owned()];
@@ -52,8 +53,9 @@ pub fn message(text: &str, width: usize) -> String {
     text.split('\n').map(wrap).collect::<Vec<_>>().join("\n")
 }
 
-/// Breaks at spaces only, which keeps paths and flags whole. Sets every option whose default depends on the
-/// features of `textwrap`, because another crate in the build may enable them.
+/// Returns `textwrap` options that break lines only at spaces, so that paths and flags stay whole. Options
+/// whose defaults depend on Cargo features are set explicitly, because another crate in the build may enable
+/// those features.
 fn options<'a>(width: usize) -> Options<'a> {
     Options::new(width)
         .break_words(false)
@@ -81,8 +83,9 @@ fn words_and_command(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
 
 /// Returns the byte offset of the first command in a line, or the line's length if there is none.
 ///
-/// "bench-cli" before a lowercase word starts a command, unless a neighbouring word shows that it is a noun in
-/// a sentence. A false match only leaves a line unwrapped; a missed command could not be pasted.
+/// "bench-cli" followed by a lowercase word is taken as the start of a command, unless a neighbouring word
+/// shows that it is part of a sentence. When in doubt, assume a command: a false match only leaves a line
+/// unwrapped, whereas a wrapped command cannot be pasted.
 fn command_start(line: &str) -> usize {
     let (mut start, mut previous) = (0, "");
     let mut words = line.split(' ').peekable();

@@ -1,7 +1,7 @@
 //! Encodes a run for the scripts of `run.html`: JSON with columns of integers, and one line per message body.
 //!
-//! Times are in microseconds. A body often shares a long prefix with an earlier one from the same sender, so
-//! only the rest after that prefix is written.
+//! Times are in microseconds. A message body often shares a long prefix with an earlier body from the same
+//! sender. To save space, the shared prefix is omitted.
 
 use std::ops::Range;
 
@@ -25,11 +25,13 @@ use crate::store::journal::{COUNTERS, Journal, LogLine, Message, plain};
 
 /// The maximum number of messages on a page. A browser opens a page of this size in a second.
 const MAX_MESSAGES: usize = 150_000;
-/// With these limits and 4 MB of columns, a page stays below 15 MB. Each part is cut around the decisive message.
+/// The maximum total size of the message bodies. Together with the next two limits and 4 MB of integer
+/// columns, it keeps a page below 15 MB. Data over a limit is trimmed to the part around the time at which
+/// the diagram opens.
 const MAX_TEXT_BYTES: usize = 6 << 20;
 const MAX_OPERATIONS: usize = 50_000;
 const MAX_LOG_BYTES: usize = 2 << 20;
-/// Longer bodies are always truncated. A read of 4,000 values fits.
+/// The length to which message bodies are truncated. A read reply with 4,000 values still fits.
 const MAX_BODY_BYTES: usize = 20 << 10;
 
 #[derive(Debug, Default, Serialize)]
@@ -45,11 +47,11 @@ struct Data {
     marks: Vec<(usize, u64, String)>,
     /// The periods in which the nemesis injected a fault; see [`area`].
     areas: Vec<Json>,
-    /// The initial search: the values whose messages are highlighted.
+    /// The initial text of the search box. Messages that contain these values are highlighted.
     follow: String,
-    /// The time at which the diagram opens.
+    /// The time that the diagram shows when the page is opened.
     at: u64,
-    /// The index of the message that is selected at first.
+    /// The index of the message that is selected when the page is opened.
     decisive: Option<usize>,
     /// Lines of stderr: lane, time and text.
     logs: Vec<(usize, u64, String)>,
@@ -78,9 +80,9 @@ struct Messages {
     took: Vec<u64>,
     from: Vec<usize>,
     to: Vec<usize>,
-    /// 0 if the message was delivered, otherwise its [`Loss`] plus 1.
+    /// 0 if the message was delivered. Otherwise, the discriminant of its [`Loss`] plus 1.
     lost: Vec<u8>,
-    /// The distance back to the message with which this body shares a prefix.
+    /// How many messages earlier the body is with which this body shares a prefix.
     back: Vec<usize>,
     /// The length of the shared prefix, in UTF-16 code units as JavaScript counts them.
     same: Vec<usize>,
@@ -96,14 +98,14 @@ pub(super) struct ShownMessage<'a> {
     pub(super) body: std::borrow::Cow<'a, str>,
 }
 
-/// A run's messages in their lanes, and the place at which diagrams of the run open.
+/// The contents of a run's message diagram: its lanes, its messages, and the part to show first.
 pub(super) struct Scene<'a> {
     lanes: Lanes,
     /// Sorted by send time.
     pub(super) messages: Vec<ShownMessage<'a>>,
     /// The values whose messages are highlighted.
     pub(super) follow: Vec<String>,
-    /// The time at which diagrams open, in nanoseconds.
+    /// The time that a diagram shows first, in nanoseconds.
     pub(super) at: u64,
     /// The index of the message that the first counterexample is about.
     decisive: Option<usize>,
@@ -138,13 +140,14 @@ impl<'a> Scene<'a> {
         &self.lanes.all[lane].name
     }
 
-    /// Returns the indices of up to `max` messages around the opening time.
+    /// Returns the indices of up to `max` messages around `self.at`, the time that the diagram shows first.
     pub(super) fn window(&self, max: usize) -> Range<usize> {
         around(&self.messages, max, |message| message.sent < self.at)
     }
 }
 
-/// Returns up to `max` indices of `items`, centred on the first item that is not `is_before`.
+/// Returns a range of up to `max` indices into `items`, centred on the first item for which `is_before`
+/// returns false.
 fn around<T>(items: &[T], max: usize, is_before: impl Fn(&T) -> bool) -> Range<usize> {
     let first = items.partition_point(is_before).saturating_sub(max / 2).min(items.len().saturating_sub(max));
     first..items.len().min(first + max)
@@ -188,8 +191,8 @@ pub(super) fn scripts(
             && messages.iter().all(is_whole),
     };
     let json = serde_json::to_string(&data).unwrap_or_default().replace('<', "\\u003c");
-    // Only `<` can end a script element or start a comment in it. JSON never contains a raw U+0001, so that
-    // stands in for `<`, and `axis.js` changes it back.
+    // Only `<` can end a script element or start a comment in it, so replace it with U+0001, which never
+    // occurs unescaped in JSON. `axis.js` reverses the replacement.
     let text = text.replace('<', "\u{1}");
     html! {
         script type="application/json" id="data" { (PreEscaped(json)) }
@@ -197,7 +200,7 @@ pub(super) fn scripts(
     }
 }
 
-/// Encodes the lines of stderr around the time `at` that fit into [`MAX_LOG_BYTES`].
+/// Encodes as many lines of stderr as fit into [`MAX_LOG_BYTES`], choosing those around the time `at`.
 fn logs(journal: &Journal, at: u64) -> Vec<(usize, u64, String)> {
     // The longest JSON escape takes six bytes.
     let escaped =
@@ -210,12 +213,13 @@ fn logs(journal: &Journal, at: u64) -> Vec<(usize, u64, String)> {
     lines.iter().map(|line| (line.node.index(), line.at / 1000, line.text.clone())).collect()
 }
 
-/// Encodes messages as columns and bodies. If the bodies exceed [`MAX_TEXT_BYTES`], returns how many fitted.
+/// Encodes messages as integer columns and a text with their bodies. If the bodies exceed [`MAX_TEXT_BYTES`],
+/// the error is the number of messages that were encoded until then.
 fn encode(messages: &[ShownMessage<'_>], lanes: &Lanes, end: u64) -> Result<(Messages, String), usize> {
     let mut columns = Messages::default();
     let mut text = String::new();
-    // The latest body for each sender and power of two of its length. It usually has the same message type,
-    // and therefore a long common prefix.
+    // Remember the latest body for each sender and size class (the base-2 logarithm of the length). The next
+    // body in the same class usually has the same message type, and so shares a long prefix with it.
     let mut similar: Vec<(usize, &str)> = vec![(0, ""); lanes.all.len() * usize::BITS as usize];
     let mut last_sent = 0;
     for (index, message) in messages.iter().enumerate() {
@@ -341,8 +345,8 @@ fn shown<'a, S>(message: &'a Message<S>, src: Address, lanes: &Lanes) -> Option<
     let end = message.delivered.or(message.lost.map(|(at, _)| at));
     let (from, to) = (lanes.address_lane(src)?, lanes.address_lane(message.dest)?);
     let (lost, body) = (message.lost.map(|(_, why)| why), (&*message.body).into());
-    // Setup messages end at time 0. Clients take no part in the setup, so their messages at time 0 belong to
-    // the first operations.
+    // Skip the messages of the setup phase, whose end time is 0. Keep those to or from a client: clients take
+    // no part in the setup, so their messages at time 0 belong to the first operations.
     let involves_client = matches!((src, message.dest), (Address::Client(_), _) | (_, Address::Client(_)));
     (end != Some(0) || involves_client).then_some(ShownMessage {
         from,
@@ -368,7 +372,7 @@ fn history_messages<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a
                 let error = event.failure.as_ref().map(|failure| json::from_edn(&failure.error));
                 (node, client, json!({"type": "error", "text": error}))
             }
-            // The history does not say whether an indefinite operation got a reply.
+            // The history does not say whether an operation with an unknown outcome got a reply.
             OpType::Info => return None,
         };
         let time = event.time;

@@ -1,9 +1,9 @@
 //! `run.html`: the verdict of one run, a diagram of its messages over time, and message statistics.
 //!
-//! The page is self-contained. [`data`] encodes the run for the scripts: `axis.js` decodes it,
-//! `draw.js` draws the visible part of
-//! the diagram into the elements of [`view`], and `view.js` handles input. Everything else, including the
-//! statistics of [`sent`], is static HTML that can be read without JavaScript.
+//! The page is self-contained. [`data`] encodes the run for three scripts: `axis.js` decodes the data,
+//! `draw.js` draws the visible part of the diagram into the elements of [`view`], and `view.js` handles
+//! input. Everything else, including the statistics of [`sent`], is static HTML that can be read without
+//! JavaScript.
 
 mod data;
 mod sent;
@@ -48,7 +48,8 @@ impl RunPage<'_> {
         self.files_with_heading(self.verdict())
     }
 
-    /// Like [`RunPage::files`], for a caller whose verdict covers more than the history, such as a challenge.
+    /// Like [`RunPage::files`], but shows `heading` instead of the checker's verdict. This is for callers
+    /// that judge more than the history, such as the limits of a challenge.
     pub fn files_with_heading(&self, heading: &str) -> Vec<(&'static str, String)> {
         let redirect = html! {
             (DOCTYPE)

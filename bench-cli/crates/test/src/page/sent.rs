@@ -21,7 +21,7 @@ use crate::store::journal::{COUNTERS, Journal};
 pub struct Traffic<'a> {
     pub(super) journal: &'a Journal,
     nodes: &'a [String],
-    /// Sorted by count, most frequent first.
+    /// The counts for each message type, with the most frequent type first.
     kinds: Vec<MessageType<'a>>,
     /// The number of client invocations, but at least 1 because it is a divisor.
     operations: f64,
@@ -34,11 +34,13 @@ struct MessageType<'a> {
     /// The name of the receiving service, or "" for messages to nodes.
     to: &'static str,
     sent: usize,
-    /// Retransmissions: messages that equal an earlier one between the same nodes, ignoring [`COUNTERS`].
+    /// The number of retransmissions: messages that equal an earlier one between the same nodes, ignoring the
+    /// fields in [`COUNTERS`].
     repeated: usize,
-    /// Messages with only values that the receiver already had. Counted only in set workloads.
+    /// The number of messages whose values the receiver already had. Counted only in workloads that replicate
+    /// a set.
     known: usize,
-    /// Messages without a payload, such as plain acknowledgements.
+    /// The number of messages without a payload, such as plain acknowledgements.
     empty: usize,
     lost: usize,
 }
@@ -48,7 +50,8 @@ fn count_by_type<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType
     let mut kinds: Vec<MessageType<'a>> = Vec::new();
     let mut indices: FxHashMap<(&str, &str), usize> = FxHashMap::default();
     let mut before: FxHashSet<(NodeId, NodeId, u64)> = FxHashSet::default();
-    // Each delivery: time, receiver, body and, if a node sent it, the index of its type in `kinds`.
+    // One entry per delivered message: the time, the receiver, the body and, if a node sent the message, the
+    // index of its type in `kinds`.
     let mut arrivals: Vec<(u64, NodeId, &str, Option<usize>)> = Vec::new();
     let is_set = history.workload().is_set();
     for message in journal.messages() {
@@ -101,8 +104,8 @@ impl<'a> Traffic<'a> {
     pub fn in_words(&self) -> String {
         let (nodes, operations) = (self.nodes.len() as f64, self.operations);
         let per_operation = self.journal.messages().len() as f64 / operations;
-        // An efficient broadcast stays near `nodes / 2`: a value needs `nodes - 1` messages, and half of the
-        // operations are reads.
+        // An efficient broadcast sends about `nodes / 2` messages per operation: spreading a value takes
+        // `nodes - 1` messages, and half of the operations are reads, which take none.
         if nodes < 2.0 || per_operation < 0.8 * nodes {
             return String::new();
         }
@@ -141,7 +144,8 @@ impl MessageType<'_> {
 
 /// Renders the tables of messages by type and by pair of nodes, or nothing if the nodes sent no messages.
 pub(super) fn section(sent: &Traffic<'_>) -> Markup {
-    /// A node that puts a counter into its type names would otherwise get a row per message.
+    /// The maximum number of message types in the table. Without a limit, a node that puts a counter into its
+    /// type names would get one row per message.
     const MAX_TYPES: usize = 20;
     let Traffic { journal, nodes, kinds, operations } = sent;
     if kinds.is_empty() {
@@ -236,13 +240,14 @@ struct SeenValues(Vec<u64>);
 impl SeenValues {
     /// Inserts the integers in a message body, and returns whether any of them was new.
     fn add_all(&mut self, body: &str) -> bool {
-        /// Integers from here on are not workload values but, for example, timestamps.
+        /// Integers of this size or larger are assumed to be timestamps or the like, not workload values.
         const MAX_VALUE: usize = 1 << 24;
         let (mut is_skipped, mut is_new) = (false, false);
         for token in Tokens(body) {
             let value = match token {
                 Token::Name(name) => {
-                    // In `{"17": 1}` the key is the value, and the number is only a placeholder.
+                    // In a map such as `{"17": 1}`, the key 17 is the workload's value and 1 is a
+                    // placeholder.
                     is_skipped = COUNTERS.contains(&name) || name.parse::<usize>().is_ok();
                     name
                 }

@@ -1,4 +1,5 @@
-//! `messages.svg`: a static diagram of the messages at which `run.html` opens, one row per message.
+//! `messages.svg`: a static diagram, with one row per message, of the part of the run that `run.html` shows
+//! first.
 
 use bench_harness::network::Loss;
 use maud::{Markup, html};
@@ -7,16 +8,17 @@ use super::data::{Scene, ShownMessage};
 use crate::store::journal::mentions_all;
 
 const MAX_ROWS: usize = 60;
-/// The number of messages on either side of the decisive one that are searched for the followed values.
+/// How many messages before and after the diagram's starting time are searched for the highlighted values.
 const MAX_SEARCHED: usize = 2000;
 const MAX_LABEL_CHARS: usize = 70;
-/// Distances in pixels. A character of a label is `CHAR` wide.
+/// The left margin. This and the next three constants are in pixels; `CHAR` is the width of one character.
 const LEFT: usize = 120;
 const TOP: usize = 80;
 const ROW: usize = 26;
 const CHAR: usize = 7;
 
-/// Returns the messages around the decisive one. In a large run, only those with the followed values.
+/// Selects the messages to draw from those around the diagram's starting time. If there are too many, prefers
+/// those that contain the highlighted values.
 fn rows<'a>(scene: &'a Scene<'a>) -> Vec<&'a ShownMessage<'a>> {
     let near = &scene.messages[scene.window(2 * MAX_SEARCHED)];
     let is_relevant = |message: &&ShownMessage<'_>| {

@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 
 use crate::runner::flood::OVERHEAD;
 
-/// The journal's memory limit. Runs of the challenges need a fifth of it.
+/// The journal's memory limit. A run of a Gossip Glomers challenge needs about a fifth of this.
 const MAX_BYTES: usize = 256 << 20;
 
 /// The messages of a run, in the order in which they were sent.
@@ -32,7 +32,8 @@ pub struct Journal {
     log_room: usize,
 }
 
-/// The beginning of a line that a node wrote to stderr. Its time is on the same clock as those of messages.
+/// A line that a node wrote to stderr, truncated if it is long. Its time uses the same clock as message
+/// times.
 #[derive(Clone, Debug)]
 pub(crate) struct LogLine {
     pub(crate) node: NodeId,
@@ -40,7 +41,7 @@ pub(crate) struct LogLine {
     pub(crate) text: String,
 }
 
-/// A recorded message. By default, its sender is a node.
+/// A recorded message. `S` is the type of the sender, which is a node by default.
 ///
 /// After [`Journal::complete`], times are in nanoseconds since the main phase began, as in the history.
 #[derive(Clone, Debug)]
@@ -68,12 +69,12 @@ impl Message {
 }
 
 impl Journal {
-    /// Creates an empty journal. `with_logs` makes it record stderr, which only the page shows.
+    /// Creates an empty journal. If `with_logs` is true, it also records the nodes' stderr, for `run.html`.
     pub(crate) fn new(with_logs: bool) -> Journal {
         Journal { log_room: if with_logs { MAX_BYTES / 4 } else { 0 }, ..Journal::default() }
     }
 
-    /// Records lines of a node's stderr, while there is room.
+    /// Records lines of a node's stderr, until the memory set aside for logs is used up.
     pub(crate) fn log(&mut self, node: NodeId, at: Time, lines: &[String]) {
         const MAX_LINE_BYTES: usize = 240;
         for line in lines {
@@ -119,7 +120,8 @@ impl Journal {
         }
     }
 
-    /// Counts the memory of a message, and returns whether there is room for it.
+    /// Adds the size of a message to the journal's memory use, and returns whether that is still within the
+    /// limit.
     fn reserve(&mut self, message: &Message<Address>) -> bool {
         self.bytes += OVERHEAD + message.body.len() + message.reply.as_ref().map_or(0, |reply| reply.len());
         self.bytes <= MAX_BYTES
@@ -135,8 +137,8 @@ impl Journal {
         }
     }
 
-    /// Finishes the journal when the run is over: adds the undelivered messages, drops those of the set-up's
-    /// clients, sorts by send time, and converts times to the history's clock.
+    /// Finishes the journal when the run is over. Adds the undelivered messages, drops the messages of the
+    /// clients that only set up the nodes, sorts by send time, and converts times to the history's clock.
     pub fn complete<P: Payload>(&mut self, run: &mut Run<P>, now: Time, text: impl Fn(P) -> Arc<str>) {
         self.lose(run.take_lost(now), text);
         std::mem::take(&mut self.lost).into_iter().for_each(|message| self.add(message));
@@ -177,7 +179,7 @@ impl Journal {
     }
 
     /// Iterates over the messages that contain a counterexample's values and were sent during its operations.
-    /// The same values may occur at other times with another meaning.
+    /// Other messages are excluded because the same values may mean something else at other times.
     pub fn of_story<'a>(
         &'a self,
         history: &History,
@@ -218,8 +220,8 @@ impl Journal {
         Some([stored, writes.find(|write| key(write) == key(stored))?])
     }
 
-    /// Finds the first lost update in a service: one node's `write` or `cas`, and another node's `write` that
-    /// replaced it on the basis of a stale read.
+    /// Finds the first lost update in a key-value service. Returns one node's `write` or `cas`, and the
+    /// `write` with which another node replaced it after a stale read.
     pub fn overwritten_unread(&self) -> Option<[&Message; 2]> {
         let mut served: Vec<&Message> =
             self.messages.iter().filter(|message| message.reply.is_some()).collect();
@@ -240,7 +242,7 @@ impl Journal {
                     }
                 }
                 Some("cas_ok") => drop(changes.insert(place, (message, body["to"].clone()))),
-                // A key that does not exist yet is an error without a value, and counts as 0.
+                // Reading a key that does not exist yet returns an error without a value. Treat that as 0.
                 _ if body["type"] == "read" => {
                     let value = reply.get("value").cloned().unwrap_or_else(|| 0.into());
                     reads.insert((message.src, place), value);
@@ -303,7 +305,8 @@ pub(crate) fn mentions_all(body: &str, values: &[String]) -> bool {
                 .is_ok_and(|body| values.iter().all(|value| has(&body, value, false)))
 }
 
-/// Returns an object's fields except [`COUNTERS`], or an array's items with empty names.
+/// Returns the children of a JSON value with their names: an object's fields except [`COUNTERS`], or an
+/// array's items, whose names are empty.
 fn parts(body: &Json) -> Vec<(&str, &Json)> {
     match body {
         Json::Array(items) => items.iter().map(|item| ("", item)).collect(),
@@ -315,8 +318,8 @@ fn parts(body: &Json) -> Vec<(&str, &Json)> {
     }
 }
 
-/// Returns whether `value` occurs anywhere in `body`, as a value or a field name. With `in_texts`, substrings
-/// match too.
+/// Returns whether `value` occurs anywhere in `body`, as a value or a field name. If `in_texts` is true, it
+/// also matches as a substring.
 fn has(body: &Json, value: &str, in_texts: bool) -> bool {
     let is_in = |text: &str| text == value || in_texts && text.contains(value);
     let parts = parts(body);
@@ -326,8 +329,8 @@ fn has(body: &Json, value: &str, in_texts: bool) -> bool {
         || parts.is_empty() && is_in(&plain(body))
 }
 
-/// Returns whether `body` associates `key` with `value`: as the name of a field that contains the value, or
-/// as a sibling of one.
+/// Returns whether `body` associates `key` with `value`. It does if a field named `key` contains `value`, or
+/// if `key` is an element of an object or array in which another element contains `value`.
 fn has_together(body: &Json, key: &str, value: &str) -> bool {
     let parts = parts(body);
     // A list of values has no key, but an operation such as ["append", 9, 4] has one.

@@ -12,16 +12,17 @@ use jiff::ZonedDateTime;
 use crate::wire::protocol_error::ProtocolError;
 use crate::{errln, outln};
 
-/// What the terminal shows in addition to phases and warnings.
+/// Selects what the terminal shows in addition to the run's phases and warnings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Verbosity {
-    /// Leaves stdout to the caller. If another field asks for traffic, the log goes to stderr.
+    /// Whether to keep the log off stdout, so that the caller can use it. If one of the other fields is set,
+    /// the log is printed to stderr instead.
     pub silent: bool,
-    /// Lines that nodes write to stderr.
+    /// Whether to show the lines that nodes write to stderr.
     pub stderr: bool,
-    /// Messages as they are sent.
+    /// Whether to show messages as they are sent.
     pub sends: bool,
-    /// Messages as they are received.
+    /// Whether to show messages as they are received.
     pub receives: bool,
 }
 
@@ -69,8 +70,8 @@ impl Log {
         })
     }
 
-    /// Buffers terminal output until [`Log::release`]. Does nothing if traffic is shown, whose size is
-    /// unbounded.
+    /// Buffers terminal output until [`Log::release`]. Does nothing if the terminal shows the nodes' messages
+    /// or stderr, because the buffer could then grow without limit.
     pub fn hold(&mut self) {
         self.held = (!self.verbosity.shows_traffic()).then(Vec::new);
     }

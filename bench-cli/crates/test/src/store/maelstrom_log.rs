@@ -1,4 +1,4 @@
-//! Reads why a run of real Maelstrom crashed from its log.
+//! Reads the log of the original Maelstrom to find out why a run crashed.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -9,7 +9,7 @@ use super::abort::on_one_line;
 /// How many bytes at the end of a log are searched for the reason of a failure.
 const TAIL_BYTES: u64 = 256 << 10;
 
-/// The end of a log. Replaces bytes that are not UTF-8, because a node may print anything.
+/// Reads the end of a log. Replaces invalid UTF-8, because a node may print anything.
 pub fn tail(log: &Path) -> io::Result<String> {
     let mut file = File::open(log)?;
     let length = file.metadata()?.len();
@@ -32,7 +32,7 @@ pub fn crash_in(log: &str) -> Option<String> {
 /// Extracts the message from a crash report, with the stderr of the node that crashed.
 fn crash_message(report: &str) -> String {
     let message = report.lines().next().unwrap_or_default();
-    // "clojure.lang.ExceptionInfo: Node n1 crashed with …"
+    // Strip the class name from a line such as "clojure.lang.ExceptionInfo: Node n1 crashed with …".
     let message = match message.split_once(": ") {
         Some((class, message)) if class.ends_with("Exception") || class.ends_with("ExceptionInfo") => message,
         _ => message,

@@ -41,7 +41,8 @@ impl Store {
         let root = std::path::absolute(directory.join("store"))?;
         let runs = root.join(workload.name());
         fs::create_dir_all(&runs).map_err(|error| explain("create", &runs, &error))?;
-        // A second run in the same millisecond waits for the next one.
+        // The directory is named after the current millisecond. If another run has taken that name, try
+        // again.
         let path = loop {
             let path = runs.join(ZonedDateTime::now().strftime("%Y%m%dT%H%M%S%.3f%z").to_string());
             match fs::create_dir(&path) {

@@ -28,10 +28,11 @@ pub struct RecordedRun {
 }
 
 impl RecordedRun {
-    /// Reads the run at `path`: a history, the folder with one, or a folder with a `store`.
+    /// Reads the run at `path`, which may be a history file, a folder that contains one, or a folder that
+    /// contains a `store` directory.
     ///
     /// # Errors
-    /// If there is no history, or it has another workload.
+    /// If there is no history, or the history belongs to a different workload.
     pub fn read(path: &Path, workload: Option<WorkloadKind>) -> anyhow::Result<RecordedRun> {
         let file = if path.is_dir() { folder_of_run(path).join("history.edn") } else { path.to_owned() };
         let folder = file.parent().unwrap_or(Path::new("")).to_owned();
@@ -43,7 +44,7 @@ impl RecordedRun {
             folder,
         };
         run.history = match fs::read(&file) {
-            // A run can break before its first operation.
+            // A run that crashed before its first operation has no history, so use an empty one.
             Err(_) if run.crash.is_some() => History::new(workload.or(run.workload()).unwrap_or_default()),
             read => {
                 let problem =
@@ -115,7 +116,7 @@ fn folder_of_run(folder: &Path) -> PathBuf {
     if let Some(run) = latest.into_iter().find(has_history) {
         return run;
     }
-    // Copied stores can lack the links.
+    // A store that was copied may have lost its `latest` links, so search its folders for the newest run.
     let folders = |folder: &Path| {
         let entries = fs::read_dir(folder).into_iter().flatten().flatten();
         entries.map(|entry| entry.path()).filter(|path| path.is_dir()).collect::<Vec<_>>()
@@ -134,7 +135,7 @@ fn command(log: &Path) -> Vec<String> {
     let text = String::from_utf8_lossy(&bytes);
     let line = text.split_once("Command line:").and_then(|(_, rest)| rest.trim_start().lines().next());
     let words = line.and_then(shlex::split).unwrap_or_default();
-    // The node has arguments of its own.
+    // The words after `--` are the node's arguments, not Maelstrom's.
     words.into_iter().take_while(|word| word != "--").collect()
 }
 
@@ -156,7 +157,7 @@ fn nodes(logs: &Path) -> Vec<String> {
     let files = fs::read_dir(logs).into_iter().flatten().flatten();
     let mut names: Vec<String> =
         files.filter_map(|file| Some(file.path().file_stem()?.to_str()?.to_owned())).collect();
-    // n10 comes after n9.
+    // Sort by length first, so that n10 comes after n9.
     names.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
     names
 }

@@ -1,5 +1,5 @@
-//! `settings.edn`: the settings of a run. It is written before the first operation, so that `check` knows what
-//! to demand of a run that was interrupted or broke.
+//! `settings.edn`: the settings of a run. The file is written before the first operation, so that the `check`
+//! command knows the settings even of a run that was interrupted or crashed.
 
 use std::path::Path;
 use std::{fs, io};
@@ -20,7 +20,8 @@ pub(crate) fn write(store: &Store, config: &TestConfig) -> io::Result<()> {
     store.write(FILE, &format!("{{{}}}", lines.join(",\n ")))
 }
 
-/// Returns `None` for a folder of Maelstrom or of an earlier release.
+/// Reads the settings in `folder`. Returns `None` if Maelstrom or an earlier release wrote the folder,
+/// because neither writes this file.
 pub(super) fn read(folder: &Path) -> Option<Value> {
     edn::parse(&fs::read_to_string(folder.join(FILE)).ok()?).ok()
 }

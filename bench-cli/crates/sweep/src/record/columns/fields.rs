@@ -35,7 +35,8 @@ macro_rules! plain {
     };
 }
 
-/// Defines a column for a field of [`Metrics`]. With `if`, it is empty unless the workload has that property.
+/// Defines a column for a field of [`Metrics`]. If the macro is given `if predicate`, the column is empty for
+/// workloads that do not satisfy the predicate.
 macro_rules! metric {
     ($field:ident, $unit:literal $(, if $has:ident)?) => {
         column(
@@ -50,7 +51,7 @@ macro_rules! metric {
     };
 }
 
-/// Defines a column for a latency quantile, in milliseconds of type `$number`.
+/// Defines a column for a latency quantile. The value is in milliseconds, and has the numeric type `$number`.
 macro_rules! quantile {
     ($name:literal, $latencies:ident.$quantile:ident, $number:ty) => {
         column(
@@ -195,10 +196,12 @@ pub(super) fn provenance() -> Vec<Column> {
     ]
 }
 
-/// Returns `series` and `host`, which a later release appended.
+/// Returns the columns `series` and `host`. They are separate because a later release added them to the
+/// format.
 pub(super) fn series_and_host() -> Vec<Column> {
     vec![
-        // Not parsed: the series is derived from the other columns and `sweep.toml`.
+        // This column is ignored on reading, because the series is derived from other columns and
+        // `sweep.toml`.
         column("series", "text", |record| Cell::Text(record.series()), |_, _| Ok(())),
         plain!("host", "text", measured.host),
     ]
@@ -214,7 +217,8 @@ pub(super) fn operation_latencies() -> Vec<Column> {
     ]
 }
 
-/// Returns the column for the clock actually used, after any fallback.
+/// Returns the column for the clock that a run actually used, since a simulated run may fall back to real
+/// time.
 pub(super) fn clock() -> Column {
     plain!("clock", "text", measured.clock)
 }

@@ -98,8 +98,8 @@ pub fn all() -> &'static [Column] {
     &ALL
 }
 
-/// Interleaves the columns of `settings` with the others in the order in which they were released. The column
-/// of a new setting therefore comes last.
+/// Returns the columns of `settings` and the other fixed columns, in the order in which they were added to
+/// the file format. The column of a new setting therefore comes last.
 fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     let column = |setting: &'static SettingDef| Column {
         name: setting.column,
@@ -166,9 +166,10 @@ pub fn line(record: &RunRecord, parameters: &ParameterColumns) -> Vec<u8> {
     writer.into_inner().expect("writing to a Vec cannot fail")
 }
 
-/// Returns the record into which a row is parsed. Its values are the defaults for missing columns.
+/// Returns a record with default values, into which a row is parsed. Columns that the file lacks keep these
+/// defaults.
 pub(super) fn blank() -> RunRecord {
-    // Files without an `attempts` column predate retries.
+    // A file without an `attempts` column was written before runs were retried, so each run had one attempt.
     let measured = Measured { attempts: 1, ..Measured::default() };
     RunRecord { run: RunSpec::of(EngineKind::Maelstrom, Node::Bundled), measured }
 }
