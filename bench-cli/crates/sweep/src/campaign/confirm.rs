@@ -38,7 +38,7 @@ pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec
     Ok(recommended)
 }
 
-/// Returns the arguments with which `plot` gives advice on `limits`.
+/// Returns the command-line arguments that make `plot` recommend configurations for `limits`.
 fn plot_arguments(csv: &Path, limits: &[Limits]) -> String {
     let flags = Limits::flags(limits).into_iter().flat_map(|(name, value)| [format!("--{name}"), value]);
     shell::join(&std::iter::once(csv.display().to_string()).chain(flags).collect::<Vec<_>>())
@@ -70,7 +70,8 @@ pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result
     Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(false)))
 }
 
-/// Fails if any run in `confirming` predates the newest run of `sweep`. Such runs confirmed an earlier sweep.
+/// Fails if any run in `confirming` is older than the newest run of `sweep`. Such a run is left over from
+/// confirming an earlier sweep, and says nothing about this one.
 pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> anyhow::Result<()> {
     let newest = sweep.records.iter().filter_map(|record| record.measured.started_at).max();
     let older = confirming.records.iter().filter(|record| record.measured.started_at < newest).count();

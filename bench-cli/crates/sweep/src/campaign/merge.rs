@@ -29,7 +29,7 @@ pub struct Merged {
     pub doubled: usize,
     /// The path and line number of each truncated last line. These lines are ignored.
     pub torn: Vec<(PathBuf, usize)>,
-    /// The runs that no shard has.
+    /// The planned runs that none of the shards has recorded.
     pub missing: Vec<Missing>,
     /// The number of distinct builds that the shards' `origin.toml` files name.
     pub builds: usize,
@@ -107,7 +107,7 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     let records = deduplicate(shard_records, earlier, &plan);
     write_spec(out, &spec, true)?;
     let origins: Vec<&Origin> = parts.iter().filter_map(|part| part.origin.as_ref()).collect();
-    // Prefer an origin with a node digest, which earlier versions did not write.
+    // Prefer an `origin.toml` that includes a hash of the node. Earlier versions of bench-cli wrote none.
     if let Some(origin) = origins.iter().find(|origin| origin.node.is_some()).or(origins.first()) {
         Origin { shard: None, ..(*origin).clone() }.write(out)?;
     }
@@ -122,7 +122,8 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     Ok(Merged { sweep, doubled, torn, missing, builds })
 }
 
-/// Infers a spec from the records of folders that have no `sweep.toml` because an early version wrote them.
+/// Infers the sweep's spec from the records in `folders`. This is needed for folders from early versions of
+/// bench-cli, which did not write `sweep.toml`.
 fn infer_spec<'a>(folders: impl Iterator<Item = &'a Path>) -> anyhow::Result<Option<SweepSpec>> {
     let mut records = Vec::new();
     for folder in folders {
@@ -204,7 +205,8 @@ impl SweepPart {
         let Node::Program(program) = &self.spec.node else { return Ok(()) };
         let is_same = self.origin.as_ref().zip(other.origin.as_ref());
         let is_same = is_same.and_then(|(own, other)| own.has_same_node(other)).unwrap_or_else(|| {
-            // Without digests, assume one build if the program has not been modified since the runs began.
+            // There are no hashes to compare, so assume that both parts used the same build if the node's
+            // program has not been modified since their runs began.
             [self, other].iter().all(|part| ensure_not_rebuilt(program, &part.records, false).is_ok())
         });
         ensure!(
@@ -236,8 +238,9 @@ fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
     record.measured.log = log.strip_prefix(absolute(out)).unwrap_or(&log).display().to_string();
 }
 
-/// Picks one record per run, preferring ok records, then records from shards, then the earliest. Returns them
-/// in the order of `plan`, followed by any that are no longer in the plan.
+/// Removes duplicate records of the same run. A successful record is preferred to a failed one, then a
+/// shard's record to one from an earlier merge, and then the earliest. The result is in the order of `plan`,
+/// followed by any records that are no longer in the plan.
 fn deduplicate(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, plan: &[RunSpec]) -> Vec<RunRecord> {
     let shards = shards.into_iter().map(|record| (false, record));
     let mut all: Vec<_> = shards.chain(earlier.into_iter().map(|record| (true, record))).collect();

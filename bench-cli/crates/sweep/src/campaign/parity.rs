@@ -1,4 +1,5 @@
-//! The reference for a parity check, which is either built-in recordings of real Maelstrom or another sweep.
+//! Loads the reference runs for a parity check, which compares an engine's results with known ones. The
+//! reference is either the built-in recordings of real Maelstrom or another sweep.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -131,7 +131,7 @@ pub(crate) const PROPERTIES: &str = "META-INF/maven/maelstrom/maelstrom/pom.prop
 /// # Errors
 /// If the file is not a readable jar.
 pub fn version(jar: &Path) -> io::Result<Option<String>> {
-    /// The file normally holds a comment, a date and three short lines.
+    /// The maximum number of bytes to read. The file normally holds only five short lines.
     const MAX_PROPERTIES_BYTES: u64 = 4 << 10;
     let mut archive = ZipArchive::new(File::open(jar)?)?;
     let properties = match archive.by_name(PROPERTIES) {
@@ -151,7 +151,8 @@ pub fn java_complaint(output: &str) -> String {
     let mut lines = output.lines().map(str::trim).filter(|line| !line.is_empty());
     let line = lines.find(|line| !PREAMBLES.iter().any(|text| line.starts_with(text)));
     let line = line.unwrap_or("it printed nothing");
-    // "… (class file version 55.0), this version of the Java Runtime only recognizes … up to 52.0"
+    // A Java that is too old prints a message like the following, from which both versions are parsed: "…
+    // (class file version 55.0), this version of the Java Runtime only recognizes … up to 52.0"
     let version =
         |text: &str| text.split('.').next()?.parse::<u32>().ok()?.checked_sub(CLASS_FILE_VERSION_OFFSET);
     let versions = line.split_once("(class file version ").and_then(|(_, needed)| {
@@ -164,7 +165,8 @@ pub fn java_complaint(output: &str) -> String {
     )
 }
 
-/// Class file version minus Java version: Java 8 reads class files up to version 52, Java 11 up to 55.
+/// The difference between a class file version and its Java version. For example, Java 8 reads class files up
+/// to version 52, and Java 11 up to version 55.
 const CLASS_FILE_VERSION_OFFSET: u32 = 44;
 
 fn script(program: PathBuf, origin: &str) -> Launcher {

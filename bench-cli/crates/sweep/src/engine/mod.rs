@@ -50,7 +50,7 @@ pub struct Interrupted;
 #[derive(Clone, Debug)]
 pub struct EngineResult {
     pub outcome: Outcome,
-    /// The 99th percentile of timer lateness, if the engine reports it.
+    /// The 99th percentile of how late the engine's timers fired, if the engine reports it.
     pub timer_p99: Option<Duration>,
     /// Whether a node timed out on a setup request (`init` or `topology`).
     pub is_slow_start: bool,
@@ -96,8 +96,8 @@ pub struct Engine {
     leading_args: Vec<OsString>,
 }
 
-/// Parallel runs per core for the embedded engine. Twice as many still kept timer lateness below 1 ms (p99)
-/// on 2 cores; see `results/parity/parallelism.md`.
+/// The number of parallel runs per core for the embedded engine. In a measurement on 2 cores, 99 % of timers
+/// were less than 1 ms late even with twice this number; see `results/parity/parallelism.md`.
 const EMBEDDED_JOBS_PER_CORE: NonZeroUsize = NonZeroUsize::new(4).expect("four is not zero");
 
 impl Engine {
@@ -115,7 +115,7 @@ impl Engine {
                 return Ok(Engine { kind, version, program, leading_args });
             }
             EngineKind::Embedded => programs.startable()?.to_owned(),
-            // Checked later: the program is spawned only if the node is not the bundled one.
+            // Do not check yet that bench-cli can be spawned, since the bundled node runs without it.
             EngineKind::Simulated => programs.bench_cli.clone(),
         };
         let version = env!("CARGO_PKG_VERSION").to_owned();
@@ -143,14 +143,16 @@ impl Engine {
             settings.time_limit + recovery + Duration::from_secs(overhead_secs)
         };
         match self.backend(run) {
-            // A challenge run of 20 s took Maelstrom 40 to 48 s, 10 s of them for the recovery.
+            // Measured at the challenge's settings: a test of 20 s took Maelstrom 40 to 48 s in total,
+            // including the recovery period of 10 s.
             Backend::Maelstrom => in_real_time(12),
             Backend::Runner(ClockKind::Real) => in_real_time(1),
             // Measured with a Go node that forwards each value to its neighbours; Python takes twice as long.
             Backend::Runner(ClockKind::Simulated) => {
                 Duration::from_secs_f64(0.2 + operations * nodes * 25e-6)
             }
-            // Measured with the default strategy, hub. Tree takes 1.4 times as long, direct 3 times.
+            // Measured with the default `hub` strategy. The `tree` strategy takes 1.4 times as long, and
+            // `direct` takes 3 times as long.
             Backend::InProcess => Duration::from_secs_f64(operations * (0.5e-6 + nodes * 0.05e-6))
                 .max(Duration::from_micros(300)),
         }
@@ -178,7 +180,7 @@ impl Execute for Engine {
     fn default_deadline(&self, run: &RunSpec) -> Duration {
         match self.backend(run) {
             Backend::Maelstrom | Backend::Runner(_) => child::default_deadline(&run.settings),
-            // The bundled node's state machine cannot hang.
+            // No deadline is needed, since the bundled node's state machine cannot hang.
             Backend::InProcess => Duration::MAX,
         }
     }

@@ -98,7 +98,7 @@ impl Programs {
     /// If the current directory is unknown, or bench-cli is needed but not [startable](Programs::startable).
     pub fn unchecked_node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         let mut command = match (run.backend(), &run.node) {
-            // Never started: the node is part of this program.
+            // This command is only a placeholder, since the node runs inside the current process.
             (Backend::InProcess, _) => {
                 NodeCommand { bin: self.bench_cli.clone(), args: Vec::new(), env: Vec::new() }
             }

@@ -11,7 +11,7 @@ use super::{Finding, Severity};
 
 /// The approximate size of the files that one Maelstrom run writes.
 const BYTES_PER_RUN: u64 = 15 << 20;
-/// Timers with a higher median lateness are too coarse to deliver messages on time.
+/// The maximum median delay of a timer. Timers that fire later cannot deliver messages on time.
 const MAX_TIMER_LATENESS: Duration = Duration::from_millis(2);
 
 /// Checks that the file system of `directory`, which need not exist yet, has space for `runs` runs.
@@ -45,7 +45,7 @@ pub(crate) fn free_bytes(directory: &Path) -> std::io::Result<u64> {
 
 /// Returns whether the file system of `directory` lacks space for even the shortest run.
 pub fn is_full(directory: &Path) -> bool {
-    /// Even a one-second run writes more than this.
+    /// The minimum free space for a run. Even a one-second run writes more than this.
     const MIN_FREE_BYTES: u64 = 64 << 10;
     rustix::fs::statvfs(directory)
         .is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) < MIN_FREE_BYTES)
@@ -63,7 +63,7 @@ pub fn cores(jobs: NonZeroUsize) -> Finding {
     }
 }
 
-/// Checks the median lateness of 21 short sleeps.
+/// Checks that timers fire on time, by measuring the median overshoot of 21 short sleeps.
 pub fn timers() -> Finding {
     const SLEEP: Duration = Duration::from_millis(1);
     let late = || {
@@ -98,12 +98,12 @@ pub fn clock() -> Finding {
     assess_clock(elapsed, now.duration_since(wall).ok(), now)
 }
 
-/// Assesses a wall clock that shows `now` and advanced by `wall` (`None` if it went backwards) during
-/// `elapsed` of monotonic time.
+/// Checks a sample of the wall clock. While the monotonic clock advanced by `elapsed`, the wall clock
+/// advanced by `wall` (`None` if it went backwards) and ended at `now`.
 fn assess_clock(elapsed: Duration, wall: Option<Duration>, now: SystemTime) -> Finding {
-    /// Gradual adjustment, as by NTP, causes far less drift than this.
+    /// The maximum difference between the two clocks. Gradual adjustment by NTP causes far less.
     const MAX_DRIFT: Duration = Duration::from_millis(10);
-    /// 2025-01-01 UTC, which predates this program.
+    /// The earliest plausible time: 2025-01-01 UTC, which is before this program was written.
     const MIN_UNIX_TIME: Duration = Duration::from_secs(1_735_689_600);
     let remedy = "sudo timedatectl set-ntp true";
     let fault = |text: String| Finding::fault("clock", text, remedy).softened();

@@ -29,8 +29,8 @@ pub async fn check(node: &NodeCommand, node_count: usize) -> Finding {
     }
 }
 
-/// Replaces the remedy of a failed [`check`] if the node starts once its durations have another format, such
-/// as `50ms` in place of `50`.
+/// After a failed [`check`], tries the node with its durations in another format, such as `50ms` instead of
+/// `50`. If the node then starts, changes the finding's advice to suggest that format.
 pub async fn suggest_format(finding: &mut Finding, spec: &SweepSpec, programs: &Programs) {
     if !finding.is_fault() {
         return;
@@ -52,7 +52,7 @@ pub async fn suggest_format(finding: &mut Finding, spec: &SweepSpec, programs: &
     }
 }
 
-/// Keeps the first lines of a node's error, indented to stand below a finding.
+/// Returns the first lines of a node's error output, indented for printing below a finding.
 fn indented(text: &str) -> String {
     const MAX_LINES: usize = 8;
     let lines = text.lines().map(on_one_line).filter(|line| !line.is_empty());

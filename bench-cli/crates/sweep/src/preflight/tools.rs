@@ -21,8 +21,8 @@ pub fn check(maelstrom: Option<&Launcher>) -> Vec<Finding> {
     ]
 }
 
-/// Checks that Java starts. Starts Maelstrom itself if it is installed, because the required Java version
-/// depends on Maelstrom's.
+/// Checks that Java starts. If Maelstrom is installed, the check starts Maelstrom itself, because different
+/// versions of Maelstrom require different versions of Java.
 fn java(maelstrom: Option<&Launcher>) -> Finding {
     let (output, what) = match maelstrom {
         Some(launcher) => (launcher.help().output(), "starts Maelstrom"),

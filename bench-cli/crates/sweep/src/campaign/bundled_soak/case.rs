@@ -28,7 +28,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// Generates a random case, using `number` as the seed.
+    /// Generates a random case that uses one of `strategies`. `number` is the seed.
     pub fn draw(number: u64, strategies: &[StrategyKind]) -> Case {
         let mut rng = RngStream::new(number, Purpose::Soak);
         let strategy = strategies[rng.index(strategies.len())];

@@ -36,8 +36,8 @@ pub fn run(
     in_parallel(jobs, numbers, check, |(case, verdict)| take(case, verdict));
 }
 
-/// Shrinks a failing case to a smaller one with the same kind of failure. Returns the original if there is
-/// none.
+/// Shrinks a failing case to a smaller one with the same kind of failure. Returns the original case if no
+/// smaller one fails in that way.
 pub fn reduce(case: &Case, failure: &CaseFailure) -> (Case, CaseFailure) {
     let mut left = MAX_SHRINK_ATTEMPTS;
     shrink::reduce(

@@ -18,9 +18,9 @@ const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// A case that passed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Passed {
-    /// Messages between nodes per operation, counted until every node fell silent.
+    /// The number of messages between nodes per operation, counted until all nodes stopped sending.
     pub msgs_per_op: f64,
-    /// How long after the last final read, in simulated time, the last node fell silent.
+    /// The simulated time from the last final read until all nodes stopped sending.
     pub silent_after: Duration,
 }
 
@@ -93,8 +93,8 @@ impl Case {
         let finished = simulation.finish(&self.settings);
         // Random message loss can delay a value without bound, so only check runs without loss.
         if self.settings.message_faults.loss == 0.0 {
-            // The checker calls a value lost only if the read that was invoked last is among those that
-            // missed it.
+            // Inspect every final read here, because the checker is more lenient: it reports a value as lost
+            // only if the very last read missed it.
             let values = checker::missed_by_final_reads(&finished.history);
             if values > 0 {
                 return Err(CaseFailure::Late { values });
@@ -111,16 +111,17 @@ impl Case {
         Ok(Passed { msgs_per_op: messages as f64 / (operations.max(1)) as f64, silent_after })
     }
 
-    /// Returns a generous upper bound on messages between nodes: every value sent unbatched to every node,
-    /// plus the strategy's acknowledgements, plus a few probes per second and link under faults.
+    /// Returns a generous upper bound on the number of messages between nodes. The bound allows for sending
+    /// every value to every node without batching, and for acknowledgements. With faults or high latency, it
+    /// also allows for retransmissions and a few probes per second on each link.
     fn message_bound(&self, broadcasts: u64, seconds: u64) -> u64 {
         let nodes = self.settings.node_count as u64;
         let links = nodes * nodes.saturating_sub(1);
         let faultless = match self.config.strategy {
             // Every batch is acknowledged, and a value can reach a node from its parent and from its origin.
             StrategyKind::Tree => 4 * broadcasts * nodes,
-            // Per value: one message to the hub, one to each leaf, and a reply to the origin. Per link: one
-            // final acknowledgement.
+            // Each value takes one message to the hub, one to each leaf, and a reply to the node that it came
+            // from. Each link also carries one final acknowledgement.
             _ => broadcasts * (nodes + 2) * 21 / 20 + links + 4 * nodes,
         };
         let faults = !self.settings.nemesis.faults.is_empty() || self.settings.message_faults.any();

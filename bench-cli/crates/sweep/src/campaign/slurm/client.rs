@@ -141,7 +141,8 @@ fn output(program: &'static str, command: &mut Command) -> anyhow::Result<String
             command.env_remove(name);
         }
     }
-    // Use a new process group, so that the Ctrl-C that detaches from the sweep does not kill the command.
+    // Start the command in its own process group. The user presses Ctrl-C to stop watching the sweep, and
+    // that signal must not kill the command.
     let output = command.stdin(Stdio::null()).process_group(0).output().with_context(|| {
         format!(
             "{program} is not on PATH; run this on a machine from which jobs are submitted, or divide the sweep by hand \

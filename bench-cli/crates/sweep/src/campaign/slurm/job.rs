@@ -13,7 +13,7 @@ use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
 pub struct SlurmJobs {
     /// The number of shards that the sweep is divided into.
     pub shards: u32,
-    /// The ID of the job array. Task I executes shard I.
+    /// The ID of the job array. Each task executes the shard whose number equals the task's index.
     pub array: u32,
     /// The ID of the job that merges the shards.
     pub merge: u32,

@@ -36,10 +36,10 @@ use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
 use crate::supervise::stop::Stop;
 
-/// The interval between polls of the shards' CSVs: a base, and an increment per shard.
+/// The interval between polls of the shards' CSV files, as `(base interval, extra time per shard)`.
 const ROWS_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_millis(20));
-/// The interval between `squeue` calls: a base, and an increment per shard. It is long because all users of
-/// the cluster share the controller.
+/// The interval between `squeue` calls, as `(base interval, extra time per shard)`. The interval is long
+/// because every call loads the Slurm controller, which all users of the cluster share.
 const QUEUE_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(4), Duration::from_millis(20));
 
 /// Returns the jobs of the sweep in `folder`, if any of their tasks is still queued or running.

@@ -19,7 +19,7 @@ pub struct Scripts {
     pub program: PathBuf,
     /// The number of shards.
     pub shards: u32,
-    /// Options of `sbatch` for both jobs, each with its value.
+    /// The `sbatch` options for both jobs. Each entry is an option followed by its values.
     pub options: Vec<Vec<String>>,
     /// Flags for `bench-cli sweep`, in addition to `--spec`, `--out` and `--shard`.
     pub sweep_flags: Vec<String>,
@@ -90,8 +90,8 @@ pub fn ranges(numbers: &[u32]) -> String {
     shown.collect::<Vec<_>>().join(",")
 }
 
-/// Converts environment variables such as `SBATCH_ACCOUNT` into `sbatch` options. `variable` looks up a
-/// variable.
+/// Converts environment variables such as `SBATCH_ACCOUNT` into `sbatch` options. `variable` returns the
+/// value of the environment variable with the given name.
 pub fn defaults(variable: impl Fn(&str) -> Option<String>) -> Vec<Vec<String>> {
     const OPTIONS: [(&str, &str); 8] = [
         ("SLURM_CLUSTERS", "clusters"),

@@ -42,7 +42,8 @@ pub fn ensure_runnable(spec: &SweepSpec) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns a note if a `--param` list mixes durations with words, which makes every value a word.
+/// Returns a note for the user if a `--param` list mixes durations with other text. All values in such a list
+/// are treated as plain text.
 fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
     let duration = values.iter().find(|choice| {
         let is_duration = parse_duration(&choice.text, DefaultUnit::Milliseconds).is_ok();

@@ -120,7 +120,7 @@ impl StoredSweep {
 /// subfolders with their own sweeps, such as shards, that will be removed entirely.
 ///
 /// # Errors
-/// If there are foreign files. The message names up to five.
+/// If the folder has files that no sweep wrote. The message names up to five of them.
 pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result<()> {
     let mut others = foreign_files(folder);
     for part in parts {
@@ -173,8 +173,8 @@ fn foreign_files(folder: &Path) -> Vec<PathBuf> {
     others
 }
 
-/// Returns whether a file was added to a run's directory after the run `ended`. Older files may be the node's
-/// own.
+/// Returns whether `file` was added to a run's directory after the run ended at `ended`. Older files do not
+/// count, since the node may have written them.
 fn is_added(file: &Path, ended: SystemTime) -> bool {
     const SLACK: Duration = Duration::from_secs(60);
     let is_known = file
@@ -183,8 +183,8 @@ fn is_added(file: &Path, ended: SystemTime) -> bool {
     !is_known && file.symlink_metadata().and_then(|file| file.modified()).is_ok_and(|at| at > ended + SLACK)
 }
 
-/// Attaches the distributions in the folder's `latencies.csv` to the ok records. Returns the number of
-/// unreadable lines.
+/// Reads the latency distributions from `latencies.csv` in `folder`, and attaches them to the records of
+/// successful runs. Returns the number of unreadable lines.
 pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usize {
     let (mut found, unread) = distribution::read(folder);
     for record in records.iter_mut().filter(|record| record.is_ok()) {
@@ -230,7 +230,7 @@ pub(crate) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole: bool) -> any
             .to_owned()
     };
     let text = format!("{heading}\n{}", SpecFile::from(spec).to_toml()?);
-    // Skip an unchanged file: a full disk would have no room for the temporary copy.
+    // Do not rewrite an unchanged file. Rewriting needs a temporary copy, which fails on a full disk.
     if fs::read_to_string(&path).is_ok_and(|there| there == text) {
         return Ok(());
     }

@@ -1,7 +1,8 @@
 //! Stops a sweep whose node ignores the swept parameter.
 //!
 //! Two runs with similar results only raise a suspicion, since a real effect can be smaller than the noise.
-//! Control runs decide. They share one seed in simulated time, where any effect changes the results.
+//! To be sure, this module executes *control runs*: extra runs in simulated time that share one seed and
+//! differ only in the parameter. Any effect of the parameter then changes their results.
 
 use std::cell::OnceCell;
 use std::fmt;
@@ -53,25 +54,26 @@ pub struct Watch<'a, O> {
     spec: &'a SweepSpec,
     options: &'a Options,
     observer: &'a mut O,
-    /// The node's varying parameters that have had no control runs yet.
+    /// The swept parameters of the node that have not yet been checked for an effect.
     unchecked: Vec<Parameter>,
     records: Vec<RunRecord>,
-    /// Whether the node of a sweep in real time can also run in simulated time.
+    /// Whether the node can run in simulated time, as control runs require. Determined on first use, and only
+    /// if the sweep itself runs in real time.
     simulates: OnceCell<bool>,
 }
 
-/// What control runs say about a parameter.
+/// Whether a parameter affects the results, according to the control runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Effect {
     Present,
     Absent,
-    /// The node's runs cannot be repeated exactly.
+    /// The effect could not be determined, for example because the node's runs are not reproducible.
     Unknown,
 }
 
-/// Runs whose messages per operation and median latency are within these factors may differ by noise alone.
+/// For each metric, the largest ratio between two runs' results that may be due to noise alone.
 const NOISE: [(Metric, f64); 2] = [(Metric::MsgsPerOp, 1.03), (Metric::P50, 1.2)];
-/// Only this many first runs are compared, which bounds the cost in a large sweep.
+/// The number of successful runs after which comparing stops, to bound the cost in a large sweep.
 const MAX_WATCHED_RUNS: usize = 200;
 
 impl<'a, O: Observer> Watch<'a, O> {
@@ -111,7 +113,8 @@ impl<'a, O: Observer> Watch<'a, O> {
                     let values: Vec<Choice> = values.into_iter().flatten().collect();
                     return Err(ignored(&parameter, &values, &earlier.run));
                 }
-                // Without control runs, a later pair that is further apart may decide.
+                // Control runs are impossible, so keep watching this parameter. A later pair of runs whose
+                // values are further apart may still show that it is ignored.
                 Effect::Unknown if !self.can_simulate(&earlier) => {}
                 Effect::Unknown | Effect::Present => self.unchecked.retain(|other| *other != parameter),
             }
@@ -135,8 +138,9 @@ impl<'a, O: Observer> Watch<'a, O> {
         })
     }
 
-    /// Returns whether two similar runs prove without control runs that the batch timeout is ignored: the
-    /// timeouts differ by more than the whole latency, so the longer one cannot have delayed any values.
+    /// Returns whether two runs with similar results prove, without control runs, that the node ignores the
+    /// batch timeout. They do if their timeouts differ by at least the median latency, since the longer
+    /// timeout would otherwise have delayed values visibly.
     fn is_clearly_flat(&self, parameter: &Parameter, a: &RunRecord, b: &RunRecord) -> bool {
         const MIN_DIFFERENCE_MS: f64 = 300.0;
         let timeouts = parameter.number(&a.run).zip(parameter.number(&b.run));
@@ -153,7 +157,8 @@ impl<'a, O: Observer> Watch<'a, O> {
         varying.map(|(axis, _)| axis).filter(move |axis| *axis != parameter)
     }
 
-    /// Returns the values that represent an axis: the extremes if it is ordered, and otherwise all.
+    /// Returns the values of `axis` to use in control runs: the smallest and the largest if the values are
+    /// ordered, and otherwise all of them.
     fn compared(&self, axis: &Parameter) -> Vec<Choice> {
         let mut values = self.spec.grid.values(axis).to_vec();
         if values.len() > 2 && values.iter().all(|one| one.value.as_word().is_none()) {
@@ -209,7 +214,8 @@ impl<'a, O: Observer> Watch<'a, O> {
         let runs: Vec<RunSpec> =
             spec.runs()?.into_iter().map(|run| RunSpec { seed: Some(seed), ..run }).collect();
         let planned = runs.len();
-        // Observers are called inside the sweep's runtime, where no second runtime can start.
+        // Run the control sweep on a new thread. This thread is inside the outer sweep's Tokio runtime, and
+        // runtimes cannot be nested.
         let sweep = || run_chosen(spec, Some(runs), &options, &mut ());
         let result = std::thread::scope(|scope| scope.spawn(sweep).join());
         let records = result.map_err(|_| anyhow!("a control run panicked"))??.records;
@@ -240,7 +246,8 @@ fn ignored(parameter: &Parameter, values: &[Choice], run: &RunSpec) -> anyhow::E
 }
 
 fn are_similar(a: &RunRecord, b: &RunRecord) -> bool {
-    // Sampling noise adds to the factors, and shrinks with the square root of the number of operations.
+    // Widen the `NOISE` tolerances by the sampling error, which is inversely proportional to the square root
+    // of the number of operations.
     let sampling = 3.0 / (a.settings().rate * a.settings().time_limit.as_secs_f64()).sqrt();
     NOISE.into_iter().all(|(metric, factor)| match metric.of(a).zip(metric.of(b)) {
         Some((a, b)) => a.max(b) <= (factor + sampling) * a.min(b) + metric.resolution(),

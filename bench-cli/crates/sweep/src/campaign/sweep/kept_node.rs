@@ -19,7 +19,8 @@ use bench_test::process::program::on_path;
 use super::folder::COPY_FOLDER;
 use super::origin::digest;
 
-/// The build of the user's node that a sweep began with. Clones share state, since `tune` runs many sweeps.
+/// The build of the user's node that a sweep began with. Clones share their state, so that all sweeps of one
+/// `tune` search use the same build.
 #[derive(Clone, Debug, Default)]
 pub struct KeptNode(Arc<Mutex<Option<Kept>>>);
 
@@ -30,14 +31,14 @@ struct Kept {
     script: Option<PathBuf>,
     /// The digest of the build with which the sweep began.
     build: String,
-    /// The stamp of the files when their digest last matched `build`.
+    /// The metadata of the node's files when their hash last matched `build`.
     seen: Option<Stamp>,
     copy: Option<PathBuf>,
     /// Whether the file has changed, so that runs must start the copy.
     is_replaced: bool,
     /// Whether the user has been warned about the switch to the copy.
     has_warned: bool,
-    /// The stamp of the files at the start of each active run, by run index.
+    /// The metadata of the node's files at the start of each active run, keyed by run index.
     began: HashMap<usize, Stamp>,
 }
 
@@ -86,7 +87,7 @@ impl KeptNode {
     }
 
     /// Records the node's current build, and copies the program into `folder` if it is a native executable.
-    /// Does nothing if the same program is already kept.
+    /// Does nothing if a build of this program has already been recorded.
     ///
     /// # Errors
     /// If the program cannot be read.
@@ -139,8 +140,9 @@ impl KeptNode {
         }
     }
 
-    /// Returns whether all nodes of a finished run came from one build. For a failed run, the file must not
-    /// have been touched at all, since its brief absence may have caused the failure.
+    /// Returns whether all nodes of a finished run came from the same build. If the run failed, the node's
+    /// files must not have been touched at all: even an identical rebuild removes them briefly, which may
+    /// have caused the failure.
     pub(super) fn was_one_build(&self, run: usize, is_ok: bool) -> bool {
         let mut kept = self.lock();
         let Some(kept) = kept.as_mut() else { return true };

@@ -153,7 +153,8 @@ pub fn expected_duration(engine: &Engine, runs: &[RunSpec]) -> Duration {
     all.checked_div(u32::try_from(runs.len()).unwrap_or(u32::MAX)).unwrap_or_default()
 }
 
-/// Like [`expected_duration`], but corrected by how long the ok runs among `records` took on this engine.
+/// Like [`expected_duration`], but calibrates the estimate with the measured durations of the successful runs
+/// in `records` that used this engine.
 pub fn measured_duration(engine: &Engine, runs: &[RunSpec], records: &[RunRecord]) -> Duration {
     let usable = || records.iter().filter(|record| record.is_ok() && record.run.engine == engine.kind());
     let measured: Duration = usable().map(|record| record.measured.duration).sum();
@@ -233,7 +234,8 @@ pub fn run_chosen(
             observer.on(Event::Noted(&note.to_string()))?;
         }
     }
-    // On the embedded engine, the checks start exactly one node, so this is the CPU cost of one start.
+    // On the embedded engine, the preflight checks start exactly one node. The CPU time that they used is
+    // therefore the cost of starting a node.
     let start_cost = children_cpu() - cpu_before;
     let prepared = Prepared::open(spec, chosen, options)?;
     runtime.block_on(prepared.run(engine, start_cost, options, observer))

@@ -34,7 +34,7 @@ pub enum Existing {
 pub enum Keep {
     #[default]
     All,
-    /// Only runs that are not ok.
+    /// Only runs that failed keep their files.
     Failed,
     None,
 }
@@ -71,16 +71,16 @@ pub struct Options {
     pub programs: Programs,
     /// The signal by which the user stops the sweep.
     pub stop: StopSignal,
-    /// The parallelism that earlier real-time sweeps with these options settled on.
+    /// The number of parallel runs that earlier real-time sweeps chose after measuring the nodes' CPU usage.
     pub measured_jobs: MeasuredJobs,
-    /// The build of the user's node that the first sweep with these options began with.
+    /// The build of the user's node, pinned so that all sweeps that share these options run the same one.
     pub kept_node: KeptNode,
     /// The time after which no run starts, if there is one.
     pub latest_start: Option<Instant>,
 }
 
-/// The measured number of runs that can execute in parallel. Clones share state, since `tune` runs many
-/// sweeps.
+/// The number of parallel runs that the machine can sustain, once it has been measured. Clones share their
+/// state, so that the many sweeps of one `tune` search need to measure it only once.
 #[derive(Clone, Debug, Default)]
 pub struct MeasuredJobs(Arc<Mutex<Option<Jobs>>>);
 
@@ -116,8 +116,8 @@ impl Options {
         })
     }
 
-    /// Returns how many runs to execute in parallel. For a user's node on the embedded engine, the number
-    /// stays open until a first run has measured the node's CPU cost.
+    /// Returns how many runs to execute in parallel. For a user's node on the embedded engine, the number is
+    /// undecided until the first run has measured the node's CPU usage.
     pub fn jobs_of(&self, engine: &Engine, node: &Node) -> Jobs {
         let backend = Backend::new(engine.kind(), node);
         let measured = self.measured_jobs.get().filter(|_| backend.clock() == ClockKind::Real);

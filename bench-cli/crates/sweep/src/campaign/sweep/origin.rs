@@ -16,10 +16,11 @@ use crate::spec::shard::Shard;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Origin {
-    /// A digest of the programs that produced the runs: bench-cli and the node, or only the node if
-    /// `is_whole`.
+    /// A hash of the programs that produced the runs. It covers bench-cli and the node, or only the node if
+    /// `is_whole` is set.
     pub build: String,
-    /// A digest of the user's node alone, which survives upgrades of bench-cli. Earlier versions omitted it.
+    /// A hash of only the user's node, so it does not change when bench-cli is upgraded. `None` in files from
+    /// earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
     /// A digest of the node's script, if the node's program is an interpreter.
@@ -86,8 +87,8 @@ impl Origin {
         Some(self.node.as_ref()? == other.node.as_ref()?)
     }
 
-    /// Fails if `now` has a different shard or a different build of the user's node, so that its runs must
-    /// not be added to this folder.
+    /// Checks that runs with the origin `now` may be added to this folder. Fails if they belong to a
+    /// different shard or use a different build of the user's node.
     pub(super) fn ensure_compatible(&self, now: &Origin) -> anyhow::Result<()> {
         let shown = |shard: Option<Shard>| match shard {
             Some(shard) => format!("shard {shard}"),

@@ -89,8 +89,8 @@ fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
 }
 
 impl Work {
-    /// Determines the pending runs, given the existing `records`. If `chosen` is given, it replaces the
-    /// grid's runs.
+    /// Determines which runs are still pending, given the existing `records`. The planned runs are `chosen`
+    /// if it is given, and otherwise all runs of the spec.
     fn new(
         spec: &SweepSpec,
         chosen: Option<Vec<RunSpec>>,
@@ -109,7 +109,8 @@ impl Work {
                 }
             };
             let mut plan = chosen.map_or_else(|| spec.runs_of(options.shard), Ok)?;
-            // A shard's grid determines which runs it owns, so widen only the grid of an unsharded sweep.
+            // Add the stored spec's values to the grid, but only for an unsharded sweep. Changing a shard's
+            // grid would change which runs belong to that shard.
             if let Some(before) = before.filter(|_| options.shard.is_none()) {
                 spec = resume::covering(&before, spec);
                 plan.iter_mut().for_each(|run| run.label = spec.label_of(run.strategy));
@@ -120,7 +121,7 @@ impl Work {
             let elsewhere = resume::ended_runs(&of_siblings, retry);
             plan.retain(|run| !elsewhere.contains_key(&run.identity()));
             let node = options.programs.node_command(&spec.first_run()?)?;
-            // Use the kept copy if the node was rebuilt during this search.
+            // If the node was rebuilt during a `tune` search, use the saved copy of the original build.
             let program = options.kept_node.current(&node.bin, None)?.program;
             let script = kept_node::script(&node);
             let users = match spec.node {
@@ -199,8 +200,8 @@ impl Prepared {
     }
 }
 
-/// Returns the origin to write to `origin.toml`, or `None` to leave the file alone. Shards, merged sweeps and
-/// new sweeps of a user's node get one. `stored` is the folder's current origin.
+/// Returns the origin to write to `origin.toml`, or `None` to leave the file alone. The file is written for
+/// shards, merged sweeps and new sweeps of a user's node. `stored` is the folder's current origin.
 ///
 /// # Errors
 /// If the folder is not `empty`, and its runs belong to another shard or another build of the user's node.

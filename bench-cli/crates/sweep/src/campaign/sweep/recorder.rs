@@ -26,7 +26,7 @@ pub(super) struct Recorder<'a, O> {
     pub options: &'a Options,
     /// The number of attempts at each run before the sweep was resumed, by run index.
     pub tried: Vec<u32>,
-    /// The number of pending runs, until the size of a first one has shown whether they fit on the disk.
+    /// The number of pending runs, for the disk space check. The check runs once and resets this to zero.
     pub unsized_runs: usize,
     pub records: Vec<RunRecord>,
     pub observer: &'a mut O,
@@ -102,8 +102,8 @@ impl<O: Observer> Events for Recorder<'_, O> {
 }
 
 impl<O: Observer> Recorder<'_, O> {
-    /// Warns if the other runs would fill the disk, given the size of the first. A node's logs can be far
-    /// larger than the estimate before the sweep.
+    /// Warns if the remaining runs would fill the disk, assuming that each writes as much as the run in
+    /// `directory`. A node's logs can be far larger than was estimated before the sweep.
     fn check_space(&mut self, directory: &Path) -> anyhow::Result<()> {
         let others = std::mem::take(&mut self.unsized_runs).saturating_sub(1);
         if others == 0 {

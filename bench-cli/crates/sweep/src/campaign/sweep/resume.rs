@@ -87,8 +87,8 @@ pub(super) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Resu
     let mut spec = wanted.clone();
     for (parameter, values) in &mut spec.grid.axes {
         for choice in values {
-            // Keep the stored spelling: the node receives the text, and `1500ms` must be the same run as
-            // `1.5s`.
+            // Keep each value as it was first spelled. The node receives that text, so resuming with `1500ms`
+            // instead of `1.5s` must not create a different run.
             if let Some(same) = existing.grid.values(parameter).iter().find(|same| *same == choice) {
                 choice.text.clone_from(&same.text);
             }

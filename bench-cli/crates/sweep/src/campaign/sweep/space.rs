@@ -19,13 +19,15 @@ pub(super) fn size_of(directory: &Path) -> u64 {
     fs::read_dir(directory).into_iter().flatten().flatten().filter_map(size).sum()
 }
 
-/// Estimates the bytes that an ok run of bench-cli's own runner keeps. Preflight checks those of Maelstrom.
+/// Estimates the disk space, in bytes, that a successful run of `bench-cli test` takes. Returns 0 for other
+/// backends; the preflight checks cover Maelstrom's disk usage.
 fn expected_bytes(run: &RunSpec) -> u64 {
     if !matches!(run.backend(), Backend::Runner(_)) {
         return 0;
     }
     let operations = run.settings.rate * run.settings.time_limit.as_secs_f64();
-    // Half of the operations are reads, which list a quarter as many values as there are operations.
+    // Estimate how many values all reads return together. Half of the operations are reads, and the average
+    // read returns `operations / 4` values.
     let reads =
         if run.settings.workload.has_stable_latencies() { operations * operations / 8.0 } else { 0.0 };
     let history = 500.0 * operations + (operations.max(10.0).log10() + 1.0) * reads;
@@ -38,7 +40,7 @@ pub fn disk_warning(runs: &[RunSpec], options: &Options) -> Option<String> {
     warning(runs.iter().map(expected_bytes).fold(0, u64::saturating_add), runs.len(), options)
 }
 
-/// Returns a warning if `runs` runs that take `needed` bytes in all would not fit on the disk.
+/// Returns a warning if the disk has no room for `needed` bytes, the total size of `runs` runs.
 pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<String> {
     let free = machine::free_bytes(&options.directory).ok()?;
     (options.keep == Keep::All && needed > free).then(|| {

@@ -33,7 +33,8 @@ impl FromStr for Budget {
 }
 
 impl Budget {
-    /// Estimates how many runs fit in the budget, if `jobs` run in parallel and one takes `each`.
+    /// Estimates how many runs fit in the budget, if `jobs` runs execute in parallel and a single run takes
+    /// the time `each`.
     pub fn runs(self, jobs: usize, each: Duration) -> usize {
         match self {
             Budget::Runs(runs) => runs,
@@ -58,10 +59,12 @@ fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Duration {
 }
 
 impl Tuner<'_> {
-    /// Returns how many more runs the budget allows, after reserving up to half of it for `checks` checks.
-    /// With a time budget, also sets the latest time at which a run may start.
+    /// Returns how many more runs the budget allows. Part of the budget, at most half, is first set aside to
+    /// check the best configuration `checks` times. With a time budget, this also sets the latest time at
+    /// which a run may start.
     pub(super) fn unspent(&mut self, checks: usize) -> usize {
-        // Reserve no time for checks while there is no leader to check.
+        // Reserve no time for checks until some configuration reliably meets the limits and so can be
+        // checked.
         let is_idle = self.ends.is_some() && self.race.leader().is_none();
         let kept = if is_idle { 0 } else { checks * self.spec.sweep.grid.repetitions as usize };
         let spent = || self.race.records().chain(self.checks.iter().flatten());

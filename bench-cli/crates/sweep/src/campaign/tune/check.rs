@@ -1,4 +1,5 @@
-//! Checks the leader of a race with fresh runs, each check in its own `check-N` folder.
+//! Checks the best configuration found so far (the leader) by running it again with new seeds. Each check
+//! writes to its own `check-N` folder.
 
 use std::path::PathBuf;
 
@@ -93,7 +94,8 @@ impl Tuner<'_> {
         records.iter().filter(|record| is_evidence(record)).map(over).fold(0.0, f64::max)
     }
 
-    /// Assesses a checked configuration. Includes the runs of the race, unless the check used another engine.
+    /// Assesses whether a configuration meets the limits, from the runs of its check. Its runs from the
+    /// search count as well, unless the check used another engine.
     fn assess(&self, checked: &[RunRecord], is_other_engine: bool) -> Option<Assessed> {
         let searched = self.race.records().filter(|_| !is_other_engine).cloned();
         // The race and the check use different seeds, so no run is counted twice.

@@ -82,7 +82,7 @@ pub struct TuneResult {
     pub ending: Ending,
     /// How many configurations were tried.
     pub tried: usize,
-    /// The search as a sweep, with every value tried and every run of the race.
+    /// The results of the search in the form of a sweep, with every value tried and all runs except checks.
     pub searched: SweepResult,
     /// The total number of runs spent on checks.
     pub checks: usize,
@@ -100,7 +100,7 @@ pub struct Recommendation {
 /// The size and estimated cost of a search, computed before it starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Outlook {
-    /// The engine for the race, which may differ from the engine for checks.
+    /// The engine that compares the candidates. The final checks may use a different one.
     pub engine: EngineKind,
     /// The target number of configurations in the first round.
     most: usize,
@@ -133,7 +133,8 @@ const FIRST_ROUND_SHARE: f64 = 0.33;
 const FIRST_CONFIGURATIONS: usize = 120;
 
 impl TuneSpec {
-    /// Returns the sweep for the race. It uses the simulated engine if the bundled node can run in process.
+    /// Returns the sweep spec for comparing candidates. It uses the simulated engine if the bundled node can
+    /// run in process.
     fn search(&self) -> SweepSpec {
         let mut search = self.sweep.clone();
         if search.node == Node::Bundled && search.args.is_empty() && search.env.is_empty() {
@@ -193,8 +194,8 @@ pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> 
     run_from(spec, None, options, observer)
 }
 
-/// Like [`run`], but starts from the runs of `given` that have the search's settings and build of the node.
-/// They cost no budget.
+/// Like [`run`], but reuses the runs of the earlier sweep `given` that have the same settings and the same
+/// build of the node. Reused runs do not count against the budget.
 ///
 /// # Errors
 /// As [`run`].
@@ -204,7 +205,7 @@ pub fn run_from(
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<TuneResult> {
-    // Validate first, so that problems with the final check surface before the race.
+    // Validate first, so that a problem that would prevent the final check is reported before the search.
     let outlook = spec.outlook(options)?;
     let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
     let cost = if spawns_process { Cost::Seconds } else { Cost::Milliseconds };
@@ -254,7 +255,8 @@ pub fn run_from(
     })
 }
 
-/// Returns whether a search wrote `sweep`: it has a check, or more repetitions than its spec.
+/// Returns whether `sweep` was written by a `tune` search. Such a sweep has a `check-1` folder, or more
+/// repetitions than its spec asks for.
 pub fn is_search(sweep: &StoredSweep) -> bool {
     let repetitions = sweep.spec.as_ref().map_or(u32::MAX, |spec| spec.grid.repetitions);
     sweep.csv.with_file_name(check::folder_name(1)).is_dir()
@@ -267,7 +269,7 @@ struct Tuner<'a> {
     options: Options,
     outlook: Outlook,
     race: Race,
-    /// Whether the coarse grid has been entered.
+    /// Whether the first round, a coarse grid over the search space, has been started.
     has_begun: bool,
     /// The identities of the runs that come from an earlier sweep.
     reused: HashSet<RunSpec>,

@@ -9,7 +9,7 @@ use crate::analysis::advice::describe::describe;
 use crate::campaign::sweep::{Event, Observer, Plan};
 use crate::record::RunRecord;
 
-/// Replaces the estimated duration of a run by the measured one, if there is one.
+/// An observer adapter that replaces the estimated duration of a run with the measured one, if available.
 pub(super) struct Measured<'a, O> {
     pub observer: &'a mut O,
     pub each: Option<Duration>,
@@ -41,7 +41,8 @@ impl Tuner<'_> {
         self.race.records().count() - self.race.reused + self.race.checked
     }
 
-    /// Reports the runs so far and the best result, before `pending` further runs that precede the check.
+    /// Reports the number of runs so far and the best result. `pending` is the number of runs that are about
+    /// to be executed, not counting the final check.
     pub(super) fn report(&self, pending: usize, observer: &mut impl Observer) -> anyhow::Result<()> {
         if self.race.records().next().is_none() {
             return Ok(());

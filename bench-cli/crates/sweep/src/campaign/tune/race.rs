@@ -43,9 +43,11 @@ const MIN_DIFFERENCE: f64 = 0.01;
 const MAX_GAPS: usize = 4;
 /// The minimum number of candidates to repeat in one round, if that many are still undecided.
 const MIN_REPEATED: usize = 4;
-/// A candidate whose mean is this many times that of another one waits until the other one is decided.
+/// While no candidate reliably meets the limits, a candidate is not repeated if its mean exceeds that of the
+/// best undecided candidate by more than this factor.
 const PLAINLY_WORSE: f64 = 1.5;
-/// The bounds on the relative distance within which a refuted candidate also eliminates its neighbours.
+/// When a candidate fails its check, candidates with nearly the same parameter values are eliminated too.
+/// These are the lower and upper bounds on the relative distance that counts as nearly the same.
 const REFUTE_RADIUS: (f64, f64) = (0.003, 0.04);
 
 /// A configuration with its runs.
@@ -78,7 +80,7 @@ pub(super) enum Next {
     Settled,
 }
 
-/// What one run costs.
+/// The order of magnitude of the time that one run takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cost {
     /// The node runs in process.
@@ -92,8 +94,8 @@ pub(super) struct Race {
     pub space: Space,
     limits: Limits,
     figure: Metric,
-    /// The maximum number of runs per candidate. A candidate that is still unclear then is too close to a
-    /// limit.
+    /// The maximum number of runs per candidate. A candidate that has no verdict after that many runs is too
+    /// close to a limit to be recommended.
     most: u32,
     pub candidates: Vec<Candidate>,
     indices: HashMap<RunSpec, usize>,
@@ -122,7 +124,8 @@ impl Race {
         Race { space, limits, figure, most, candidates, indices, noise: None, cost, reused: 0, checked: 0 }
     }
 
-    /// Adds the points that are not yet candidates, and returns their indices.
+    /// Adds each configuration in `points` as a candidate, unless it already is one. Returns the indices of
+    /// the new candidates.
     ///
     /// # Errors
     /// If the node's arguments cannot be built for a point.
@@ -184,12 +187,12 @@ impl Race {
         self.candidates.iter().flat_map(|one| &one.records)
     }
 
-    /// Returns a candidate's mean of the minimised metric.
+    /// Returns a candidate's mean value of the metric that the search minimises.
     fn mean(&self, index: usize) -> Option<f64> {
         Some(self.candidates[index].assessed.as_ref()?.figure(self.figure)?.mean)
     }
 
-    /// Returns a candidate's mean of the minimised metric, or infinity if it has none.
+    /// Returns a candidate's mean value of the metric to minimise, or infinity if there is no measurement.
     fn score(&self, index: usize) -> f64 {
         self.mean(index).unwrap_or(f64::INFINITY)
     }
@@ -265,7 +268,8 @@ impl Race {
         }
     }
 
-    /// Chooses the next round. Repetitions stay low until there are no promising new candidates to try.
+    /// Chooses the next round when runs are cheap. Candidates get only a few repetitions as long as there are
+    /// promising new ones to try.
     fn next_thorough(&self) -> Next {
         let early = self.repeats(self.most.div_ceil(4), 2);
         if !early.is_empty() {
@@ -287,8 +291,9 @@ impl Race {
         if late.is_empty() { Next::Settled } else { Next::Repeat(late) }
     }
 
-    /// Chooses the candidates to repeat, each with its new total of runs. Unclear candidates get up to
-    /// `unclear` runs, and passing ones up to `leading`.
+    /// Chooses the candidates to repeat, and returns the index of each with the total number of runs it
+    /// should have. The total is at most `leading` for a candidate that reliably meets the limits, and at
+    /// most `unclear` for one that has no verdict yet.
     fn repeats(&self, unclear: u32, leading: u32) -> Vec<(usize, u32)> {
         let leader = self.leader();
         let runs = |index: usize| self.candidates[index].records.len() as u32;
@@ -397,8 +402,8 @@ impl Race {
         (is_local_minimum && [low, high].contains(&leader)).then_some(self.score(leader))
     }
 
-    /// Returns the largest ratio of a candidate's mean metric to its limit, or infinity if a metric is
-    /// missing.
+    /// Returns how close a candidate is to meeting the limits, as the largest ratio of a metric's mean to
+    /// that metric's limit. Returns infinity if a metric is missing.
     fn excess(&self, index: usize) -> f64 {
         let Some(assessed) = &self.candidates[index].assessed else { return f64::INFINITY };
         let ratio = |(figure, limit): (Metric, f64)| {

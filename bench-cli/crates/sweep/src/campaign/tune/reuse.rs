@@ -15,7 +15,8 @@ use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::{Node, RunSpec};
 
-/// Passes on only warnings, since a sweep without runs has no progress to show.
+/// An observer that forwards only warnings. It is used for the empty sweep that creates the search's folder,
+/// which has no progress to show.
 struct Opening<'a, O>(&'a mut O);
 
 impl<O: Observer> Observer for Opening<'_, O> {
@@ -28,7 +29,8 @@ impl<O: Observer> Observer for Opening<'_, O> {
 }
 
 impl Tuner<'_> {
-    /// Enters the runs of `given` that lie in the search space, if the same build of the node made them.
+    /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the
+    /// same build of the node.
     pub(super) fn reuse(&mut self, given: &StoredSweep, observer: &mut impl Observer) -> anyhow::Result<()> {
         let name = given.csv.display();
         let (points, records) = self.matching(given)?;
@@ -36,7 +38,7 @@ impl Tuner<'_> {
             let why = format!("warning: no run of {name} is reused: none has the settings of this search");
             return observer.on(Event::Warned(&why));
         }
-        // A sweep without runs creates the folder, and records the node's build there.
+        // Execute an empty sweep, which creates the folder and records the node's build in it.
         let options = Options { preflight: false, ..self.options.clone() };
         self.sweep_in_folder(Vec::new(), &options, &mut Opening(observer))?;
         if !self.is_same_build(given, &records)? {
@@ -53,8 +55,8 @@ impl Tuner<'_> {
         Ok(())
     }
 
-    /// Returns the configurations of `given` in the search space, and their finished runs. The race numbers
-    /// repetitions consecutively, so those after a missing one are left out.
+    /// Returns the configurations of `given` that lie in the search space, and their finished runs. If a
+    /// repetition is missing, the later ones are left out, because the search numbers them consecutively.
     fn matching(&self, given: &StoredSweep) -> anyhow::Result<(Vec<Configuration>, Vec<RunRecord>)> {
         let ended = sweep::ended_runs(&given.records, false);
         let (mut points, mut records) = (Vec::new(), Vec::new());
@@ -85,7 +87,8 @@ impl Tuner<'_> {
         Ok(origins.is_some_and(|(before, now)| before.has_same_node(&now) == Some(true)))
     }
 
-    /// Appends the `records` that the search's folder lacks, and returns the folder's version of each.
+    /// Appends to the search's CSV those `records` that it does not contain yet. Returns all of `records` as
+    /// they are stored in that CSV.
     fn copy(&self, mut records: Vec<RunRecord>) -> anyhow::Result<Vec<RunRecord>> {
         let directory = &self.options.directory;
         let parameters = ParameterColumns::of(&self.tried()?.outline()?);

@@ -1,4 +1,4 @@
-//! Executes the rounds that a race asks for, as sweeps into the search's folder.
+//! Executes the rounds of a search. Each round is a small sweep that writes to the search's folder.
 
 use std::fs;
 
@@ -31,7 +31,7 @@ impl Tuner<'_> {
             };
             let (mut runs, purpose) = self.runs_of(next)?;
             match (runs.is_empty(), is_first) {
-                // The reused runs cover the coarse grid.
+                // Runs reused from an earlier sweep already cover the first round, so skip it.
                 (true, true) => continue,
                 (true, false) => return Ok(Ending::Settled),
                 (false, _) if left == 0 => return Ok(Ending::Budget),
@@ -52,7 +52,8 @@ impl Tuner<'_> {
         }
     }
 
-    /// Expands the next round of the race into runs, entering any new candidates. Also describes the round.
+    /// Converts the next round into a list of runs, and registers any new candidates. Also returns a
+    /// description of the round for the user.
     fn runs_of(&mut self, next: Next) -> anyhow::Result<(Vec<RunSpec>, String)> {
         let (wanted, purpose): (Vec<(usize, u32)>, String) = match next {
             Next::Settled => return Ok(Default::default()),
@@ -119,7 +120,7 @@ impl Tuner<'_> {
         let points = self.race.candidates.iter().map(|one| &one.point);
         let mut tried = self.race.space.sweep_of(points, 1);
         if self.race.candidates.is_empty() {
-            // Without points, the grid has lost the axes to search.
+            // A sweep built from no candidates lacks the parameters to search, so restore them.
             tried.grid.axes.clone_from(&self.spec.sweep.grid.axes);
         }
         tried.grid.include(&self.spec.sweep.grid);

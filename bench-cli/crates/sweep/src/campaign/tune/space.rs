@@ -55,8 +55,9 @@ impl Dimension {
         evenly_spaced(self.values.len(), most).into_iter().map(|index| &self.values[index]).collect()
     }
 
-    /// Returns a value strictly between `low` and `high`, if there is one. Prefers the middle of the user's
-    /// values. Otherwise interpolates, but only for node parameters, and keeps integers integral.
+    /// Returns a value strictly between `low` and `high`, if there is one. If the user listed values in that
+    /// range, returns the middle one. Otherwise interpolates a new value, but only for a parameter of the
+    /// node. An integer parameter always gets an integer.
     fn between(&self, low: &Choice, high: &Choice) -> Option<Choice> {
         let inside = |one: &&Choice| one.value > low.value && one.value < high.value;
         let given: Vec<&Choice> = self.values.iter().filter(inside).collect();
@@ -70,8 +71,8 @@ impl Dimension {
         (choice.value > low.value && choice.value < high.value).then_some(choice)
     }
 
-    /// Returns the value strictly between `from` and `to` that is closest to `fraction` of the way. Settings
-    /// take only the user's values.
+    /// Returns the value strictly between `from` and `to` that is closest to `fraction` of the way. For a
+    /// test setting, as opposed to a parameter of the node, only values that the user listed are considered.
     fn towards(&self, from: &Choice, to: &Choice, fraction: f64) -> Option<Choice> {
         let (start, end) = (from.value.size()?, to.value.size()?);
         let wanted = start + fraction * (end - start);
@@ -83,7 +84,7 @@ impl Dimension {
         inside.min_by(|a, b| (a.0 - wanted).abs().total_cmp(&(b.0 - wanted).abs())).map(|(_, choice)| choice)
     }
 
-    /// Rounds `size` to a value of the same kind as the user's.
+    /// Converts the number `size` to a rounded value of this parameter's type, such as a duration.
     fn interpolated(&self, size: f64) -> Option<Choice> {
         Some(match self.values[0].value {
             Value::Duration(_) => {
@@ -119,7 +120,7 @@ impl Space {
         self.axes.len()
     }
 
-    /// Returns the values that `run` has on the axes, or `None` if the search could not choose one of them.
+    /// Returns the configuration of `run`, or `None` if one of its values lies outside the search space.
     pub(super) fn point_of(&self, run: &RunSpec) -> Option<Configuration> {
         let choice = |axis: &Dimension| {
             let value = axis.parameter.of(run)?;
@@ -133,7 +134,8 @@ impl Space {
         self.axes.iter().map(choice).collect()
     }
 
-    /// Returns the configuration at `fraction` of the way between two that differ only along `axis`.
+    /// Interpolates between two configurations that differ only along `axis`. `fraction` says how far to move
+    /// from the first towards the second.
     pub(super) fn towards(
         &self,
         axis: usize,

@@ -1,4 +1,4 @@
-//! Derives a run's outcome from the child's exit status, its store and the end of its log.
+//! Derives a run's outcome from the child's exit status, its result files and the end of its log.
 
 use bench_test::store::maelstrom_log::crash_in;
 use std::cell::OnceCell;
@@ -21,11 +21,11 @@ use bench_test::store::abort::{AbortReason, on_one_line};
 use crate::engine::locate::java_complaint;
 use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
 
-/// The messages of a JVM that is out of memory, or cannot get any.
+/// The messages that a JVM prints when it runs out of memory or cannot allocate any.
 const OUT_OF_MEMORY_MESSAGES: [&str; 3] =
     ["java.lang.OutOfMemoryError", "There is insufficient memory for the Java Runtime", "Could not allocate"];
 
-/// The files in a run's store. The history is large, so it is parsed lazily and only once.
+/// The files in a run's results folder (its store). The history is large, so it is parsed lazily, and once.
 pub(super) struct RunFiles {
     store: PathBuf,
     history: OnceCell<Option<History>>,
@@ -80,7 +80,7 @@ impl RunFiles {
         self.abort_reason().map_or_else(from_maelstrom_log, |abort| abort.is_slow_start)
     }
 
-    /// Returns the 99th percentile of the runner's timer lateness.
+    /// Returns the 99th percentile of how late the runner's timers fired.
     pub(super) fn timer_p99(&self) -> Option<Duration> {
         let p99 = self.metrics()?.at(&[":timer-lateness-us", ":p99"])?.as_int()?;
         u64::try_from(p99).ok().map(Duration::from_micros)
@@ -93,7 +93,7 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
     let expected = status.code().and_then(Validity::of_exit_status);
     let expected = match (expected, status.code()) {
         (Some(expected), _) => expected,
-        // With these exit statuses there are no results in the store, or no store at all.
+        // These exit statuses mean that the run wrote no results, so take the reason from elsewhere.
         (None, Some(254)) => return Outcome::failed(Status::BadArguments, failure_reason(log)),
         (None, Some(code)) if code == i32::from(FAILED_STATUS) => {
             return Outcome::failed(Status::RunnerFailed, files.reason(log));
@@ -111,7 +111,8 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
             return Outcome::failed(Status::Crashed, format!("killed by signal {signal}")).transient();
         }
     };
-    // Without a store, status 1 or 2 comes from Java itself and is not a verdict.
+    // If no results folder was created, exit status 1 or 2 means that Java failed to start Maelstrom. It is
+    // not a verdict on the node.
     if expected != Validity::Valid && !files.store.exists() {
         let crash =
             Outcome::failed(Status::Crashed, format!("Maelstrom did not start: {}", java_complaint(log)));
@@ -119,7 +120,7 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
     }
     let results = files.store.join("results.edn");
     match results::read(&results, settings.workload) {
-        // Maelstrom prints the exceptions of its checkers in forms that are not always EDN.
+        // If a checker throws an exception, Maelstrom may write a results file that is not valid EDN.
         Err(error) if expected == Validity::Unknown && results.exists() => {
             explained(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
         }
@@ -147,8 +148,8 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
     }
 }
 
-/// Appends the best explanation in the history to a failed outcome: missing values, else the checker's note
-/// or first anomaly, else unanswered requests.
+/// Adds an explanation from the run's history to a failed outcome. In order of preference, the explanation is
+/// the missing values, the checker's note or first anomaly, or the unanswered requests.
 fn explained(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
     if outcome.status() == Status::Ok {
         return outcome;

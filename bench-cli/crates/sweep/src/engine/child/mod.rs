@@ -60,7 +60,7 @@ impl Engine {
         arguments.extend(test_arguments(&run.settings));
         arguments.extend(run.seed.iter().flat_map(|seed| ["--seed".into(), seed.to_string().into()]));
         if let Backend::Runner(clock) = self.backend(run) {
-            // Plotting would take CPU time from concurrent runs.
+            // Skip the plots, since drawing them would take CPU time from concurrent runs.
             arguments.push("--no-plots".into());
             if clock == ClockKind::Real {
                 arguments.push("--real-time".into());

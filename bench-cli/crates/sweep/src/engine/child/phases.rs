@@ -17,7 +17,7 @@ pub(super) struct PhaseReader {
 }
 
 impl PhaseReader {
-    /// An unfinished line is dropped beyond this length; phase announcements are much shorter.
+    /// The maximum length of an incomplete line to buffer. Lines that announce a phase are much shorter.
     const MAX_LINE_BYTES: usize = 64 << 10;
 
     pub(super) fn open(log: &Path) -> io::Result<PhaseReader> {

@@ -14,7 +14,7 @@ use serde_json::{Value as Json, json};
 pub(super) enum TypedBody {
     /// From a client to a node.
     Request { request: node::Request, msg_id: u64 },
-    /// From a node to a client: the values that a read lists, or an error.
+    /// A node's reply to a client. It holds either an error or, for a read, the values that were read.
     Reply { reply: Result<Option<ReadValue>, Box<Answer>>, in_reply_to: u64 },
     /// From one node to another.
     Peer(PeerMessage),

@@ -14,7 +14,7 @@ use super::payload::TypedBody;
 #[derive(Debug)]
 pub(super) struct Pipes {
     pipes: Vec<Pipe>,
-    /// When the network reads the first message in each pipe.
+    /// For each pipe, the time at which the network will read its first message.
     timers: TimerQueue<Time>,
     rng: RngStream,
 }
@@ -22,9 +22,9 @@ pub(super) struct Pipes {
 #[derive(Debug)]
 struct Pipe {
     messages: VecDeque<Outbound>,
-    /// When the network reads the last message written so far.
+    /// The time at which the network will have read every message written to this pipe so far.
     busy_until: Time,
-    /// The network has stopped reading.
+    /// Whether the network has stopped reading from this pipe.
     is_closed: bool,
 }
 
@@ -70,7 +70,8 @@ impl Pipes {
         self.timers.earliest()
     }
 
-    /// Returns the earliest node whose pipe is readable at `now`.
+    /// Returns a node whose pipe is readable at `now`. If there are several, returns the one that was due
+    /// first.
     pub(super) fn readable(&self, now: Time) -> Option<NodeId> {
         self.timers.due(now).map(|index| NodeId(index as u32))
     }

@@ -25,7 +25,7 @@ pub(super) struct Processes {
 
 #[derive(Debug)]
 struct BundledProcess {
-    /// `None` until the launch, and after a kill.
+    /// The node's state machine. `None` before the process is launched, and after it is killed.
     node: Option<Node>,
     stdin: Stdin,
     /// The node's deadline, and the slightly later time at which its timer fires.
@@ -39,12 +39,14 @@ struct BundledProcess {
 pub(super) struct Stdin {
     /// Delivered messages that the node has not read, in order.
     messages: VecDeque<Inbound>,
-    /// The end of the last long pause. Messages readable by then are late: their clients have timed out.
+    /// The time at which the process last resumed from a long pause. Messages that were readable by then
+    /// count as late, because the clients that sent them have timed out.
     late_until: Time,
 }
 
 impl Stdin {
-    /// Pops the next message that is readable at `now`, with whether a long pause made it late.
+    /// Pops the next message that is readable at `now`. The flag is true if a long pause of the process made
+    /// the message late.
     pub(super) fn poll(&mut self, now: Time) -> Option<(Inbound, bool)> {
         let readable_at = self.messages.front()?.readable_at;
         if readable_at > now {
@@ -153,7 +155,7 @@ impl Processes {
         let stages = self.stages(now);
         let process = &mut self.processes[id.index()];
         debug_assert!(process.node.is_some(), "the network keeps a node's messages until its launch");
-        // A reader that is about to wake for an earlier message reads this one along with it.
+        // If the node is about to wake up for an earlier message, it reads this one at the same time.
         let waiting = &mut process.stdin.messages;
         let readable_at = match waiting.back() {
             Some(before) if before.readable_at > now => before.readable_at,

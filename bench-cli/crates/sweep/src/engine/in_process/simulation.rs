@@ -79,7 +79,7 @@ pub struct Simulation {
     now: Time,
     /// The clients that await a reply from the node being woken, in request order.
     unanswered: VecDeque<ClientId>,
-    /// The output of the node being woken. A field, so that the buffer is reused.
+    /// A buffer for the messages that the currently running node writes. It is kept to reuse its allocation.
     written: Vec<(Address, TypedBody)>,
     /// The name given to every client. `unanswered` routes the replies, so names need not differ.
     client_name: Arc<str>,
@@ -167,7 +167,8 @@ impl Simulation {
     pub fn finish(mut self, settings: &Settings) -> SimulatedRun {
         let counts = self.run.message_counts();
         if let Some(journal) = &mut self.journal {
-            // Replies to clients are never in flight, so no body here needs the history's read values.
+            // The encoder can be given an empty history: only replies to clients need the real one, and those
+            // are never still in flight.
             journal.complete(&mut self.run, self.now, |body| body.to_json(&History::default()).into());
         }
         let history = self.run.into_history();
@@ -291,7 +292,7 @@ impl Simulation {
     }
 
     fn launch(&mut self, id: NodeId) {
-        // A restarted node may list its values in a different order.
+        // Start a new list of values in the history, since a restarted node may report them in another order.
         self.values[id.index()] = None;
         let seed = self.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(u64::from(id.0));
         let mut node = Node::new(self.config, self.now, seed);
@@ -299,7 +300,8 @@ impl Simulation {
         let log = self.logs.as_ref().map(|logs| logs[id.index()].clone());
         if !is_first || log.is_some() {
             node.recover(Recovery {
-                // Milliseconds, as from a wall clock; zero for the first incarnation.
+                // The incarnation is zero at the first launch. After a restart, it is derived from the
+                // current time in milliseconds, imitating a real node's wall clock.
                 incarnation: Incarnation(if is_first { 0 } else { 1 + self.now.as_nanos() / 1_000_000 }),
                 start: if is_first { Start::First } else { Start::Restarted },
                 log,

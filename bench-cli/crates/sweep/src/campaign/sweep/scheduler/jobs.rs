@@ -6,9 +6,9 @@ use std::time::Duration;
 /// The reason why the number of parallel runs changed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Pace {
-    /// The first run used this many cores.
+    /// The CPU usage of the first run has been measured. The value is the number of cores that it used.
     Cost(f64),
-    /// This many runs are being repeated, because parallel runs may have disturbed them.
+    /// Some runs are being repeated, because parallel runs may have disturbed them. The value is their count.
     Repeated(usize),
 }
 
@@ -23,12 +23,12 @@ pub struct Jobs {
 }
 
 impl Jobs {
-    /// Creates a number of parallel runs that does not adapt to the nodes' CPU cost.
+    /// Creates a fixed limit on parallel runs, which is not adjusted to the nodes' CPU usage.
     pub const fn fixed(jobs: NonZeroUsize) -> Jobs {
         Jobs { most: jobs, now: Some(jobs) }
     }
 
-    /// Estimates the total duration of `runs` runs that take `each` apiece.
+    /// Estimates how long it takes to execute `runs` runs, if a single run takes the time `each`.
     pub fn duration(&self, runs: usize, each: Duration) -> Duration {
         let alone = usize::from(self.now.is_none() && runs > 0);
         let jobs = self.now.unwrap_or(self.most).get();

@@ -94,7 +94,7 @@ pub(super) struct Schedule {
 }
 
 /// Executes `jobs` in order, until all have ended or `stop` is signalled. Retries are deferred to a later
-/// pass, with a quarter of the parallelism. Returns the parallelism that the first pass settled on.
+/// pass, with a quarter of the parallelism. Returns the number of parallel runs chosen in the first pass.
 ///
 /// # Errors
 /// If a run's directory cannot be created, or its result cannot be saved. Active runs are then killed.
@@ -153,7 +153,7 @@ struct Scheduler<'a, E> {
     again: VecDeque<usize>,
     /// How often each run was started.
     attempts: Vec<u32>,
-    /// The CPU time of child processes before the run whose cost is being measured.
+    /// The total CPU time of child processes so far, sampled before the run whose CPU usage is measured.
     cpu_before: Duration,
 }
 
@@ -204,7 +204,7 @@ impl<E: Execute> Scheduler<'_, E> {
     ) -> anyhow::Result<()> {
         let (id, ended) = match ended {
             Ok(ended) => ended,
-            // A panic in bench-cli should cost one run, not an overnight sweep.
+            // Record a panic in bench-cli as one failed run, so that it does not abort a long sweep.
             Err(error) => {
                 let reason = format!("bench-cli itself failed: {error}");
                 (error.id(), Ok(Outcome::failed(Status::Crashed, reason).into()))
@@ -253,7 +253,8 @@ impl<E: Execute> Scheduler<'_, E> {
         let Settings { node_count, time_limit, .. } = job.run.settings;
         let starts = self.schedule.start_cost * u32::try_from(node_count).unwrap_or(u32::MAX);
         let used = (children_cpu() - self.cpu_before).saturating_sub(starts);
-        // Nodes use most of their CPU time while clients send operations.
+        // Divide by the time limit rather than the whole duration of the run, because nodes use most of their
+        // CPU time while clients send operations.
         let cost = used.as_secs_f64() / time_limit.as_secs_f64();
         let chosen = affordable(cost, cores().get() as f64, self.jobs.most);
         self.jobs = Jobs { most: chosen, now: Some(chosen) };
@@ -288,7 +289,7 @@ fn prepare(
     })
 }
 
-/// Creates or empties a directory, so that a stale store is not mistaken for the new run's.
+/// Creates or empties a directory, so that old result files are not mistaken for those of the new run.
 fn make_empty(directory: &Path) -> io::Result<()> {
     match fs::remove_dir_all(directory) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

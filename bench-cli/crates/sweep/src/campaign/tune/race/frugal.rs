@@ -1,9 +1,9 @@
 //! Chooses the next runs when each run starts processes, and so costs seconds.
 //!
-//! The race repeats every candidate that may be best. This search repeats only the *incumbent*: the best
-//! candidate whose runs so far predict that it meets the limits. It finds better ones with single runs, by
-//! interpolating where the predicted upper bound reaches a limit (regula falsi). It gives up the last few per
-//! cent next to a limit, where a verdict takes tens of runs.
+//! The default strategy repeats every candidate that may be the best. To save runs, this one repeats only the
+//! *incumbent*: the best candidate whose runs so far predict that it meets the limits. It looks for better
+//! candidates with single runs, by interpolating where the predicted upper bound reaches a limit (regula
+//! falsi). It does not try to get within a few per cent of a limit, where a verdict would take tens of runs.
 
 use super::{Next, Race};
 use crate::analysis::Metric;
@@ -12,16 +12,19 @@ use crate::stats::groups::Groups;
 
 /// The smallest relative improvement that is worth a new candidate.
 const MIN_GAIN: f64 = 0.03;
-/// The relative standard deviation to assume before any repetition. It has the weight of one repetition.
+/// The relative standard deviation to assume until repeated runs have measured it. In later estimates, this
+/// prior counts as one repetition.
 const PRIOR_NOISE: f64 = 0.02;
-/// How many standard deviations a candidate should stay below each limit. The prediction interval of six runs
-/// is 3.1 wide, and the deviation is itself an estimate.
+/// The safety margin: how many standard deviations a candidate's mean should be below each limit. The
+/// prediction interval of six runs needs 3.1, and the rest allows for error in the estimated deviation.
 const HEADROOM: f64 = 3.5;
-/// The number of runs per parameter after which the search prefers a safe answer to a better one.
+/// The number of runs after which the search starts to widen its safety margin, so that it ends sooner. This
+/// number is multiplied by the square of the number of parameters.
 const PATIENCE: usize = 16;
-/// The number of further runs for which the headroom then grows by one standard deviation.
+/// Once the search has exceeded its `PATIENCE`, the safety margin grows by one standard deviation for every
+/// `RUNS_PER_DEVIATION` further runs.
 const RUNS_PER_DEVIATION: f64 = 3.0;
-/// The number of runs by which a candidate is repeated in one round.
+/// The number of runs to add to a candidate in one round of repetitions.
 const STEP: u32 = 3;
 /// The maximum number of new candidates in one round.
 const MAX_NEW: usize = 2;
@@ -66,12 +69,13 @@ impl Race {
         PATIENCE * self.space.dimensions().max(1).pow(2)
     }
 
-    /// Returns the number of runs beyond the search's patience, including those of refuted checks.
+    /// Returns by how many runs the search has exceeded `patience()`. Runs of failed checks count as well.
     fn overrun(&self) -> usize {
         (self.records().count() - self.reused + self.checked).saturating_sub(self.patience())
     }
 
-    /// Returns the largest ratio of a metric to its limit, after adding `deviations` to the candidate's mean.
+    /// Returns the largest ratio of any of a candidate's metrics to that metric's limit. Each metric is taken
+    /// as its mean plus `deviations` standard deviations.
     fn load(&self, index: usize, deviations: f64) -> f64 {
         let Some(assessed) = &self.candidates[index].assessed else { return f64::INFINITY };
         let ratio = |(figure, limit): (Metric, f64)| {
@@ -81,7 +85,8 @@ impl Race {
         self.limits.figures().into_iter().map(ratio).fold(0.0, f64::max)
     }
 
-    /// Returns the load with the headroom that the search currently asks for.
+    /// Returns the candidate's largest ratio of a metric to its limit, including the current safety margin. A
+    /// result below 1 predicts that the candidate meets the limits.
     fn bound(&self, index: usize) -> f64 {
         self.load(index, HEADROOM + self.overrun() as f64 / RUNS_PER_DEVIATION)
     }
@@ -106,14 +111,14 @@ impl Race {
         self.meets(index) || !self.is_out(index) && self.runs(index) < self.most && self.bound(index) < 1.0
     }
 
-    /// Returns whether a candidate is ready for a check. Few runs may agree by luck, so they suffice only far
-    /// from the limits.
+    /// Returns whether a candidate is ready for the final check. A small number of runs may all pass by luck,
+    /// so a candidate needs the maximum number of runs unless it is well within the limits.
     fn is_established(&self, index: usize) -> bool {
         self.meets(index) && (self.runs(index) >= self.most || self.load(index, 1.5 * HEADROOM) < 1.0)
     }
 
-    /// Chooses the next round while no candidate is safe: repeats the most promising one, or searches next to
-    /// the one that comes closest to the limits.
+    /// Chooses the next round when no candidate is expected to meet the limits. Repeats the most promising
+    /// candidate, or else tries new configurations near the one that comes closest to the limits.
     fn without_incumbent(&self) -> Next {
         if self.overrun() >= self.patience() {
             return Next::Settled;
@@ -127,7 +132,7 @@ impl Race {
         if points.is_empty() { Next::Settled } else { Next::Try(points) }
     }
 
-    /// Returns new configurations that may be better than the incumbent.
+    /// Returns new configurations that may beat `incumbent`, the best candidate expected to meet the limits.
     fn improvements(&self, incumbent: usize) -> Vec<Configuration> {
         let bar = self.score(incumbent) * (1.0 - MIN_GAIN);
         let mut boundaries = Vec::new();
@@ -148,7 +153,7 @@ impl Race {
         let mut points = self.new_points(boundaries.into_iter().map(|(_, point)| point).collect());
         points.truncate(MAX_NEW);
         if points.is_empty() && self.overrun() == 0 {
-            // Along an explored axis, the gaps have been considered already.
+            // Look for neighbours only along unexplored axes. The loop above has already covered the others.
             let own = &self.candidates[incumbent].point;
             let around = self.space.around(own, self.candidates.iter().map(|one| &one.point));
             let is_unexplored = |point: &Configuration| explored.iter().all(|&axis| point[axis] == own[axis]);
@@ -158,12 +163,14 @@ impl Race {
         points
     }
 
-    /// Returns the last safe configuration on the way from the safe candidate `from` to its unsafe neighbour
-    /// `to`, with its estimated score.
+    /// Estimates how far `axis` can move from the candidate `from`, which is expected to meet the limits,
+    /// towards its neighbour `to`, which is not. Returns the estimated score and the configuration at that
+    /// boundary.
     fn boundary(&self, axis: usize, from: usize, to: usize) -> Option<(f64, Configuration)> {
-        /// The bound to aim for: a little inside, so that most attempts are safe.
+        /// The ratio of metric to limit to aim for. It is just below 1, so that most attempts pass.
         const TARGET: f64 = 0.99;
-        /// Below this bound, a steep rise towards `to` may be a step, which interpolation would not find.
+        /// A candidate whose ratio of metric to limit is below this value is far from the limits. A steep
+        /// rise from there to `to` may be a sudden jump, which linear interpolation would not locate.
         const FAR: f64 = 0.9;
         if !self.is_safe(from) || self.is_safe(to) || self.gap(axis, from, to).abs() < MIN_GAIN {
             return None;
@@ -171,16 +178,19 @@ impl Race {
         let (near, far) = (self.bound(from), self.bound(to).max(2.0 - TARGET));
         let least = if near < FAR { 0.3 } else { 0.0 };
         let fraction = ((TARGET - near) / (far - near)).clamp(least, 0.85);
-        // The harmonic mean is exact for messages that fall as 1 / timeout, and optimistic for a linear metric.
+        // Interpolate the score with the harmonic mean. This is exact if the number of messages is
+        // proportional to 1 / timeout, and optimistic if the metric is linear.
         let score = 1.0 / ((1.0 - fraction) / self.score(from) + fraction / self.score(to));
         let point =
             self.space.towards(axis, &self.candidates[from].point, &self.candidates[to].point, fraction)?;
         Some((score, point))
     }
 
-    /// Returns the midpoints on both sides of the incumbent if it is a local minimum of `line`.
+    /// If `incumbent` scores better than both of its neighbours in `line`, returns the configurations halfway
+    /// to those neighbours, since the true minimum may lie in between.
     fn valley(&self, axis: usize, line: &[usize], incumbent: usize) -> Vec<Configuration> {
-        /// Near a minimum the metric is flat, so narrower gaps gain nothing.
+        /// The smallest relative gap to bisect. The metric is almost flat near a minimum, so bisecting a
+        /// narrower gap would gain nothing.
         const MIN_GAP: f64 = 0.15;
         let Some(&[low, _, high]) = line.windows(3).find(|three| three[1] == incumbent) else {
             return Vec::new();
