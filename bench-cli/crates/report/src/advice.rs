@@ -9,7 +9,7 @@ use bench_sweep::analysis::warning::ignores_timeout;
 use bench_sweep::analysis::{Advice, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
-/// Replaces the recommendation for a node that ignores its batch timeout.
+/// The text shown instead of a recommendation if the node ignores its batch timeout.
 pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
 
 /// The recommendation for one set of limits and one combination of settings, as text. The terminal,
@@ -40,7 +40,8 @@ pub fn answers(series: &[Series<'_>], limits: &[Limits], sweep: Option<Described
     let mut combinations = Series::by_settings(series);
     // The heading already names the settings, so drop them from the series names.
     combinations.iter_mut().flatten().for_each(|one| one.name.clone_from(&one.subject));
-    // Follow-up commands need `--limit`, unless the limits are the challenges that the settings imply.
+    // Follow-up commands need `--limit`, unless the limits are those of the challenges, which apply by
+    // default to runs with the challenge settings.
     let is_implied =
         sweep.is_none_or(|sweep| sweep.spec.limits.is_empty()) && limits == Series::challenges(series);
     let asked = if is_implied { &[][..] } else { limits };
@@ -50,7 +51,8 @@ pub fn answers(series: &[Series<'_>], limits: &[Limits], sweep: Option<Described
 }
 
 impl Answer {
-    /// Builds the answer for series that share their settings. Follow-up commands get the limits in `asked`.
+    /// Builds the answer for series that share their settings. `asked` holds the limits that follow-up
+    /// commands pass to `--limit`.
     fn new(series: &[Series<'_>], limits: &Limits, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {
         let advice = Advice::on(series, *limits);
         let mut findings = best(&advice);
@@ -132,7 +134,8 @@ fn verdict_ranges(advice: &Advice, series: &Series<'_>) -> String {
     };
     let parts = Verdict::ALL.iter().map(|&verdict| (verdict, with(verdict)));
     let unit = series.axis_unit();
-    // "hub: pass at 50–100 ms", but "gossip: pass at fanout 2–3".
+    // Name the parameter unless it is the batch timeout: "gossip: pass at fanout 2–3", but "hub: pass at
+    // 50–100 ms".
     let axis = match series.axis {
         Parameter::BatchTimeout => String::new(),
         _ => format!("{} ", series.axis.words()),
@@ -144,7 +147,7 @@ fn verdict_ranges(advice: &Advice, series: &Series<'_>) -> String {
     format!("{}: {}", series.name, phrases.join("; "))
 }
 
-/// Describes the best of the configurations that pass, one line per goal.
+/// Describes the best passing configurations: one line for the fewest messages, one for the lowest latency.
 fn best(advice: &Advice) -> Vec<String> {
     let recommended = advice.recommended();
     if recommended.is_empty() {

@@ -26,8 +26,9 @@ const MAX_FAILURE_REASONS: usize = 2;
 /// The maximum line width in columns, even on a wider terminal.
 pub const WIDEST: usize = 100;
 
-/// Formats the medians of up to ten configurations, the latency fits, one recommendation for each of the
-/// limits, and the failures, for a terminal of `width` columns. Log paths are joined to `directory`.
+/// Formats the short summary for a terminal of `width` columns. It has the medians of up to ten
+/// configurations, the latency fits, a recommendation for each set of limits, and the failures. Log paths are
+/// prefixed with `directory`.
 pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, width: usize) -> String {
     let series = Series::group_on(axis, records);
     let (mut sheet, all) = points(&series, limits);
@@ -43,7 +44,8 @@ pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, wi
     for limits in limits {
         recommendation(&mut verdicts, &Series::group(records), limits, width);
     }
-    // If the limits are missed, the verdict comes last: a closing "pass rate" would read as a success.
+    // If the limits are missed, print the verdict last. Output that ends with the pass rate would look like a
+    // success.
     let is_missed = !limits.is_empty() && limits.iter().all(|limits| is_missed(records, limits));
     if !is_missed {
         text += &std::mem::take(&mut verdicts);
@@ -59,7 +61,8 @@ pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, wi
     text + &verdicts
 }
 
-/// Returns whether no configuration passes, and not merely for lack of repetitions.
+/// Returns whether `limits` are missed: no configuration passes, and at least one run reached a limit. The
+/// second condition excludes sweeps that merely have too few repetitions to pass.
 fn is_missed(records: &[RunRecord], limits: &Limits) -> bool {
     records.iter().any(|record| limits.are_exceeded_by(record))
         && Advice::on(&Series::group(records), *limits).meeting().next().is_none()
@@ -134,7 +137,7 @@ fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, wid
     }
 }
 
-/// Appends the warnings. Several warnings about fits are only counted, to save lines.
+/// Appends the warnings. If there are several about fitted lines, prints only their number, to save space.
 fn warnings(text: &mut String, series: &[Series<'_>], width: usize) {
     let (serious, others): (Vec<Warning>, Vec<Warning>) =
         Warning::on(series).into_iter().partition(|warning| warning.subject != Subject::Fit);

@@ -1,4 +1,4 @@
-//! Fits the brief table of medians to a terminal, so that each row takes one line.
+//! Adjusts the table of medians in the short summary to the terminal's width, so that no row wraps.
 
 use bench_sweep::analysis::Series;
 use bench_sweep::spec::Parameter;
@@ -21,7 +21,7 @@ pub(crate) fn split_parameters(sheet: &mut Sheet, series: &[Series<'_>]) {
     }
 }
 
-/// Removes the quantiles that no limit applies to, while the table is wider than `width`.
+/// Removes the p99 and p95 columns, which no limit applies to, until the table fits in `width` characters.
 pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
     for quantile in ["p99", "p95"] {
         if sheet.text(0, usize::MAX).lines().any(|line| line.chars().count() > width) {

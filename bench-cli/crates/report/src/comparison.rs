@@ -291,7 +291,7 @@ fn ratio(difference: &Difference) -> String {
     }
 }
 
-/// Formats a factor with one decimal below 10, and with none from 10 on.
+/// Formats a factor with one decimal if it is less than 10, and as a whole number otherwise.
 fn format_factor(factor: f64) -> String {
     if factor < 9.95 { format!("{factor:.1}") } else { format!("{factor:.0}") }
 }

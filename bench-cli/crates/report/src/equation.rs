@@ -1,4 +1,4 @@
-//! A fitted line in words. The terminal and the plots share them, so that they cannot disagree.
+//! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
 use bench_sweep::analysis::{Fit, Series};
 use bench_sweep::record::Quantile;
@@ -15,7 +15,8 @@ pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, Fit { line, .. }
     format!("{name} = ({slope:.3} ± {margin:.3}) · {axis} {sign} {:.0} ms", line.intercept.abs())
 }
 
-/// Says where the line holds: `fitted on 150–800 ms`, and `not linear` if it does not even hold there.
+/// Describes the range that the line was fitted on, such as `fitted on 150–800 ms`. Mentions `not linear` if
+/// the line fits poorly even in that range.
 pub(crate) fn scope(series: &Series<'_>, fit: &Fit) -> String {
     let range = format!("{} {}", range(fit), series.axis_unit());
     let caveat = if fit.is_linear() == Some(false) { ", not linear" } else { "" };

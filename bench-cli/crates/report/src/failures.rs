@@ -35,8 +35,8 @@ pub(crate) fn by_reason(records: &[RunRecord]) -> Vec<FailureGroup<'_>> {
     failures
 }
 
-/// Appends up to `max_reasons` failure reasons, wrapped to `width` columns. Each has the path of one log,
-/// joined to `directory`.
+/// Appends up to `max_reasons` failure reasons, wrapped to `width` columns. Each reason comes with the path
+/// of one run's log, prefixed with `directory`.
 pub(crate) fn write(
     text: &mut String,
     records: &[RunRecord],

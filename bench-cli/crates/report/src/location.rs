@@ -1,4 +1,5 @@
-//! Where the commands of `report.html` run. The page may be shared or moved, so it has no absolute paths.
+//! Chooses the working directory for the commands that `report.html` shows. The page may be shared or moved,
+//! so it contains only relative paths.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -7,17 +8,20 @@ use bench_sweep::spec::{Node, SweepSpec};
 /// The default parent of a sweep's folder.
 const RESULTS: &str = "results";
 
-/// A working directory for commands, described by a path that resolves in it.
+/// The directory in which the report's commands must be run. The report identifies it by a relative path that
+/// exists there.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Location {
     /// The sweep's folder, relative to the working directory.
     pub(crate) folder: String,
-    /// The path by which the reader recognises the working directory: the node, or else `folder`.
+    /// A relative path that helps the reader find the working directory: the path of the node program if
+    /// possible, otherwise `folder`.
     pub(crate) landmark: String,
 }
 
 impl Location {
-    /// Chooses the directory in which the node's relative path resolves, or else the one above the sweep.
+    /// Chooses the directory from which the node's relative path is valid. If that is unknown, chooses the
+    /// nearest ancestor of `folder` that is not named `results`.
     pub(crate) fn new(folder: &Path, spec: Option<&SweepSpec>) -> Location {
         let has_dots = folder.components().any(|part| part == Component::ParentDir);
         let resolved = has_dots.then(|| folder.canonicalize().ok()).flatten();

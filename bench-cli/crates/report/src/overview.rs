@@ -1,4 +1,5 @@
-//! The beginning of a comparison: unfinished sweeps, best passing configurations, and changed verdicts.
+//! The overview at the top of a comparison of sweeps. It lists unfinished sweeps, the best passing
+//! configurations, and the verdicts that changed.
 
 use std::fmt::Write as _;
 
@@ -30,11 +31,11 @@ impl Unfinished {
     }
 }
 
-/// What a reader needs before the differences.
+/// The summary that is printed above the tables of differences between sweeps.
 #[derive(Clone, Copy, Debug)]
 pub struct Overview<'a> {
     pub comparisons: &'a [Comparison<'a>],
-    /// The standings of each of `comparisons`.
+    /// For each of `comparisons`, how its two sweeps perform against each set of limits.
     pub standings: &'a [Vec<Standing>],
     pub unfinished: &'a [Unfinished],
 }
@@ -98,7 +99,8 @@ impl Overview<'_> {
         Ok(bench_test::output::terminal::with_unicode_escapes(&text) + "\n")
     }
 
-    /// Returns a heading and its lines for each standing.
+    /// Returns a section, as a heading and lines of text, for each `Standing` (the results of two sweeps
+    /// against one set of limits).
     fn sections(&self) -> Vec<(String, Vec<String>)> {
         let mut sections = Vec::new();
         for (Comparison { first, other, .. }, standings) in self.comparisons.iter().zip(self.standings) {

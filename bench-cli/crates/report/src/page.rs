@@ -112,7 +112,7 @@ fn parameters(records: &[RunRecord]) -> String {
     shown.collect::<Vec<_>>().join("; ")
 }
 
-/// Renders a command for pasting, and says in which directory it runs.
+/// Renders a command that the reader can paste, with a note on the directory to run it in.
 fn command_block(location: &Location, command: &str) -> Markup {
     html! {
         pre { code { (command) } }
@@ -227,7 +227,7 @@ fn failed(records: &[RunRecord]) -> Option<Markup> {
     };
     Some(html! {
         (html::table(&failures::headline(records), None, &header, rows))
-        // If runs lost nearly all values, this warning names the likely cause.
+        // If runs lost nearly all broadcast values, show the warning that names the likely cause.
         @for warning in Warning::on(&Series::group(records)) {
             @if warning.subject == Subject::Loss {
                 p class="bad" { (prose(&summary::sentence(&warning))) }

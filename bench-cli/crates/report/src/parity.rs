@@ -12,8 +12,9 @@ use node::StrategyKind;
 
 use crate::{data, summary};
 
-/// Formats the ratios of `engine` to the runs named `recorded_name` for a terminal of `width` columns, and
-/// reports how late the engine's timers fired in `records`.
+/// Formats the ratios between the medians of `engine` and those of the reference runs, called
+/// `recorded_name`, for a terminal of `width` columns. Also reports how late the engine's timers fired in
+/// `records`.
 pub fn text<'a>(
     Parity { ratios, tolerance }: &Parity<'a>,
     recorded_name: &str,

@@ -29,8 +29,8 @@ pub struct Part {
     pub remarks: Vec<String>,
 }
 
-/// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last part has no table, but the
-/// warnings and the pass rates.
+/// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last part holds the warnings
+/// and the pass rates instead of a table.
 pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
     let part = |title, sheet, legend| Part { title, sheet, legend, remarks: Vec::new() };
     let mut parts =
@@ -60,7 +60,8 @@ pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, wi
     text
 }
 
-/// Returns the legend of [`points`]. With limits it ends in a colon, because the caller lists them next.
+/// Returns the legend of [`points`]. If there are limits, the legend ends in a colon, because the caller
+/// lists them next.
 fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
     let mut legend = "Latencies in ms; medians over ok runs, and their range".to_owned();
     if series.iter().any(|series| series.message_model().is_some()) {
@@ -268,7 +269,7 @@ pub fn fits(series: &[Series<'_>]) -> Sheet {
         }
     }
     if sheet.rows.iter().all(|row| row[3].is_empty()) {
-        // One column is for k, and one for b.
+        // Two columns are titled "theory": one for the slope k, and one for the intercept b.
         sheet.remove("theory");
         sheet.remove("theory");
     }

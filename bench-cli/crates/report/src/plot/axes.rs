@@ -18,7 +18,7 @@ use bench_sweep::stats::median::Spread;
 
 /// The title of an axis of stable latencies.
 pub const STABLE_LATENCY: &str = "stable latency (ms)";
-/// The title of an axis of messages.
+/// The title of an axis that shows message counts.
 pub const MESSAGES: &str = "messages between nodes per operation";
 
 /// Pixels to the left of a chart for the labels and the title of its vertical axis.
@@ -62,7 +62,7 @@ pub struct Axis {
     /// The upper end of the range.
     pub end: f64,
     ticks: Vec<Tick>,
-    /// Empty for no title.
+    /// The axis title, or an empty string for none.
     title: String,
 }
 
@@ -91,7 +91,7 @@ impl Axis {
         Axis::new(Scale::Logarithmic, (start, end), ticks)
     }
 
-    /// Creates a categorical axis with the words at 0, 1, 2 and so on.
+    /// Creates a categorical axis whose labels are `words`, placed at positions 0, 1, 2 and so on.
     pub fn words(words: impl IntoIterator<Item = String>) -> Axis {
         let tick = |(index, label)| Tick { value: f64::from(index), label };
         let ticks: Vec<Tick> = (0..).zip(words).map(tick).collect();
@@ -104,7 +104,7 @@ impl Axis {
         Axis { scale, start, end, ticks, title: String::new() }
     }
 
-    /// Sets the title. That of a logarithmic axis ends in `, log scale`.
+    /// Sets the title, appending `, log scale` if the axis is logarithmic.
     pub fn titled(self, title: impl Into<String>) -> Axis {
         let scale = if self.scale == Scale::Logarithmic { ", log scale" } else { "" };
         Axis { title: title.into() + scale, ..self }
@@ -143,7 +143,7 @@ impl Ranged for AxisCoord<'_> {
 
     fn map(&self, value: &f64, limit: (i32, i32)) -> i32 {
         let Axis { scale, start, end, .. } = *self.0;
-        // Clamp first: far outside the range, plotters overflows, and 0 has no logarithm.
+        // Clamp the value first, because plotters overflows far outside the range, and 0 has no logarithm.
         let value = value.max(start.min(end)).min(start.max(end));
         match scale {
             Scale::Linear | Scale::Categorical => RangedCoordf64::from(start..end).map(&value, limit),
@@ -162,7 +162,7 @@ impl Ranged for AxisCoord<'_> {
 
 type Context<'a> = ChartContext<'a, SvgBackend, Cartesian2d<AxisCoord<'a>, AxisCoord<'a>>>;
 
-/// Returns up to eight multiples of a round step.
+/// Returns up to eight evenly spaced tick values between `start` and `end`, all of them round numbers.
 fn even_ticks(start: f64, end: f64) -> Vec<f64> {
     RangedCoordf64::from(start..end).key_points(8)
 }
@@ -264,8 +264,9 @@ impl Axes {
             .build_cartesian_2d(AxisCoord(&self.x), AxisCoord(&self.y))
     }
 
-    /// Chooses the labels of the horizontal axis that do not overlap. Returns those centred on their ticks,
-    /// and the last label with its centre in pixels if it must shift left to stay on the page.
+    /// Chooses labels for the horizontal axis so that none overlap. Returns the labels that are centred on
+    /// their ticks. If the last label must shift left to stay on the page, it is returned separately, with
+    /// its centre in pixels.
     fn x_labels(&self) -> (Vec<Tick>, Option<(f64, String)>) {
         let mut centred = Vec::new();
         let mut occupied = f64::MIN;

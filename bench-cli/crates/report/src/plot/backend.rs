@@ -212,7 +212,7 @@ impl Display for Paint {
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Stroke {
     paint: Paint,
-    /// In backend units.
+    /// The line width in backend units (hundredths of a pixel).
     width: u32,
 }
 

@@ -82,7 +82,7 @@ impl Canvas {
         svg.replace(|c: char| c.is_control() && c != '\n' && c != '\t', "\u{fffd}")
     }
 
-    /// Lets plotters draw on top of the existing elements.
+    /// Calls `draw` with a plotters drawing area, and adds what it draws on top of the existing elements.
     pub(super) fn with_root(&mut self, draw: impl FnOnce(Root) -> Result<(), DrawError>) {
         let backend = Rc::new(RefCell::new(SvgBackend::default()));
         draw(Root::from(&backend)).expect("the SVG backend cannot fail");
@@ -129,12 +129,12 @@ impl Canvas {
         self.add([shapes::marker(at, look, radius), shapes::hole(at, look, radius)]);
     }
 
-    /// Draws the ring around a marker on the Pareto front.
+    /// Draws the ring that marks a point as being on the Pareto front.
     pub fn ring(&mut self, at: Position) {
         self.add([shapes::ring(at)]);
     }
 
-    /// Draws the star of a recommended configuration.
+    /// Draws the star that marks a recommended configuration.
     pub fn star(&mut self, at: Position) {
         self.add([shapes::star(at)]);
     }
@@ -159,7 +159,7 @@ impl Canvas {
         self.add([shapes::polygon(corners.to_vec(), colour, opacity)]);
     }
 
-    /// Draws the cross of a published result.
+    /// Draws the cross that marks a result published by someone else.
     pub fn cross(&mut self, at: Position) {
         self.add([shapes::cross(at)]);
     }

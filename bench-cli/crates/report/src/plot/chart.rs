@@ -51,7 +51,7 @@ impl<'a> Chart<'a> {
         self.labels.avoid(self.position(at), radius);
     }
 
-    /// Keeps later labels off a line.
+    /// Prevents labels that are placed later from covering the line through `points`.
     pub(super) fn avoid_line(&mut self, points: &[Point]) {
         self.labels.avoid_line(&self.positions(points));
     }
@@ -69,7 +69,7 @@ impl<'a> Chart<'a> {
         self.labels.write(self.canvas, (at, reach), text, font_size, colour)
     }
 
-    /// Returns up to `max` of the points; see [`thin`].
+    /// Selects up to `max` of the points, preserving outliers and the overall shape; see [`thin`].
     pub(super) fn thin(&self, points: &[Point], max: usize) -> Vec<Point> {
         self.thin_indices(points, max).into_iter().map(|index| points[index]).collect()
     }

@@ -20,7 +20,8 @@ use bench_test::spacing::evenly_spaced;
 const MAX_COLUMNS: usize = 3;
 /// The size of a chart in pixels.
 const CHART: (i32, i32) = (400, 360);
-/// More curves would hide each other. Recommended configurations are drawn in addition.
+/// The maximum number of curves per panel, since more would hide each other. Curves of recommended
+/// configurations are always drawn, even beyond this limit.
 const MAX_CURVES: usize = 7;
 
 /// Draws the plot as SVG.
@@ -90,7 +91,7 @@ struct DistributionPanel<'a> {
 struct CumulativeCurve<'a> {
     label: String,
     look: Look,
-    /// The median over runs of each percentile, in milliseconds.
+    /// The latency at each percentile in milliseconds, as the median over all runs.
     percentiles: Vec<f64>,
     recommended: Option<&'a Recommended>,
 }

@@ -13,15 +13,15 @@ use super::style::{INK, Look, MUTED, PALE};
 use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::effects::{Effects, Level, Main, Term};
 
-/// Panels per row. Further parameters appear only in the tables.
+/// The maximum number of panels per row, one per parameter. Further parameters appear only in the tables.
 const MAX_PANELS: usize = 5;
 /// The size of a chart in pixels.
 const CHART: (i32, i32) = (250, 210);
 /// Pixels above a chart for the parameter's name and its share of the variance.
 const HEADER_HEIGHT: i32 = 46;
-/// A narrower chart is illegible.
+/// The minimum width in pixels at which a chart is still legible.
 const MIN_CHART_WIDTH: i32 = 90;
-/// The radius of a configuration's median.
+/// The radius in pixels of the dot that shows a configuration's median.
 const MEDIAN_RADIUS: f64 = 2.0;
 
 /// Draws the plot as SVG.
@@ -96,8 +96,8 @@ pub(super) const fn title(figure: Metric) -> &'static str {
     }
 }
 
-/// Returns the y axis that all panels of a row share. It is logarithmic like the percentages, unless a value
-/// is 0.
+/// Returns the y axis that all panels of a row share. It is logarithmic, because the percentages of variance
+/// are computed from logarithms too. If a value is 0, the axis is linear.
 fn y_axis(effects: &Effects) -> Axis {
     let levels = effects.parameters.iter().flat_map(|main| &main.levels);
     let values = levels.flat_map(|level| level.medians.iter().copied().chain([level.mean]));
@@ -163,7 +163,7 @@ impl EffectPanel<'_> {
     }
 }
 
-/// Abbreviated in a panel's header if the panel is too narrow.
+/// The text after the percentage in a panel's header. It is abbreviated if the panel is too narrow.
 const OF_THE_VARIANCE: &str = " of the variance of logarithms";
 
 /// Describes the share of the variance that a parameter explains.

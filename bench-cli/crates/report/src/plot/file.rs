@@ -56,7 +56,8 @@ pub fn check_output(path: &Path) -> anyhow::Result<()> {
 
 const PNG_SIGNATURE: &[u8] = b"\x89PNG\r\n\x1a\n";
 const PDF_SIGNATURE: &[u8] = b"%PDF-";
-/// Bytes read to recognise a file. Declarations and comments may precede an SVG's root element.
+/// The number of bytes to read to detect a file's format. It allows for declarations and comments before an
+/// SVG's root element.
 const SNIFF_BYTES: u64 = 4096;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,7 +107,7 @@ fn parse(svg: &str) -> anyhow::Result<Tree> {
     Tree::from_str(&without_notes(svg), &options).context("the plot cannot be rendered")
 }
 
-/// Only the bundled font, so that output does not depend on the system's fonts.
+/// The font database. It holds only the bundled font, so that output does not depend on the system's fonts.
 static FONTS: LazyLock<Arc<Database>> = LazyLock::new(|| {
     let mut fonts = Database::new();
     for font in [REGULAR, BOLD] {

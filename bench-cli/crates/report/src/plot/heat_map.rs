@@ -1,5 +1,5 @@
-//! A heat map for each limited metric: a column per x value, a row per series, and an outline around the
-//! configurations that meet each set of limits.
+//! Heat maps of the metrics that can have a limit. Each map has a column per x value, a row per series, and
+//! an outline around the configurations that meet each set of limits.
 
 use std::collections::BTreeSet;
 
@@ -20,9 +20,9 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;
 
-/// The limit on rows, and on columns.
+/// The maximum number of rows, and also of columns, in a heat map.
 const MAX_SIDE: usize = 40;
-/// Heights in pixels.
+/// The height of a row of cells, in pixels.
 const ROW: i32 = 38;
 const BELOW: i32 = 56;
 /// The ends of the colour scale. Both are light enough for dark text and outlines.
@@ -34,7 +34,7 @@ const OUTLINES: [Look; 3] = [
     Look { dash: Some((2, 3)), ..Look::solid(INK) },
 ];
 
-/// `(column, row)` of a cell. Signed, so that every cell has neighbours.
+/// The `(column, row)` of a cell. The indices are signed so that looking up a neighbour cannot underflow.
 type Cell = (i32, i32);
 
 /// Returns whether the series form a grid of a size that a heat map can show.
@@ -219,7 +219,8 @@ impl<'a> HeatMap<'a> {
             let has = |(dx, dy): Cell| region.cells.contains(&(column + dx, row + dy));
             for (dx, dy) in [(0, -1), (1, 0), (0, 1), (-1, 0)].into_iter().filter(|&side| !has(side)) {
                 let end = |(ax, ay): Cell| {
-                    // An edge ends early at a convex corner, and late at a concave one.
+                    // Because the outline is inset, shorten an edge at a convex corner and lengthen it at a
+                    // concave one.
                     let along = match (has((ax, ay)), has((ax + dx, ay + dy))) {
                         (false, _) => -inset,
                         (true, true) => inset,

@@ -1,4 +1,5 @@
-//! The key of the latency plot: a legend whose entries are equations, and wrap in a narrow column.
+//! The legend ("key") of the latency plot. Its entries are the equations of the fitted lines, and they wrap
+//! if the plot is narrow.
 
 use super::canvas::{Canvas, RADIUS, regular, text_width};
 use super::layout;
@@ -8,7 +9,7 @@ use super::style::{INK, Look, MUTED};
 /// Pixels from the left edge of a legend to its text.
 pub(super) const INDENT: i32 = 52;
 
-/// A line of the key above a chart, where it cannot cover a point.
+/// One row of the legend. The legend is drawn above the chart, where it cannot cover a point.
 #[derive(Default)]
 pub(super) struct KeyRow {
     symbol: Option<KeySymbol>,

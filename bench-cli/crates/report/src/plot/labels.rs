@@ -40,7 +40,7 @@ pub struct Labels {
     bounds: Rect,
     labels: Vec<Rect>,
     points: Vec<Rect>,
-    /// Small squares along each line.
+    /// The lines that labels should avoid, each approximated by a chain of small squares.
     lines: Vec<Rect>,
 }
 
@@ -60,7 +60,7 @@ impl Labels {
         self.points.push(Rect { left: x - radius, top: y - radius, width: size, height: size });
     }
 
-    /// Keeps later labels off a polyline.
+    /// Prevents labels that are placed later from covering the polyline through `corners`.
     pub fn avoid_line(&mut self, corners: &[Position]) {
         self.lines.extend(corners.windows(2).flat_map(|pair| line_boxes(pair[0], pair[1])));
     }
@@ -132,8 +132,8 @@ impl Labels {
         let taken = || self.labels.iter().chain(&self.points).chain(&self.lines);
         let is_free =
             |place: &Rect| place.is_inside(&self.bounds) && !taken().any(|taken| taken.overlaps(place));
-        // A leader line must not cross another label. Crossing a point or a line costs as much as this many
-        // pixels of extra distance.
+        // A leader line (from a point to its label) must not cross another label. It may cross a point or a
+        // line, but the position is then ranked as if it were farther away by these penalties, in pixels.
         const POINT_PENALTY: f64 = 60.0;
         const LINE_PENALTY: f64 = 25.0;
         let crosses = |place: &Rect, obstacles: &[Rect]| {

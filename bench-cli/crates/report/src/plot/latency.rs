@@ -24,21 +24,22 @@ use bench_sweep::spec::Limits;
 use bench_sweep::stats::least_squares::Line;
 use bench_test::options::durations::milliseconds;
 
-/// Highest first, matching the order of the curves. The 99th percentile is omitted because it would overlap
-/// the maximum.
+/// The quantiles to plot, highest first to match the order of the curves. The 99th percentile is omitted
+/// because it would overlap the maximum.
 const QUANTILES: [Quantile; 3] = [Quantile::Max, Quantile::P95, Quantile::P50];
 const MAX_COLUMNS: usize = 3;
-/// Heights in pixels.
+/// The height of one row of the legend, in pixels.
 const LEGEND_ROW: i32 = 22;
 const CHART_HEIGHT: i32 = 382;
-/// A single panel is wider than each of several.
+/// The width of a panel in pixels if it is the only one. Several panels use `NARROW_PANEL` instead.
 const WIDE_PANEL: i32 = 800;
 const NARROW_PANEL: i32 = 500;
 /// Pixels to the right of a chart, for the end of its last label.
 const CHART_RIGHT: i32 = 10;
 /// Pixels between two rows of panels.
 const ROW_GAP: i32 = 18;
-/// A limit above this multiple of the highest latency is only named, since it would flatten the curves.
+/// A limit that exceeds the highest latency by more than this factor is listed in the legend but not drawn,
+/// because extending the axis that far would flatten the curves.
 const MAX_LIMIT_FACTOR: f64 = 3.0;
 
 /// Draws the plot as SVG, with a panel per series, all on the same axes.
@@ -102,7 +103,8 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
             panel.draw_chart(&mut chart, max_points);
             let curves = || panel.curves.iter().map(|curve| &*curve.runs);
             curves().for_each(|runs| chart.avoid_line(&runs::medians(runs)));
-            // Stars go on the first curve, the maximum, because the limits apply to it.
+            // Draw the stars of recommended configurations on the first curve, which shows the maximum
+            // latency, because the limits apply to that latency.
             let runs: Vec<_> = curves().map(|runs| (panel.series, runs)).collect();
             recommended::mark(&mut chart, recommended, &runs);
             limits.iter().for_each(|limit| limit.label(&mut chart));
@@ -110,7 +112,8 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
     }))
 }
 
-/// Returns x and y axes from 0 that cover every run, the latency limits on them, and those far above.
+/// Returns x and y axes that start at 0 and cover every run. Also returns two lists of latency limits: those
+/// that fit on the y axis, and those too high to draw.
 fn axes_around(
     panels: &[LatencyPanel<'_>],
     limits: &[Limits],

@@ -37,8 +37,9 @@ pub struct Layout<'a> {
 }
 
 impl Layout<'_> {
-    /// Draws the text around contents of `width` × `height` pixels, and returns the SVG. `contents` starts at
-    /// x = [`MARGIN`] and at the y it is passed, which depends on how the subtitle wraps.
+    /// Draws the title, subtitle and footer around an area of `width` × `height` pixels, and returns the SVG.
+    /// `contents` fills that area. Its left edge is at [`MARGIN`], and its top edge is passed as an argument,
+    /// because it depends on how the subtitle wraps.
     pub fn draw(&self, (width, height): (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
         let total_width = width + 2 * MARGIN;
         if !self.page.is_titled {

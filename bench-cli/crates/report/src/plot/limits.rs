@@ -10,13 +10,14 @@ const FONT_SIZE: i32 = 13;
 /// One limit on one metric.
 pub(super) struct LimitLine {
     pub(super) value: f64,
-    /// Such as `3e: median < 1000 ms`.
+    /// The text next to the line, such as `3e: median < 1000 ms`.
     pub(super) label: String,
     colour: Colour,
 }
 
 impl LimitLine {
-    /// Returns a line for each of `limits` that constrains `metric`. A logarithmic axis has no place for 0.
+    /// Returns a line for each of `limits` that constrains `metric`. Skips limits of 0, which a logarithmic
+    /// axis cannot show.
     pub(super) fn all(limits: &[Limits], metric: Metric, colour: Colour) -> Vec<LimitLine> {
         let line = |limits: &Limits| {
             let (_, value) =
@@ -28,7 +29,7 @@ impl LimitLine {
         limits.iter().filter_map(line).collect()
     }
 
-    /// Draws the line, and keeps labels off it.
+    /// Draws the line, and marks it as an obstacle that labels must not cover.
     pub(super) fn draw(&self, chart: &mut Chart<'_>) {
         let ends = [chart.axes.x.start, chart.axes.x.end].map(|x| (x, self.value));
         chart.line(&ends, Look { dash: Some((2, 3)), ..Look::solid(self.colour) }, 1.3);
@@ -38,7 +39,8 @@ impl LimitLine {
     /// Writes the label at the first free place along the line, or else at its right end.
     pub(super) fn label(&self, chart: &mut Chart<'_>) {
         const PLACES: u32 = 24;
-        /// Pixels from the line. A label farther away could be taken for that of another line.
+        /// The label's maximum distance from the line, in pixels. Farther away, it could seem to belong to
+        /// another line.
         const REACH: f64 = 7.0;
         let colour = style::darker(self.colour);
         let xs: Vec<f64> = chart.axes.x.steps(PLACES).collect();

@@ -112,7 +112,7 @@ impl<'a> MessageCurve<'a> {
         MessageCurve { series, look, runs, model: series.message_model() }
     }
 
-    /// Returns the legend entry, which says "no model" if only other series have one.
+    /// Returns the legend entry. It says "no model" if this series has no model but others do.
     fn entry(&self, has_models: bool) -> Entry {
         let none = if has_models { "no model" } else { "" };
         let model = self.model.as_ref().map_or(none, |model| model.name);

@@ -2,7 +2,7 @@
 
 use bench_sweep::analysis::Series;
 
-/// Series per panel.
+/// The maximum number of series in one panel.
 const MAX_SERIES: usize = 6;
 
 /// Splits the series into panels, keeping their order. Groups series whose names share a prefix (their first

@@ -46,12 +46,13 @@ impl Page {
         Page { has_others: false, ..self }
     }
 
-    /// Creates a column of `width_mm` in which most text has `font_size` points (default 8).
+    /// Creates a page for a column of a paper that is `width_mm` wide. `font_size` is the size of most text
+    /// in points, 8 by default.
     ///
     /// # Errors
     /// If some text would be smaller than 6 points, or the width is too small for the font.
     pub fn paper(width_mm: f64, font_size: Option<f64>, is_titled: bool) -> Result<Page, String> {
-        /// The narrowest plot that fits the axis labels and a readable chart.
+        /// The minimum plot width that leaves room for the axis labels and a readable chart.
         const MIN_PIXELS: f64 = 250.0;
         let font_size = font_size.unwrap_or(DEFAULT_FONT_SIZE);
         let points_per_pixel = font_size / TEXT;

@@ -74,10 +74,11 @@ impl Recommended {
     }
 }
 
-/// Marks each recommended configuration at the median of the first entry of `groups` that has its series.
-/// The labels avoid all runs.
+/// Draws a star for each recommended configuration, at the median of its runs. If a series occurs in `groups`
+/// more than once, uses its first entry. The stars' labels are placed so as not to cover any run.
 pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, &[RunPoint<'_>])]) {
-    /// A thinned set of this size covers the same area as all runs, and keeps label placement fast.
+    /// The maximum number of runs that labels must avoid. A sample of this size covers the same area as all
+    /// runs, and keeps label placement fast.
     const MAX_OBSTACLES: usize = 500;
     let points: Vec<Point> = groups.iter().flat_map(|(_, runs)| *runs).map(|run| run.at).collect();
     for at in chart.thin(&points, MAX_OBSTACLES) {

@@ -10,7 +10,8 @@ use bench_sweep::spec::names::run_name;
 use bench_sweep::stats::groups::{Group, Groups};
 use bench_sweep::stats::median::Spread;
 
-/// The approximate limit per plot. More points take a browser seconds to render, and overlap anyway.
+/// The approximate maximum number of points per plot. More would take a browser seconds to render, and would
+/// overlap anyway.
 const MAX_POINTS: usize = 1500;
 
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +34,8 @@ pub fn points_per_group(groups: usize) -> usize {
     (MAX_POINTS / groups.max(1)).max(10)
 }
 
-/// Returns a subtitle line if any of the group sizes exceeds `max_points`, otherwise an empty string.
+/// Returns a subtitle line saying that some points are omitted, if any size in `groups` exceeds `max_points`.
+/// Otherwise returns an empty string.
 pub fn thinning_notice(groups: impl IntoIterator<Item = usize>, max_points: usize) -> &'static str {
     if groups.into_iter().any(|points| points > max_points) {
         "Too many runs to draw: nearby runs share one point."

@@ -21,7 +21,7 @@ pub(super) type Element = DynElement<'static, SvgBackend, Point>;
 
 /// The width of the white rim that keeps overlapping markers apart.
 const RIM: f64 = 1.1;
-/// The centre of a marker, whose parts are placed relative to its point.
+/// The centre of a marker, as an offset from the point that it marks.
 const CENTRE: (i32, i32) = (0, 0);
 
 pub(super) const fn rgb(Colour(red, green, blue): Colour) -> RGBColor {
@@ -77,12 +77,12 @@ pub(super) fn hole(at: Point, look: Look, radius: f64) -> Element {
     marker(at, Look { colour: WHITE, ..look }, radius - OUTLINE - RIM)
 }
 
-/// Builds the ring around a marker on the Pareto front.
+/// Builds the ring that marks a point as being on the Pareto front.
 pub(super) fn ring(at: Point) -> Element {
     (EmptyElement::at(at) + Circle::new(CENTRE, to_units(RADIUS + 2.8), stroke(INK, 1.2))).into_dyn()
 }
 
-/// Builds the star of a recommended configuration.
+/// Builds the star that marks a recommended configuration.
 pub(super) fn star(at: Point) -> Element {
     let outline: [Point; 10] = std::array::from_fn(|index| {
         let radius = if index % 2 == 0 { 1.0 } else { 0.45 };
@@ -92,7 +92,7 @@ pub(super) fn star(at: Point) -> Element {
     rimmed_polygon(at, &outline, INK, 9.0, 3.0)
 }
 
-/// Builds the cross of a published result.
+/// Builds the cross that marks a result published by someone else.
 pub(super) fn cross(at: Point) -> Element {
     let cross = |colour, width| Cross::new(CENTRE, to_units(4), stroke(colour, width));
     (EmptyElement::at(at) + cross(WHITE, 3.4) + cross(INK, 1.6)).into_dyn()

@@ -16,7 +16,7 @@ pub const BOLD: &[u8] = include_bytes!("../../assets/fonts/Roboto-Bold.ttf");
 pub const LINE: f64 = 1.24;
 /// The font's family name.
 pub const FAMILY: &str = "Roboto";
-/// The fonts for a viewer without that font, in order of preference.
+/// The SVG `font-family` list: the bundled font, followed by fallbacks for viewers that lack it.
 pub const FAMILIES: &str = "Roboto, 'Helvetica Neue', Arial, sans-serif";
 
 /// Red, green and blue.
@@ -33,9 +33,9 @@ impl fmt::Display for Colour {
 pub const WHITE: Colour = Colour(0xff, 0xff, 0xff);
 /// The colour of text.
 pub const INK: Colour = Colour(0x22, 0x22, 0x22);
-/// Secondary text, and axis lines.
+/// The colour of secondary text and of axis lines.
 pub const MUTED: Colour = Colour(0x59, 0x59, 0x59);
-/// Points in the background.
+/// The colour of points in the background.
 pub const PALE: Colour = Colour(0xa8, 0xa8, 0xa8);
 /// The colour of grid lines.
 pub const GRID: Colour = Colour(0xe3, 0xe3, 0xe3);
@@ -55,7 +55,7 @@ pub enum Marker {
 /// of the three distinguishes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Look {
-    /// Series mostly use the colour-blind-safe Okabe–Ito palette.
+    /// The curve's colour. Most series use the colour-blind-safe Okabe–Ito palette.
     pub colour: Colour,
     /// The points' shape.
     pub marker: Marker,

@@ -28,7 +28,8 @@ use crate::stats::distribution::{t_quantile, t_two_sided};
 use crate::stats::groups::{Group, Groups};
 use crate::stats::least_squares::CONFIDENCE;
 
-/// The family-wise false positive rate. It is low because comparisons may run every night.
+/// The significance level: the accepted probability of any false positive in a family of tests. It is low
+/// because comparisons may run every night.
 pub const SIGNIFICANCE: f64 = 0.01;
 /// The default threshold: relative differences up to this size are never significant.
 pub const NEGLIGIBLE: f64 = 0.02;
@@ -36,7 +37,7 @@ pub const NEGLIGIBLE: f64 = 0.02;
 /// Which metrics to test, and how large a difference must be to count.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CompareOptions {
-    /// The metrics that get a primary test.
+    /// The metrics that get a primary test, which is the kind of test that can count as a regression.
     pub figures: Vec<Metric>,
     /// Relative differences up to this size are never significant.
     pub threshold: f64,
@@ -106,8 +107,8 @@ pub struct Difference {
     pub role: Role,
     /// The number of runs in the baseline and in the other sweep.
     pub runs: (usize, usize),
-    /// The means of the baseline and of the other sweep. Over all shared values, they are geometric means, whose
-    /// ratio is the change.
+    /// The means of the baseline and of the other sweep. If `x` is `None`, these are geometric means over all
+    /// shared x values, and their ratio gives the relative change.
     pub means: Option<(f64, f64)>,
     /// The change as a fraction of the baseline's value.
     pub relative: f64,
@@ -309,7 +310,8 @@ fn geometric_means(pairs: &[Pair], figure: Metric) -> (f64, f64) {
 /// The relative change, the half-width of its confidence interval, and the uncorrected p-value.
 type Test = (f64, Option<f64>, Option<f64>);
 
-/// Runs Welch's t test. The variance is at least that of rounding, even if all repetitions are equal.
+/// Runs Welch's t test. The variance is taken to be at least that of the rounding error, so that it does not
+/// vanish for a rounded metric whose repetitions are all equal.
 fn welch(pair: &Pair, figure: Metric) -> Test {
     let (before, after) = (pair.before.mean(), pair.after.mean());
     let change = after - before;

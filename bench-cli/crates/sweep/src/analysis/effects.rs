@@ -61,7 +61,8 @@ pub struct Level {
     pub label: String,
     /// The value in the unit of [`Main::title`]; `None` if it is not numeric.
     pub x: Option<f64>,
-    /// The average of the medians over all other parameters, estimated by least squares if the grid has gaps.
+    /// The mean of the medians of the configurations with this value, averaged over all other parameters. If
+    /// the grid has gaps, it is estimated by least squares.
     pub mean: f64,
     /// The medians of the configurations with this value.
     pub medians: Vec<f64>,
@@ -248,8 +249,8 @@ impl Design {
         self.cells.iter().filter(move |(key, _)| key[parameter] == level).map(|(_, cell)| cell)
     }
 
-    /// Builds the normal equations for the intercept and `terms`. `value` maps a cell to its weight and its
-    /// y.
+    /// Builds the normal equations for the intercept and `terms`. `value` maps the measurements in a cell to
+    /// the cell's weight and its response value y.
     fn fits(&self, terms: &[Vec<usize>], value: impl Fn(&[f64]) -> (f64, f64)) -> Fits {
         let row = |(key, cell): (&Vec<usize>, &Vec<f64>)| {
             let mut row = vec![1.0];

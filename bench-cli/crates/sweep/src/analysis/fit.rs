@@ -10,7 +10,7 @@ use crate::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE, longest_fit};
 use crate::stats::least_squares::{FitError, Line};
 use crate::stats::theil_sen::TheilSen;
 
-/// The line of one latency quantile of a series, which every table, plot and file shows.
+/// The line fitted to one latency quantile of a series. All tables, plots and files show this same line.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fit {
     /// The least-squares line through the ok runs within [`Fit::range`].
@@ -19,18 +19,19 @@ pub struct Fit {
     pub robust: TheilSen,
     /// The lack-of-fit test over all timeouts; `None` if there are too few timeouts or repetitions.
     pub lack_of_fit: Option<LackOfFit>,
-    /// [`Fit::range`] and `line`, if a test found latency to be linear there.
+    /// Copies of [`Fit::range`] and `line`, or `None` unless a test found latency to be linear in that range.
     pub linear: Option<(RangeInclusive<f64>, Line)>,
     /// The line that theory predicts, for this repository's strategies.
     pub model: Option<LatencyModel>,
     range: RangeInclusive<f64>,
-    /// The lines through all ok runs. Only they tell whether the timeout has an effect: a range may be flat.
+    /// The least-squares and robust lines through all ok runs, including those outside `range`. They are
+    /// needed to tell whether the timeout has any effect, because latency may be flat within `range` alone.
     overall: (Line, TheilSen),
 }
 
 impl Fit {
     /// Fits `quantile` against the horizontal axis of `series`. If latency is not linear over all timeouts,
-    /// uses the longest linear range, provided that it has at least half of them.
+    /// fits only the longest linear range, provided that this range contains at least half of the timeouts.
     ///
     /// # Errors
     /// Fails if [`Line::fit`] does.
@@ -70,8 +71,9 @@ impl Fit {
         self.robust.disagrees_with(&self.line) && self.robust_distance() > NEGLIGIBLE
     }
 
-    /// Returns whether latency is independent of the timeout: the slope may be 0, and is well below the 0.5
-    /// expected for the median of a batching node. Tolerates an outlier if there are enough runs.
+    /// Returns whether latency is independent of the timeout. That is the case if the slope is consistent
+    /// with 0, and well below the 0.5 expected for the median latency of a batching node. Tolerates an
+    /// outlier if there are enough runs.
     pub fn is_flat(&self) -> bool {
         const BATCHING_SLOPE: f64 = 0.5;
         /// The number of runs needed to trust the robust slope.
@@ -105,8 +107,8 @@ fn lines(points: &[(f64, f64)]) -> Result<(Line, TheilSen), FitError> {
     Ok((Line::fit(points)?, TheilSen::fit(points).ok_or(FitError::OneX)?))
 }
 
-/// Returns the longest linear range, unless it has fewer than half of the x values. A few adjacent values are
-/// often in line by chance.
+/// Returns the longest range over which the points are linear. Returns `None` if it has fewer than half of
+/// the x values, since a few adjacent points often line up by chance.
 fn linear_part(points: &[(f64, f64)]) -> Option<RangeInclusive<f64>> {
     let (range, _) = longest_fit(points)?;
     let groups = Groups::of(points);

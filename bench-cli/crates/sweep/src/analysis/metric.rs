@@ -1,4 +1,4 @@
-//! The metrics by which runs are limited and compared. Lower is better for all of them.
+//! The metrics used to compare runs and to check them against limits. Lower is better for all of them.
 
 use std::time::Duration;
 
@@ -94,14 +94,15 @@ impl Limits {
             .collect()
     }
 
-    /// Returns whether `record` is ok and below every limit. A run that lacks a limited metric does not
-    /// qualify.
+    /// Returns whether `record` is ok and below every limit. Returns `false` if a metric has a limit but was
+    /// not measured in the run.
     pub fn are_met_by(&self, record: &RunRecord) -> bool {
         let below = |(figure, limit): (Metric, f64)| figure.of(record).is_some_and(|value| value < limit);
         record.is_ok() && self.figures().into_iter().all(below)
     }
 
-    /// Returns whether any metric of `record` is at or above its limit. Missing metrics exceed nothing.
+    /// Returns whether any metric of `record` is at or above its limit. Metrics that were not measured are
+    /// ignored.
     pub fn are_exceeded_by(&self, record: &RunRecord) -> bool {
         let reached = |(figure, limit): (Metric, f64)| figure.of(record).is_some_and(|value| value >= limit);
         self.figures().into_iter().any(reached)

@@ -13,7 +13,8 @@ use crate::spec::names::distinct;
 pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, String)> {
     let differing = |name: &dyn Fn(&RunRecord) -> String, order: &dyn Fn(&RunRecord) -> Option<Value>| {
         let names = |records: &[RunRecord]| {
-            // Records are in completion order, so sort them by value.
+            // Records are in the order in which runs finished. Sort them so that the values are listed in
+            // ascending order.
             let mut records: Vec<&RunRecord> = records.iter().collect();
             records.sort_by_cached_key(|record| order(record));
             distinct(records.into_iter().map(name))

@@ -85,10 +85,11 @@ pub struct Standing<'a> {
     pub point: Point,
     /// The configuration's first run.
     pub run: &'a RunRecord,
-    /// `None` if the configuration is not ranked, because one of its runs failed or lacks a metric.
+    /// The fronts that the configuration is on. `None` if it is not ranked, because one of its runs failed or
+    /// lacks a metric.
     pub fronts: Option<Fronts>,
-    /// Whether the configuration is on a front only because no other beats it significantly. More repetitions
-    /// may remove it.
+    /// Whether the configuration is on a front only because the differences to better configurations are not
+    /// significant. More repetitions may remove it from the front.
     pub is_kept_by_noise: bool,
 }
 
@@ -160,7 +161,8 @@ fn behind(messages: &MetricStats, latency: &MetricStats) -> Vec<bool> {
     behind
 }
 
-/// Returns, for each sample, whether it is on the front. Only samples marked in `behind` need to be tested.
+/// Returns, for each sample, whether it is on the Pareto front. `behind` marks the samples whose medians are
+/// dominated; only those need a significance test.
 fn front(measures: [&MetricStats; 2], behind: &[bool]) -> Vec<bool> {
     let beats = |a: usize, b: usize| {
         measures.iter().all(|measure| measure.medians[a] <= measure.medians[b])
@@ -205,7 +207,8 @@ impl MetricStats {
     fn is_lower(&self, a: usize, b: usize) -> bool {
         let Some(least) = self.least else { return self.medians[a] < self.medians[b] };
         let ((mean_a, count_a), (mean_b, count_b)) = (self.logs[a], self.logs[b]);
-        // Means alone would let two configurations with the same medians beat each other.
+        // Also compare the medians. Otherwise, of two configurations with equal medians, each could beat the
+        // other.
         self.medians[a] < self.medians[b] && mean_b - mean_a > least * (1.0 / count_a + 1.0 / count_b).sqrt()
     }
 }

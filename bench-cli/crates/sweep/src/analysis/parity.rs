@@ -12,7 +12,8 @@ use crate::spec::Names;
 use crate::stats::median::Spread;
 use crate::stats::rank_interval::ratio_interval;
 
-/// How far medians may differ, as fractions of the recorded one.
+/// How far an engine's medians may differ from those of the recorded reference runs, as fractions of the
+/// latter.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Tolerance {
     /// The largest relative difference of latencies.
@@ -71,7 +72,7 @@ impl MedianRatio<'_> {
 /// How an engine's runs compare with recorded ones.
 #[derive(Clone, Debug)]
 pub struct Parity<'a> {
-    /// One entry per metric for each configuration that has runs on both sides.
+    /// One entry per metric for each configuration that has both recorded runs and runs of the engine.
     pub ratios: Vec<MedianRatio<'a>>,
     /// How far medians may differ.
     pub tolerance: Tolerance,

@@ -16,7 +16,7 @@ pub struct Published {
     pub name: String,
     /// The language of the node.
     pub language: String,
-    /// `author`, or `us` if this project measured it.
+    /// Who measured the result: `author` for the node's author, or `us` for this project.
     pub by: String,
     /// Which messages are counted: `servers` for those between nodes, or `all` to include client messages.
     pub scope: String,

@@ -144,21 +144,21 @@ impl<'a> Series<'a> {
         if is_challenge { &Limits::CHALLENGES } else { &[] }
     }
 
-    /// Returns the cluster to evaluate models for. `None` if the models do not apply to these runs, or the
-    /// axis is not the batch timeout.
+    /// Returns the cluster parameters that the models take as input. Returns `None` if the models do not
+    /// apply to these runs, or the axis is not the batch timeout.
     pub fn cluster(&self) -> Option<Cluster> {
         let applies = self.axis == Parameter::BatchTimeout && self.conditions().are_regular();
         self.records.first().filter(|_| applies).map(|record| conditions::cluster(record.settings()))
     }
 
-    /// Returns the strategy's message model. `None` for other nodes, for `tree` and `auto`, and where the
-    /// models do not apply.
+    /// Returns the strategy's message model. Returns `None` if the node is not the bundled one, the strategy
+    /// is `tree` or `auto`, or the models do not apply to the settings.
     pub fn message_model(&self) -> Option<MessageModel> {
         MessageModel::of(self.strategy()?, self.cluster()?)
     }
 
-    /// Returns the strategy's latency model. `None` for other nodes, where the models do not apply, and if
-    /// theory does not predict a line over the measured timeouts.
+    /// Returns the strategy's latency model. Returns `None` if the node is not the bundled one, the models do
+    /// not apply to the settings, or theory does not predict a line over the measured timeouts.
     pub fn latency_model(&self, quantile: Quantile) -> Option<LatencyModel> {
         let longest_ms = self.points(quantile).iter().map(|point| point.0).fold(0.0, f64::max);
         let longest = Duration::from_secs_f64(longest_ms / 1e3);
@@ -180,8 +180,8 @@ fn axis_value(axis: &Parameter, record: &RunRecord) -> Option<Number> {
     axis.number(&record.run).and_then(Number::new)
 }
 
-/// Returns the sort key of a series: engine, settings, strategy (in help order, other nodes last), and then
-/// user parameters.
+/// Returns the sort key of a series: engine, settings, strategy, and then user parameters. Strategies sort as
+/// `--help` lists them, followed by other nodes.
 fn order(record: &RunRecord) -> impl Ord + use<> {
     let settings = SettingDef::ALL.iter().map(|setting| natural_key((setting.get)(record.settings())));
     let strategy = StrategyKind::ALL.iter().position(|strategy| Some(*strategy) == record.strategy());

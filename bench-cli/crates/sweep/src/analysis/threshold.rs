@@ -15,7 +15,7 @@ use crate::record::columns::{Cell, Column};
 use crate::record::{RunRecord, columns};
 use crate::stats::median::Spread;
 
-/// A threshold. A sweep in which its condition holds anywhere fails.
+/// A condition such as `msgs_per_op > 2`. The sweep fails if any of its results satisfies the condition.
 #[derive(Clone, Debug)]
 pub struct Threshold {
     scope: Aggregation,
@@ -24,12 +24,12 @@ pub struct Threshold {
     value: Value,
 }
 
-/// Whether a point's median or every run is compared.
+/// Whether a threshold is checked against the median of each configuration, or against every run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Aggregation {
-    /// The median of each point.
+    /// Check the median of the ok runs of each configuration.
     Medians,
-    /// Each run.
+    /// Check every run individually.
     EveryRun,
 }
 

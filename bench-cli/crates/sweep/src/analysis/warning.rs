@@ -249,8 +249,9 @@ fn is_flat(series: &Series<'_>) -> bool {
         })
 }
 
-/// Returns whether neither the latency nor the message count of the series `name` depends on the batch timeout.
-/// Recommending one of its timeouts would recommend noise.
+/// Returns whether neither the latency nor the message count of the series `name` depends on the batch
+/// timeout. No timeout should be recommended for such a series, since the differences between timeouts are
+/// only noise.
 pub fn ignores_timeout(series: &[Series<'_>], name: &str) -> bool {
     series.iter().any(|series| series.name == name && is_flat(series) && !messages_vary(series))
 }
@@ -289,8 +290,9 @@ fn timeout_outlasts_run(record: &RunRecord) -> bool {
     record.run.batch_timeout.is_some_and(|timeout| timeout >= record.settings().time_limit)
 }
 
-/// Returns whether the batch timeout would outlast the run if a user's node read its milliseconds as seconds.
-/// False if the node's arguments or environment already contain the timeout in seconds.
+/// Returns whether a user's node may have mistaken its batch timeout in milliseconds for seconds, which would
+/// make the timeout outlast the run. Returns `false` if the node's arguments or environment already contain
+/// the timeout in seconds.
 fn may_take_seconds(record: &RunRecord) -> bool {
     let Some(timeout) = record.run.batch_timeout else { return false };
     let seconds = timeout.as_secs_f64().to_string();

@@ -20,26 +20,29 @@ use statrs::function::erf::erfc;
 
 use super::cluster::{BROADCAST_FRACTION, Cluster};
 
-/// Beyond ± this argument, erfc is treated as 0 or 2, since erfc(6) = 2 · 10⁻¹⁷. The cutoff speeds up plots,
-/// which evaluate erfc about 100,000 times.
+/// The magnitude of the argument beyond which erfc is approximated as 0 or 2, since erfc(6) = 2 · 10⁻¹⁷. The
+/// cutoff speeds up plots, which evaluate erfc about 100,000 times.
 const ERFC_CUTOFF: f64 = 6.0;
 
 impl Cluster {
-    /// Returns the number of operations in one round of turns. The first node has two turns per round.
+    /// Returns the number of operations in one round, in which the clients take turns. It is one more than
+    /// the number of nodes, because the first node's client gets two turns.
     fn turn(&self) -> f64 {
         self.node_count as f64 + 1.0
     }
 
-    /// Returns the messages per second from a node to one peer, if the node gets every `turn`th operation and
-    /// its first pending value opens a window.
+    /// Returns the messages per second from a node to one peer. The node receives one in every `turn`
+    /// operations, and sends a batch `window` after the batch's first value arrived.
     fn sends_per_second(&self, window: Duration, turn: f64) -> f64 {
         let window = window.as_secs_f64();
-        // The standard deviation of a sum of intervals that are uniform on 0..2/r.
+        // The standard deviation of the time between two operations at this node. That time is the sum of
+        // `turn` intervals, each uniform on `0..2/rate`.
         let scatter = (turn / 3.0).sqrt() / self.rate;
         let turn = turn / self.rate;
         let late = |operation: f64| (operation * turn - window) / (scatter * operation.sqrt()) / SQRT_2;
         let probability_within = |late: f64| if late < -ERFC_CUTOFF { 1.0 } else { 0.5 * erfc(late) };
-        // The probability is negligible beyond twice the window plus a few turns.
+        // Stop the sum at twice the window plus a few turns. Later operations almost never fall within the
+        // window.
         let last = 2.0 * window / turn + 4.0;
         let operations = (1..).map(f64::from).take_while(|operation| *operation < last).map(late);
         let operations: f64 = operations.take_while(|late| *late < ERFC_CUTOFF).map(probability_within).sum();

@@ -39,12 +39,14 @@ impl LatencyModel {
         let latency_ms = milliseconds(cluster.latency);
         let share = share(quantile);
         match strategy {
-            // One wait and two hops. The wait at the leaf is timed to end with the one at the hub.
+            // A value takes two hops but waits only once, because a leaf times its batch to reach the hub
+            // just before the hub flushes.
             StrategyKind::Hub => {
                 Some(LatencyModel { slope: share..=share, intercept_ms: latency_ms..=2.0 * latency_ms })
             }
-            // The first value in a window waits for the whole window. Once later values are so common that
-            // the quantile falls among them, the wait grows more slowly than the window.
+            // The first value of a batch waits for the whole window, and later values wait less. With long
+            // windows, later values are so common that they determine the quantile, which then grows more
+            // slowly than the window.
             StrategyKind::Direct => {
                 let wait = cluster.one_hop_wait(longest_timeout, share);
                 (wait == 1.0).then_some(LatencyModel { slope: wait..=wait, intercept_ms: 0.0..=latency_ms })
@@ -93,8 +95,8 @@ impl Cluster {
         if others <= q { 1.0 } else { q / others }
     }
 
-    /// Returns the median time until every node has a value, if the origin sends to all other nodes at the
-    /// end of a window that its first pending value opens.
+    /// Returns the median time until every node has a value, if the node that accepted it sends directly to
+    /// all others. Each batch is sent `window` after its first value arrived.
     pub fn one_hop_median(&self, window: Duration) -> Duration {
         self.latency + window.mul_f64(self.one_hop_wait(window, share(Quantile::P50)))
     }

@@ -26,22 +26,24 @@ use node::{StrategyKind, cost_model};
 use super::Cluster;
 
 impl Cluster {
-    /// Returns the messages per operation if each origin sends to all other nodes, at the end of a window
-    /// that its first pending value opens. A window of zero is the unbatched protocol.
+    /// Returns the messages per operation if each node sends its values directly to all other nodes. Each
+    /// batch is sent `window` after its first value arrived, so a window of zero means no batching.
     pub fn one_hop(&self, window: Duration) -> f64 {
         cost_model::one_hop(self, window) / self.rate
     }
 
-    /// Returns the messages per operation through a hub (the first node), if leaves and hub share one period.
+    /// Returns the messages per operation if values pass through a hub (the first node), and all nodes flush
+    /// once per `period`.
     pub fn two_hops_on_a_period(&self, period: Duration) -> f64 {
         cost_model::two_hops_on_a_period(self, period) / self.rate
     }
 
-    /// Returns the messages per operation through a hub if each node's first pending value opens its window,
-    /// using the best split of `window` between leaf and hub.
+    /// Returns the messages per operation if values pass through a hub, and each node sends a batch a fixed
+    /// delay after its first value arrived. `window` is the sum of the delays at the leaf and at the hub, and
+    /// is split between them so as to minimise messages.
     pub fn two_hops_on_first_values(&self, window: Duration) -> f64 {
-        // The cost has a local minimum for each client turn that fits in the leaf's window, so use a grid
-        // search.
+        // Try evenly spaced splits, because the cost has many local minima: one for each client turn that
+        // fits in the leaf's window.
         const STEPS: u32 = 200;
         let cost = |step: u32| {
             let at_leaf = window.mul_f64(f64::from(step) / f64::from(STEPS));
@@ -50,7 +52,8 @@ impl Cluster {
         (0..=STEPS).map(cost).fold(f64::INFINITY, f64::min)
     }
 
-    /// Returns the messages per operation through a hub, using the cheaper of the two schemes.
+    /// Returns the messages per operation if values pass through a hub. This is the lower of
+    /// `two_hops_on_a_period` and `two_hops_on_first_values`.
     pub fn two_hops(&self, window: Duration) -> f64 {
         self.two_hops_on_a_period(window).min(self.two_hops_on_first_values(window))
     }

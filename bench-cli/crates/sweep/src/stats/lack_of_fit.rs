@@ -14,13 +14,17 @@ use super::least_squares::Line;
 
 /// The p-value below which a line is rejected. Stricter than 0.05 because a sweep tests many lines.
 pub const SIGNIFICANCE: f64 = 0.01;
-/// A line is accepted if every group mean is within this fraction of it, even if the bend is significant.
+/// A line is accepted if every group mean is within this fraction of the line's value, even if the lack of
+/// fit is statistically significant.
 pub const NEGLIGIBLE: f64 = 0.05;
-/// A bend that causes at most this share of the variance is accepted, so R² ≥ 0.99 always counts as linear.
+/// A line is accepted if lack of fit causes at most this share of the variance. As a result, R² ≥ 0.99 always
+/// counts as linear.
 const SMALL_SHARE: f64 = 0.01;
-/// A bend that causes more than this share of the variance is rejected on [`WEAK_SIGNIFICANCE`] already.
+/// If lack of fit causes more than this share of the variance, weaker evidence is enough to reject the line:
+/// the p-value only has to be below [`WEAK_SIGNIFICANCE`].
 const LARGE_SHARE: f64 = 0.05;
-/// The p-value below which a large bend is rejected. Noisy repetitions would otherwise excuse any bend.
+/// The p-value below which a line with a large lack of fit is rejected. With the usual, lower level, noisy
+/// repetitions would let even a clearly curved series pass as linear.
 const WEAK_SIGNIFICANCE: f64 = 0.1;
 
 /// The result of a lack-of-fit test.
@@ -60,7 +64,8 @@ impl LackOfFit {
         })
     }
 
-    /// Returns the share of the variance of y that is due to the bend, from 0 to 1. `line` is the tested line.
+    /// Returns the share of the variance of y that is due to lack of fit, from 0 to 1. `line` is the tested
+    /// line.
     pub fn share(&self, line: &Line) -> f64 {
         let (between, within) = self.degrees_of_freedom;
         // The residuals are the sum of lack of fit and pure error; F gives their ratio.
@@ -68,7 +73,8 @@ impl LackOfFit {
         (1.0 - line.r_squared) * lack / (lack + within as f64)
     }
 
-    /// Returns whether the tested `line` fits, judging the bend by both its size and its significance.
+    /// Returns whether the tested `line` fits, considering both the size and the significance of the lack of
+    /// fit.
     pub fn is_linear(&self, line: &Line) -> bool {
         match self.share(line) {
             ..=SMALL_SHARE => true,
@@ -88,8 +94,8 @@ impl LackOfFit {
 /// Larger inputs are thinned out evenly.
 const MAX_XS: usize = 40;
 
-/// Like [`SMALL_SHARE`], for [`longest_fit`]. Stricter, because the longest range tends to reach into the bend,
-/// which tilts its line.
+/// The counterpart of [`SMALL_SHARE`] for [`longest_fit`]. It is stricter because the longest range tends to
+/// extend into the curved part of the data, which distorts the slope.
 const SMALL_SHARE_OF_PART: f64 = 0.005;
 
 /// Finds the range with the most distinct x (at least three) over which a line fits, and returns the range

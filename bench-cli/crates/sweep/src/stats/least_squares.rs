@@ -27,7 +27,7 @@ pub enum FitError {
 pub struct Line {
     /// Change of y for each unit of x.
     pub slope: f64,
-    /// y at x = 0.
+    /// The value of y at x = 0.
     pub intercept: f64,
     /// The fraction of the variation of y that the line explains, from 0 to 1.
     pub r_squared: f64,
@@ -66,7 +66,8 @@ impl Line {
         }
         let slope = sum_xy / sum_xx;
         let intercept = mean_y - slope * mean_x;
-        // Summed from the residuals: the shorter sum_yy − slope·sum_xy loses digits to cancellation.
+        // Sum the squared residuals directly. The shortcut `sum_yy − slope·sum_xy` loses precision to
+        // cancellation.
         let residuals: f64 = points.iter().map(|p| (p.1 - intercept - slope * p.0).powi(2)).sum();
         let variance = residuals / (count - 2.0);
         Ok(Line {

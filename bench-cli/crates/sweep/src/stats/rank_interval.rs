@@ -9,8 +9,8 @@ use super::distribution::normal_quantile;
 
 /// The probability that the interval holds the true factor.
 pub const CONFIDENCE: f64 = 0.95;
-/// Above this many pairs, the normal approximation replaces the exact distribution, which takes quadratic
-/// time. An error of half a rank no longer matters at this size.
+/// The largest number of pairs for which the exact distribution is computed, which takes quadratic time.
+/// Larger samples use the normal approximation, whose error of half a rank is negligible at that size.
 const MAX_EXACT_PAIRS: usize = 2_500;
 
 /// Returns the confidence interval for the ratio of `numerators` to `denominators`, which must all be

@@ -15,7 +15,7 @@ const MAX_POINTS: usize = 1500;
 pub struct TheilSen {
     /// Change of y for each unit of x.
     pub slope: f64,
-    /// y at x = 0.
+    /// The value of y at x = 0.
     pub intercept: f64,
 }
 

@@ -19,7 +19,7 @@ use bench_test::spacing::evenly_spaced;
 
 /// The radius of a single run's marker.
 const RUN_RADIUS: f64 = 1.8;
-/// Labels per curve. More would hide the curve.
+/// The maximum number of labels per curve. More would hide the curve.
 const MAX_LABELS: usize = 5;
 
 /// The runs of one series.
@@ -119,7 +119,7 @@ pub(super) fn label(
     }
 }
 
-/// Draws every curve, and keeps labels off them.
+/// Draws every curve, and marks it as an obstacle that labels must not cover.
 pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
     let (chart, which, max_points) = (&mut panel.chart, panel.which, panel.max_points);
     for curve in curves {

@@ -1,4 +1,5 @@
-//! Messages against latency: the runs of each strategy, the models, the limits and published results.
+//! Plots messages per operation against latency. Shows the runs of each strategy, the models' predictions,
+//! the limits and other people's published results.
 //!
 //! [`curves`] draws the measured runs, and [`models`] the models of one hop and of two hops.
 
@@ -42,7 +43,8 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
     let scene = Scene::new(content)?;
     let latency = Series::latency_name(series);
-    // Two charts, each with a group of runs and of medians per curve, and of grey medians per row.
+    // Count the groups of points. In each of the two charts, every curve has two groups (runs and medians),
+    // and every row of panels has one (the grey medians in the background).
     let max_points = runs::points_per_group(4 * scene.curves.len() + 2 * scene.rows.len());
     let subtitle = scene.subtitle(series);
     let mut subtitle: Vec<&str> = subtitle.iter().map(String::as_str).collect();
@@ -54,7 +56,7 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
         footer: layout::settings(series),
     };
     let width = layout::width(page, 2 * (axes::LEFT + CHART.0) + MARGIN);
-    // Two charts side by side on a screen, one below the other in a column.
+    // The two charts are side by side on a screen, and stacked in a column of a paper.
     let (columns, rows) = if page.width().is_some() { (1, 2) } else { (2, 1) };
     let chart = (width + MARGIN) / columns - MARGIN - axes::LEFT;
     let chart = (chart, layout::height(page, chart, CHART.1));
@@ -117,7 +119,7 @@ impl PanelLatency for FrontLatency {
 struct FrontierPanel<'a> {
     chart: Chart<'a>,
     which: FrontLatency,
-    /// The limit for each group of points; larger groups are thinned.
+    /// The maximum number of points to draw per group. Larger groups are thinned out.
     max_points: usize,
 }
 
@@ -229,7 +231,7 @@ impl<'a> Scene<'a> {
 
     fn draw_panel(&self, panel: &mut FrontierPanel<'_>, row: Range<usize>) {
         let own = &self.curves[row.clone()];
-        // Draw every obstacle before placing labels.
+        // Draw all lines and points first, so that the labels can be placed around them.
         let models = self.cluster.map(|cluster| models::curves(&cluster, panel)).unwrap_or_default();
         for model in &models {
             model.draw(panel);
@@ -269,7 +271,7 @@ fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
     chart.labels.write_in_corner(chart.canvas, corner, &format!("{} passes", limits.short()));
 }
 
-/// Draws a cross with a tooltip for each published result, and keeps labels off it.
+/// Draws a cross with a tooltip for each published result, and prevents labels from covering it.
 fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     for one in published {
         let at = (panel.which.published(one), one.msgs_per_op);

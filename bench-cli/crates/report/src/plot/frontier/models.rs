@@ -13,10 +13,11 @@ use bench_test::options::durations::milliseconds;
 /// Line segments per curve.
 const STEPS: u32 = 240;
 
-/// A model's curve, with a band for the latency that reads may hide (up to one hop).
+/// A model's predicted curve, with a band below its latency. The band shows that the measured latency can be
+/// up to one network hop lower, because it is observed only through reads.
 pub(super) struct ModelCurve {
     name: &'static str,
-    /// From left to right.
+    /// The points of the curve, from left to right.
     line: Vec<Point>,
     /// The band's other edge: `line` with one hop less latency.
     hidden: Vec<Point>,
@@ -29,7 +30,7 @@ const LOOK: Look = Look { colour: INK, marker: Marker::Circle, dash: Some((7, 4)
 pub(super) const SYMBOL: Symbol = Symbol::Model { look: LOOK, band: BAND_OPACITY };
 
 impl ModelCurve {
-    /// Draws the curve, and keeps labels off it.
+    /// Draws the curve, and marks it as an obstacle that labels must not cover.
     pub(super) fn draw(&self, panel: &mut FrontierPanel<'_>) {
         panel.chart.band([&self.line, &self.hidden], MUTED, BAND_OPACITY);
         panel.chart.line(&self.line, LOOK, 1.3);
@@ -37,7 +38,8 @@ impl ModelCurve {
     }
 
     pub(super) fn label(&self, panel: &mut FrontierPanel<'_>) {
-        // Try positions in percent of the curve, starting near 75, where the two models are far apart.
+        // Candidate positions for the label, as percentages of the way along the curve. Those near 75 % come
+        // first, because the curves of the two models are far apart there.
         let shares = [75, 80, 70, 85, 65, 90, 60, 95, 55, 50, 45, 40, 35, 30, 25, 20, 15, 10];
         let mut points = shares.iter().filter_map(|share| self.line.get(self.line.len() * share / 100));
         points.any(|&at| panel.chart.label(at, 26.0, self.name, 13, MUTED));
@@ -55,8 +57,8 @@ pub(super) fn curves(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelC
         FrontLatency::Max => hop + window,
     };
     let two_hops = |window| match which {
-        // The median latency is modelled for a fixed period, not for windows that start with their first
-        // value, so use the message count of the periodic model too.
+        // The median latency model assumes that nodes flush at a fixed period, rather than a fixed time after
+        // their first pending value. Use the message model that makes the same assumption.
         FrontLatency::Median => cluster.two_hops_on_a_period(window),
         FrontLatency::Max => cluster.two_hops(window),
     };
@@ -69,7 +71,8 @@ pub(super) fn curves(cluster: &Cluster, panel: &FrontierPanel<'_>) -> Vec<ModelC
     let longest = Duration::from_secs_f64(axes.x.end * 2.0 / 1e3);
     let windows = || (0..=STEPS).map(|step| longest.mul_f64((f64::from(step) / f64::from(STEPS)).powi(2)));
     let curve = |(name, msgs, latency): Model<'_>| {
-        // Stop early by latency, because message counts are far more expensive to compute.
+        // Discard points beyond the latency axis before computing their message counts, which is the
+        // expensive part.
         let is_visible = |&window: &Duration| milliseconds(latency(window)) <= axes.x.end;
         let points = windows().take_while(is_visible).map(|window| (latency(window), msgs(window)));
         let shown: Vec<(Duration, f64)> =

@@ -11,7 +11,7 @@ use crate::plot::style::Look;
 
 /// The size of the chart in pixels.
 const CHART: (i32, i32) = (800, 340);
-/// In pixels.
+/// The height in pixels of the shaded row that shows when one kind of fault was active.
 const FAULT_ROW_HEIGHT: f64 = 26.0;
 
 /// A named time series.

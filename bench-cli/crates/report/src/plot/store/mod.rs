@@ -20,20 +20,20 @@ use bench_harness::checker::set_full::quantile;
 use bench_harness::history::{Function, History, OpType};
 use bench_sweep::record::Quantile;
 
-/// Keeps the logarithmic axis above 0; in milliseconds.
+/// The lowest latency to plot, in milliseconds. It is positive because the axis is logarithmic.
 const MIN_LATENCY: f64 = 0.001;
 
 /// `(seconds, value)` pairs.
 type Points = Vec<(f64, f64)>;
 
-/// Draws all plots of a run into its store.
+/// Draws all plots of a run, and writes them to the run's output directory, `store`.
 ///
 /// # Errors
 /// If a plot cannot be rendered or written.
 pub fn write(history: &History, title: &str, store: &Path) -> anyhow::Result<()> {
     let operations = Timeline::from_history(history);
     let draw = |name: &str, svg: String| super::write(&svg, &store.join(name));
-    // Render in parallel: in sequence, the plots would take as long as a run in simulated time.
+    // Render the plots in parallel. Rendering them one by one would take as long as a whole simulated run.
     thread::scope(|scope| {
         let plots = [
             scope.spawn(|| draw("latency-raw.png", latency_raw(&operations, title))),

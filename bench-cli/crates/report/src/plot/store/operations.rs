@@ -46,9 +46,9 @@ pub(super) struct FaultRow {
 /// The client operations and faults of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Timeline {
-    /// In order of invocation.
+    /// The client operations, in order of invocation.
     pub(super) clients: Vec<TimedOperation>,
-    /// Only the kinds of fault that occurred.
+    /// One row for each kind of fault that occurred in the run.
     pub(super) faults: Vec<FaultRow>,
     /// The time of the last event, in seconds.
     pub(super) end: f64,

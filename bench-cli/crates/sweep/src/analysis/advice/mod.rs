@@ -26,14 +26,15 @@ pub struct BestConfiguration {
     pub assessed: Assessed,
 }
 
-/// Which configurations of a sweep meet limits.
+/// The result of checking every configuration of a sweep against one set of limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Advice {
     pub limits: Limits,
     /// Every timeout (or value on another horizontal axis) of every series, with its verdict.
     pub assessed: Vec<Assessed>,
-    /// Suggested follow-up sweeps. If any configuration passes, only the series with the fewest messages gets
-    /// one, since latency is lowest at the shortest timeouts anyway. Empty if more runs would not help.
+    /// Suggested follow-up sweeps; empty if more runs would not help. If any configuration passes, a sweep is
+    /// suggested only for the series with the fewest messages. The lowest latency needs no search, since it
+    /// is always at the shortest timeouts.
     pub next: Vec<NextSweep>,
 }
 
@@ -42,7 +43,8 @@ impl Advice {
     pub fn on(series: &[Series<'_>], limits: Limits) -> Advice {
         let assessed: Vec<Assessed> = series.iter().flat_map(|series| assess(series, &limits)).collect();
         let mut advice = Advice { limits, assessed, next: Vec::new() };
-        // Suggestions rely on knowing how metrics change along the axis, which holds only for timeouts.
+        // Suggest sweeps only if the x axis is the batch timeout. For other parameters, we do not know in
+        // which direction the metrics change.
         if series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
             return advice;
         }

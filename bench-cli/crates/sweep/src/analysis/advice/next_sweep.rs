@@ -27,9 +27,9 @@ fn is_wide(low: u64, high: u64) -> bool {
     high.saturating_sub(low) as f64 > MIN_RELATIVE_GAP * high as f64
 }
 
-/// Suggests the timeouts with an unclear verdict, timeouts in wide gaps at either end of the passing range,
-/// and some outside the measured range. Longer timeouts mean fewer messages and higher latencies, so the best
-/// timeouts are at the ends of the passing range.
+/// Suggests the timeouts to measure next: those with an unclear verdict, those in wide gaps at either end of
+/// the passing range, and some outside the measured range. The ends of the passing range matter because the
+/// best timeouts are there: longer timeouts mean fewer messages but higher latencies.
 pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextSweep> {
     let unclear = assessed.iter().filter(|assessed| assessed.verdict == Verdict::Unclear);
     let mut timeouts: Vec<u64> = unclear.map(|assessed| assessed.timeout_ms()).collect();

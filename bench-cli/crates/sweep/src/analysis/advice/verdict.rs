@@ -14,8 +14,9 @@
 //! Likewise, a timeout reliably misses the limits if a lower prediction bound reaches its limit. A timeout
 //! also fails if any run failed or every run reached a limit, since more runs would not help.
 //!
-//! A busy machine inflates latencies. Late runs are therefore ignored, unless all late runs at a timeout meet
-//! the limits anyway, or all runs miss them by more than the lateness explains. A single run never passes.
+//! A busy machine delivers messages late, which inflates latencies. Such late runs are ignored, with two
+//! exceptions: all late runs at a timeout meet the limits anyway, or all runs miss the limits by more than
+//! the lateness explains. A timeout with only one run never passes.
 //!
 //! The bounds assume roughly normal noise, which is false for a metric with rare outliers. So a timeout never
 //! passes if any run reached a limit, and always passes with [`PROOF`] runs that are all below the limits.
@@ -96,9 +97,9 @@ impl Assessed {
 /// With at least this many runs, a timeout's variance is estimated without its neighbours.
 const MIN_UNPOOLED_RUNS: usize = 10;
 
-/// The number of runs below every limit that proves, with 95 % confidence, that the next run is below them
-/// too. For any distribution, the probability that only the last of 20 runs misses a limit is at most 1 in
-/// 20.
+/// The number of runs that must all stay below every limit to show, with 95 % confidence, that the next run
+/// will too. This holds for any distribution: the probability that only the last of 20 runs misses a limit is
+/// at most 1 in 20.
 pub const PROOF: usize = 19;
 
 /// Returns whether a run counts towards a verdict. Runs in which a busy machine delivered messages late do
@@ -156,9 +157,9 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
         .collect()
 }
 
-/// Computes the prediction interval at `timeout` from the runs at that timeout and its neighbours. A metric
-/// that is rounded to `resolution` has at least the rounding error as noise, even if all repetitions are
-/// equal.
+/// Computes the prediction interval at `timeout` from the runs at that timeout and its neighbours.
+/// `resolution` is the step to which the metric is rounded. The noise is taken to be at least the rounding
+/// error, even if all repetitions are equal.
 fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<Predicted> {
     let index = nearby.as_slice().iter().position(|group| group.x == timeout)?;
     let here = &nearby.as_slice()[index];

@@ -1,15 +1,16 @@
-//! Compares how two sweeps stand against limits: their best passing configurations, and changed verdicts.
+//! Compares two sweeps against limits: finds the best passing configuration of each, and the configurations
+//! whose verdict changed.
 
 use super::{name, pairs};
 use crate::analysis::advice::{Assessed, Verdict, assess};
 use crate::analysis::{Advice, Metric, Series};
 use crate::spec::Limits;
 
-/// How two sweeps stand against one set of limits, at one combination of settings.
+/// The results of two sweeps against one set of limits, for one combination of settings.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Standing {
     pub limits: Limits,
-    /// The settings that tell this standing from others; empty if each sweep has one combination.
+    /// The settings that these results apply to. Empty if each sweep has only one combination of settings.
     pub settings: String,
     /// The passing configuration with the fewest messages, in the baseline and in the other sweep.
     pub best: [Option<Assessed>; 2],
