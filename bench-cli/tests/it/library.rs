@@ -77,7 +77,7 @@ fn test_node_passes_a_correct_node_and_explains_a_faulty_one() {
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #[test]
-fn search_node_names_the_seed_that_fails() {
+fn search_node_gives_the_command_that_fails() {
     if !has(Tool::Python) {
         return;
     }
@@ -88,7 +88,9 @@ fn search_node_names_the_seed_that_fails() {
             .unwrap_err()
             .to_string();
     assert!(
-        failure.contains("To repeat it: bench-cli test --bin ") && failure.contains("--seed "),
+        failure.contains("To repeat it: bench-cli test --bin ")
+            && failure.starts_with("Two messages at one offset"),
         "{failure}"
     );
+    fs::remove_dir_all(failure.rsplit_once("The files of the run: ").unwrap().1).unwrap();
 }

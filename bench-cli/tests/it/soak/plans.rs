@@ -9,7 +9,7 @@ use super::search::{number_of, repeat, run, soak};
 use crate::common::tool::{Tool, has};
 use crate::common::{fixture_node, program};
 
-const FLAGS: &str = "-w unique-ids --node-count 1 --rate 100 --runs 60";
+const FLAGS: &str = "-w unique-ids --node-count 1 --rate 50 --time-limit 3 --runs 200";
 
 /// Builds the node with switchable bugs into `folder`. Returns `None` without Go.
 fn go_node(folder: &Path) -> Option<PathBuf> {

@@ -175,7 +175,7 @@ impl Drawing<'_> {
         let mut faults = Vec::new();
         for node in (0..self.settings.node_count as u32).map(NodeId) {
             for start in 0..3 {
-                if self.rng.chance(0.25) {
+                if self.rng.chance(0.4) {
                     let limit = choose(self.rng, &[4, 4, 8, 40]);
                     let trigger = Trigger::Output { node, start, outputs: self.rng.below(limit) };
                     let duration = self.downtime().unwrap_or(Duration::from_millis(100));

@@ -5,19 +5,38 @@ use std::time::Duration;
 use bench_harness::address::NodeId;
 use bench_harness::scenario::{FaultAction, PlannedStall, Scenario, Target, Trigger};
 
-/// Returns variants of the plan that each keep only one of its stalls, extended to the total duration of all
-/// stalls. Each stall is tried from time 0 and from its original start time. This often works because the
-/// other stalls merely delayed a thread until the thread that it races with arrived.
+/// How many lines before and after a stall are tried in its place.
+const NEARBY_LINES: u32 = 4;
+/// More stalls than this are left to deletion, since each one costs 18 runs here.
+const MAX_REPLACED_STALLS: usize = 4;
+
+/// Returns plans in which one long stall replaces several.
+///
+/// Several stalls often steer two threads into a race indirectly, from inside a critical section. A single
+/// stall at a nearby line then has the same effect, and shows where the race is.
 pub(super) fn single_stalls(scenario: &Scenario) -> impl Iterator<Item = Scenario> {
     let duration = scenario.stalls.iter().map(|stall| stall.duration).sum();
-    let stalls = scenario.stalls.iter().filter(|_| scenario.stalls.len() > 1);
+    let stalls =
+        scenario.stalls.iter().filter(|_| (2..=MAX_REPLACED_STALLS).contains(&scenario.stalls.len()));
     stalls.flat_map(move |stall| {
-        let with_start = |from| Scenario {
-            stalls: vec![PlannedStall { from, duration, ..stall.clone() }],
-            ..scenario.clone()
-        };
-        [Duration::ZERO, stall.from].map(with_start)
+        nearby(&stall.location).into_iter().flat_map(move |location| {
+            [Duration::ZERO, stall.from].map(|from| {
+                let single = PlannedStall { node: stall.node, from, location: location.clone(), duration };
+                Scenario { stalls: vec![single], ..scenario.clone() }
+            })
+        })
     })
+}
+
+/// Returns `location` and, if it is a source line, its neighbours, the nearest first.
+fn nearby(location: &str) -> Vec<String> {
+    let mut all = vec![location.to_owned()];
+    if let Some((file, Ok(line))) = location.rsplit_once(':').map(|(file, line)| (file, line.parse::<u32>()))
+    {
+        let lines = (1..=NEARBY_LINES).flat_map(|distance| [line + distance, line.saturating_sub(distance)]);
+        all.extend(lines.filter(|line| *line > 0).map(|line| format!("{file}:{line}")));
+    }
+    all
 }
 
 /// Shifts all entries earlier, so that the first operation is at time 0. Returns `None` if it is already at
