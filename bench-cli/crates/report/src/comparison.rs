@@ -90,7 +90,7 @@ impl Comparison<'_> {
             "{significant} of {} {} significant (p < {SIGNIFICANCE} after Holm's correction, and more than {} %), {} of them \
              for the worse. Values are means over runs.",
             count(primary, "primary difference"),
-            are(significant),
+            are(if primary == 1 { 1 } else { significant }),
             self.question.threshold * 100.0,
             self.worse()
         );

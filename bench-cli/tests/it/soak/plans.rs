@@ -15,7 +15,7 @@ const FLAGS: &str = "-w unique-ids --node-count 1 --rate 50 --time-limit 3 --run
 fn go_node(folder: &Path) -> Option<PathBuf> {
     has(Tool::Go).then(|| {
         let mut build = Command::new("go");
-        build.args(["build", "-o", "ids"]).arg(fixture_node("ids.go")).current_dir(folder);
+        build.args(["build", "-o", "ids"]).arg(fixture_node("workloads/ids.go")).current_dir(folder);
         assert!(
             build
                 .env("GOCACHE", Path::new(env!("CARGO_TARGET_TMPDIR")).join("go"))

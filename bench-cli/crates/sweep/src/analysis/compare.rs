@@ -44,7 +44,7 @@ pub struct CompareOptions {
 }
 
 impl Default for CompareOptions {
-    /// Tests every metric that can have a limit.
+    /// Selects every metric that can have a limit.
     fn default() -> CompareOptions {
         CompareOptions { figures: Metric::LIMITED.to_vec(), threshold: NEGLIGIBLE }
     }

@@ -45,7 +45,9 @@ pub async fn suggest_format(finding: &mut Finding, spec: &SweepSpec, programs: &
             let Ok(node) = programs.unchecked_node_command(&run) else { continue };
             if !check(&node, run.settings.node_count).await.is_fault() {
                 let (accepted, changed) = (run.args_shown(), shell::quote(&changed));
-                finding.remedy = Some(format!("the node accepts {accepted}, so use --node-args {changed}"));
+                finding.remedy = Some(format!(
+                    "the node accepts {accepted}, so replace its arguments by --node-args {changed}"
+                ));
                 return;
             }
         }

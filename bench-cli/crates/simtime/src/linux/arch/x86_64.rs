@@ -106,7 +106,8 @@ impl Registers {
         self.with_call(number, arguments).skipped(number.id().into())
     }
 
-    /// Skips the current system call, which seems to return `result`. The kernel will not restart it.
+    /// Skips the current system call, and gives the program `result` as its return value. The kernel will not
+    /// restart the call.
     pub fn skipped(self, result: i64) -> Registers {
         Registers(user_regs_struct { orig_rax: u64::MAX, rax: result as u64, ..self.0 })
     }

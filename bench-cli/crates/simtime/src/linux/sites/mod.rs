@@ -55,7 +55,7 @@ struct Function {
     range: Range<u64>,
 }
 
-/// The address at which a line's instructions begin or continue.
+/// A row of a debug line table: the code at `address` was compiled from this source line.
 struct Row {
     address: u64,
     path: Rc<Path>,

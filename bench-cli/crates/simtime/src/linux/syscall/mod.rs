@@ -120,7 +120,8 @@ pub fn handle(kernel: &mut Kernel, tid: Pid) -> Result<Next, TraceError> {
     Ok(Next::Schedule)
 }
 
-/// Ends a call so that the kernel delivers the pending signal, and restarts the call or fails it with `EINTR`.
+/// Interrupts a blocked call for a pending signal. The real kernel then delivers the signal, and either
+/// restarts the call or fails it with `EINTR`, as `restart` specifies.
 fn interrupt(call: Call, restart: Restart, sigmask: u64) -> Result<Next, TraceError> {
     // Replace the call with a `ppoll` that returns at once. Interrupted by the pending signal, `ppoll` keeps
     // `sigmask` in effect until the signal has been delivered, as the original call would.

@@ -35,13 +35,17 @@ impl fmt::Display for IgnoredParameter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let IgnoredParameter { parameter, values, received } = self;
         let (words, values) = (parameter.words(), values.join(" and "));
-        writeln!(f, "the node ignores the {words}: runs with {values} have the same results")?;
+        writeln!(f, "the node ignores the {words}: runs with {values} differ only by chance")?;
         writeln!(f, "  the node was started as: {received}")?;
         if *parameter != Parameter::BatchTimeout {
             let name = parameter.name();
             return write!(f, "  check that it reads {{{name}}} where --node-args or --node-env puts it");
         }
         writeln!(f, "  if it has a flag, add:       --node-args '--batch-timeout={{batch_timeout}}'")?;
+        writeln!(
+            f,
+            "    with your flag's name; {{batch_timeout}} gives 50ms, and {{batch_timeout_ms}} gives 50"
+        )?;
         writeln!(f, "  if it reads a variable, add: --node-env 'TIMEOUT={{batch_timeout_ms}}'")?;
         writeln!(f, "  if it has no timeout, add:   --batch-timeout none")?;
         write!(f, "  or read {BATCH_TIMEOUT_VARIABLE}. After such a change, --force starts over")

@@ -85,8 +85,8 @@ impl Race {
         self.limits.figures().into_iter().map(ratio).fold(0.0, f64::max)
     }
 
-    /// Returns the candidate's largest ratio of a metric to its limit, including the current safety margin. A
-    /// result below 1 predicts that the candidate meets the limits.
+    /// Adds the current safety margin to each of the candidate's metrics, divides by that metric's limit, and
+    /// returns the largest ratio. A result below 1 predicts that the candidate meets the limits.
     fn bound(&self, index: usize) -> f64 {
         self.load(index, HEADROOM + self.overrun() as f64 / RUNS_PER_DEVIATION)
     }
