@@ -4,7 +4,7 @@ use std::fmt;
 use std::io;
 
 use rustix::io::Errno;
-use rustix::process::{Pid, Signal, getpgid, kill_process, kill_process_group, test_kill_process_group};
+use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
 
 use super::guard;
 
@@ -39,7 +39,12 @@ impl ProcessGroup {
     pub(crate) fn request_thread_dump(&self) -> io::Result<()> {
         let handler = |entry: std::fs::DirEntry| {
             let pid = Pid::from_raw(entry.file_name().to_str()?.parse().ok()?)?;
-            getpgid(Some(pid)).ok().filter(|group| *group == self.0)?;
+            // Not rustix's `getpgid`, which assumes a positive result. Kernel threads are in group 0.
+            let stat = std::fs::read_to_string(entry.path().join("stat")).ok()?;
+            let group: i32 = stat.rsplit_once(") ")?.1.split(' ').nth(2)?.parse().ok()?;
+            if group != self.0.as_raw_nonzero().get() {
+                return None;
+            }
             let status = std::fs::read_to_string(entry.path().join("status")).ok()?;
             let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"))?;
             let caught = u64::from_str_radix(caught.trim(), 16).ok()?;
