@@ -76,7 +76,13 @@ impl Comparison<'_> {
             if group.iter().all(|one| is_equal(one)) {
                 return format!("{}: equal in every measurement", group[0].series);
             }
-            let ratios: Vec<String> = group.iter().map(|one| ratio(one)).collect();
+            let mut ratios: Vec<String> = group.iter().map(|one| ratio(one)).collect();
+            // Sweeps recommend by messages, so a change in them belongs here even if they have no limit.
+            let messages = self.differences.iter().filter(|one| {
+                let is_overall = one.series == group[0].series && one.x.is_none();
+                is_overall && one.figure == Metric::MsgsPerOp && !one.is_primary() && one.is_significant()
+            });
+            ratios.extend(messages.map(ratio));
             format!("{}: {}", group[0].series, ratios.join(", "))
         };
         group.map(line).chain(self.failures.iter().map(failure)).collect()

@@ -123,6 +123,9 @@ mod tests {
         let next = advice(&records(&[100, 300, 380, 800])).next;
         assert_eq!(next[0].timeouts_ms, [320, 340, 360, 380]);
         assert!(advice(&records(&[100, 110, 800])).next[0].timeouts_ms.iter().all(|timeout| *timeout > 110));
+        // The maximum reaches 600 ms at a timeout of 400 ms.
+        let next = advice(&records(&[100, 200, 1600])).next;
+        assert!(next[0].timeouts_ms.iter().all(|timeout| (201..400).contains(timeout)), "{next:?}");
         assert_eq!(between(100, 104), [101, 102, 103]);
         assert_eq!(between(0, 1), Vec::<u64>::new());
         assert_eq!(between(400, 800), [500, 600, 700]);

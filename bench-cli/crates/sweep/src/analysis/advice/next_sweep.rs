@@ -36,6 +36,7 @@ pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextS
     timeouts.extend([shorter(assessed, limits), longer(assessed, limits)].concat());
     for pair in assessed.windows(2) {
         let (low, high) = (pair[0].timeout_ms(), pair[1].timeout_ms());
+        let high = crossing(&pair[0], &pair[1], limits).unwrap_or(high);
         let boundary = (pair[0].verdict == Verdict::Pass) != (pair[1].verdict == Verdict::Pass);
         if boundary && is_wide(low, high) {
             timeouts.extend(between(low, high));
@@ -45,6 +46,22 @@ pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextS
     timeouts.dedup();
     let series = assessed.first()?.series.clone();
     (!timeouts.is_empty()).then_some(NextSweep { series, timeouts_ms: timeouts, repetitions: REPETITIONS })
+}
+
+/// Interpolates the timeout at which a latency first reaches its limit, between a timeout that passes and a
+/// longer one that fails. Measuring beyond it would only find more failures.
+fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u64> {
+    if (passing.verdict, failing.verdict) != (Verdict::Pass, Verdict::Fail) {
+        return None;
+    }
+    let (low, high) = (passing.timeout_ms() as f64, failing.timeout_ms() as f64);
+    let latencies = limits.figures().into_iter().filter(|(metric, _)| *metric != Metric::MsgsPerOp);
+    let crossings = latencies.filter_map(|(metric, limit)| {
+        let (below, above) = (passing.figure(metric)?.mean, failing.figure(metric)?.mean);
+        (below < limit && limit < above)
+            .then(|| (low + (high - low) * (limit - below) / (above - below)) as u64)
+    });
+    crossings.min()
 }
 
 /// Suggests longer timeouts if the longest measured one passes. Suggests none without a latency limit, since
