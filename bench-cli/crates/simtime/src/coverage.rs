@@ -8,8 +8,9 @@ use crate::stall::{Location, Place, Site};
 
 /// Longer than a handler needs to start, in nanoseconds.
 const MIN_STALL: u64 = 100_000;
-/// Python hands over its interpreter lock only after another thread has waited for 5 ms.
-const MIN_PYTHON_STALL: u64 = 6_000_000;
+/// Python hands over its interpreter lock only after another thread has waited for 5 ms, and that thread
+/// must first get its input.
+const MIN_PYTHON_STALL: u64 = 10_000_000;
 
 /// The sites of all programs that were started with it, and which of them a thread has reached. Clones share
 /// their state.

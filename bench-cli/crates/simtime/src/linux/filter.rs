@@ -75,7 +75,9 @@ fn compile(profile: Profile) -> Vec<Instruction> {
             Pass::Always => vec![ALLOW],
             Pass::Never => vec![TRACE],
             Pass::IfEqual(index, value) => vec![argument(index), if_equal(value), ALLOW, TRACE],
-            Pass::UnlessEqual(index, value) => vec![argument(index), if_equal(value), TRACE, ALLOW],
+            Pass::UnlessEither(index, [first, second]) => {
+                vec![argument(index), if_equal(first), TRACE, if_equal(second), TRACE, ALLOW]
+            }
             Pass::IfBelow(index, limit) => vec![argument(index), if_below(limit, 1), ALLOW, TRACE],
         };
         end += range.len() as u32;

@@ -39,6 +39,8 @@ pub struct Process {
     pub signal_target: Option<Pid>,
     /// The disposition of SIGSEGV, which a trapped read of the time stamp counter can reset.
     pub segv_action: Option<Sigaction>,
+    /// The disposition of SIGTRAP, which a breakpoint can reset.
+    pub trap_action: Option<Sigaction>,
     pub cpu_time: u64,
     pub children_cpu_time: u64,
     pub next_timer_id: i32,
@@ -48,6 +50,11 @@ pub struct Process {
 }
 
 impl Process {
+    /// Returns the saved disposition of SIGSEGV or SIGTRAP.
+    pub fn fault_action(&mut self, signal: i32) -> &mut Option<Sigaction> {
+        if signal == libc::SIGTRAP { &mut self.trap_action } else { &mut self.segv_action }
+    }
+
     pub fn new(pid: Pid, descriptors: DescriptorTable) -> Process {
         Process {
             pid,
@@ -57,6 +64,7 @@ impl Process {
             has_new_signals: false,
             signal_target: None,
             segv_action: None,
+            trap_action: None,
             cpu_time: 0,
             children_cpu_time: 0,
             next_timer_id: 0,
@@ -91,7 +99,7 @@ impl Kernel {
             self.process(pid).go.iter_mut().for_each(|go| go.on_new_thread(child));
             return Ok(Next::Resume(0));
         }
-        let Process { code, segv_action, .. } = *self.process(pid);
+        let Process { code, segv_action, trap_action, .. } = *self.process(pid);
         let descriptors = DescriptorTable::new(child).inspect_err(|_| self.kill_process(child))?;
         let breakpoints = self
             .process(pid)
@@ -103,6 +111,7 @@ impl Kernel {
             parent: Some(pid),
             code,
             segv_action,
+            trap_action,
             ..Process::new(child, descriptors)
         });
         self.add_thread(Thread { affinity, ..Thread::new(child, child) });
@@ -138,6 +147,7 @@ impl Kernel {
         let code = image::prepare(pid, &self.clock, random, profile)?.code;
         let process = self.process(pid);
         (process.code, process.segv_action, process.go) = (code, None, GoRuntime::detect(pid));
+        process.trap_action = None;
         self.load_breakpoints(pid)?;
         let startup = self.options.startup_time.as_ref().and_then(|startup_time| {
             let executable = std::fs::read_link(format!("/proc/{pid}/exe")).ok()?;

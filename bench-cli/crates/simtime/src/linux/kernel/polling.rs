@@ -90,6 +90,7 @@ impl Kernel {
         for thread in self.threads.iter_mut().filter(|thread| matches!(thread.state, State::Blocked(_))) {
             thread.polls = PollCount::default();
         }
+        self.threads.iter_mut().for_each(|thread| thread.is_lagging &= thread.stalled_at.is_some());
         let is_polling = self.threads.iter().any(|thread| matches!(thread.state, State::Throttled(_)));
         let wakes_soon =
             || self.next_deadline().is_some_and(|deadline| deadline < self.clock.now() + MIN_IDLE);

@@ -127,7 +127,7 @@ impl Kernel {
         let sequence = self.sequence;
         let thread = self.thread(tid);
         (thread.state, thread.deadline, thread.sequence, thread.has_yielded) =
-            (state, deadline, sequence, false);
+            (state, deadline, sequence, thread.is_lagging);
     }
 
     pub fn wake(&mut self, tid: Pid, resume: Resume) {

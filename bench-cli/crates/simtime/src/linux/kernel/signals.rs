@@ -157,21 +157,31 @@ impl Kernel {
         let now = || MONOTONIC_OFFSET + self.clock.tick();
         let Some(registers) = Registers::get(tid)?.read_counter(Memory(tid), now) else { return Ok(false) };
         self.charge(tid);
+        self.undo_fault(tid, libc::SIGSEGV, registers)?;
+        Ok(true)
+    }
+
+    /// Hides a fault that the tracer has caused, and sets the thread's registers. A fault while its signal is
+    /// blocked or ignored resets the disposition, and unblocks the signal.
+    pub(super) fn undo_fault(
+        &mut self,
+        tid: Pid,
+        signal: i32,
+        registers: Registers,
+    ) -> Result<(), TraceError> {
         let pid = self.thread(tid).pid;
-        // A fault while SIGSEGV is blocked or ignored resets its disposition, and unblocks it.
-        if let Some(action) = self.process(pid).segv_action {
+        if let Some(action) = *self.process(pid).fault_action(signal) {
             let signals = procfs::signals(tid);
-            if !(signals.caught | signals.ignored).contains(libc::SIGSEGV) {
+            if !(signals.caught | signals.ignored).contains(signal) {
                 let tracee = self.tracee(tid);
                 tracee.enter_seccomp_stop(registers)?;
-                let arguments = [libc::SIGSEGV as u64, tracee.scratch(&[action])?.0, 0, 8, 0, 0];
+                let arguments = [signal as u64, tracee.scratch(&[action])?.0, 0, 8, 0, 0];
                 tracee.inject(registers, Sysno::rt_sigaction, arguments)?;
                 if action.handler != libc::SIG_IGN as u64 {
-                    sys::set_signal_mask(tid, signals.blocked | Sigset::from_signals(&[libc::SIGSEGV]))?;
+                    sys::set_signal_mask(tid, signals.blocked | Sigset::from_signals(&[signal]))?;
                 }
             }
         }
-        registers.set(tid)?;
-        Ok(true)
+        Ok(registers.set(tid)?)
     }
 }

@@ -6,6 +6,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use nix::libc;
 use nix::unistd::Pid;
 
 use super::Kernel;
@@ -74,7 +75,7 @@ impl Kernel {
         else {
             return Ok(Trap::Foreign);
         };
-        registers.set(tid)?;
+        self.undo_fault(tid, libc::SIGTRAP, registers)?;
         breakpoints.on_hit(tid, site, self.options.coverage.as_ref())?;
         if !breakpoints.is_armed(site) {
             return Ok(Trap::Passed);
@@ -88,6 +89,8 @@ impl Kernel {
             return step_over(&mut breakpoints, tid, site).map(|()| Trap::Passed);
         };
         let Site { location, source, function } = table.sites[site].clone();
+        // Python drops its interpreter lock only after the stall, and must not win it back at once.
+        self.thread(tid).is_lagging = matches!(location.0, Place::Symbol(_));
         self.stall_events.push(StallEvent { location, source, function, at, duration, index });
         self.charge(tid);
         self.thread(tid).stalled_at = Some(site);

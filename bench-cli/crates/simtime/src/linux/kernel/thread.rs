@@ -40,6 +40,8 @@ pub struct Thread {
     pub last_epoll_fd: Option<i32>,
     /// The site at which the thread was stalled, until it runs again.
     pub stalled_at: Option<usize>,
+    /// Whether the thread yields each time it wakes, from a stall until the program is next idle.
+    pub is_lagging: bool,
 }
 
 #[derive(Debug)]
@@ -173,6 +175,7 @@ impl Thread {
             affinity: ALL_CPUS,
             last_epoll_fd: None,
             stalled_at: None,
+            is_lagging: false,
         }
     }
 

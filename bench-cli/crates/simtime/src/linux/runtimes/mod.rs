@@ -10,6 +10,7 @@
 //! - Standard input is made non-blocking if the program reads it through `os.Stdin`. The runtime then waits for
 //!   it with epoll, holds no processor, and its reads need not be traced.
 
+pub mod inline_tree;
 pub mod pclntab;
 
 use std::fs::File;

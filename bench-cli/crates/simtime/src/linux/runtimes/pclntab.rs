@@ -11,7 +11,7 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use gimli::{EndianSlice, LittleEndian, Reader as _};
 use object::{Object as _, ObjectSection as _, ReadCache};
 
-/// The magic numbers of the formats of Go 1.18 and 1.20, which agree in all that is read here.
+/// The magic numbers of the formats of Go 1.18 and 1.20.
 const MAGICS: [u32; 2] = [0xffff_fff0, 0xffff_fff1];
 
 /// The address ranges of functions. An ABI wrapper has the same name as its function.
@@ -70,7 +70,9 @@ fn parse(file: File) -> Option<Functions> {
 
 /// The table, with the offsets of its parts as in the runtime's `pcHeader`.
 pub struct Pclntab<'a> {
+    pub is_before_go_1_20: bool,
     bytes: &'a [u8],
+    address: u64,
     text: u64,
     /// The unit of address deltas.
     quantum: u64,
@@ -93,7 +95,11 @@ pub struct Function<'a> {
 const NAME: usize = 4;
 const PCFILE: usize = 20;
 const PCLN: usize = 24;
+const PCDATA_COUNT: usize = 28;
 const UNIT: usize = 32;
+/// Indices in the two arrays that follow `_func`.
+const PCDATA_INLINE_INDEX: usize = 2;
+const FUNCDATA_INLINE_TREE: usize = 3;
 
 impl<'a> Pclntab<'a> {
     pub fn new(elf: &object::File<'a, &'a ReadCache<File>>) -> Option<Pclntab<'a>> {
@@ -109,7 +115,9 @@ impl<'a> Pclntab<'a> {
             start => start as u64,
         };
         Some(Pclntab {
+            is_before_go_1_20: bytes.starts_with(&MAGICS[0].to_le_bytes()),
             bytes,
+            address: section.address(),
             text,
             quantum: bytes[6].into(),
             count: bounded(0)?,
@@ -148,6 +156,29 @@ impl<'a> Pclntab<'a> {
 
     pub fn lines(&self, function: &Function) -> Vec<(Range<u64>, i32)> {
         self.decode(function, PCLN).unwrap_or_default()
+    }
+
+    /// Returns the index of the inlined call to which each stretch belongs, or -1.
+    pub fn inlined_calls(&self, function: &Function) -> Vec<(Range<u64>, i32)> {
+        let has_table = self.word(function.record + PCDATA_COUNT) > Some(PCDATA_INLINE_INDEX);
+        let field = self.record_size() + 4 * PCDATA_INLINE_INDEX;
+        has_table.then(|| self.decode(function, field)).flatten().unwrap_or_default()
+    }
+
+    /// Returns the offset of a function's inlined calls from `moduledata.gofunc`.
+    pub fn inline_tree(&self, function: &Function) -> Option<usize> {
+        let end = function.record + self.record_size();
+        self.bytes.get(end - 1).filter(|count| usize::from(**count) > FUNCDATA_INLINE_TREE)?;
+        self.word(end + 4 * (self.word(function.record + PCDATA_COUNT)? + FUNCDATA_INLINE_TREE))
+    }
+
+    /// Returns the first two words of `moduledata`.
+    pub fn module_signature(&self) -> [u64; 2] {
+        [self.address, self.address + self.names as u64]
+    }
+
+    fn record_size(&self) -> usize {
+        if self.is_before_go_1_20 { 40 } else { 44 }
     }
 
     /// Decodes pairs of varints: a zigzag-encoded change of the value, and the length of its stretch.

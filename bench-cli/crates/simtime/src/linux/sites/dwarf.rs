@@ -3,7 +3,7 @@
 use std::path::{Component, Path, PathBuf};
 use std::rc::Rc;
 
-use gimli::{Dwarf, EndianSlice, LittleEndian, SectionId, Unit};
+use gimli::{AttributeValue, Dwarf, EndianSlice, LittleEndian, SectionId, Unit};
 use object::{CompressionFormat, Object as _, ObjectSection as _};
 
 use super::{Elf, Row};
@@ -60,6 +60,7 @@ fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, rows: &mut Ve
     if paths.iter().all(Option::is_none) {
         return;
     }
+    read_inlined_calls(dwarf, unit, &paths, rows);
     let mut machine = program.clone().rows();
     let (mut sequence_start, mut previous) = (None, None);
     while let Ok(Some((_, row))) = machine.next_row() {
@@ -74,6 +75,31 @@ fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, rows: &mut Ve
             && let Some(Some(path)) = paths.get(row.file_index() as usize)
         {
             rows.push(Row { address: row.address(), path: Rc::clone(path), line: line.get() as u32 });
+        }
+    }
+}
+
+/// Adds a row for each inlined call. In optimized code, a line such as `mutex.lock()` has no row of its own.
+fn read_inlined_calls<'a>(
+    dwarf: &Dwarf<Slice<'a>>,
+    unit: &Unit<Slice<'a>>,
+    paths: &[Option<Rc<Path>>],
+    rows: &mut Vec<Row>,
+) {
+    let (mut entries, mut is_discarded) = (unit.entries(), false);
+    while let Ok(Some(entry)) = entries.next_dfs() {
+        let start = || Some(dwarf.die_ranges(unit, entry).ok()?.next().ok()??.begin);
+        if entry.tag() == gimli::DW_TAG_subprogram {
+            is_discarded = start().is_none_or(|address| address == 0);
+        } else if entry.tag() == gimli::DW_TAG_inlined_subroutine
+            && !is_discarded
+            && let Some(AttributeValue::FileIndex(file)) = entry.attr_value(gimli::DW_AT_call_file)
+            && let Some(Some(path)) = paths.get(file as usize)
+            && let Some(line @ 1..) =
+                entry.attr_value(gimli::DW_AT_call_line).and_then(|line| line.udata_value())
+            && let Some(address) = start()
+        {
+            rows.push(Row { address, path: Rc::clone(path), line: line as u32 });
         }
     }
 }

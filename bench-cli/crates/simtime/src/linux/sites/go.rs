@@ -1,15 +1,21 @@
 //! The user's own lines in a Go executable.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
+use std::ops::Range;
 use std::path::Path;
 use std::rc::Rc;
 
 use super::{Elf, Function, Row};
+use crate::platform::runtimes::inline_tree::InlineTrees;
 use crate::platform::runtimes::pclntab::Pclntab;
+
+/// Ends the walk through a corrupt tree of inlined calls.
+const MAX_INLINE_DEPTH: usize = 32;
 
 /// Returns the functions and the rows, or `None` if the executable is not written in Go.
 pub(super) fn read(elf: &Elf) -> Option<(Vec<Function>, Vec<Row>)> {
     let table = Pclntab::new(elf)?;
+    let trees = InlineTrees::new(elf, &table);
     let file_of = |name: &str| {
         let function = table.functions().find(|function| function.name == name.as_bytes())?;
         table.files(&function).first().map(|(_, file)| String::from_utf8_lossy(file))
@@ -30,18 +36,32 @@ pub(super) fn read(elf: &Elf) -> Option<(Vec<Function>, Vec<Row>)> {
         if files.is_empty() {
             continue;
         }
-        for (range, line) in table.lines(&function) {
-            for (file_range, path) in &files {
-                let address = range.start.max(file_range.start);
-                if address < range.end.min(file_range.end) && line > 0 {
-                    rows.push(Row { address, path: Rc::clone(path), line: line as u32 });
-                }
+        let (lines, calls) = (table.lines(&function), table.inlined_calls(&function));
+        let call_site = |address| trees.as_ref()?.call_site(&table, &function, *value_at(&calls, address)?);
+        let starts = lines.iter().chain(&calls).map(|(range, _)| range.start);
+        let starts: BTreeSet<u64> = starts.chain(files.iter().map(|(range, _)| range.start)).collect();
+        let mut previous = None;
+        for address in starts {
+            // Inlined library code counts as the line that calls it. `mutex.Lock()` may have no other instruction
+            // on its fast path.
+            let mut callers =
+                std::iter::successors(Some(address), |inner| call_site(*inner)).take(MAX_INLINE_DEPTH);
+            let position = callers.find_map(|at| Some((value_at(&files, at)?, *value_at(&lines, at)?)));
+            if std::mem::replace(&mut previous, position) != position
+                && let Some((path, line @ 1..)) = position
+            {
+                rows.push(Row { address, path: Rc::clone(path), line: line as u32 });
             }
         }
         functions
             .push(Function { name: String::from_utf8_lossy(function.name).into(), range: function.range });
     }
     Some((functions, rows))
+}
+
+fn value_at<T>(stretches: &[(Range<u64>, T)], address: u64) -> Option<&T> {
+    let (range, value) = stretches.get(stretches.partition_point(|(range, _)| range.end <= address))?;
+    range.contains(&address).then_some(value)
 }
 
 /// `goroot` is the prefix of the standard library's paths, and `main` the file of `main.main`.

@@ -6,6 +6,7 @@
 mod dwarf;
 mod functions;
 mod go;
+mod python;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs::File;
@@ -141,8 +142,9 @@ fn parse(file: File, path: &Path) -> Option<SiteTable> {
     let text = Text { address: section.address(), bytes: section.data().ok()? };
     let symbol = |name| elf.dynamic_symbols().find(|symbol| symbol.name() == Ok(name));
     let found = if let Some(unlock) = symbol(PYTHON_UNLOCK).filter(|symbol| symbol.is_definition()) {
+        let addresses = python::release_methods(&elf).unwrap_or_else(|| vec![unlock.address()]);
         let location = Location(Place::Symbol(PYTHON_UNLOCK.to_owned()));
-        vec![(Site { location, source: None, function: PYTHON_UNLOCK.to_owned() }, vec![unlock.address()])]
+        vec![(Site { location, source: None, function: PYTHON_UNLOCK.to_owned() }, addresses)]
     } else if PYTHON_MAINS.into_iter().any(|name| symbol(name).is_some()) {
         return Some(SiteTable { needs_libpython: true, ..SiteTable::default() });
     } else if SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder)) {

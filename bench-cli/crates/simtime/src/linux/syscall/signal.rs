@@ -65,12 +65,12 @@ pub fn tgkill(call: &mut Call, tgid: i32, tid: i32, sig: i32) -> SyscallResult {
     send_to_thread(call, tid, sig, &[(0, tgid as u64), (1, tid as u64)])
 }
 
-/// Traced only for SIGSEGV, whose disposition the tracer may have to restore.
+/// Traced only for SIGSEGV and SIGTRAP, whose dispositions the tracer may have to restore.
 pub fn rt_sigaction(call: &mut Call, signum: i32, act: Ptr<Sigaction>) -> SyscallResult {
-    if let (libc::SIGSEGV, Ok(Some(action))) = (signum, call.memory().read_optional(act)) {
+    if let (libc::SIGSEGV | libc::SIGTRAP, Ok(Some(action))) = (signum, call.memory().read_optional(act)) {
         let is_lasting =
             action.handler != libc::SIG_DFL as u64 && action.flags as i32 & libc::SA_RESETHAND == 0;
-        call.process().segv_action = is_lasting.then_some(action);
+        *call.process().fault_action(signum) = is_lasting.then_some(action);
     }
     Ok(Action::Native)
 }

@@ -23,7 +23,7 @@ pub enum Pass {
     Always,
     Never,
     IfEqual(u8, u32),
-    UnlessEqual(u8, u32),
+    UnlessEither(u8, [u32; 2]),
     IfBelow(u8, u32),
 }
 
@@ -109,7 +109,7 @@ impl Table {
         self.emulate(&[tgkill, rt_tgsigqueueinfo], signal::tgkill);
         self.emulate(&[rt_sigqueueinfo], signal::rt_sigqueueinfo);
         self.emulate(&[pidfd_send_signal], signal::pidfd_send_signal);
-        self.emulate_unless(&[rt_sigaction], signal::rt_sigaction, |_| Pass::UnlessEqual(0, libc::SIGSEGV as u32));
+        self.emulate_unless(&[rt_sigaction], signal::rt_sigaction, |_| Pass::UnlessEither(0, [libc::SIGSEGV as u32, libc::SIGTRAP as u32]));
         self.emulate(&[rt_sigsuspend], signal::rt_sigsuspend);
         self.emulate(&[rt_sigtimedwait], signal::rt_sigtimedwait);
         self.emulate(&[signalfd4], signal::signalfd);
