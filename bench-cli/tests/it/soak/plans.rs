@@ -36,7 +36,7 @@ fn a_race_is_shrunk_to_one_stall_between_the_locks_and_its_plan_passes_the_fixed
     assert_eq!((status, number_of("stall", &text), number_of("operation", &text)), (1, 1, 2), "{text}");
     let line = text.split_once(" ms at ids.go:").expect(&text).1.split(',').next().unwrap();
     // After the unlock, and before the second lock.
-    assert!(["41", "42"].contains(&line) && text.contains(&format!("  {line} | ")), "{text}");
+    assert!(line == "41" && text.contains(&format!("  {line} | ")), "{text}");
     assert!(text.contains("Meanwhile it answered generate"), "{text}");
     assert!(fs::read_to_string(folder.join("store/latest/run.html")).unwrap().contains("was held for"));
     fs::copy(folder.join("store/latest/plan.txt"), folder.join("race.txt")).unwrap();

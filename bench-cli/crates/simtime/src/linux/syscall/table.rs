@@ -24,7 +24,7 @@ pub enum Pass {
     Always,
     Never,
     IfEqual(u8, u32),
-    UnlessEqual(u8, u32),
+    UnlessEither(u8, [u32; 2]),
     IfBelow(u8, u32),
 }
 
@@ -113,7 +113,7 @@ impl Table {
         self.emulate(&[tgkill, rt_tgsigqueueinfo], signal::tgkill);
         self.emulate(&[rt_sigqueueinfo], signal::rt_sigqueueinfo);
         self.emulate(&[pidfd_send_signal], signal::pidfd_send_signal);
-        self.emulate_unless(&[rt_sigaction], signal::rt_sigaction, |_| Pass::UnlessEqual(0, libc::SIGSEGV as u32));
+        self.emulate_unless(&[rt_sigaction], signal::rt_sigaction, |_| Pass::UnlessEither(0, [libc::SIGSEGV as u32, libc::SIGTRAP as u32]));
         self.emulate(&[rt_sigsuspend], signal::rt_sigsuspend);
         self.emulate(&[rt_sigtimedwait], signal::rt_sigtimedwait);
         self.emulate(&[signalfd4], signal::signalfd);
@@ -173,8 +173,8 @@ impl Table {
         self.emulate(&[pwrite64, pwritev, ftruncate], file::modify);
         self.emulate(&[copy_file_range], file::copy_file_range);
         self.emulate_unless(&[renameat, renameat2, truncate, unlinkat], file::count_output, unless_counted);
-        self.emulate_unless(&[close, close_range], io::close_stdin, |_| Pass::UnlessEqual(0, 0));
-        self.emulate_unless(&[dup3], io::close_stdin, |_| Pass::UnlessEqual(1, 0));
+        self.emulate_unless(&[close, close_range], io::close_stdin, |_| Pass::UnlessEither(0, [0; 2]));
+        self.emulate_unless(&[dup3], io::close_stdin, |_| Pass::UnlessEither(1, [0; 2]));
         self.emulate(&[flock], file::flock);
         self.emulate(&[fcntl], file::fcntl);
 
@@ -225,7 +225,7 @@ impl Table {
         self.emulate(&[access, readlink], file::with_path::<0>);
         self.emulate(&[mkdir, utime, utimes], file::mkdir);
         self.emulate_unless(&[rename, unlink], file::count_output, unless_counted);
-        self.emulate_unless(&[dup2], io::close_stdin, |_| Pass::UnlessEqual(1, 0));
+        self.emulate_unless(&[dup2], io::close_stdin, |_| Pass::UnlessEither(1, [0; 2]));
         self.pass(&[
             arch_prctl, chmod, chown, epoll_create, eventfd, fork, futimesat, getdents, inotify_init, lchown,
             link, map_shadow_stack, mknod, pipe, rmdir, symlink, vfork,
