@@ -84,7 +84,7 @@ fn search_node_gives_the_command_that_fails() {
     let node = example_node("log.py");
     bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --runs 3 -- cas").unwrap();
     let failure =
-        bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --for 4s")
+        bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --runs 200")
             .unwrap_err()
             .to_string();
     assert!(

@@ -39,7 +39,11 @@ fn an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let (text, status) = soak(&example_node("log.py"), "-w kafka --for 60s", folder.path());
+    let (text, status) = soak(
+        &example_node("log.py"),
+        "-w kafka --node-count 2 --rate 20 --time-limit 1 --runs 200",
+        folder.path(),
+    );
     assert_eq!(status, 1, "{text}");
     assert!(text.contains("offset"), "{text}");
     assert!(number_of("operation", &text) < 20 && number_of("fault", &text) == 0, "{text}");
@@ -58,7 +62,7 @@ fn a_node_that_stores_after_its_answer_is_killed_between_the_two() {
     let folder = tempfile::tempdir().unwrap();
     let flags = "-w g-set --node-count 1 --rate 20 --time-limit 1 --nemesis kill";
     let (text, status) =
-        soak(&fixture_node("workloads/stored.py"), &format!("{flags} --for 30s"), folder.path());
+        soak(&fixture_node("workloads/stored.py"), &format!("{flags} --runs 200"), folder.path());
     assert_eq!(status, 1, "{text}");
     assert!(text.contains("n0 killed") && text.contains(" when it was killed."), "{text}");
     assert!(text.contains("--kill-after-output n0:") || text.contains("--replay "), "{text}");
