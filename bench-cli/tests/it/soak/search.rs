@@ -122,7 +122,7 @@ fn a_key_that_a_kill_wipes_out_is_found_though_the_run_is_valid() {
     let flags = "-w lin-kv --node-count 1 --concurrency 2n --rate 50 --time-limit 2 --seed 3";
     let (text, status) = soak(
         &fixture_node("workloads/registers.py"),
-        &format!("{flags} --nemesis kill --for 15s"),
+        &format!("{flags} --nemesis kill --runs 200"),
         folder.path(),
     );
     assert!(status == 1 && text.contains(" vanished, "), "{text}");
