@@ -24,6 +24,8 @@ pub enum Tool {
     Mount,
     /// Permission to create a PID namespace.
     PidNamespace,
+    /// Permission to create a network namespace.
+    NetworkNamespace,
 }
 
 /// Checks that a tool is available. A test returns early if it is not.
@@ -43,6 +45,7 @@ pub fn has(tool: Tool) -> bool {
         Tool::Root => "[ $(id -u) = 0 ]",
         Tool::Mount => "unshare -rm mount -t tmpfs -o size=64k none /mnt",
         Tool::PidNamespace => "unshare --pid --fork --mount-proc true",
+        Tool::NetworkNamespace => "unshare -rn true",
     };
     let output = Command::new("sh").args(["-c", probe]).stdin(Stdio::null()).output();
     let is_available = output.is_ok_and(|output| output.status.success());
