@@ -1,0 +1,118 @@
+//! Finds the gaps between adjacent candidates that may contain a better configuration, and bisects them.
+
+use super::{MIN_DIFFERENCE, Race};
+use crate::analysis::Metric;
+use crate::campaign::tune::space::Configuration;
+
+/// The maximum number of gaps to bisect in one round.
+const MAX_GAPS: usize = 4;
+
+impl Race {
+    /// Returns the midpoints of the most promising gaps between adjacent candidates, best first.
+    pub(super) fn midpoints(&self) -> Vec<Configuration> {
+        let leader = self.leader();
+        let mut gaps: Vec<(f64, Configuration)> = Vec::new();
+        for axis in self.space.numeric() {
+            for line in self.lines(axis) {
+                for pair in line.windows(2) {
+                    let (low, high) = (pair[0], pair[1]);
+                    let promise = self.promise((low, high), &line, leader);
+                    let wide = self.gap(axis, low, high) > self.min_gap();
+                    if let Some(promise) = promise.filter(|_| wide)
+                        && let Some(point) = self.space.between(
+                            axis,
+                            &self.candidates[low].point,
+                            &self.candidates[high].point,
+                        )
+                    {
+                        gaps.push((promise, point));
+                    }
+                }
+            }
+        }
+        gaps.sort_by(|a, b| a.0.total_cmp(&b.0));
+        let mut points = self.new_points(gaps.into_iter().map(|(_, point)| point).collect());
+        points.truncate(MAX_GAPS);
+        points
+    }
+
+    /// Returns the smallest relative gap worth bisecting. Metrics are roughly proportional to parameters, so
+    /// a smaller gap would be lost in noise even with the maximum number of runs.
+    pub(super) fn min_gap(&self) -> f64 {
+        /// The one-sided 95 % quantile of the normal distribution.
+        const Z_95: f64 = 1.645;
+        let error = self.noise.map_or(0.0, |noise| noise.relative * (2.0 / f64::from(self.most)).sqrt());
+        MIN_DIFFERENCE.max(Z_95 * error)
+    }
+
+    /// Returns the distance between two candidates along `axis`, as a fraction of the larger value.
+    pub(super) fn gap(&self, axis: usize, low: usize, high: usize) -> f64 {
+        let value = |index: usize| self.candidates[index].point[axis].value.size().unwrap_or_default();
+        (value(high) - value(low)) / value(low).abs().max(value(high).abs())
+    }
+
+    /// Groups the candidates that differ only along `axis`, and sorts each group by that axis.
+    pub(super) fn lines(&self, axis: usize) -> Vec<Vec<usize>> {
+        let same = |a: &Configuration, b: &Configuration| {
+            a.iter().zip(b).enumerate().all(|(at, (a, b))| at == axis || a == b)
+        };
+        let mut lines: Vec<Vec<usize>> = Vec::new();
+        for index in 0..self.candidates.len() {
+            let point = &self.candidates[index].point;
+            match lines.iter_mut().find(|line| same(&self.candidates[line[0]].point, point)) {
+                Some(line) => line.push(index),
+                None => lines.push(vec![index]),
+            }
+        }
+        let value = |index: &usize| self.candidates[*index].point[axis].value.size().unwrap_or_default();
+        lines.iter_mut().for_each(|line| line.sort_by(|a, b| value(a).total_cmp(&value(b))));
+        lines
+    }
+
+    /// Scores the gap between two adjacent candidates (lower is better), or returns `None` if it is not worth
+    /// bisecting. The score is the best mean that a passing configuration in the gap could have, assuming
+    /// that metrics lie between those at the two ends.
+    fn promise(&self, (low, high): (usize, usize), line: &[usize], leader: Option<usize>) -> Option<f64> {
+        let Some(leader) = leader else {
+            // Nothing meets the limits yet, so search next to the candidate that comes closest.
+            let least = |index: usize| self.excess(index);
+            let nearest = line.iter().copied().min_by(|&a, &b| least(a).total_cmp(&least(b)))?;
+            let excess = least(nearest);
+            return ([low, high].contains(&nearest) && excess.is_finite()).then_some(excess);
+        };
+        let (of_low, of_high) = (self.score(low), self.score(high));
+        let better = of_low.min(of_high);
+        let bar = self.score(leader) * (1.0 - MIN_DIFFERENCE);
+        // The gap contains the boundary between passing and failing.
+        let differ = |is: fn(&Race, usize) -> bool| is(self, low) != is(self, high);
+        if (differ(Race::is_out) || differ(Race::meets)) && better < bar {
+            return Some(better);
+        }
+        // If both neighbours of the leader are worse, the optimum is in one of the two adjacent gaps.
+        let index = line.iter().position(|&index| index == leader)?;
+        let is_inside = index > 0 && index + 1 < line.len();
+        let worse = |index: usize| self.score(index) > self.score(leader) * (1.0 + 3.0 * MIN_DIFFERENCE);
+        let is_local_minimum = is_inside && worse(line[index - 1]) && worse(line[index + 1]);
+        (is_local_minimum && [low, high].contains(&leader)).then_some(self.score(leader))
+    }
+
+    /// Returns how close a candidate is to meeting the limits, as the largest ratio of a metric's mean to
+    /// that metric's limit. Returns infinity if a metric is missing.
+    fn excess(&self, index: usize) -> f64 {
+        let Some(assessed) = &self.candidates[index].assessed else { return f64::INFINITY };
+        let ratio = |(figure, limit): (Metric, f64)| {
+            assessed.figure(figure).map_or(f64::INFINITY, |predicted| predicted.mean / limit)
+        };
+        self.limits.figures().into_iter().map(ratio).fold(0.0, f64::max)
+    }
+
+    pub(super) fn new_points(&self, points: Vec<Configuration>) -> Vec<Configuration> {
+        let mut new: Vec<Configuration> = Vec::new();
+        for point in points {
+            if !new.contains(&point) && self.candidates.iter().all(|one| one.point != point) {
+                new.push(point);
+            }
+        }
+        new
+    }
+}
