@@ -52,7 +52,7 @@ pub struct PlotArgs {
     output: Option<PathBuf>,
     /// The plot that -o writes [default: latency-fit]
     #[arg(long, alias = "picture", value_name = "NAME", requires = "output")]
-    #[arg(value_parser = PossibleValuesParser::new(plot::PICTURES.map(|(name, ..)| name)))]
+    #[arg(value_parser = PossibleValuesParser::new(plot::PLOTS.iter().map(|(name, ..)| *name)))]
     plot: Option<String>,
     /// Print all tables, warnings and recommendations
     #[arg(short, long)]
@@ -155,7 +155,7 @@ impl PlotArgs {
     /// Draws the plot selected by `--plot`, and returns its SVG.
     fn draw(&self, content: Content<'_>) -> anyhow::Result<String> {
         let wanted = self.plot.as_deref().unwrap_or(LATENCY_FIT);
-        let picture = plot::PICTURES.into_iter().find(|(name, ..)| *name == wanted);
+        let picture = plot::PLOTS.iter().find(|(name, ..)| *name == wanted);
         let (_, _, draw) = picture.with_context(|| format!("there is no plot {wanted}"))?;
         draw(content)
     }

@@ -121,7 +121,7 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
         artifacts::write(out, [(HISTORY, history.as_slice()), (RESULTS, results.as_bytes())])?;
         // Remove any explanation that an earlier, failed run left in the folder.
         let _ = std::fs::remove_file(out.join(bench_test::explain::EXPLANATION_FILE));
-        artifacts::write(out, page.files())?;
+        artifacts::write(out, page.stored_files())?;
     }
     if args.edn {
         outln!("{}", *results);

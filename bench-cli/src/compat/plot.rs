@@ -1,8 +1,12 @@
 //! `bench_cli::plot` of earlier releases.
 
 pub use bench_report::plot::{
-    Content, DISTRIBUTION, EFFECTS, PICTURES, PlotKind as Picture, PlotKind, Recommended, check_output, write,
+    Content, DISTRIBUTION, EFFECTS, HEAT_MAP, PLOTS, PlotKind as Picture, PlotKind, Recommended,
+    check_output, write,
 };
+
+/// The plots of a sweep without the heat map. [`PLOTS`] has all of them.
+pub const PICTURES: [PlotKind; 5] = [PLOTS[0], PLOTS[1], PLOTS[2], PLOTS[3], PLOTS[4]];
 
 pub mod axes {
     pub use bench_report::plot::axes::{Axes, Axis, BELOW, LEFT, MESSAGES, STABLE_LATENCY};

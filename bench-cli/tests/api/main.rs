@@ -5,4 +5,5 @@
 mod release_0feea638;
 #[rustfmt::skip]
 mod release_625f5d9;
+mod types;
 mod wrappers;

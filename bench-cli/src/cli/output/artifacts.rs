@@ -43,7 +43,7 @@ const OTHERS: [&str; 9] =
 fn is_artifact(name: &str) -> bool {
     let is_picture = |stem: &str| {
         let of_series = stem.strip_prefix(LATENCY_FIT).is_some_and(|rest| rest.starts_with('-'));
-        of_series || plot::PICTURES.iter().any(|(picture, ..)| *picture == stem)
+        of_series || plot::PLOTS.iter().any(|(picture, ..)| *picture == stem)
     };
     let parts = name.rsplit_once('.');
     let is_plot = parts.is_some_and(|(stem, format)| PICTURE_FORMATS.contains(&format) && is_picture(stem));

@@ -144,7 +144,7 @@ fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
     let has_effects = Parameter::varying(runs()).len() > 1;
     let has_distribution = runs().any(|run| run.settings.workload.has_stable_latencies());
     let mut pictures = Vec::new();
-    for (name, caption, draw) in plot::PICTURES {
+    for &(name, caption, draw) in plot::PLOTS {
         let applies = match name {
             plot::EFFECTS => has_effects,
             plot::DISTRIBUTION => has_distribution,

@@ -182,10 +182,12 @@ fn a_large_run_has_a_small_page_and_a_diagram() {
     let sent = Some(&Traffic::of(&history, &journal));
     let page =
         RunPage { title: "", validity: Validity::Valid, history: &history, stories: &[], sent, problems: "" };
-    let files = std::collections::BTreeMap::from_iter(page.files());
+    let files = std::collections::BTreeMap::from_iter(page.stored_files());
     assert!(files["run.html"].len() < 15_000_000);
     assert!(files["messages.svg"].contains("60 of 1999 messages"));
     assert!(!files.contains_key("explanation.html"));
+    let names = page.files().map(|(name, _)| name);
+    assert_eq!(names, ["run.html", "explanation.html", "timeline.html", "messages.svg"]);
 }
 
 /// A node's output must not be able to inject HTML or scripts into the page.

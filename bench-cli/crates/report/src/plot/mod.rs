@@ -24,7 +24,7 @@
 //! | [`mod@file`] | writes an SVG, PNG or PDF |
 //!
 //! To add a plot, call [`layout::Layout::draw`], create a [`chart::Chart`] for each panel, and list the plot in
-//! [`PICTURES`]. [`chart::Chart::draw`] accepts any plotters element. [`overlay`] is a short example.
+//! [`PLOTS`]. [`chart::Chart::draw`] accepts any plotters element. [`overlay`] is a short example.
 //!
 //! The font is bundled, so the same runs give the same bytes on every machine.
 
@@ -93,8 +93,8 @@ pub const DISTRIBUTION: &str = "latency-distribution";
 /// The file name of the heat map; see [`has_heat_map`].
 pub const HEAT_MAP: &str = "heat-map";
 
-/// Every plot of a sweep.
-pub const PICTURES: [PlotKind; 6] = [
+/// Every plot of a sweep. New plots are added at the end.
+pub const PLOTS: &[PlotKind] = &[
     ("latency-fit", "Latency with fitted lines", latency::draw),
     ("msgs-per-op", "Messages per operation", messages::draw),
     ("frontier", "Messages per operation against latency", frontier::draw),

@@ -96,7 +96,7 @@ pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plot::{Content, EFFECTS, HEAT_MAP, PICTURES};
+    use crate::plot::{Content, EFFECTS, HEAT_MAP, PLOTS};
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::{Distribution, RunRecord};
 
@@ -116,7 +116,7 @@ mod tests {
         let records = swept(&[100, 200, 300, 1000]);
         let series = Series::group(&records);
         let draw = |limits: &[Limits]| {
-            let pictures = PICTURES.into_iter().filter(|(name, ..)| ![EFFECTS, HEAT_MAP].contains(name));
+            let pictures = PLOTS.iter().filter(|(name, ..)| ![EFFECTS, HEAT_MAP].contains(name));
             let recommended = Recommended::all(&series, limits);
             let content = Content { limits, recommended: &recommended, ..Content::of(&series) };
             pictures.map(|(name, _, draw)| (name, draw(content).unwrap())).collect::<Vec<_>>()

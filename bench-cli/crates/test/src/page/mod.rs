@@ -42,28 +42,38 @@ pub struct RunPage<'a> {
 }
 
 impl RunPage<'_> {
-    /// Returns the names and contents of `run.html`, `messages.svg`, and the files that redirect to the page:
-    /// `timeline.html` and, unless the run is valid, `explanation.html`.
-    pub fn files(&self) -> Vec<(&'static str, String)> {
+    /// Returns the names and contents of `run.html`, of `explanation.html` and `timeline.html`, which redirect
+    /// to it, and of `messages.svg`.
+    pub fn files(&self) -> [(&'static str, String); 4] {
+        self.all_files(self.verdict())
+    }
+
+    /// Returns the files of a run's folder: [`RunPage::files`], without `explanation.html` if the run is
+    /// valid.
+    pub fn stored_files(&self) -> Vec<(&'static str, String)> {
         self.files_with_heading(self.verdict())
     }
 
-    /// Like [`RunPage::files`], but shows `heading` instead of the checker's verdict. This is for callers
-    /// that judge more than the history, such as the limits of a challenge.
+    /// Like [`RunPage::stored_files`], but shows `heading` instead of the checker's verdict. This is for
+    /// callers that judge more than the history, such as the limits of a challenge.
     pub fn files_with_heading(&self, heading: &str) -> Vec<(&'static str, String)> {
+        let is_stored = |name| name != explain::EXPLANATION_FILE || self.validity != Validity::Valid;
+        self.all_files(heading).into_iter().filter(|(name, _)| is_stored(*name)).collect()
+    }
+
+    fn all_files(&self, heading: &str) -> [(&'static str, String); 4] {
         let redirect = html! {
             (DOCTYPE)
             meta http-equiv="refresh" content={ "0; url=" (FILE) };
             a href=(FILE) { (FILE) " shows this run" }
         };
         let (redirect, scene) = (redirect.into_string(), self.scene());
-        let mut files = vec![
+        [
             (FILE, self.render(&scene, heading)),
+            (explain::EXPLANATION_FILE, redirect.clone()),
+            ("timeline.html", redirect),
             ("messages.svg", svg::diagram(&scene).into_string()),
-            ("timeline.html", redirect.clone()),
-        ];
-        files.extend((self.validity != Validity::Valid).then_some((explain::EXPLANATION_FILE, redirect)));
-        files
+        ]
     }
 
     /// Renders `run.html`.
