@@ -8,12 +8,14 @@ use std::process::ExitCode;
 use anyhow::bail;
 use bench_report::comparison::{Comparison, Shown};
 use bench_report::overview::{Overview, Unfinished};
+use bench_report::plot::page::Page;
+use bench_report::plot::rename::{self, Rename};
 use bench_report::{comparison, plot, summary};
 use bench_sweep::analysis::compare::{CompareOptions, NEGLIGIBLE, compare, new_failures, standings};
 use bench_sweep::analysis::{Series, Warning, names};
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::campaign::sweep::origin::Origin;
-use bench_sweep::campaign::sweep::{StoredSweep, ended_runs};
+use bench_sweep::campaign::sweep::{StoredSweep, extension};
 use bench_sweep::campaign::tune;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Names};
@@ -89,6 +91,19 @@ pub(super) enum DifferencesFormat {
 /// Compares each later sweep with the first one, and prints the differences.
 pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
+    run_with(args, &Figure { files: args.output.as_slice(), page: Page::SCREEN, renames: &[] })
+}
+
+/// How to draw the compared sweeps.
+pub(super) struct Figure<'a> {
+    /// The files to write, which may be none.
+    pub files: &'a [PathBuf],
+    pub page: Page,
+    pub renames: &'a [Rename],
+}
+
+/// Like [`run`], but draws `figure` in place of the file of `--output`.
+pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Result<ExitCode> {
     let csvs: Vec<PathBuf> = args.csvs.iter().map(|path| csv_of(path)).collect();
     let sweeps: Vec<StoredSweep> = csvs.iter().map(|csv| read(csv)).collect::<Result<_, _>>()?;
     let limits = sweeps.first().and_then(|first| first.spec.as_ref()).map(|spec| spec.limits.as_slice());
@@ -106,6 +121,9 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     for (label, series) in labels.iter().zip(&groups) {
         Warning::fallbacks(series).iter().for_each(|warning| errln!("warning: {label}: {warning}"));
     }
+    let named: Vec<(String, Vec<Series<'_>>)> = labels.iter().cloned().zip(groups.clone()).collect();
+    // Report a wrong --rename before anything is printed.
+    rename::across_sweeps(figure.renames, &named)?;
     let others = groups.split_off(1);
     let compared = compare(&question, &groups[0], &others);
     for ((differences, rows), other) in compared.iter().zip(&sweeps[1..]).zip(&labels[1..]) {
@@ -136,10 +154,8 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
         DifferencesFormat::Markdown => overview.markdown() + &comparison::markdown(&comparisons, shown),
     };
     out!("{text}");
-    if let Some(file) = &args.output {
-        let all: Vec<(String, Vec<Series<'_>>)> =
-            labels.into_iter().zip(groups.into_iter().chain(others)).collect();
-        plot::write(&plot::overlay::draw(&all)?, file)?;
+    for file in figure.files {
+        plot::write(&plot::overlay::draw_on(figure.page, figure.renames, &named)?, file)?;
         let drew = format!("drew {}", file.display());
         match args.format {
             DifferencesFormat::Text => outln!("{drew}"),
@@ -158,20 +174,18 @@ fn unfinished(sweep: &StoredSweep, label: &str) -> Option<Unfinished> {
     // Skip shards and `tune` searches, which by design run only some of the parameter combinations.
     let is_shard = Origin::read(folder).ok().flatten().is_some_and(|origin| origin.shard.is_some());
     let spec = sweep.spec.as_ref().filter(|_| !is_shard && !tune::is_search(sweep))?;
-    let (planned, ended) = (spec.runs().ok()?, ended_runs(&sweep.records, false));
-    let done = planned.iter().filter(|run| ended.contains_key(&run.identity())).count();
+    let extension = extension::read(folder).ok().flatten();
+    let missing = extension::missing_runs(extension.as_ref().unwrap_or(spec), &sweep.records).ok()?;
+    let done = spec.run_count() - extension::missing_runs(spec, &sweep.records).ok()?;
     let here = std::env::current_dir().ok();
     let start = spec.start(folder).filter(|start| Some(start) != here.as_ref());
-    let folder =
-        shell::path(&if start.is_some() { std::path::absolute(folder).ok()? } else { folder.to_owned() });
-    let command =
-        invocation::as_typed(&format!("{PROGRAM} sweep --spec {folder} --out {folder}"), start.as_deref());
-    (done < planned.len()).then(|| Unfinished {
-        sweep: label.to_owned(),
-        done,
-        planned: planned.len(),
-        command,
-    })
+    let folder = if start.is_some() { std::path::absolute(folder).ok()? } else { folder.to_owned() };
+    let command = match extension {
+        Some(extension) => extension.command(Some((spec, &folder.display().to_string()))),
+        None => format!("{PROGRAM} sweep --spec {0} --out {0}", shell::path(&folder)),
+    };
+    let command = invocation::as_typed(&command, start.as_deref());
+    (missing > 0).then(|| Unfinished { sweep: label.to_owned(), done, planned: done + missing, command })
 }
 
 /// Explains why two labelled sweeps have no configuration in common.

@@ -17,11 +17,11 @@ use bench_test::{errln, outln};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
-use super::compare::CompareArgs;
+use super::compare::{CompareArgs, Figure};
 use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
-use super::output::artifacts::{COMPARISON, LATENCY_FIT};
-use super::output::files::{Outputs, draw_figures, write_all};
+use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, LATENCY_FIT};
+use super::output::files::{Outputs, draw_figures, figures_folder, write_all};
 use super::{compare, output};
 
 /// Redraw the plots and the report of a sweep
@@ -81,8 +81,8 @@ struct PaperArgs {
     /// Leave out the title, how to read the plot, and the settings of the runs
     #[arg(long)]
     no_title: bool,
-    /// Give a series another name, or a part of its name such as "fanout 2"; may be repeated. Writes into
-    /// the folder figures, or the file of -o
+    /// Give a series another name, or a part of its name such as "fanout 2", or one of several sweeps; may
+    /// be repeated. Writes into the folder figures, or the file of -o
     #[arg(long, value_name = "OLD=NEW")]
     rename: Vec<Rename>,
     /// Leave other people's solutions out of the frontier. Writes into the folder figures, or the file of -o
@@ -170,24 +170,37 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
         )
     );
     ensure!(
-        args.plot.is_none() && !args.formats.given() && !args.paper.given(),
+        args.plot.is_none() && !args.formats.given(),
         UsageError::new(
-            "--plot, --format and figures for a paper apply to one sweep; leave them out to compare sweeps, or plot each \
-             one by itself"
+            "--plot and --format apply to one sweep; leave them out to compare sweeps, or plot each one by itself"
         )
     );
-    for (flag, is_given) in [("--x", args.axis.x.is_some()), ("--verbose", args.verbose)] {
+    for (flag, is_given) in
+        [("--x", args.axis.x.is_some()), ("--verbose", args.verbose), ("--no-others", args.paper.no_others)]
+    {
         if is_given {
             super::flags::no_effect::warn(flag, "when several sweeps are compared");
         }
     }
-    let beside_last = csvs.last().map(|last| csv_of(last).with_file_name(COMPARISON));
-    compare::run(&CompareArgs {
+    args.output.as_deref().map_or(Ok(()), plot::check_output)?;
+    let page = args.paper.page()?;
+    let last = csv_of(csvs.last().context("no sweep is given")?);
+    let files = match &args.output {
+        Some(file) => vec![file.clone()],
+        // A missing sweep is reported when it is read, and must not get a folder.
+        None if args.paper.given() && last.exists() => {
+            let folder = figures_folder(&Outputs::next_to(&last))?;
+            FIGURE_FORMATS.map(|format| folder.join(COMPARISON).with_extension(format)).into()
+        }
+        None => vec![last.with_file_name(COMPARISON)],
+    };
+    let compared = CompareArgs {
         csvs: csvs.to_vec(),
         format: compare::DifferencesFormat::Text,
-        output: args.output.clone().or(beside_last),
+        output: None,
         fail_on_regression: args.fail_on_regression,
         all: false,
         threshold: None,
-    })
+    };
+    compare::run_with(&compared, &Figure { files: &files, page, renames: &args.paper.rename })
 }

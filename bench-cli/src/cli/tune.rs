@@ -10,15 +10,17 @@ use bench_harness::plural::count;
 use bench_report::advice;
 use bench_report::advice::Described;
 use bench_sweep::analysis::advice::{Assessed, PROOF, Verdict, describe};
+use bench_sweep::analysis::compare::NEGLIGIBLE;
 use bench_sweep::analysis::{Advice, Metric, Series, Warning};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, StoredSweep};
 use bench_sweep::campaign::tune;
 use bench_sweep::campaign::tune::{Budget, Ending, Recommendation, TuneResult, TuneSpec};
+use bench_sweep::engine::Backend;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
-use bench_test::options::engine::EngineKind;
+use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::options::list::Choice;
 use bench_test::options::settings_args::SettingsArgs;
 use bench_test::options::usage::UsageError;
@@ -158,6 +160,9 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         return print_outlook(&spec, &options);
     }
     let mut screen = Screen::new(args.runs.detail());
+    if has_unknown_speed(&spec.sweep) {
+        screen.await_measurement();
+    }
     let found =
         tune::run_from(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
     if args.force && given.is_some() {
@@ -172,6 +177,11 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     output::write_reports(&found.searched, &directory, Extent::Files, &args.limits, &FormatArgs::default())?;
     print_tally(&found, given.as_ref());
     Ok(print_answer(&found, &spec, &directory))
+}
+
+/// Returns whether the duration of a run depends on the speed of the node program, as in simulated time.
+fn has_unknown_speed(sweep: &SweepSpec) -> bool {
+    sweep.backend() == Backend::Runner(ClockKind::Simulated)
 }
 
 impl TuneArgs {
@@ -246,13 +256,16 @@ fn timeouts_within(limits: &Limits, with_zero: bool) -> String {
 /// Prints the plan of the search, for `--dry-run`.
 fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Result<ExitCode> {
     let outlook = spec.outlook(options)?;
+    let duration = match has_unknown_speed(&spec.sweep) {
+        true => "the time depends on the node's speed".to_owned(),
+        false => format!("about {}", rounded(outlook.duration)),
+    };
     outln!(
-        "search: {} of {} configurations once, {} at a time on the {} engine, about {}",
+        "search: {} of {} configurations once, {} at a time on the {} engine, {duration}",
         outlook.first,
         outlook.grid,
         outlook.jobs,
-        outlook.engine,
-        rounded(outlook.duration)
+        outlook.engine
     );
     let end = match spec.budget {
         Some(Budget::Runs(runs)) => format!("up to {} with search and check", count(runs, "run")),
@@ -349,7 +362,7 @@ fn print_near_miss(
         one.verdict == Verdict::Unclear
             && one.runs > 1
             && one.configuration() != recommendation.configuration.configuration()
-            && score(one) < score(&recommendation.configuration)
+            && score(one) < score(&recommendation.configuration) * (1.0 - NEGLIGIBLE)
             && one.runs(series).iter().all(|record| spec.limits.are_met_by(record))
     };
     let assessed = Advice::on(series, spec.limits).assessed;

@@ -165,3 +165,38 @@ fn a_configuration_that_newly_fails_is_a_regression() {
     assert!(said.contains("hub at 400 ms: worse, since 1 of 2 runs failed, and none before"), "{said}");
     assert_eq!(compare("after.csv before").status.code(), Some(0));
 }
+
+#[test]
+fn several_sweeps_are_drawn_for_a_paper_under_other_names() {
+    let place = Place::new();
+    assert!(["v1", "v2"].iter().all(|out| small_sweep(&place, out, &[]).status.success()));
+    let plot = |flags: &str| bench(place.0.path(), &format!("plot v1 v2 {flags}"));
+    let output = plot("--rename hub=star --rename v2=new --width 84mm");
+    assert!(output.status.success(), "{}", stderr(&output));
+    let svg = fs::read_to_string(place.path("v2/figures/comparison.svg")).unwrap();
+    assert!(svg.contains(">star (v1)<") && svg.contains(">star (new)<") && svg.contains("mm\""), "{svg}");
+    let wrong = plot("--rename v3=new");
+    assert_eq!((wrong.status.code(), stdout(&wrong).as_str()), (Some(2), ""));
+}
+
+/// `sweep.toml` then has all timeouts with the larger number of repetitions, which no command asked for.
+#[test]
+fn a_sweep_that_its_next_command_extended_is_finished() {
+    let place = Place::new();
+    let said = stdout(&small_sweep(&place, "v1", &["--max-latency", "60ms"]));
+    let (_, next) =
+        said.lines().find(|line| line.starts_with("next: ")).unwrap().split_once(" sweep ").unwrap();
+    assert!(bench(place.0.path(), &format!("sweep {next}")).status.success());
+    let compare = || stdout(&bench(place.0.path(), "compare v1 v1"));
+    assert!(!compare().contains("unfinished"), "{}", compare());
+
+    let rows = records(&place.path("v1"));
+    fs::remove_file(place.path("v1/sweep.csv")).unwrap();
+    write_csv(&place.path("v1/sweep.csv"), &rows[..rows.len() - 1]);
+    let said = compare();
+    assert!(said.contains(&format!("{} of {} runs are done", rows.len() - 1, rows.len())), "{said}");
+    let (_, finish) = said.lines().nth(1).unwrap().split_once(" sweep ").unwrap();
+    assert!(bench(place.0.path(), &format!("sweep {finish}")).status.success());
+    assert_eq!(records(&place.path("v1")).len(), rows.len());
+    assert!(!compare().contains("unfinished"), "{}", compare());
+}

@@ -250,3 +250,36 @@ fn a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
     );
     assert_eq!(std::fs::read(&csv).unwrap(), before);
 }
+
+#[test]
+fn the_reports_lead_with_the_figures_of_the_terminal() {
+    let place = tempfile::tempdir().unwrap();
+    let said = stdout(&tune(place.path(), &["--max-latency", "500ms", "--seed", "1", "--repetitions", "4"]));
+    let figures = said.lines().find_map(|line| line.strip_prefix("  simulated: ")).unwrap();
+    let read = |name: &str| std::fs::read_to_string(place.path().join("out").join(name)).unwrap();
+    let summary = read("summary.md");
+    let first = summary.split("## Recommendation").nth(1).unwrap().lines().nth(4).unwrap();
+    assert!(first.starts_with("- confirmed by check-") && first.ends_with(figures), "{figures}\n{summary}");
+    assert!(read("report.html").contains("confirmed by check-"));
+    assert!(bench(place.path(), "plot out").status.success());
+    assert_eq!(read("summary.md"), summary);
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn a_node_that_ignores_the_timeout_gets_no_recommendation() {
+    if !common::tool::has(common::tool::Tool::Python) {
+        return;
+    }
+    let place = common::Place::new();
+    let tune = "tune --engine simulated --seed 1 --node-count 2 --time-limit 3 --recovery 2 --jobs 1 --out out \
+                --batch-timeout 50,100,800 --node-env BATCH_TIMEOUT_MS=200 --bin";
+    let output = bench(place.0.path(), &format!("{tune} {}", common::example_node("batching.py").display()));
+    let said = common::stderr(&output);
+    assert_eq!(output.status.code(), Some(1), "{said}");
+    assert!(said.contains("ignores the batch timeout") && said.contains("--node-args"), "{said}");
+    assert!(!stdout(&output).contains("recommended"));
+    assert_eq!(place.records().len(), 2);
+    // No time is estimated before a run has measured the node's speed.
+    assert!(said.contains("3 runs, 1 at a time; into out"), "{said}");
+}

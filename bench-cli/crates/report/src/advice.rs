@@ -7,6 +7,7 @@ use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::advice::{Assessed, NextSweep, Verdict};
 use bench_sweep::analysis::warning::ignores_timeout;
 use bench_sweep::analysis::{Advice, Series};
+use bench_sweep::campaign::tune::StoredCheck;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// The text shown instead of a recommendation if the node ignores its batch timeout.
@@ -51,6 +52,21 @@ pub fn answers(series: &[Series<'_>], limits: &[Limits], sweep: Option<Described
 }
 
 impl Answer {
+    /// Describes the checks of a `tune` search, the latest first. Returns `None` if there are none.
+    pub fn from_checks(checks: &[StoredCheck], limits: &Limits) -> Option<Answer> {
+        let finding = |StoredCheck { folder, configuration, is_confirmed }: &StoredCheck| {
+            let verdict = if *is_confirmed { "confirmed" } else { "not confirmed" };
+            format!("{verdict} by {folder}: {}", describe(configuration))
+        };
+        let others = "all other figures in this report are those of the search, without these fresh runs";
+        (!checks.is_empty()).then(|| Answer {
+            question: format!("What tune checked with fresh runs, for {limits}"),
+            findings: checks.iter().rev().map(finding).chain([others.to_owned()]).collect(),
+            is_met: checks.iter().any(|check| check.is_confirmed),
+            next: Vec::new(),
+        })
+    }
+
     /// Builds the answer for series that share their settings. `asked` holds the limits that follow-up
     /// commands pass to `--limit`.
     fn new(series: &[Series<'_>], limits: &Limits, sweep: Option<Described<'_>>, asked: &[Limits]) -> Answer {

@@ -14,7 +14,12 @@ use crate::summary::Part;
 use crate::{Sweep, advice, failures, runs, summary};
 
 /// Renders `summary.md`: the tables, the recommendations, the failed runs and the settings.
-pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
+pub fn summary(sweep: Sweep<'_>) -> String {
+    summary_with(sweep, None)
+}
+
+/// Like [`summary()`], with `first` before the other recommendations.
+pub fn summary_with(Sweep { records, axis, limits, .. }: Sweep<'_>, first: Option<&Answer>) -> String {
     let mut text = String::from("# Summary of the sweep\n\n");
     for Part { title, sheet, legend, remarks } in summary::parts(&Series::group_on(axis, records), limits) {
         let _ = writeln!(text, "## {title}\n");
@@ -23,7 +28,8 @@ pub fn summary(Sweep { records, axis, limits, .. }: Sweep<'_>) -> String {
         }
         text.push_str(&list(&remarks));
     }
-    let answers = advice::answers(&Series::group(records), limits, None);
+    let mut answers = advice::answers(&Series::group(records), limits, None);
+    answers.splice(..0, first.cloned());
     if !answers.is_empty() {
         text.push_str("## Recommendation\n\n");
     }

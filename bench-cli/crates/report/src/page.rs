@@ -30,12 +30,17 @@ const REFRESH_SECONDS: u32 = 3;
 
 /// Renders `report.html`.
 pub fn page(report: &SweepReport<'_>) -> String {
+    page_with(report, None)
+}
+
+/// Like [`page`], with `answer` before the other recommendations.
+pub fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
     let heading = heading(report.sweep.records);
     let (first, others): (Vec<&Picture>, Vec<&Picture>) =
         report.pictures.iter().partition(|picture| picture.name.ends_with(LEADING_PLOT));
     let sections = [
         ("failed", "Failed runs", failed(report.sweep.records)),
-        ("advice", "Recommendation", advice(report)),
+        ("advice", "Recommendation", advice(report, answer)),
         ("frontier", "Messages against latency", pictures(&first)),
         ("figures", "Measurements", Some(measurements(report))),
         ("pictures", "Plots", pictures(&others)),
@@ -172,10 +177,11 @@ fn measurements(report: &SweepReport<'_>) -> Markup {
     }
 }
 
-fn advice(report: &SweepReport<'_>) -> Option<Markup> {
+fn advice(report: &SweepReport<'_>, first: Option<&Answer>) -> Option<Markup> {
     let location = Location::new(Path::new(report.folder), report.sweep.spec);
     let sweep = report.sweep.spec.map(|spec| Described { spec, folder: Some(&location.folder) });
-    let answers = advice::answers(&Series::group(report.sweep.records), report.sweep.limits, sweep);
+    let mut answers = advice::answers(&Series::group(report.sweep.records), report.sweep.limits, sweep);
+    answers.splice(..0, first.cloned());
     if answers.is_empty() {
         return None;
     }

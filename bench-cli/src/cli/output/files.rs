@@ -4,11 +4,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_report;
+use bench_report::advice::Answer;
 use bench_report::plot::{Content, Recommended};
 use bench_report::{Picture, Sweep, SweepReport, data, markdown, page, plot};
 use bench_sweep::analysis::Series;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::folder::replace_file;
+use bench_sweep::campaign::tune;
 use bench_sweep::record::RunRecord;
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::spec::names::plain_name;
@@ -103,8 +105,12 @@ fn write_texts(
     formats: &FormatArgs,
 ) -> anyhow::Result<Vec<String>> {
     let records = report.sweep.records;
-    let mut files = vec![(REPORT, page::page(report))];
-    files.push((SUMMARY, markdown::summary(report.sweep)));
+    let searched_for = report.sweep.spec.and_then(|spec| spec.limits.first());
+    let checked = searched_for.and_then(|limits| {
+        Answer::from_checks(&tune::stored_checks(&outputs.folder, records, *limits), limits)
+    });
+    let mut files = vec![(REPORT, page::page_with(report, checked.as_ref()))];
+    files.push((SUMMARY, markdown::summary_with(report.sweep, checked.as_ref())));
     files.push((SUMMARY_CSV, data::summary(records)?));
     match data::fits(&Series::group_on(report.sweep.axis, records))? {
         Some(fits) => files.push((FITS_CSV, fits)),
@@ -123,13 +129,19 @@ fn write_texts(
 
 /// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched.
 pub(crate) fn draw_figures(content: Content<'_>, outputs: &Outputs) -> anyhow::Result<()> {
-    let folder = outputs.folder.join(FIGURES);
-    std::fs::create_dir_all(&folder)
-        .with_context(|| format!("cannot make the folder {}", folder.display()))?;
+    let folder = figures_folder(outputs)?;
     let pictures = draw_each(content, outputs);
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
     outln!("\nin {}: {}", folder.display(), listed(&pictures, &FIGURE_FORMATS));
     Ok(())
+}
+
+/// Creates the subfolder for publication figures, and returns its path.
+pub(crate) fn figures_folder(outputs: &Outputs) -> anyhow::Result<PathBuf> {
+    let folder = outputs.folder.join(FIGURES);
+    std::fs::create_dir_all(&folder)
+        .with_context(|| format!("cannot make the folder {}", folder.display()))?;
+    Ok(folder)
 }
 
 /// Formats the plots' names and extensions as `a, b (.svg, .png)`.

@@ -149,6 +149,7 @@ impl Screen {
         let (done, all) = (self.sweep.position(), self.sweep.length().unwrap_or_default());
         let seconds = record.measured.duration.as_secs_f64();
         self.spent += record.measured.duration;
+        self.needs_measurement = false;
         let running: Vec<Duration> = self.runs.values().map(ProgressBar::elapsed).collect();
         let each = self.spent.div_f64(done.max(1) as f64);
         let left = time_left(each, &running, all.saturating_sub(done) as usize, self.jobs);

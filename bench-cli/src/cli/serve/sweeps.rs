@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use bench_report::index::Listed;
+use bench_sweep::campaign::sweep::extension;
 use bench_sweep::campaign::sweep::folder::spec_in;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
 use bench_sweep::record::csv_file;
@@ -31,12 +32,18 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
         let has_none = is_running && fs::metadata(&csv).is_ok_and(|file| file.len() == 0);
         let records =
             if has_none { Ok(Vec::new()) } else { StoredSweep::rows(&csv).map(|sweep| sweep.records) };
+        let planned = match (extension::read(&folder), &records) {
+            (Ok(Some(asked)), Ok(records)) => {
+                extension::missing_runs(&asked, records).ok().map(|missing| records.len() + missing)
+            }
+            _ => spec_in(&folder).ok().flatten().map(|spec| spec.run_count()),
+        };
         // The files that the index page links to.
         let files = [REPORT, SUMMARY, CSV_FILE, LATENCIES_FILE, SPEC_FILE];
         entries.push(Listed {
             folder: relative.display().to_string(),
             records: records.map_err(|error| format!("{error:#}")),
-            planned: spec_in(&folder).ok().flatten().map(|spec| spec.run_count()),
+            planned,
             is_running,
             files: files.into_iter().filter(|name| folder.join(name).is_file()).map(str::to_owned).collect(),
         });

@@ -73,21 +73,16 @@ impl Axis {
         Axis::new(Scale::Linear, (0.0, end), even_ticks(0.0, end))
     }
 
-    /// Creates a logarithmic axis around the positive `values`, or around 1 to 10 if there are none. Ticks
-    /// are at 1, 2 and 5 times the powers of ten, or evenly spaced if that gives fewer than four.
+    /// Creates a logarithmic axis around the positive `values`, or around 1 to 10 if there are none. The
+    /// lowest tick is at or below the smallest value, so that every value can be read off.
     pub fn logarithmic(values: impl IntoIterator<Item = f64>) -> Axis {
         const PADDING: f64 = 1.25;
-        const MIN_TICKS: usize = 4;
-        /// An axis with more decades has ticks only at powers of ten.
-        const MAX_SUBDIVIDED_DECADES: i32 = 5;
+        let values = values.into_iter().filter(|value| *value > 0.0 && value.is_finite());
         let (min, max) = Spread::of(values).map_or((1.0, 10.0), |values| (values.min, values.max));
         let (start, end) = (min / PADDING, max * PADDING);
-        let (first, last) = (start.log10().floor() as i32, end.log10().ceil() as i32);
-        let digits: &[f64] = if last - first > MAX_SUBDIVIDED_DECADES { &[1.0] } else { &[1.0, 2.0, 5.0] };
-        let powers = (first..=last).map(|power| 10_f64.powi(power));
-        let ticks = powers.flat_map(|power| digits.iter().map(move |digit| digit * power));
-        let ticks: Vec<f64> = ticks.filter(|tick| (start..=end).contains(tick)).collect();
-        let ticks = if ticks.len() < MIN_TICKS { even_ticks(start, end) } else { ticks };
+        let mut ticks = round_values(start, end);
+        let start = ticks.iter().rfind(|tick| **tick <= min).map_or(start, |lowest| lowest.min(start));
+        ticks.retain(|tick| (start..=end).contains(tick));
         Axis::new(Scale::Logarithmic, (start, end), ticks)
     }
 
@@ -165,6 +160,28 @@ type Context<'a> = ChartContext<'a, SvgBackend, Cartesian2d<AxisCoord<'a>, AxisC
 /// Returns up to eight evenly spaced tick values between `start` and `end`, all of them round numbers.
 fn even_ticks(start: f64, end: f64) -> Vec<f64> {
     RangedCoordf64::from(start..end).key_points(8)
+}
+
+/// Returns the candidates for the ticks of a logarithmic axis in ascending order, beginning at or below
+/// `start`. The shorter the axis, the more of them each decade has.
+fn round_values(start: f64, end: f64) -> Vec<f64> {
+    let digits: &[f64] = match end / start {
+        ..4.0 => {
+            let mut ticks = even_ticks(start, end);
+            if let [first, second, ..] = ticks[..]
+                && 2.0 * first > second
+            {
+                ticks.insert(0, 2.0 * first - second);
+            }
+            return ticks;
+        }
+        ..15.0 => &[1.0, 1.5, 2.0, 3.0, 5.0, 7.0],
+        ..40.0 => &[1.0, 2.0, 3.0, 5.0],
+        ..30_000.0 => &[1.0, 2.0, 5.0],
+        _ => &[1.0],
+    };
+    let powers = (start.log10().floor() as i32..=end.log10().ceil() as i32).map(|power| 10_f64.powi(power));
+    powers.flat_map(|power| digits.iter().map(move |digit| digit * power)).collect()
 }
 
 fn format_tick(value: f64) -> String {
@@ -316,7 +333,7 @@ mod tests {
     #[test]
     fn ticks_are_round() {
         assert_eq!(labels(&Axis::linear(800.0)), ["0", "200", "400", "600", "800"]);
-        assert_eq!(labels(&Axis::logarithmic([0.3, 24.0, 7.0])), ["0.5", "1", "2", "5", "10", "20"]);
+        assert_eq!(labels(&Axis::logarithmic([0.3, 24.0, 7.0])), ["0.2", "0.5", "1", "2", "5", "10", "20"]);
         assert_eq!(labels(&Axis::logarithmic([300.0, 700.0])), ["300", "400", "500", "600", "700", "800"]);
         assert_eq!(labels(&Axis::logarithmic([0.6, 0.9])), ["0.5", "0.6", "0.7", "0.8", "0.9", "1", "1.1"]);
     }
@@ -324,7 +341,18 @@ mod tests {
     #[test]
     fn an_axis_of_many_powers_of_ten_has_no_other_ticks() {
         let axis = Axis::logarithmic([0.4, 20_000.0]);
-        assert_eq!(labels(&axis), ["1", "10", "100", "1000", "10\u{2009}000"]);
+        assert_eq!(labels(&axis), ["0.1", "1", "10", "100", "1000", "10\u{2009}000"]);
+    }
+
+    #[test]
+    fn the_smallest_value_has_a_tick_at_or_below_it() {
+        assert_eq!(labels(&Axis::logarithmic([1.6, 14.0])), ["1.5", "2", "3", "5", "7", "10", "15"]);
+        for (low, span) in (0..60).flat_map(|low| (0..60).map(move |span| (low, span))) {
+            let min = 0.01 * 1.23_f64.powi(low);
+            let Axis { start, ticks, .. } = Axis::logarithmic([min, min * 1.2_f64.powi(span)]);
+            assert!(0.0 < start && start <= ticks[0].value && ticks[0].value <= min, "{min}: {ticks:?}");
+            assert!((3..=16).contains(&ticks.len()), "{min}: {ticks:?}");
+        }
     }
 
     #[test]

@@ -10,7 +10,7 @@ use super::axes::{self, Axes, Axis};
 use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
-use super::recommended::Recommended;
+use super::recommended::{self, Recommended};
 use super::style::{self, Look};
 use bench_sweep::analysis::Series;
 use bench_sweep::record::Distribution;
@@ -132,11 +132,9 @@ impl<'a> DistributionPanel<'a> {
             chart.line(&line, curve.look, 1.8);
             chart.avoid_line(&line);
         }
-        for curve in &self.curves {
-            if let Some(one) = curve.recommended {
-                one.mark(chart, (curve.percentiles[50], 50.0));
-            }
-        }
+        let stars =
+            self.curves.iter().filter_map(|curve| Some((curve.recommended?, (curve.percentiles[50], 50.0))));
+        recommended::draw_stars(chart, &stars.collect::<Vec<_>>(), &[]);
     }
 }
 

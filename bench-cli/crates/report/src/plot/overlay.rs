@@ -9,6 +9,7 @@ use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::page::Page;
+use super::rename::{self, Rename};
 use super::runs::{self, RunPoint, note};
 use super::style::{self, Look};
 use bench_harness::plural::count;
@@ -17,6 +18,8 @@ use bench_sweep::record::RunRecord;
 
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (420, 420);
+/// The height of each chart in a column of a paper, at which all three fit on a page.
+const STACKED_HEIGHT: i32 = 200;
 /// The metric of each chart.
 const FIGURES: [Metric; 3] = [Metric::P50, Metric::Max, Metric::MsgsPerOp];
 
@@ -25,11 +28,22 @@ const FIGURES: [Metric; 3] = [Metric::P50, Metric::Max, Metric::MsgsPerOp];
 /// # Errors
 /// If no run is ok.
 pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
+    draw_on(Page::SCREEN, &[], sweeps)
+}
+
+/// Like [`draw`], on `page` and with renamed series.
+///
+/// # Errors
+/// As [`draw`] and [`rename::across_sweeps`].
+pub fn draw_on(
+    page: Page,
+    renames: &[Rename],
+    sweeps: &[(String, Vec<Series<'_>>)],
+) -> anyhow::Result<String> {
     let all = || sweeps.iter().flat_map(|(_, series)| series);
-    let series = sweeps.iter().flat_map(|(sweep, series)| {
-        series.iter().map(move |series| (format!("{} ({sweep})", series.name), series))
-    });
-    let curves: Vec<SweepCurve<'_>> = series
+    let curves: Vec<SweepCurve<'_>> = rename::across_sweeps(renames, sweeps)?
+        .into_iter()
+        .zip(all())
         .zip(style::of_series(all()))
         .map(|((name, series), look)| SweepCurve::new(name, series, look))
         .collect();
@@ -39,23 +53,28 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
     let max_points = runs::points_per_group(curves.len() * FIGURES.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
     let layout = Layout {
-        page: Page::SCREEN,
+        page,
         title: "Sweeps compared",
         subtitle: &["Points are runs; lines join the medians.", runs::thinning_notice(sizes, max_points)],
         footer: layout::settings(all()),
     };
     let legend = Legend::column(curves.iter().map(SweepCurve::entry));
     let x_title = all().next().map_or_else(String::new, Series::axis_title);
-    let size = (
-        FIGURES.len() as i32 * (axes::LEFT + CHART.0 + MARGIN) - MARGIN,
-        legend.height() + CHART_TITLE + CHART.1 + axes::BELOW,
-    );
-    Ok(layout.draw(size, |canvas, top| {
+    // The charts are side by side on a screen, and stacked in a column of a paper.
+    let charts_count = FIGURES.len() as i32;
+    let columns = if page.width().is_some() { 1 } else { charts_count };
+    let total_width = layout::width(page, columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN);
+    let width = (total_width + MARGIN) / columns - MARGIN - axes::LEFT;
+    let height = if columns == 1 { STACKED_HEIGHT } else { CHART.1 };
+    let row_height = CHART_TITLE + height + axes::BELOW;
+    Ok(layout.draw((total_width, legend.height() + charts_count / columns * row_height), |canvas, top| {
         legend.draw(canvas, (MARGIN, top));
         let top = top + legend.height() + CHART_TITLE;
-        let charts = charts(&curves, top, &x_title);
-        for (index, (title, axes)) in charts.into_iter().enumerate() {
-            layout::chart_title(canvas, (axes.left, top), &title);
+        for (index, (title, x, y)) in charts(&curves, &x_title).into_iter().enumerate() {
+            let (column, row) = (index as i32 % columns, index as i32 / columns);
+            let left = MARGIN + axes::LEFT + column * (MARGIN + axes::LEFT + width);
+            let axes = Axes { left, top: top + row * row_height, width, height, x, y };
+            layout::chart_title(canvas, (left, axes.top), &title);
             let mut chart = Chart::new(canvas, axes);
             for curve in &curves {
                 curve.draw(&mut chart, (index, max_points));
@@ -66,7 +85,7 @@ pub fn draw(sweeps: &[(String, Vec<Series<'_>>)]) -> anyhow::Result<String> {
 
 /// Returns the title and axes of each chart. The two latency charts share a y range, so that they can be
 /// compared. The y axes are logarithmic, so that one slow series does not flatten the others.
-fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes); FIGURES.len()] {
+fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); FIGURES.len()] {
     let values = |figures: &[Metric]| -> Vec<(f64, f64)> {
         let indices = (0..FIGURES.len()).filter(|&index| figures.contains(&FIGURES[index]));
         indices
@@ -87,9 +106,7 @@ fn charts(curves: &[SweepCurve<'_>], top: i32, x_title: &str) -> [(String, Axes)
                 y(&[Metric::P50, Metric::Max]).titled(format!("{name} (ms)")),
             ),
         };
-        let left = MARGIN + axes::LEFT + index as i32 * (MARGIN + axes::LEFT + CHART.0);
-        let x = Axis::linear(longest).titled(x_title);
-        (title, Axes { left, top, width: CHART.0, height: CHART.1, x, y })
+        (title, Axis::linear(longest).titled(x_title), y)
     })
 }
 

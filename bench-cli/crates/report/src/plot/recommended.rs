@@ -5,11 +5,15 @@ use super::chart::Chart;
 use super::labels::Labels;
 use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
-use super::shapes::Point;
+use super::shapes::{self, Point};
 use super::style::INK;
 use bench_sweep::analysis::warning::ignores_timeout;
 use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::spec::Limits;
+
+/// Pixels around a star's centre that labels leave free.
+const STAR_RADIUS: f64 = 9.0;
+const LABEL_SIZE: i32 = 13;
 
 /// The configuration with the fewest messages among those that meet the limits.
 #[derive(Clone, Debug, PartialEq)]
@@ -62,16 +66,30 @@ impl Recommended {
 
     /// Draws a star at a position, and a label if there is free space.
     pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Position) {
-        labels.avoid(at, 9.0);
-        labels.write(canvas, (at, f64::INFINITY), &self.label, 13, INK);
+        labels.avoid(at, STAR_RADIUS);
+        labels.write(canvas, (at, f64::INFINITY), &self.label, LABEL_SIZE, INK);
         canvas.star(at);
     }
 
-    /// Like [`Recommended::draw`], at a data point of a chart.
-    pub(super) fn mark(&self, chart: &mut Chart<'_>, at: Point) {
-        let at = chart.position(at);
-        self.draw(chart.canvas, &mut chart.labels, at);
+    /// Returns the label, preceded by the parts of the series' name that tell it from the `others` in a chart.
+    fn label_among(&self, others: &[&str]) -> String {
+        let is_shared = |part: &str| others.iter().all(|name| name.split(", ").any(|other| other == part));
+        let own: Vec<&str> = self.series.split(", ").filter(|part| !is_shared(part)).collect();
+        if own.is_empty() { self.label.clone() } else { format!("{}: {}", own.join(", "), self.label) }
     }
+}
+
+/// Draws labelled stars at data points. `names` are those of all series in the chart.
+pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)], names: &[&str]) {
+    // Reserve the places of all stars first, so that no star is drawn over the label of another.
+    stars.iter().for_each(|&(_, at)| chart.avoid(at, STAR_RADIUS));
+    for &(one, at) in stars {
+        // A narrow chart may have no room for the series' name.
+        if !chart.label(at, f64::INFINITY, &one.label_among(names), LABEL_SIZE, INK) {
+            chart.label(at, f64::INFINITY, &one.label, LABEL_SIZE, INK);
+        }
+    }
+    chart.draw(stars.iter().map(|&(_, at)| shapes::star(at)));
 }
 
 /// Draws a star for each recommended configuration, at the median of its runs. If a series occurs in `groups`
@@ -84,13 +102,14 @@ pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, 
     for at in chart.thin(&points, MAX_OBSTACLES) {
         chart.avoid(at, 4.0);
     }
-    for one in all {
-        let Some((_, runs)) = groups.iter().find(|(series, _)| series.name == one.series) else { continue };
+    let position = |one: &Recommended| {
+        let (_, runs) = groups.iter().find(|(series, _)| series.name == one.series)?;
         let own: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == one.x).copied().collect();
-        if let Some(&at) = runs::medians(&own).first() {
-            one.mark(chart, at);
-        }
-    }
+        runs::medians(&own).first().copied()
+    };
+    let stars: Vec<_> = all.iter().filter_map(|one| Some((one, position(one)?))).collect();
+    let names: Vec<&str> = groups.iter().map(|(series, _)| series.name.as_str()).collect();
+    draw_stars(chart, &stars, &names);
 }
 
 #[cfg(test)]
@@ -143,5 +162,18 @@ mod tests {
         let grid = [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
         let expected = ["hub, 5 nodes", "hub, 25 nodes"].map(|series| of(series, "100 ms for 3e"));
         assert_eq!(labels(&grid, &Limits::CHALLENGES[1..]), expected);
+    }
+
+    #[test]
+    fn among_several_series_a_star_names_its_own() {
+        let grid = [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
+        let series = Series::group(&grid);
+        let recommended = Recommended::all(&series, &Limits::CHALLENGES[1..]);
+        for (name, _, draw) in PLOTS.iter().filter(|(name, ..)| ["msgs-per-op", "frontier"].contains(name)) {
+            let svg = draw(Content { recommended: &recommended, ..Content::of(&series) }).unwrap();
+            for label in [">5 nodes: 100 ms for 3e<", ">25 nodes: 100 ms for 3e<"] {
+                assert!(svg.contains(label), "{name}: {label}");
+            }
+        }
     }
 }

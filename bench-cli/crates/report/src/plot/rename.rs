@@ -31,31 +31,75 @@ impl FromStr for Rename {
 /// # Errors
 /// If a rename has no effect, or two series would get the same name.
 pub fn apply(renames: &[Rename], series: &mut [Series<'_>]) -> Result<(), UsageError> {
-    let mut is_used = vec![false; renames.len()];
-    let mut replace = |text: &str| {
-        let index = renames.iter().position(|rename| rename.old == text)?;
-        is_used[index] = true;
-        Some(renames[index].new.clone())
-    };
-    let renamed = |Series { name, .. }: &Series<'_>| {
-        replace(name).unwrap_or_else(|| {
-            let parts = name.split(", ").map(|part| replace(part).unwrap_or_else(|| part.to_owned()));
-            parts.collect::<Vec<_>>().join(", ")
-        })
-    };
-    let names: Vec<String> = series.iter().map(renamed).collect();
-    if let Some((Rename { old, .. }, _)) = renames.iter().zip(is_used).find(|(_, is_used)| !is_used) {
-        let known: Vec<String> = series.iter().map(|series| format!("{:?}", series.name)).collect();
-        return Err(UsageError::new(format!(
-            "--rename: no series is called {old:?}, or it is renamed twice; the series are {}",
-            first_names(&known, 8)
-        )));
-    }
-    if distinct(&names).len() < names.len() {
-        return Err(UsageError::new("--rename gives two series the same name; choose different names"));
-    }
+    let mut renamer = Renamer::new(renames);
+    let names: Vec<String> = series.iter().map(|series| renamer.series(&series.name)).collect();
+    renamer.ensure_valid(series.iter().map(|series| series.name.clone()), &names)?;
     series.iter_mut().zip(names).for_each(|(series, name)| series.name = name);
     Ok(())
+}
+
+/// Returns the name of each series of `sweeps`, in the form `series (sweep)`. A rename replaces such a name,
+/// or its series, or its sweep.
+///
+/// # Errors
+/// As [`apply`].
+pub fn across_sweeps(
+    renames: &[Rename],
+    sweeps: &[(String, Vec<Series<'_>>)],
+) -> Result<Vec<String>, UsageError> {
+    let all = || sweeps.iter().flat_map(|(sweep, series)| series.iter().map(move |one| (&one.name, sweep)));
+    let join = |series: &str, sweep: &str| format!("{series} ({sweep})");
+    let mut renamer = Renamer::new(renames);
+    let renamed = |(series, sweep): (&String, &String)| {
+        renamer.replace(&join(series, sweep)).unwrap_or_else(|| {
+            join(&renamer.series(series), &renamer.replace(sweep).unwrap_or_else(|| sweep.clone()))
+        })
+    };
+    let names: Vec<String> = all().map(renamed).collect();
+    renamer.ensure_valid(all().map(|(series, sweep)| join(series, sweep)), &names)?;
+    Ok(names)
+}
+
+/// Applies renames, and records which of them had an effect.
+struct Renamer<'a> {
+    renames: &'a [Rename],
+    is_used: Vec<bool>,
+}
+
+impl Renamer<'_> {
+    fn new(renames: &[Rename]) -> Renamer<'_> {
+        Renamer { renames, is_used: vec![false; renames.len()] }
+    }
+
+    fn replace(&mut self, text: &str) -> Option<String> {
+        let index = self.renames.iter().position(|rename| rename.old == text)?;
+        self.is_used[index] = true;
+        Some(self.renames[index].new.clone())
+    }
+
+    /// Replaces the whole name of a series, or else its parts.
+    fn series(&mut self, name: &str) -> String {
+        self.replace(name).unwrap_or_else(|| {
+            let parts = name.split(", ").map(|part| self.replace(part).unwrap_or_else(|| part.to_owned()));
+            parts.collect::<Vec<_>>().join(", ")
+        })
+    }
+
+    /// Fails if a rename had no effect, or the renames made two of the `old` names equal.
+    fn ensure_valid(&self, old: impl Iterator<Item = String>, new: &[String]) -> Result<(), UsageError> {
+        let known: Vec<String> = old.map(|name| format!("{name:?}")).collect();
+        if let Some(unused) = self.is_used.iter().position(|is_used| !is_used) {
+            return Err(UsageError::new(format!(
+                "--rename: no series is called {:?}, or it is renamed twice; the series are {}",
+                self.renames[unused].old,
+                first_names(&known, 8)
+            )));
+        }
+        if distinct(new).len() < distinct(&known).len() {
+            return Err(UsageError::new("--rename gives two series the same name; choose different names"));
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]
@@ -85,5 +129,19 @@ mod tests {
         assert!(renamed(&["hub=x", "hub=y"]).unwrap_err().contains("renamed twice"));
         assert!(renamed(&["5 nodes=9 nodes"]).unwrap_err().contains("the same name"));
         assert!(["hub", "=x", "hub="].iter().all(|text| text.parse::<Rename>().is_err()));
+    }
+
+    #[test]
+    fn of_several_sweeps_the_series_the_sweep_or_both_are_renamed() {
+        let records = [with_nodes(5, 50, 1)];
+        let sweeps = ["v1", "v2"].map(|name| (name.to_owned(), Series::group(&records)));
+        let renamed = |texts: &[&str]| {
+            let renames: Vec<Rename> = texts.iter().map(|text| text.parse().unwrap()).collect();
+            across_sweeps(&renames, &sweeps).map_err(|error| error.to_string())
+        };
+        assert_eq!(renamed(&["hub=star", "v2=new"]).unwrap(), ["star (v1)", "star (new)"]);
+        assert_eq!(renamed(&["hub (v1)=Baseline"]).unwrap(), ["Baseline", "hub (v2)"]);
+        assert!(renamed(&["v3=x"]).unwrap_err().contains("\"hub (v1)\", \"hub (v2)\""));
+        assert!(renamed(&["v1=v2"]).unwrap_err().contains("the same name"));
     }
 }

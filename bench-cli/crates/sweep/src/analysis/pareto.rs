@@ -96,6 +96,17 @@ pub struct Standing<'a> {
 /// Computes the standing of every configuration, in series order. Only configurations with the same engine,
 /// network, workload and faults compete with each other.
 pub fn standings<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
+    rank(series, front)
+}
+
+/// Like [`standings`], but compares the medians as measured. These are the fronts that a reader sees in a
+/// plot; with few repetitions, those of [`standings`] also contain configurations that are visibly behind.
+pub fn standings_of_medians<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
+    rank(series, |_, behind| behind.iter().map(|is_behind| !is_behind).collect())
+}
+
+/// Computes the standings. `front` has the contract of the function [`front`].
+fn rank<'a>(series: &[Series<'a>], front: fn([&MetricStats; 2], &[bool]) -> Vec<bool>) -> Vec<Standing<'a>> {
     let mut all = Vec::new();
     // Group the competing configurations, each with its index in `all`.
     let mut comparable: HashMap<_, Vec<(usize, Sample)>> = HashMap::new();

@@ -22,6 +22,7 @@ use super::recommended::Recommended;
 use super::runs::{self, nothing_to_draw};
 use super::shapes;
 use super::style::{self, INK, Look, MUTED};
+use bench_harness::plural::{are, count};
 use bench_sweep::analysis::pareto;
 use bench_sweep::analysis::pareto::{FrontLatency, Fronts};
 use bench_sweep::analysis::published::{Published, best_known};
@@ -140,7 +141,7 @@ struct Scene<'a> {
 
 impl<'a> Scene<'a> {
     fn new(Content { series, limits, recommended, page }: Content<'a>) -> anyhow::Result<Scene<'a>> {
-        let mut standings = pareto::standings(series);
+        let mut standings = pareto::standings_of_medians(series);
         let is_dominated = |fronts: Fronts| !fronts.median || !fronts.max;
         // If every configuration is on the front, rings add no information.
         let is_informative = standings.iter().filter_map(|standing| standing.fronts).any(is_dominated);
@@ -162,11 +163,8 @@ impl<'a> Scene<'a> {
         let has_others = page.has_others && !Series::challenges(series).is_empty();
         let published = if has_others { best_known() } else { Vec::new() };
         let front = match pareto::fronts(series) {
-            0 | 1 => "Pareto front: no other configuration is significantly better",
-            _ => {
-                "Pareto front of each network, workload and set of faults: \
-                 no other configuration is significantly better"
-            }
+            0 | 1 => "Pareto front of the medians",
+            _ => "Pareto front of the medians, for each network, workload and set of faults",
         };
         Ok(Scene { curves, rows, cluster, limits, recommended, published, front })
     }
@@ -178,6 +176,14 @@ impl<'a> Scene<'a> {
             "Lower left is better. Small points are runs; large points are medians, \
              joined in order of {words}."
         )];
+        let undecided = pareto::standings(series).iter().filter(|one| one.is_kept_by_noise).count();
+        if undecided > 0 {
+            lines.push(format!(
+                "{} without a ring {} not significantly behind the front; more repetitions may decide.",
+                count(undecided, "configuration"),
+                are(undecided)
+            ));
+        }
         if self.rows.len() > 1 {
             lines.push("Grey points are the medians of the series in other rows.".to_owned());
         }
@@ -371,6 +377,24 @@ mod tests {
                 .unwrap_err()
                 .to_string()
                 .contains("nothing to draw")
+        );
+    }
+
+    /// Two noisy runs do not prove that 100 ms is worse than 50 ms, but a reader sees that its median is.
+    #[test]
+    fn a_configuration_behind_the_front_has_no_ring() {
+        let run = |(timeout, repetition, max)| bench_sweep::examples::with_max(timeout, repetition, max);
+        let mut records = [(50, 1, 500), (50, 2, 900), (100, 1, 600), (100, 2, 1000)].map(run);
+        for record in &mut records {
+            record.figures_mut().msgs_per_op = Some(3.0);
+            record.stable_mut().p50 = record.stable_mut().max / 2;
+        }
+        let series = Series::group(&records);
+        let scene = Scene::new(Content::of(&series)).unwrap();
+        let rings: Vec<_> = scene.curves[0].fronts.iter().map(|(x, fronts)| (*x, fronts.name())).collect();
+        assert_eq!(rings, [(50.0, "both"), (100.0, "neither")]);
+        assert!(
+            scene.subtitle(&series)[1].starts_with("1 configuration without a ring is not significantly")
         );
     }
 }

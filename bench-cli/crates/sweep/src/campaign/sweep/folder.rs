@@ -11,6 +11,7 @@ use bench_test::options::engine::EngineKind;
 use bench_test::text;
 use serde::de::DeserializeOwned;
 
+use super::extension::{self, EXTENSION_FILE};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::csv_file::Rows;
 use crate::record::{RunRecord, csv_file, distribution};
@@ -133,8 +134,15 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
             // `replace_file` may have left a temporary `.new` file.
             let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let name = name.strip_suffix(".new").unwrap_or(&name);
-            let own =
-                [CSV_FILE, SPEC_FILE, ORIGIN_FILE, distribution::LATENCIES_FILE, RUNS_FOLDER, COPY_FOLDER];
+            let own = [
+                CSV_FILE,
+                SPEC_FILE,
+                EXTENSION_FILE,
+                ORIGIN_FILE,
+                distribution::LATENCIES_FILE,
+                RUNS_FOLDER,
+                COPY_FOLDER,
+            ];
             !own.contains(&name)
         };
         others.extend(files_in(part).into_iter().filter(is_other));
@@ -208,18 +216,23 @@ pub fn engine_in(folder: &Path) -> Option<EngineKind> {
 
 /// Reads the `sweep.toml` in `folder`. Returns `None` if the file does not exist.
 pub fn spec_in(folder: &Path) -> anyhow::Result<Option<SweepSpec>> {
-    let path = folder.join(SPEC_FILE);
+    read_spec(&folder.join(SPEC_FILE))
+}
+
+/// Reads a spec that a sweep has stored. Returns `None` if the file does not exist.
+pub(super) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
     if !path.exists() {
         return Ok(None);
     }
     // A stored spec is complete, so the default engine and seed are never used.
-    let spec = SpecFile::read(&path)?.resolve(EngineKind::Embedded, 0);
+    let spec = SpecFile::read(path)?.resolve(EngineKind::Embedded, 0);
     spec.map(Some).with_context(|| format!("{} does not describe a sweep", path.display()))
 }
 
 /// Writes `sweep.toml` atomically. `is_whole` selects the header comment: true if the sweep runs the whole
-/// grid, false if `tune` chooses runs from it.
+/// grid, false if `tune` chooses runs from it. Removes the [`extension`] of the previous spec.
 pub(crate) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole: bool) -> anyhow::Result<()> {
+    extension::remove(folder)?;
     let path = folder.join(SPEC_FILE);
     let heading = if is_whole {
         format!(

@@ -6,6 +6,7 @@
 //! ```
 
 mod checks;
+pub mod extension;
 pub mod folder;
 mod ignored;
 mod kept_node;

@@ -9,7 +9,8 @@ use bench_test::process::orphans;
 use super::origin::Origin;
 use super::resume::Remaining;
 use super::{
-    CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, folder, kept_node, resume,
+    CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder, kept_node,
+    resume,
 };
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
@@ -31,6 +32,8 @@ pub(super) struct Prepared {
 pub(super) struct Work {
     /// The spec, extended to cover the runs already in the folder.
     pub spec: SweepSpec,
+    /// The part of `spec` that was asked for, unless all of it was.
+    extension: Option<SweepSpec>,
     pub remaining: Remaining,
     /// How many runs were asked for.
     pub planned: usize,
@@ -108,11 +111,16 @@ impl Work {
                     spec.clone()
                 }
             };
+            let (is_whole, mut extension) = (chosen.is_none(), None);
             let mut plan = chosen.map_or_else(|| spec.runs_of(options.shard), Ok)?;
             // Add the stored spec's values to the grid, but only for an unsharded sweep. Changing a shard's
             // grid would change which runs belong to that shard.
             if let Some(before) = before.filter(|_| options.shard.is_none()) {
+                let wanted = spec.clone();
                 spec = resume::covering(&before, spec);
+                if is_whole {
+                    extension = extension::after(directory, (wanted, &spec), records)?;
+                }
                 plan.iter_mut().for_each(|run| run.label = spec.label_of(run.strategy));
             }
             let retry = *existing == Existing::RetryFailed;
@@ -140,7 +148,7 @@ impl Work {
             let node = spec.backend().spawns_process().then_some(program.as_path());
             let origin = origin(options, (node, users), there, records.is_empty())?;
             let (planned, remaining) = (plan.len(), resume::remaining(plan, records, retry));
-            anyhow::Ok(Work { spec, remaining, planned, origin, upgraded })
+            anyhow::Ok(Work { spec, extension, remaining, planned, origin, upgraded })
         };
         work().with_context(|| CannotResume(directory.join(CSV_FILE)))
     }
@@ -192,6 +200,9 @@ impl Prepared {
         folder::label(&mut records, &work.spec);
         folder::add_distributions(&mut records, directory);
         folder::write_spec(directory, &work.spec, is_whole)?;
+        if let Some(asked) = &work.extension {
+            extension::write(directory, asked)?;
+        }
         if let Some(origin) = &work.origin {
             origin.write(directory)?;
         }

@@ -1,16 +1,16 @@
 //! Checks the best configuration found so far (the leader) by running it again with new seeds. Each check
 //! writes to its own `check-N` folder.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::progress::{Measured, recent_duration};
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
 use crate::analysis::{Advice, Metric, Series, Warning};
-use crate::campaign::sweep::{self, Event, Observer, Options, folder};
+use crate::campaign::sweep::{self, Event, Observer, Options, StoredSweep, folder};
 use crate::record::RunRecord;
-use crate::spec::SweepSpec;
+use crate::spec::{Limits, SweepSpec};
 
 /// The number of runs in the first batch of a check.
 const FIRST_CHECK_RUNS: u32 = 4;
@@ -29,7 +29,7 @@ impl Tuner<'_> {
     pub(super) fn check(&mut self, leader: usize, observer: &mut impl Observer) -> anyhow::Result<Check> {
         let candidate = self.race.candidates[leader].clone();
         let Some(found) = &candidate.assessed else { return Ok(Check::Refuted) };
-        self.report(0, observer)?;
+        self.report(0, Some(leader), observer)?;
         observer.on(Event::Noted(&format!("check: {}", describe(found))))?;
         let mut sweep =
             self.race.space.sweep_of(std::iter::once(&candidate.point), self.spec.sweep.grid.repetitions);
@@ -38,9 +38,7 @@ impl Tuner<'_> {
         let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
         sweep.seed = sweep.seed.wrapping_sub(earlier);
         let options = Options { directory: self.check_folder(&sweep)?, ..self.options.clone() };
-        let keep = |records: &[RunRecord]| {
-            records.iter().all(|record| !is_evidence(record) || self.spec.limits.are_met_by(record))
-        };
+        let keep = |records: &[RunRecord]| are_within(&self.spec.limits, records);
         // Start with a few runs and keep doubling, since a bad configuration usually fails early.
         let all = sweep.grid.repetitions;
         sweep.grid.repetitions = all.min(FIRST_CHECK_RUNS);
@@ -59,9 +57,8 @@ impl Tuner<'_> {
         for warning in Warning::timing(&Series::group(&ended.records)) {
             observer.on(Event::Warned(&format!("warning: {warning}")))?;
         }
-        let assessed = self.assess(&ended.records, is_other_engine);
-        let evidence = ended.records.iter().filter(|record| is_evidence(record)).count();
-        let is_proof = evidence >= PROOF && keep(&ended.records);
+        let assessed = assess(self.race.records(), &ended.records, self.spec.limits);
+        let is_proof = is_proof(&self.spec.limits, &ended.records);
         let missed = self.missed_by(&ended.records);
         let is_undecided = is_cut && keep(&ended.records);
         self.race.checked += ended.records.len();
@@ -94,21 +91,6 @@ impl Tuner<'_> {
         records.iter().filter(|record| is_evidence(record)).map(over).fold(0.0, f64::max)
     }
 
-    /// Assesses whether a configuration meets the limits, from the runs of its check. Its runs from the
-    /// search count as well, unless the check used another engine.
-    fn assess(&self, checked: &[RunRecord], is_other_engine: bool) -> Option<Assessed> {
-        let searched = self.race.records().filter(|_| !is_other_engine).cloned();
-        // The race and the check use different seeds, so no run is counted twice.
-        let records: Vec<RunRecord> = searched.chain(checked.iter().cloned()).collect();
-        let run = &checked.first()?.run;
-        Series::group(&records).into_iter().find_map(|series| {
-            let is_own = |record: &&RunRecord| record.run == *run;
-            let x = series.records.iter().copied().find(is_own).and_then(|own| series.x(own))?;
-            let assessed = Advice::on(std::slice::from_ref(&series), self.spec.limits).assessed;
-            assessed.into_iter().find(|one| one.x == x)
-        })
-    }
-
     /// Returns the first `check-N` folder that is unused or already holds this check.
     fn check_folder(&self, sweep: &SweepSpec) -> anyhow::Result<PathBuf> {
         let mut number = 1;
@@ -139,6 +121,58 @@ impl Tuner<'_> {
     fn numbered_check(&self, number: u32) -> PathBuf {
         self.options.directory.join(folder_name(number))
     }
+}
+
+/// Returns whether every undisturbed run met the limits.
+fn are_within(limits: &Limits, records: &[RunRecord]) -> bool {
+    records.iter().all(|record| !is_evidence(record) || limits.are_met_by(record))
+}
+
+/// Returns whether so many runs met the limits that their scatter does not matter.
+fn is_proof(limits: &Limits, records: &[RunRecord]) -> bool {
+    records.iter().filter(|record| is_evidence(record)).count() >= PROOF && are_within(limits, records)
+}
+
+/// Assesses whether a configuration meets the limits, from the runs of its check. The `searched` runs count
+/// as well, unless the check used another engine.
+fn assess<'a>(
+    searched: impl Iterator<Item = &'a RunRecord>,
+    checked: &[RunRecord],
+    limits: Limits,
+) -> Option<Assessed> {
+    let run = &checked.first()?.run;
+    let searched = searched.filter(|record| record.run.engine == run.engine).cloned();
+    // The race and the check use different seeds, so no run is counted twice.
+    let records: Vec<RunRecord> = searched.chain(checked.iter().cloned()).collect();
+    Series::group(&records).into_iter().find_map(|series| {
+        let is_own = |record: &&RunRecord| record.run == *run;
+        let x = series.records.iter().copied().find(is_own).and_then(|own| series.x(own))?;
+        let assessed = Advice::on(std::slice::from_ref(&series), limits).assessed;
+        assessed.into_iter().find(|one| one.x == x)
+    })
+}
+
+/// A check that is stored in the folder of a search.
+#[derive(Clone, Debug)]
+pub struct StoredCheck {
+    /// The name of the check's folder.
+    pub folder: String,
+    /// The configuration, with the predictions from the runs of the search and of the check.
+    pub configuration: Assessed,
+    pub is_confirmed: bool,
+}
+
+/// Reads the checks of the search in `directory`, whose own runs are `searched`, and assesses them as the
+/// search did. A folder that holds no search has none.
+pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -> Vec<StoredCheck> {
+    let folders = (1..).map(folder_name).take_while(|name| directory.join(name).is_dir());
+    let read = |folder: String| {
+        let checked = StoredSweep::read(&directory.join(&folder)).ok()?.records;
+        let configuration = assess(searched.iter(), &checked, limits)?;
+        let is_confirmed = configuration.verdict == Verdict::Pass || is_proof(&limits, &checked);
+        Some(StoredCheck { folder, configuration, is_confirmed })
+    };
+    folders.filter_map(read).collect()
 }
 
 pub(super) fn folder_name(number: u32) -> String {

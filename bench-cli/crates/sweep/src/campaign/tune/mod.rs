@@ -39,6 +39,7 @@ use bench_test::parallel::cores;
 
 pub use self::budget::Budget;
 use self::check::Check;
+pub use self::check::{StoredCheck, stored_checks};
 use self::race::{Cost, Race};
 use self::space::Space;
 use super::sweep;

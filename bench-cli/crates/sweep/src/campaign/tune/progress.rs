@@ -42,8 +42,13 @@ impl Tuner<'_> {
     }
 
     /// Reports the number of runs so far and the best result. `pending` is the number of runs that are about
-    /// to be executed, not counting the final check.
-    pub(super) fn report(&self, pending: usize, observer: &mut impl Observer) -> anyhow::Result<()> {
+    /// to be executed, not counting the final check, and `best` is the index of a candidate.
+    pub(super) fn report(
+        &self,
+        pending: usize,
+        best: Option<usize>,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<()> {
         if self.race.records().next().is_none() {
             return Ok(());
         }
@@ -51,7 +56,7 @@ impl Tuner<'_> {
             Some(Budget::Runs(most)) => format!("{} of at most {most} runs", self.spent()),
             _ => count(self.spent(), "run"),
         };
-        let best = match self.race.best_so_far() {
+        let best = match best.and_then(|index| self.race.candidates[index].assessed.as_ref()) {
             Some(best) => {
                 let left = pending + self.spec.sweep.grid.repetitions as usize;
                 format!(", {left} or more to go; best so far: {}", describe(best))

@@ -220,12 +220,21 @@ impl Race {
         self.ranked(|index| self.meets(index)).first().copied()
     }
 
-    /// Returns the best candidate whose runs have all met the limits, however few they are.
-    pub(super) fn best_so_far(&self) -> Option<&Assessed> {
-        let is_open =
-            |index: usize| self.meets(index) || (self.candidates[index].records.len() as u32) < self.most;
-        let ranked = self.ranked(|index| !self.is_out(index) && is_open(index) && self.mean(index).is_some());
-        self.candidates[*ranked.first()?].assessed.as_ref()
+    /// Returns the candidate that the search currently expects to recommend. Until there is one, returns the
+    /// best candidate whose runs have all met the limits, however few they are.
+    ///
+    /// A better mean is not enough: a candidate that is too close to a limit is never repeated, and so never
+    /// drops out.
+    pub(super) fn best_so_far(&self) -> Option<usize> {
+        let expected = match self.cost {
+            Cost::Milliseconds => self.leader(),
+            Cost::Seconds => self.incumbent(),
+        };
+        let is_open = |index: usize| {
+            let is_repeatable = (self.candidates[index].records.len() as u32) < self.most;
+            is_repeatable && !self.is_out(index) && self.mean(index).is_some()
+        };
+        expected.or_else(|| self.ranked(is_open).first().copied())
     }
 
     /// Eliminates a candidate that failed its check, along with nearby candidates. `missed` is the fraction

@@ -37,7 +37,7 @@ impl Tuner<'_> {
                 (false, _) if left == 0 => return Ok(Ending::Budget),
                 (false, _) => runs.truncate(left),
             }
-            self.report(runs.len(), observer)?;
+            self.report(runs.len(), self.race.best_so_far(), observer)?;
             observer.on(Event::Noted(&purpose))?;
             if !self.measure(runs, observer)? {
                 return Ok(Ending::Interrupted);

@@ -38,7 +38,7 @@ impl Race {
         if let Some(&index) = self.ranked(is_disturbed).first() {
             return self.repeat(index);
         }
-        let Some(&incumbent) = self.ranked(|index| self.is_safe(index)).first() else {
+        let Some(incumbent) = self.incumbent() else {
             return self.without_incumbent();
         };
         let is_established = self.is_established(incumbent);
@@ -55,6 +55,11 @@ impl Race {
             (true, false) => self.repeat(incumbent),
             (true, true) => Next::Settled,
         }
+    }
+
+    /// Returns the best candidate that is expected to meet the limits.
+    pub(super) fn incumbent(&self) -> Option<usize> {
+        self.ranked(|index| self.is_safe(index)).first().copied()
     }
 
     fn runs(&self, index: usize) -> u32 {

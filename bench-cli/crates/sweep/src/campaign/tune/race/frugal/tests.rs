@@ -143,3 +143,12 @@ fn unreachable_limits_end_the_search() {
     let (timeout, runs, _) = tune(|ms| (go_node(ms).0, 1200.0 + ms), 0.02, 1);
     assert!(timeout.is_none() && runs <= 40, "{timeout:?} {runs}");
 }
+
+#[test]
+fn the_best_so_far_is_no_abandoned_candidate() {
+    for seed in 0..20 {
+        let (_, _, race) = tune(go_node, 0.025, 1000 * seed);
+        let best = race.best_so_far().unwrap();
+        assert!(race.is_safe(best), "{seed}: {:?}", race.candidates[best].point);
+    }
+}
