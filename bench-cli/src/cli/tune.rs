@@ -128,7 +128,8 @@ const STRATEGIES: &str = "hub,direct";
 fn repetitions_help() -> String {
     let [simulated, real] = [EngineKind::Simulated, EngineKind::Embedded].map(tune::check_runs);
     format!(
-        "Number of fresh runs that check the answer [default: {simulated} of the bundled node in simulated time, else {real}]"
+        "Number of fresh runs that check the answer [default: that of --spec, else {simulated} of the bundled node in \
+         simulated time, else {real}]"
     )
 }
 

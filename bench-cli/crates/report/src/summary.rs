@@ -348,7 +348,7 @@ mod tests {
             usize::MAX,
         );
         assert!(
-            text.contains("- Warning: no line for hub: a fit needs at least 3 usable runs; there are 1.\n"),
+            text.contains("- Warning: no line for hub: a fit needs at least 3 usable runs; there is 1.\n"),
             "{text}"
         );
     }

@@ -19,7 +19,7 @@ use bench_sweep::record::RunRecord;
 /// The size of each chart in pixels.
 const CHART: (i32, i32) = (420, 420);
 /// The height of each chart in a column of a paper, at which all three fit on a page.
-const STACKED_HEIGHT: i32 = 200;
+const STACKED_HEIGHT: i32 = 175;
 /// The metric of each chart.
 const FIGURES: [Metric; 3] = [Metric::P50, Metric::Max, Metric::MsgsPerOp];
 

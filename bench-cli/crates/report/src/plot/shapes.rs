@@ -82,6 +82,11 @@ pub(super) fn ring(at: Point) -> Element {
     (EmptyElement::at(at) + Circle::new(CENTRE, to_units(RADIUS + 2.8), stroke(INK, 1.2))).into_dyn()
 }
 
+/// Builds a ring that is wide enough to surround a star.
+pub(super) fn wide_ring(at: Point) -> Element {
+    (EmptyElement::at(at) + Circle::new(CENTRE, to_units(11.5), stroke(INK, 1.2))).into_dyn()
+}
+
 /// Builds the star that marks a recommended configuration.
 pub(super) fn star(at: Point) -> Element {
     let outline: [Point; 10] = std::array::from_fn(|index| {

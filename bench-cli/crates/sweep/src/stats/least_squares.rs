@@ -12,7 +12,7 @@ pub const CONFIDENCE: f64 = 0.95;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FitError {
     /// There are fewer than three points, which leaves no degree of freedom to estimate the error.
-    #[error("a fit needs at least 3 usable runs; there are {0}")]
+    #[error("a fit needs at least 3 usable runs; there {} {}", bench_harness::plural::are(*.0), .0)]
     TooFew(usize),
     /// Every point has the same x.
     #[error("a fit needs at least 2 different timeouts")]

@@ -53,13 +53,13 @@ impl<'a> FrontierCurve<'a> {
         FrontLatency::ALL.into_iter().any(is_zero)
     }
 
-    /// Returns the medians of the configurations on the Pareto front of messages and the latency `which`.
-    fn front(&self, which: FrontLatency) -> impl Iterator<Item = Point> {
+    /// Returns the [`Self::medians`] of the configurations on the Pareto front of messages and the latency `which`.
+    fn front(&self, which: FrontLatency) -> impl Iterator<Item = (&'a RunRecord, Point)> {
         let is_on = move |run: &RunRecord| {
             let x = self.series.x(run);
             self.fronts.iter().any(|(at, fronts)| Some(*at) == x && fronts.of(which))
         };
-        self.medians(which).into_iter().filter(move |(run, _)| is_on(run)).map(|(_, at)| at)
+        self.medians(which).into_iter().filter(move |(run, _)| is_on(run))
     }
 
     /// Returns each configuration's first run and its median `(latency, messages)`, in order of the sweep's x
@@ -121,7 +121,7 @@ pub(super) fn label(
 }
 
 /// Draws every curve, and marks it as an obstacle that labels must not cover.
-pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
+pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], recommended: &[Recommended]) {
     let (chart, which, max_points) = (&mut panel.chart, panel.which, panel.max_points);
     for curve in curves {
         let line = curve.median_points(which);
@@ -141,7 +141,14 @@ pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) 
         let medians = chart.thin(&curve.median_points(which), max_points);
         chart.markers(medians.iter().copied(), curve.look, RADIUS);
         medians.into_iter().for_each(|at| chart.avoid(at, 6.0));
-        let front = chart.thin(&curve.front(which).collect::<Vec<_>>(), max_points);
+        let has_star =
+            |run: &RunRecord| Recommended::at(recommended, curve.series, curve.series.x(run)).is_some();
+        let (stars, front): (Vec<_>, Vec<_>) = curve.front(which).partition(|(run, _)| has_star(run));
+        for (_, at) in stars {
+            chart.draw([shapes::wide_ring(at)]);
+            chart.avoid(at, 12.0);
+        }
+        let front = chart.thin(&front.into_iter().map(|(_, at)| at).collect::<Vec<_>>(), max_points);
         chart.draw(front.iter().copied().map(shapes::ring));
         front.into_iter().for_each(|at| chart.avoid(at, 8.0));
     }

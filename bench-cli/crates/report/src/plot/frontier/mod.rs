@@ -176,6 +176,10 @@ impl<'a> Scene<'a> {
             "Lower left is better. Small points are runs; large points are medians, \
              joined in order of {words}."
         )];
+        let limits_both = |limits| FrontLatency::ALL.iter().all(|latency| latency.limit(limits).is_some());
+        if self.limits.iter().any(limits_both) {
+            lines.push("To pass, a configuration must lie in the shaded area of both charts.".to_owned());
+        }
         let undecided = pareto::standings(series).iter().filter(|one| one.is_kept_by_noise).count();
         if undecided > 0 {
             lines.push(format!(
@@ -245,7 +249,7 @@ impl<'a> Scene<'a> {
         self.limits.iter().for_each(|limits| draw_limits(panel, limits));
         curves::draw_pale(panel, &self.curves[..row.start]);
         curves::draw_pale(panel, &self.curves[row.end..]);
-        curves::draw(panel, own);
+        curves::draw(panel, own, self.recommended);
         draw_published(panel, &self.published);
         curves::recommend(panel, own, self.recommended);
         if panel.chart.axes.width >= MIN_WIDTH_FOR_NAMES {
@@ -338,6 +342,7 @@ mod tests {
             "model, two hops",
             "3d passes",
             "3e passes",
+            "shaded area of both charts",
             "DnMllr",
             "hub, 50 ms, repetition 1",
             ">350 ms</text>",

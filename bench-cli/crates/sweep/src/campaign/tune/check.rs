@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::progress::{Measured, recent_duration};
+use super::progress::Measured;
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
@@ -43,7 +43,10 @@ impl Tuner<'_> {
         let all = sweep.grid.repetitions;
         sweep.grid.repetitions = all.min(FIRST_CHECK_RUNS);
         let is_other_engine = sweep.engine != self.outlook.engine;
-        let each = recent_duration(candidate.records.iter()).filter(|_| !is_other_engine);
+        let each = self
+            .run_duration(candidate.records.iter())
+            .or_else(|| self.run_duration(self.race.records()))
+            .filter(|_| !is_other_engine);
         let observer = &mut Measured { observer, each };
         let mut ended = sweep::run(&sweep, &options, observer)?;
         while sweep.grid.repetitions < all && !ended.stopped && keep(&ended.records) {

@@ -27,7 +27,7 @@ impl<O: Observer> Observer for Measured<'_, O> {
 }
 
 /// Returns the mean duration of the last few runs, since the cost of a run changes as the search moves on.
-pub(super) fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
+fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
     const RECENT: usize = 6;
     let mut records: Vec<&RunRecord> = records.collect();
     records.sort_by_key(|record| std::cmp::Reverse(record.measured.started_at));
@@ -36,6 +36,12 @@ pub(super) fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) 
 }
 
 impl Tuner<'_> {
+    /// Returns the duration to expect of a run, from those of `records` that this search executed. Reused
+    /// runs may come from a busier machine.
+    pub(super) fn run_duration<'a>(&self, records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
+        recent_duration(records.filter(|record| !self.reused.contains(&record.run.identity())))
+    }
+
     /// Returns the number of runs that the search has executed, including checks.
     pub(super) fn spent(&self) -> usize {
         self.race.records().count() - self.race.reused + self.race.checked

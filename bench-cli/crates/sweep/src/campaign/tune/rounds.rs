@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::Context as _;
 use bench_harness::plural::count;
 
-use super::progress::{Measured, recent_duration};
+use super::progress::Measured;
 use super::race::Next;
 use super::{Ending, Tuner};
 use crate::analysis::{Series, Warning};
@@ -82,7 +82,7 @@ impl Tuner<'_> {
     /// if the user stopped the search.
     fn measure(&mut self, runs: Vec<RunSpec>, observer: &mut impl Observer) -> anyhow::Result<bool> {
         let wanted: Vec<RunSpec> = runs.iter().map(RunSpec::identity).collect();
-        let mut observer = Measured { observer, each: recent_duration(self.race.records()) };
+        let mut observer = Measured { observer, each: self.run_duration(self.race.records()) };
         let ended = self.sweep_in_folder(runs, &self.options.clone(), &mut observer)?;
         // Only the first round needs the preflight checks.
         self.options.preflight = false;
