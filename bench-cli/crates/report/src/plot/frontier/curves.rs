@@ -4,7 +4,7 @@
 use super::FrontierPanel;
 use super::PanelLatency as _;
 use crate::plot::canvas::RADIUS;
-use crate::plot::recommended::Recommended;
+use crate::plot::recommended::{self, Recommended};
 use crate::plot::runs;
 use crate::plot::runs::{RunPoint, note};
 use crate::plot::shapes;
@@ -53,13 +53,13 @@ impl<'a> FrontierCurve<'a> {
         FrontLatency::ALL.into_iter().any(is_zero)
     }
 
-    /// Returns the medians of the configurations on the Pareto front of messages and the latency `which`.
-    fn front(&self, which: FrontLatency) -> impl Iterator<Item = Point> {
+    /// Returns the [`Self::medians`] of the configurations on the Pareto front of messages and the latency `which`.
+    fn front(&self, which: FrontLatency) -> impl Iterator<Item = (&'a RunRecord, Point)> {
         let is_on = move |run: &RunRecord| {
             let x = self.series.x(run);
             self.fronts.iter().any(|(at, fronts)| Some(*at) == x && fronts.of(which))
         };
-        self.medians(which).into_iter().filter(move |(run, _)| is_on(run)).map(|(_, at)| at)
+        self.medians(which).into_iter().filter(move |(run, _)| is_on(run))
     }
 
     /// Returns each configuration's first run and its median `(latency, messages)`, in order of the sweep's x
@@ -86,13 +86,14 @@ pub(super) fn draw_pale(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'
 }
 
 pub(super) fn recommend(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], all: &[Recommended]) {
+    let mut stars = Vec::new();
     for curve in curves {
         for (record, at) in curve.medians(panel.which) {
-            if let Some(one) = Recommended::at(all, curve.series, curve.series.x(record)) {
-                one.mark(&mut panel.chart, at);
-            }
+            stars.extend(Recommended::at(all, curve.series, curve.series.x(record)).map(|one| (one, at)));
         }
     }
+    let names: Vec<&str> = curves.iter().map(|curve| curve.series.name.as_str()).collect();
+    recommended::draw_stars(&mut panel.chart, &stars, &names);
 }
 
 /// Labels a few medians of each curve with their x parameter. Skips recommended configurations, which already
@@ -120,7 +121,7 @@ pub(super) fn label(
 }
 
 /// Draws every curve, and marks it as an obstacle that labels must not cover.
-pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
+pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], recommended: &[Recommended]) {
     let (chart, which, max_points) = (&mut panel.chart, panel.which, panel.max_points);
     for curve in curves {
         let line = curve.median_points(which);
@@ -140,7 +141,14 @@ pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) 
         let medians = chart.thin(&curve.median_points(which), max_points);
         chart.markers(medians.iter().copied(), curve.look, RADIUS);
         medians.into_iter().for_each(|at| chart.avoid(at, 6.0));
-        let front = chart.thin(&curve.front(which).collect::<Vec<_>>(), max_points);
+        let has_star =
+            |run: &RunRecord| Recommended::at(recommended, curve.series, curve.series.x(run)).is_some();
+        let (stars, front): (Vec<_>, Vec<_>) = curve.front(which).partition(|(run, _)| has_star(run));
+        for (_, at) in stars {
+            chart.draw([shapes::wide_ring(at)]);
+            chart.avoid(at, 12.0);
+        }
+        let front = chart.thin(&front.into_iter().map(|(_, at)| at).collect::<Vec<_>>(), max_points);
         chart.draw(front.iter().copied().map(shapes::ring));
         front.into_iter().for_each(|at| chart.avoid(at, 8.0));
     }

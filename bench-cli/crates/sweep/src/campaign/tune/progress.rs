@@ -27,7 +27,7 @@ impl<O: Observer> Observer for Measured<'_, O> {
 }
 
 /// Returns the mean duration of the last few runs, since the cost of a run changes as the search moves on.
-pub(super) fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
+fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
     const RECENT: usize = 6;
     let mut records: Vec<&RunRecord> = records.collect();
     records.sort_by_key(|record| std::cmp::Reverse(record.measured.started_at));
@@ -36,14 +36,25 @@ pub(super) fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) 
 }
 
 impl Tuner<'_> {
+    /// Returns the duration to expect of a run, from those of `records` that this search executed. Reused
+    /// runs may come from a busier machine.
+    pub(super) fn run_duration<'a>(&self, records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
+        recent_duration(records.filter(|record| !self.reused.contains(&record.run.identity())))
+    }
+
     /// Returns the number of runs that the search has executed, including checks.
     pub(super) fn spent(&self) -> usize {
         self.race.records().count() - self.race.reused + self.race.checked
     }
 
     /// Reports the number of runs so far and the best result. `pending` is the number of runs that are about
-    /// to be executed, not counting the final check.
-    pub(super) fn report(&self, pending: usize, observer: &mut impl Observer) -> anyhow::Result<()> {
+    /// to be executed, not counting the final check, and `best` is the index of a candidate.
+    pub(super) fn report(
+        &self,
+        pending: usize,
+        best: Option<usize>,
+        observer: &mut impl Observer,
+    ) -> anyhow::Result<()> {
         if self.race.records().next().is_none() {
             return Ok(());
         }
@@ -51,7 +62,7 @@ impl Tuner<'_> {
             Some(Budget::Runs(most)) => format!("{} of at most {most} runs", self.spent()),
             _ => count(self.spent(), "run"),
         };
-        let best = match self.race.best_so_far() {
+        let best = match best.and_then(|index| self.race.candidates[index].assessed.as_ref()) {
             Some(best) => {
                 let left = pending + self.spec.sweep.grid.repetitions as usize;
                 format!(", {left} or more to go; best so far: {}", describe(best))
