@@ -93,6 +93,24 @@ impl Labels {
         true
     }
 
+    /// Like [`Labels::write`] at any distance, but covers lines if there is no free space.
+    pub fn write_important(
+        &mut self,
+        canvas: &mut Canvas,
+        point: Position,
+        label: &str,
+        font: i32,
+        colour: Colour,
+    ) -> bool {
+        if self.write(canvas, (point, f64::INFINITY), label, font, colour) {
+            return true;
+        }
+        let lines = std::mem::take(&mut self.lines);
+        let is_written = self.write(canvas, (point, f64::INFINITY), label, font, colour);
+        self.lines.extend(lines);
+        is_written
+    }
+
     /// Writes a label on a translucent white background, which keeps it legible over lines.
     fn draw_label(&mut self, canvas: &mut Canvas, place: Rect, label: &str, font: i32, colour: Colour) {
         let Rect { left, top, width, height } = place;
@@ -232,5 +250,15 @@ mod tests {
         labels.avoid((100.0, 100.0), 20.0);
         assert_eq!(labels.place((100.0, 100.0), 50.0, 10.0, 18.0), None);
         assert!(labels.place((100.0, 100.0), 50.0, 10.0, 26.0).is_some());
+    }
+
+    #[test]
+    fn only_an_important_label_covers_lines() {
+        let mut labels = Labels::new((0, 0, 300, 200));
+        (0..25).map(|row| f64::from(row * 8)).for_each(|y| labels.avoid_line(&[(0.0, y), (300.0, y)]));
+        Canvas::draw(crate::plot::page::Page::SCREEN, (300, 200), |canvas| {
+            assert!(!labels.write(canvas, ((100.0, 100.0), f64::INFINITY), "star", 13, MUTED));
+            assert!(labels.write_important(canvas, (100.0, 100.0), "star", 13, MUTED));
+        });
     }
 }

@@ -84,9 +84,10 @@ pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)],
     // Reserve the places of all stars first, so that no star is drawn over the label of another.
     stars.iter().for_each(|&(_, at)| chart.avoid(at, STAR_RADIUS));
     for &(one, at) in stars {
+        let at = chart.position(at);
         // A narrow chart may have no room for the series' name.
-        if !chart.label(at, f64::INFINITY, &one.label_among(names), LABEL_SIZE, INK) {
-            chart.label(at, f64::INFINITY, &one.label, LABEL_SIZE, INK);
+        if !chart.labels.write_important(chart.canvas, at, &one.label_among(names), LABEL_SIZE, INK) {
+            chart.labels.write_important(chart.canvas, at, &one.label, LABEL_SIZE, INK);
         }
     }
     chart.draw(stars.iter().map(|&(_, at)| shapes::star(at)));
