@@ -16,6 +16,7 @@
 //! 1s  partition n0 n2 for 500ms
 //! after 1.2s when n1 sends append_entries  isolate it for 800ms
 //! after 2s when any node receives request_vote  delay the message by 300ms
+//! between 3s and 4s when any node receives vote_ok with granted = true  12ms later isolate only it for 2s
 //! when n2 reaches output 3 after restart 1  kill it for 1ms
 //! ```
 //!
@@ -30,13 +31,17 @@
 //! | `TIME ACTION` | a fault at a time |
 //! | `[after TIME] when NODE sends TYPE ACTION` | a fault at the first such message; `NODE` may be `any node` |
 //! | `[after TIME] when NODE receives TYPE ACTION` | the same, at the receiver |
+//! | `… TYPE with FIELD = true ACTION` | the same, for a message with this boolean field; also `false` |
+//! | `between TIME and TIME when …` | the same, but no fault if there is no such message in time |
 //! | `when NODE reaches output N [after restart N] ACTION` | a fault at an output of one process |
 //!
-//! A `TARGET` is a node's name, `it` (the node after `when`) or `peer` (the other end of the message).
+//! A `TARGET` is a node's name, `it` (the node after `when`) or `peer` (the other end of the message). After
+//! `when`, an action on nodes or links may begin with `DURATION later`.
 //!
 //! | action | meaning |
 //! |---|---|
 //! | `isolate TARGET for DURATION` | cuts the node's links to all other nodes |
+//! | `isolate only TARGET for DURATION` | the same, and heals all other cuts |
 //! | `partition NODE… for DURATION` | cuts the links between these nodes and the rest |
 //! | `cut from TARGET to TARGET for DURATION` | cuts one link in one direction |
 //! | `kill TARGET for DURATION` | kills the node, and restarts it after the duration |
@@ -94,7 +99,17 @@ pub struct PlannedOperation {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedFault {
     pub trigger: Trigger,
+    /// The time from the trigger to the action. It is zero for a timed fault, a crash point, and an action on
+    /// the message.
+    pub lag: Duration,
     pub action: FaultAction,
+}
+
+impl PlannedFault {
+    /// Returns a fault that acts as soon as it is triggered.
+    pub fn new(trigger: Trigger, action: FaultAction) -> PlannedFault {
+        PlannedFault { trigger, lag: Duration::ZERO, action }
+    }
 }
 
 /// The event at which a fault fires. One message can fire several faults.
@@ -105,11 +120,15 @@ pub enum Trigger {
     Message {
         /// Messages before this time do not trigger the fault.
         from: Duration,
+        /// Nor do messages from this time on.
+        until: Option<Duration>,
         /// The sender or receiver. `None` matches any node.
         node: Option<NodeId>,
         direction: Direction,
         /// The body's `type`.
         kind: String,
+        /// A boolean field that the body must have, such as whether a vote is granted.
+        flag: Option<Flag>,
     },
     /// Fires when one process of a node has produced `outputs` outputs. If the action kills that same
     /// process, the fault is called a crash point, and the driver counts the outputs. Otherwise the run
@@ -133,6 +152,9 @@ impl Trigger {
     }
 }
 
+/// The name and value of a boolean field.
+pub type Flag = (String, bool);
+
 /// Whether a fault is triggered by sending a message or by receiving it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Direction {
@@ -155,6 +177,8 @@ pub enum Target {
 pub enum FaultAction {
     /// Cuts the links between one node and all others.
     Isolate { node: Target, duration: Duration },
+    /// Heals all cuts, and then isolates one node. A series of these moves a partition from node to node.
+    IsolateOnly { node: Target, duration: Duration },
     /// Cuts the links between `side` and the other nodes.
     Partition { side: Vec<NodeId>, duration: Duration },
     /// Cuts one link in one direction.
@@ -190,6 +214,7 @@ impl FaultAction {
     pub fn targets(&self) -> Vec<Target> {
         match self {
             FaultAction::Isolate { node, .. }
+            | FaultAction::IsolateOnly { node, .. }
             | FaultAction::Kill { node, .. }
             | FaultAction::Pause { node, .. }
             | FaultAction::Clock { node, .. } => vec![*node],

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::operations::OperationReader;
 use super::words::{Words, parse_duration, unquote};
 use super::{
-    Direction, FaultAction, PlannedFault, PlannedOperation, PlannedStall, Scenario, Target, Trigger,
+    Direction, FaultAction, Flag, PlannedFault, PlannedOperation, PlannedStall, Scenario, Target, Trigger,
 };
 use crate::address::NodeId;
 use crate::settings::Settings;
@@ -84,26 +84,37 @@ impl Reader<'_> {
     }
 
     fn fault(&mut self, trigger: Trigger, words: &mut Words<'_>) -> Result<(), String> {
+        let lag = lag(words)?;
         let action = self.action(words)?;
+        if !lag.is_zero() && (action.is_on_message() || !matches!(trigger, Trigger::Message { .. })) {
+            return Err("only a fault of nodes or links can come later, and only after a message; remove \
+                        `later` and the time before it"
+                .to_owned());
+        }
         if matches!(trigger, Trigger::At(_)) && action.needs_message() {
             return Err("this fault refers to a message, but has only a time; begin the line like \
                         `after 1s when any node sends gossip`"
                 .to_owned());
         }
-        self.scenario.faults.push(PlannedFault { trigger, action });
+        self.scenario.faults.push(PlannedFault { trigger, lag, action });
         Ok(())
     }
 
     fn trigger(&self, words: &mut Words<'_>) -> Result<Trigger, String> {
-        let from = if words.accept("after") {
+        let (from, until) = if words.accept("after") {
+            (Some(words.duration()?), None)
+        } else if words.accept("between") {
             let from = words.duration()?;
-            words.require("when")?;
-            Some(from)
-        } else if words.accept("when") {
-            None
+            words.require("and")?;
+            let until =
+                words.parse("a later time", |word| parse_duration(word).filter(|until| *until > from))?;
+            (Some(from), Some(until))
+        } else if words.peek().eq_ignore_ascii_case("when") {
+            (None, None)
         } else {
             return words.parse("a time such as 12ms, `after` or `when`", parse_duration).map(Trigger::At);
         };
+        words.require("when")?;
         let node = if words.accept("any") {
             words.require("node")?;
             None
@@ -125,12 +136,16 @@ impl Reader<'_> {
             return Err(words.expected("`sends`, `receives` or `reaches`"));
         };
         let kind = words.name("the message's type")?;
-        Ok(Trigger::Message { from: from.unwrap_or_default(), node, direction, kind })
+        let flag = words.accept("with").then(|| flag(words)).transpose()?;
+        Ok(Trigger::Message { from: from.unwrap_or_default(), until, node, direction, kind, flag })
     }
 
     fn action(&self, words: &mut Words<'_>) -> Result<FaultAction, String> {
         let start = *words;
         Ok(match &*words.take().to_ascii_lowercase() {
+            "isolate" if words.accept("only") => {
+                FaultAction::IsolateOnly { node: self.target(words)?, duration: length(words)? }
+            }
             "isolate" => FaultAction::Isolate { node: self.target(words)?, duration: length(words)? },
             "kill" => FaultAction::Kill { node: self.target(words)?, duration: length(words)? },
             "pause" => FaultAction::Pause { node: self.target(words)?, duration: length(words)? },
@@ -203,6 +218,20 @@ fn output(node: NodeId, words: &mut Words<'_>) -> Result<Trigger, String> {
         start = words.number("the restart's number, such as 1")?;
     }
     Ok(Trigger::Output { node, start, outputs })
+}
+
+/// Parses `FIELD = true` or `FIELD = false`.
+fn flag(words: &mut Words<'_>) -> Result<Flag, String> {
+    let name = words.name("a field, as in `with granted = true`")?;
+    words.require("=")?;
+    Ok((name, words.parse("`true` or `false`", |word| word.to_ascii_lowercase().parse().ok())?))
+}
+
+/// Parses the optional words `DURATION later`.
+fn lag(words: &mut Words<'_>) -> Result<Duration, String> {
+    let Some(lag) = parse_duration(words.peek()) else { return Ok(Duration::ZERO) };
+    words.take();
+    words.require("later").map(|()| lag)
 }
 
 /// Parses `for DURATION`.

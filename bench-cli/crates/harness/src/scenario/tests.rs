@@ -52,6 +52,9 @@ fn errors_name_the_line_and_the_fix() {
         (LinKv, "1s kill n0 for 1s now", r#"unexpected "now" after the entry"#),
         (LinKv, "1s kill it for 1s", "refers to a message"),
         (LinKv, "1s drop", "refers to a message"),
+        (LinKv, "1s 5ms later kill n0 for 1s", "only after a message"),
+        (LinKv, "between 2s and 1s when n0 sends vote drop", "write a later time"),
+        (LinKv, "when n0 sends vote with ok = 1 drop", "write `true` or `false`"),
         (LinKv, "1s melt n0", "write one of isolate"),
         (LinKv, "1s clock n0 +1us", "whole milliseconds"),
         (LinKv, "when any node reaches output 1 drop", "needs one node"),
@@ -96,10 +99,14 @@ fn name() -> impl Strategy<Value = String> {
 
 fn fault() -> impl Strategy<Value = PlannedFault> {
     let direction = prop_oneof![Just(Direction::Sends), Just(Direction::Receives)];
+    let flag = prop::option::of((name(), any::<bool>()));
     let trigger = prop_oneof![
         duration().prop_map(Trigger::At),
-        (duration(), prop::option::of(node()), direction, name())
-            .prop_map(|(from, node, direction, kind)| Trigger::Message { from, node, direction, kind }),
+        (duration(), prop::option::of(duration()), prop::option::of(node()), direction, name(), flag)
+            .prop_map(|(from, length, node, direction, kind, flag)| {
+                let until = length.map(|length| from + length + Duration::from_nanos(1));
+                Trigger::Message { from, until, node, direction, kind, flag }
+            }),
         (node(), 0..3_u32, any::<u64>()).prop_map(|(node, start, outputs)| Trigger::Output {
             node,
             start,
@@ -108,7 +115,10 @@ fn fault() -> impl Strategy<Value = PlannedFault> {
     ];
     let target = || prop_oneof![node().prop_map(Target::Node), Just(Target::Subject), Just(Target::Peer)];
     let action = prop_oneof![
-        (target(), duration()).prop_map(|(node, duration)| FaultAction::Isolate { node, duration }),
+        (target(), duration(), any::<bool>()).prop_map(|(node, duration, is_only)| match is_only {
+            true => FaultAction::IsolateOnly { node, duration },
+            false => FaultAction::Isolate { node, duration },
+        }),
         (prop::collection::vec(node(), 0..3), duration())
             .prop_map(|(side, duration)| FaultAction::Partition { side, duration }),
         (target(), target(), duration()).prop_map(|(src, dest, duration)| FaultAction::Cut {
@@ -123,8 +133,11 @@ fn fault() -> impl Strategy<Value = PlannedFault> {
         Just(FaultAction::Duplicate),
         (target(), -9_999..9_999_i64).prop_map(|(node, offset_ms)| FaultAction::Clock { node, offset_ms }),
     ];
-    (trigger, action)
-        .prop_map(|(trigger, action)| PlannedFault { trigger, action })
+    (trigger, duration(), action)
+        .prop_map(|(trigger, lag, action)| match trigger {
+            Trigger::Message { .. } if !action.is_on_message() => PlannedFault { trigger, lag, action },
+            _ => PlannedFault::new(trigger, action),
+        })
         .prop_filter("a time has no message", |fault| {
             !matches!(fault.trigger, Trigger::At(_)) || !fault.action.needs_message()
         })

@@ -44,7 +44,8 @@ impl PlannedStall {
 impl PlannedFault {
     /// Formats the entry as a line of the text format.
     pub fn to_text(&self, names: &[String]) -> String {
-        format!("{}  {}", trigger(&self.trigger, names), action(&self.action, names))
+        let lag = if self.lag.is_zero() { String::new() } else { format!("{} later ", duration(self.lag)) };
+        format!("{}  {lag}{}", trigger(&self.trigger, names), action(&self.action, names))
     }
 }
 
@@ -55,10 +56,15 @@ fn name(node: NodeId, names: &[String]) -> String {
 fn trigger(trigger: &Trigger, names: &[String]) -> String {
     match trigger {
         Trigger::At(time) => duration(*time),
-        Trigger::Message { from, node, direction, kind } => {
+        Trigger::Message { from, until, node, direction, kind, flag } => {
             let node = node.map_or("any node".to_owned(), |node| name(node, names));
             let verb = if *direction == Direction::Sends { "sends" } else { "receives" };
-            format!("after {} when {node} {verb} {}", duration(*from), word(kind))
+            let window = match until {
+                Some(until) => format!("between {} and {}", duration(*from), duration(*until)),
+                None => format!("after {}", duration(*from)),
+            };
+            let flag = flag.as_ref().map(|(name, value)| format!(" with {} = {value}", word(name)));
+            format!("{window} when {node} {verb} {}{}", word(kind), flag.unwrap_or_default())
         }
         Trigger::Output { node, start, outputs } => {
             let process = if *start == 0 { String::new() } else { format!(" after restart {start}") };
@@ -75,6 +81,7 @@ fn action(action: &FaultAction, names: &[String]) -> String {
     };
     let (fault, length) = match action {
         FaultAction::Isolate { node, duration } => (format!("isolate {}", target(node)), duration),
+        FaultAction::IsolateOnly { node, duration } => (format!("isolate only {}", target(node)), duration),
         FaultAction::Partition { side, duration } => {
             let side: Vec<String> = side.iter().map(|node| name(*node, names)).collect();
             (format!("partition {}", side.join(" ")), duration)

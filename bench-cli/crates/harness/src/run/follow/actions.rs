@@ -22,6 +22,9 @@ pub(super) type Link = (NodeId, NodeId);
 /// A change that a fault has scheduled, such as killing a node or healing the links that the fault cut.
 #[derive(Debug)]
 pub(super) enum Effect {
+    Cut(Vec<Link>, Duration),
+    /// Heals all links, and then cuts these.
+    CutOnly(Vec<Link>, Duration),
     Heal(Vec<Link>),
     Kill(NodeId, Duration),
     Restart(NodeId),
@@ -60,6 +63,11 @@ pub(super) enum Boot {
 impl<P: Payload> Run<P> {
     pub(super) fn apply(&mut self, now: Time, effect: Effect) {
         match effect {
+            Effect::Cut(links, duration) => self.cut(now, links, duration),
+            Effect::CutOnly(links, duration) => {
+                self.heal_all(now);
+                self.cut(now, links, duration);
+            }
             Effect::Heal(links) => self.heal(now, &links),
             Effect::Kill(node, duration) => {
                 if !self.is_dead(node) {
@@ -80,7 +88,7 @@ impl<P: Payload> Run<P> {
         others.flat_map(|other| side.iter().flat_map(move |&node| [(node, other), (other, node)])).collect()
     }
 
-    pub(super) fn cut(&mut self, now: Time, mut links: Vec<Link>, duration: Duration) {
+    fn cut(&mut self, now: Time, mut links: Vec<Link>, duration: Duration) {
         links.retain(|(src, dest)| src != dest);
         let mut is_changed = false;
         for &link in &links {
@@ -91,6 +99,13 @@ impl<P: Payload> Run<P> {
             self.record_cuts(now);
         }
         self.progress.schedule(now + duration, Effect::Heal(links));
+    }
+
+    fn heal_all(&mut self, now: Time) {
+        // A pending heal would otherwise end a later cut of the same link.
+        self.progress.effects.retain(|_, effect| !matches!(effect, Effect::Heal(_)));
+        self.progress.cuts.clear();
+        self.heal(now, &[]);
     }
 
     fn heal(&mut self, now: Time, links: &[Link]) {

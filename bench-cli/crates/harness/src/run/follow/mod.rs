@@ -33,8 +33,9 @@ pub(super) struct Progress {
     /// the scenario.
     aimed: Vec<(usize, PlannedFault)>,
     fired: Vec<FiredFault>,
-    /// The pending effects of fired faults, by time.
-    effects: BTreeMap<Time, Vec<Effect>>,
+    /// The pending effects of fired faults, by time and then in the order in which they were scheduled.
+    effects: BTreeMap<(Time, u64), Effect>,
+    scheduled: u64,
     /// The number of active faults that cut each link.
     cuts: BTreeMap<Link, usize>,
     nodes: Vec<NodeState>,
@@ -46,7 +47,8 @@ pub(super) struct Progress {
 
 impl Progress {
     fn schedule(&mut self, at: Time, effect: Effect) {
-        self.effects.entry(at).or_default().push(effect);
+        self.scheduled += 1;
+        self.effects.insert((at, self.scheduled), effect);
     }
 }
 
@@ -95,16 +97,15 @@ impl<P: Payload> Run<P> {
 
     /// Returns the time of the next effect of a fired fault, or [`Time::NEVER`].
     pub(super) fn next_effect(&self) -> Time {
-        let effect = self.progress.effects.keys().next().copied().unwrap_or(Time::NEVER);
+        let effect = self.progress.effects.keys().next().map_or(Time::NEVER, |(at, _)| *at);
         effect.min(self.network.next_release()).min(self.services.next_release())
     }
 
     /// Applies the effects that are due.
     pub(super) fn apply_effects(&mut self, now: Time) {
-        while let Some(due) = self.progress.effects.first_entry().filter(|entry| *entry.key() <= now) {
-            for effect in due.remove() {
-                self.apply(now, effect);
-            }
+        while let Some(due) = self.progress.effects.first_entry().filter(|entry| entry.key().0 <= now) {
+            let effect = due.remove();
+            self.apply(now, effect);
         }
         self.network.release(now);
         self.services.release(now);
@@ -116,7 +117,7 @@ impl<P: Payload> Run<P> {
         while self.next_timed_fault() <= now
             && let Some((_, index, fault)) = self.progress.timed.pop_front()
         {
-            self.fire_timed(now, index, &fault.action);
+            self.fire_timed(now, index, &fault);
             self.apply_effects(now);
         }
         self.wake = self.next_timed_fault();
@@ -162,11 +163,12 @@ impl<P: Payload> Run<P> {
     /// Returns the time at which an idle run gives up on the faults that have not fired.
     fn trigger_deadline(&mut self, now: Time) -> Time {
         let idle_since = *self.progress.idle_since.get_or_insert(now);
-        let earliest = self.progress.aimed.iter().map(|(_, fault)| match fault.trigger {
-            Trigger::Message { from, .. } => idle_since.max(self.origin + from),
-            Trigger::At(_) | Trigger::Output { .. } => idle_since,
+        let deadlines = self.progress.aimed.iter().map(|(_, fault)| match fault.trigger {
+            Trigger::Message { until: Some(until), .. } => self.origin + until,
+            Trigger::Message { from, .. } => idle_since.max(self.origin + from) + TRIGGER_TIMEOUT,
+            Trigger::At(_) | Trigger::Output { .. } => idle_since + TRIGGER_TIMEOUT,
         });
-        earliest.max().map_or(now, |time| time + TRIGGER_TIMEOUT)
+        deadlines.max().unwrap_or(now)
     }
 
     /// Returns whether faults may fire now. They fire only in the main phase, because they would otherwise

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use node::Time;
+use serde_json::Value as Json;
 
 use super::actions::Effect;
 use crate::address::{Address, NodeId};
@@ -19,12 +20,13 @@ use crate::scenario::{Direction, FaultAction, FiredFault, PlannedFault, Target, 
 const HANDLING_TIME: Duration = Duration::from_millis(2);
 
 /// A message, as seen by the node that sends or receives it.
-#[derive(Clone, Copy, Debug)]
-struct Sighting<'a> {
+#[derive(Debug)]
+struct Sighting<'a, P> {
     subject: NodeId,
     direction: Direction,
     peer: Address,
     kind: &'a str,
+    payload: &'a P,
 }
 
 /// Checks whether `fault` is a crash point of `node`: a fault that kills the node after a number of its own
@@ -65,9 +67,9 @@ impl<P: Payload> Run<P> {
         self.mark_killed(now, node, downtime);
     }
 
-    pub(super) fn fire_timed(&mut self, now: Time, index: usize, action: &FaultAction) {
-        if let Some(nodes) = self.resolve(action, None) {
-            self.fire(now, now, index, action, nodes);
+    pub(super) fn fire_timed(&mut self, now: Time, index: usize, fault: &PlannedFault) {
+        if let Some(nodes) = self.resolve(&fault.action, None) {
+            self.fire(now, now, index, fault, nodes);
         }
     }
 
@@ -80,28 +82,31 @@ impl<P: Payload> Run<P> {
         payload: P,
     ) -> Result<(), Undeliverable> {
         let kind = payload.kind().unwrap_or_default().into_owned();
-        let fire = |run: &mut Run<P>| {
+        let fire = |run: &mut Run<P>, payload: &P| {
             let Address::Node(subject) = src else { return Fate::default() };
             run.progress.nodes[subject.index()].sent += u64::from(run.is_armed());
-            run.fire_aimed(now, Sighting { subject, direction: Direction::Sends, peer: dest, kind: &kind })
+            run.fire_aimed(
+                now,
+                &Sighting { subject, direction: Direction::Sends, peer: dest, kind: &kind, payload },
+            )
         };
         match dest {
             Address::Node(dest) => {
-                let fate = fire(self);
+                let fate = fire(self, &payload);
                 self.network.send_planned(now, (src, dest), &kind, payload, fate);
             }
             Address::Service(service) => {
-                let fate = fire(self);
+                let fate = fire(self, &payload);
                 self.services.send_planned(now, (src, service), &kind, payload, fate);
             }
             Address::Client(client) => {
-                match self.deliver_to_client(now, src, client, payload) {
+                match self.deliver_to_client(now, src, client, payload.clone()) {
                     // Ignore a late reply from a node that was paused, since the pause may have caused the
                     // delay.
                     Err(Undeliverable::Late { .. }) if self.was_paused(src) => {}
                     result => result?,
                 }
-                fire(self);
+                fire(self, &payload);
                 self.advance(now);
             }
         }
@@ -121,9 +126,11 @@ impl<P: Payload> Run<P> {
                 return Some(delivery);
             }
             let kind = delivery.payload.kind().unwrap_or_default();
-            let (subject, peer) = (delivery.dest, delivery.src);
-            let fate =
-                self.fire_aimed(now, Sighting { subject, direction: Direction::Receives, peer, kind: &kind });
+            let (subject, peer, payload) = (delivery.dest, delivery.src, &delivery.payload);
+            let fate = self.fire_aimed(
+                now,
+                &Sighting { subject, direction: Direction::Receives, peer, kind: &kind, payload },
+            );
             if let Some(delivery) = self.network.intercept(now, delivery, fate) {
                 return Some(delivery);
             }
@@ -131,7 +138,7 @@ impl<P: Payload> Run<P> {
     }
 
     /// Fires all faults that `message` triggers, and returns their combined effect on the message.
-    fn fire_aimed(&mut self, now: Time, message: Sighting<'_>) -> Fate {
+    fn fire_aimed(&mut self, now: Time, message: &Sighting<'_, P>) -> Fate {
         let mut fate = Fate::default();
         if !self.is_armed() {
             return fate;
@@ -149,27 +156,31 @@ impl<P: Payload> Run<P> {
         let was_cut = is_cut(self);
         let stop_at = if message.direction == Direction::Receives { now + HANDLING_TIME } else { now };
         for (removed, (position, nodes)) in matching.into_iter().enumerate() {
-            let (index, PlannedFault { action, .. }) = self.progress.aimed.remove(position - removed);
-            match action {
+            let (index, fault) = self.progress.aimed.remove(position - removed);
+            match fault.action {
                 FaultAction::Delay(delay) => fate.delay = fate.delay.saturating_add(delay),
                 FaultAction::Drop => fate.is_dropped = true,
                 FaultAction::Duplicate => fate.duplicates += 1,
                 _ => {}
             }
-            self.fire(now, stop_at, index, &action, nodes);
+            self.fire(now, stop_at, index, &fault, nodes);
             // Wake the run, so that it checks whether the main phase can end now that this fault has fired.
             self.wake = now;
         }
         Fate { is_spared: !was_cut && is_cut(self), ..fate }
     }
 
-    fn is_triggered(&self, now: Time, fault: &PlannedFault, message: Sighting<'_>) -> bool {
+    fn is_triggered(&self, now: Time, fault: &PlannedFault, message: &Sighting<'_, P>) -> bool {
         match &fault.trigger {
             Trigger::At(_) => false,
-            Trigger::Message { from, node, direction, kind } => {
+            Trigger::Message { from, until, node, direction, kind, flag } => {
                 (*direction, kind.as_str()) == (message.direction, message.kind)
                     && node.is_none_or(|node| node == message.subject)
                     && now >= self.origin + *from
+                    && until.is_none_or(|until| now < self.origin + until)
+                    && flag.as_ref().is_none_or(|(name, value)| {
+                        message.payload.body().get(name).and_then(Json::as_bool) == Some(*value)
+                    })
             }
             &Trigger::Output { node, start, outputs } => {
                 let process = &self.progress.nodes[message.subject.index()];
@@ -181,9 +192,9 @@ impl<P: Payload> Run<P> {
     }
 
     /// Returns the nodes that the action affects, or `None` if it cannot apply to this message.
-    fn resolve(&self, action: &FaultAction, message: Option<Sighting<'_>>) -> Option<Vec<NodeId>> {
+    fn resolve(&self, action: &FaultAction, message: Option<&Sighting<'_, P>>) -> Option<Vec<NodeId>> {
         if action.is_on_message() {
-            let Sighting { subject, direction, peer, .. } = message?;
+            let &Sighting { subject, direction, peer, .. } = message?;
             return match (peer, direction) {
                 (Address::Node(peer), Direction::Sends) => Some(vec![subject, peer]),
                 (Address::Node(peer), Direction::Receives) => Some(vec![peer, subject]),
@@ -196,30 +207,37 @@ impl<P: Payload> Run<P> {
         let resolve = |target| match (target, message) {
             (Target::Node(node), _) => (node.index() < self.names.len()).then_some(node),
             (Target::Subject, Some(message)) => Some(message.subject),
-            (Target::Peer, Some(Sighting { peer: Address::Node(peer), .. })) => Some(peer),
+            (Target::Peer, Some(&Sighting { peer: Address::Node(peer), .. })) => Some(peer),
             (Target::Subject | Target::Peer, _) => None,
         };
         action.targets().into_iter().map(resolve).collect()
     }
 
-    /// Starts a fault that affects `nodes`. Links are cut immediately, whereas kills and pauses take effect
-    /// at `stop_at`.
-    fn fire(&mut self, now: Time, stop_at: Time, index: usize, action: &FaultAction, nodes: Vec<NodeId>) {
-        match *action {
+    /// Starts a fault that affects `nodes`, after its lag. Kills and pauses do not take effect before
+    /// `stop_at`.
+    fn fire(&mut self, now: Time, stop_at: Time, index: usize, fault: &PlannedFault, nodes: Vec<NodeId>) {
+        let effect = match fault.action {
             FaultAction::Isolate { duration, .. } | FaultAction::Partition { duration, .. } => {
-                self.cut(now, self.links_around(&nodes), duration);
+                Some(Effect::Cut(self.links_around(&nodes), duration))
             }
-            FaultAction::Cut { duration, .. } => self.cut(now, vec![(nodes[0], nodes[1])], duration),
-            FaultAction::Kill { duration, .. } => {
-                self.progress.schedule(stop_at, Effect::Kill(nodes[0], duration))
+            FaultAction::IsolateOnly { duration, .. } => {
+                Some(Effect::CutOnly(self.links_around(&nodes), duration))
             }
-            FaultAction::Pause { duration, .. } => {
-                self.progress.schedule(stop_at, Effect::Pause(nodes[0], duration));
+            FaultAction::Cut { duration, .. } => Some(Effect::Cut(vec![(nodes[0], nodes[1])], duration)),
+            FaultAction::Kill { duration, .. } => Some(Effect::Kill(nodes[0], duration)),
+            FaultAction::Pause { duration, .. } => Some(Effect::Pause(nodes[0], duration)),
+            FaultAction::Clock { offset_ms, .. } => Some(Effect::Clock(nodes[0], offset_ms)),
+            FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => None,
+        };
+        let at = now + fault.lag;
+        match effect {
+            // Cut at once, so that the node's next messages are lost even if it sends them at the same time.
+            Some(cut @ (Effect::Cut(..) | Effect::CutOnly(..))) if at == now => self.apply(now, cut),
+            Some(stop @ (Effect::Kill(..) | Effect::Pause(..))) => {
+                self.progress.schedule(at.max(stop_at), stop)
             }
-            FaultAction::Clock { offset_ms, .. } => {
-                self.progress.schedule(now, Effect::Clock(nodes[0], offset_ms))
-            }
-            FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => {}
+            Some(effect) => self.progress.schedule(at, effect),
+            None => {}
         }
         self.note_fired(now, index, nodes);
     }

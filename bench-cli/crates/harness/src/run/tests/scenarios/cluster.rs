@@ -210,7 +210,8 @@ impl Cluster {
         let mut outputs = Vec::new();
         if payload["type"] == "broadcast" {
             let others = (0..self.processes.len() as u32).map(NodeId).filter(|other| *other != me);
-            let gossip = json!({"type": "gossip", "value": payload["message"]});
+            let is_odd = payload["message"].as_u64().unwrap() % 2 == 1;
+            let gossip = json!({"type": "gossip", "value": payload["message"], "is_odd": is_odd});
             outputs.extend(others.map(|other| (Address::Node(other), gossip.clone())));
             outputs.push((Address::Service(Service::LinTso), json!({"type": "ts"})));
         }

@@ -90,6 +90,24 @@ fn overlapping_cuts_end_one_by_one() {
 }
 
 #[test]
+fn a_moving_isolation_outlasts_the_one_that_it_ends() {
+    let cluster =
+        follow("100ms isolate n0 for 200ms; 200ms isolate only n1 for 500ms; 400ms client 0 broadcast 1");
+    assert_eq!((cluster.heard(1), cluster.heard(2)), (vec![], vec![1]));
+    assert_eq!(cluster.periods(), ["partition [n0] 100-200", "partition [n1] 200-700"]);
+}
+
+#[test]
+fn a_fault_needs_its_window_and_its_flag_and_may_come_later() {
+    let cluster = follow(
+        "100ms client 0 broadcast 1; 200ms client 0 broadcast 2; 300ms client 0 broadcast 3;
+         between 110ms and 190ms when n0 sends gossip kill it for 1ms;
+         when n0 sends gossip with is_odd = false 30ms later isolate it for 10ms",
+    );
+    assert_eq!(cluster.periods(), ["partition [n0] 230-240"]);
+}
+
+#[test]
 fn a_cut_has_one_direction() {
     let cluster = follow("0s cut from n0 to n1 for 1s; 1ms client 0 broadcast 1; 50ms client 1 broadcast 2");
     assert_eq!([0, 1, 2].map(|node| cluster.heard(node)), [vec![2], vec![], vec![1, 2]]);

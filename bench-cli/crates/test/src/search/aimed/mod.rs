@@ -1,0 +1,135 @@
+//! Generates runs whose faults are aimed at events: rare messages, and the first outputs of a process.
+//!
+//! A consensus bug needs several faults in a row, each at the right message. So a run follows a few [`Rule`]s
+//! throughout, such as "isolate every node that receives `vote_ok`", instead of drawing each fault on its
+//! own. Different runs have different rules (swarm testing), since one kind of fault can mask another.
+
+mod audit;
+mod rule;
+mod tactic;
+
+use std::ops::Range;
+use bench_harness::scenario::PlannedFault;
+use std::time::Duration;
+
+use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::scenario::Scenario;
+use bench_harness::settings::{Concurrency, Fault, MessageFaults, Nemesis, Settings, WorkloadKind};
+
+pub(super) use self::rule::Rule;
+use self::tactic::Tactic;
+use super::explorer::{Candidate, Explorer};
+use super::knowledge::Knowledge;
+use super::trial::{choose, has_keys};
+
+const MIN_PACE: Duration = Duration::from_millis(200);
+const MAX_PACE: Duration = Duration::from_secs(4);
+
+/// The size of a run, in the units that its faults are measured in.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Scale {
+    nodes: usize,
+    /// About how long the nodes take to recover from a fault, for example by an election.
+    pace: Duration,
+    round_trip: Duration,
+    /// The time during which faults begin.
+    start: Duration,
+    length: Duration,
+}
+
+impl Scale {
+    pub(super) fn new(settings: &Settings, pace: Duration, faults: Range<Duration>) -> Scale {
+        let round_trip = 2 * (settings.latency.mean + Duration::from_millis(1));
+        Scale { nodes: settings.node_count, pace, round_trip, start: faults.start, length: faults.end - faults.start }
+    }
+}
+
+impl Explorer {
+    pub(super) fn draw_aimed_faults(&self, number: u64, known: &Knowledge) -> Candidate {
+        let search = &self.search;
+        let mut trial = search.draw(number);
+        let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
+        let pace = draw_pace(rng, known);
+        let node_count =
+            if search.has_all_nodes { trial.settings.node_count } else { choose(rng, &[3, 3, 3, 3, 3, 5]) };
+        let time_limit = Duration::from_secs((pace * choose(rng, &[3, 8, 12, 20])).as_secs().clamp(2, 40));
+        let mut settings = Settings {
+            node_count: node_count.min(search.settings.node_count),
+            concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 4])),
+            // Few requests leave the processor to the faults, and let replicas catch up between requests.
+            rate: (choose(rng, &[3.0, 6.0, 6.0, 6.0, 12.0, 12.0, 30.0]) / pace.as_secs_f64()).ceil(),
+            time_limit,
+            nemesis: Nemesis { faults: search.settings.nemesis.faults, ..Nemesis::default() },
+            message_faults: MessageFaults::default(),
+            ..trial.settings
+        };
+        settings.latency.mean = settings.latency.mean.min(Duration::from_millis(choose(rng, &[2, 5, 10, 30])));
+        if has_keys(&settings) {
+            settings.key_count = choose(rng, &[1, 2]);
+        }
+        (trial.settings, trial.output_kill) = (settings, None);
+        let mut trial = search.normalise(trial);
+        let settings = &mut trial.settings;
+        let scale = Scale::new(settings, pace, Duration::ZERO..settings.time_limit);
+
+        let tactics = self.allowed_tactics(known);
+        let draw = |rng: &mut RngStream| Rule::draw(choose(rng, &tactics), known, rng);
+        let rules: Vec<Rule> = match known.draw_novel_rules(rng) {
+            Some(mut rules) => {
+                let index = rng.index(rules.len() + 1);
+                if index < rules.len() && (rules.len() > 3 || rng.chance(0.5)) { rules[index] = draw(rng) } else if rules.len() < 4 { rules.push(draw(rng)) }
+                rules
+            }
+            None => (0..choose(rng, &[1, 1, 2, 2, 3, 4])).map(|_| draw(rng)).collect(),
+        };
+        let faults: Vec<_> = rules.iter().flat_map(|rule| rule.faults(scale, rng)).collect();
+        if faults.iter().any(|fault| fault.action.is_on_message()) && !search.fixed.contains("availability") {
+            settings.availability = None;
+        }
+        let operations = Scenario::generate_operations(settings, trial.seed);
+        let mut scenario = Scenario { operations, faults, stalls: Vec::new() };
+        if settings.workload == WorkloadKind::LinKv && rng.chance(0.7) {
+            audit::rewrite(&mut scenario, settings, scale, rng);
+        }
+        scenario.sort();
+        Candidate { rules, ..Candidate::planned(trial, scenario) }
+    }
+
+    /// Draws the faults of one rule, or none if no fault is allowed.
+    pub(super) fn draw_faults(&self, known: &Knowledge, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
+        let tactic = choose_weighted(rng, self.allowed_tactics(known));
+        tactic.map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).unwrap_or_default()
+    }
+
+    /// Lists the tactics that the user or the challenge allows, each as often as its weight says.
+    fn allowed_tactics(&self, known: &Knowledge) -> Vec<Tactic> {
+        let Settings { nemesis, message_faults, .. } = &self.search.settings;
+        let is_allowed = |tactic: Tactic| match tactic {
+            Tactic::Amnesia | Tactic::Crash | Tactic::CrashPoints | Tactic::Blackout => {
+                nemesis.faults.contains(Fault::Kill)
+            }
+            Tactic::Pause => nemesis.faults.contains(Fault::Pause),
+            Tactic::Clock => self.has_clock_faults,
+            Tactic::Duplicate => message_faults.duplication > 0.0,
+            Tactic::Drop if message_faults.loss > 0.0 => true,
+            // A node that tolerates partitions must also tolerate a single dropped or delayed message.
+            Tactic::Drop | Tactic::Delay | Tactic::Depose | Tactic::Bridge | Tactic::Cut | Tactic::Partition => {
+                nemesis.faults.contains(Fault::Partition)
+            }
+        };
+        let weight = |&(tactic, weight): &(Tactic, usize)| {
+            if tactic.is_on_links() && !known.messages.has_peer_traffic() { 1 } else { 4 * weight }
+        };
+        let allowed = Tactic::WEIGHTS.iter().filter(|(tactic, _)| is_allowed(*tactic));
+        allowed.flat_map(|entry| std::iter::repeat_n(entry.0, weight(entry))).collect()
+    }
+}
+
+/// Draws how long the nodes take to recover. The time to their first success is a good guess, since it
+/// includes the first election.
+fn draw_pace(rng: &mut RngStream, known: &Knowledge) -> Duration {
+    let guess = Duration::from_millis(choose(rng, &[300, 1_000, 1_000, 3_000]));
+    let measured = known.time_to_first_success().filter(|time| *time >= MIN_PACE / 2 && rng.chance(0.9));
+    let pace = measured.map_or(guess, |time| time * 3 / 2).clamp(MIN_PACE, MAX_PACE);
+    Duration::from_millis(pace.as_millis() as u64 / 100 * 100)
+}
