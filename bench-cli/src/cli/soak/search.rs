@@ -74,11 +74,23 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         outln!("\n{}", report.repeat_advice(&invocation::program()));
         return Ok(ExitCode::FAILURE);
     }
-    outln!(
-        "Run {} failed. The smallest run found that fails in the same way, after {took}:",
-        passed + unsteady + 1
-    );
-    outln!("{} (at first {})\n", size(&found.smallest), size(&found.first));
+    let number = passed + unsteady + 1;
+    if found.first.failure.can_shrink() {
+        outln!("Run {number} failed. The smallest run found that fails in the same way, after {took}:");
+        outln!(
+            "{} (at first {})
+",
+            size(&found.smallest),
+            size(&found.first)
+        );
+    } else {
+        outln!(
+            "Run {number} failed after {took}:
+{}
+",
+            size(&found.first)
+        );
+    }
     let mut printer = FailurePrinter { spinner: ProgressBar::hidden() };
     let report = search.plan(&found.smallest, Path::new(".")).run(&mut printer);
     if let Some(name) = &args.challenge

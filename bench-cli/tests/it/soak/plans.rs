@@ -38,7 +38,8 @@ fn a_race_is_shrunk_to_one_stall_between_the_locks_and_its_plan_passes_the_fixed
     // After the unlock, and before the second lock.
     assert!(line == "41" && text.contains(&format!("  {line} | ")), "{text}");
     assert!(text.contains("Meanwhile it answered generate"), "{text}");
-    assert!(fs::read_to_string(folder.join("store/latest/run.html")).unwrap().contains("was held for"));
+    let page = fs::read_to_string(folder.join("store/latest/run.html")).unwrap();
+    assert!(page.contains("was held for") && page.contains(&format!(r#""label":"held at ids.go:{line}""#)));
     fs::copy(folder.join("store/latest/plan.txt"), folder.join("race.txt")).unwrap();
     let (again, status) = repeat(&text, folder);
     assert!(status == 1 && again.contains(&format!("ids.go:{line}")), "{again}");

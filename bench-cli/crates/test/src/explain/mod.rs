@@ -139,7 +139,10 @@ fn rows(history: &History, story: &Counterexample, journal: Option<&Journal>) ->
     changes.retain(|change| change.time < last);
     // The final recovery heals every kind of fault, even one that has already ended. Drop these redundant
     // events.
-    changes.dedup_by(|change, earlier| !change.begins && !earlier.begins && change.fault == earlier.fault);
+    changes.dedup_by(|change, earlier| {
+        let is_covered = change.nodes.iter().all(|node| earlier.nodes.contains(node));
+        !change.begins && !earlier.begins && change.fault == earlier.fault && is_covered
+    });
     let before = changes.partition_point(|change| change.time < first);
     // Of the faults that began before the first row, start with the latest one that can still matter. A fault
     // matters if it is still active, or if it is a kill, which loses unsaved state. In a counter workload

@@ -1,5 +1,7 @@
 //! Gathers everything that is wrong with a completed run, for the terminal and for `run.html`.
 
+use bench_harness::address::NodeId;
+use simtime::StallEvent;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::io;
@@ -139,7 +141,13 @@ fn message_storm_warning(msgs_per_op: f64, nodes: usize) -> Option<String> {
 }
 
 /// Writes `run.html` into the folder of the run, and returns its path.
-pub fn write_page(heading: &str, title: &str, injections: &str, result: &TestResult) -> io::Result<PathBuf> {
+pub fn write_page(
+    heading: &str,
+    title: &str,
+    injections: &str,
+    stalls: &[(NodeId, StallEvent)],
+    result: &TestResult,
+) -> io::Result<PathBuf> {
     let overlooked = result.overlooked.as_deref().unwrap_or_default();
     let problems =
         [injections, &result.cause, &logged_errors(result), &result.diagnosis, overlooked].join("\n\n");
@@ -151,7 +159,7 @@ pub fn write_page(heading: &str, title: &str, injections: &str, result: &TestRes
         sent: Some(&Traffic::of(&result.history, &result.journal)),
         problems: &problems,
     };
-    for (name, content) in page.files_with_heading(heading) {
+    for (name, content) in page.files_with(heading, stalls) {
         std::fs::write(result.directory.join(name), content)?;
     }
     Ok(result.directory.join(page::FILE))

@@ -3,6 +3,7 @@
 //! Times are in microseconds. A message body often shares a long prefix with an earlier body from the same
 //! sender. To save space, the shared prefix is omitted.
 
+use simtime::StallEvent;
 use std::ops::Range;
 
 use bench_harness::address::{Address, ClientId, NodeId};
@@ -45,7 +46,7 @@ struct Data {
     operations: Vec<[u64; 4]>,
     /// The operations of the counterexamples: lane, invocation time and label.
     marks: Vec<(usize, u64, String)>,
-    /// The periods in which the nemesis injected a fault; see [`area`].
+    /// The periods in which the nemesis injected a fault or a thread was stalled; see [`area`].
     areas: Vec<Json>,
     /// The initial text of the search box. Messages that contain these values are highlighted.
     follow: String,
@@ -109,6 +110,7 @@ pub(super) struct Scene<'a> {
     pub(super) at: u64,
     /// The index of the message that the first counterexample is about.
     decisive: Option<usize>,
+    stalls: &'a [(NodeId, StallEvent)],
 }
 
 impl<'a> Scene<'a> {
@@ -124,7 +126,7 @@ impl<'a> Scene<'a> {
         let Some(story) = stories.first() else {
             let (follow, at) = slowest_value(history).unzip();
             let (follow, at) = (follow.into_iter().collect(), at.unwrap_or_default());
-            return Scene { lanes, messages, follow, at, decisive: None };
+            return Scene { lanes, messages, follow, at, decisive: None, stalls: &[] };
         };
         let (at, link) = explain::decisive(history, story, journal);
         let decisive = messages.iter().position(|message| match link {
@@ -133,7 +135,18 @@ impl<'a> Scene<'a> {
             }
             None => message.sent >= at && lanes.all[message.from].kind == "client",
         });
-        Scene { lanes, messages, follow: story.subjects.iter().map(plain).collect(), at, decisive }
+        Scene {
+            lanes,
+            messages,
+            follow: story.subjects.iter().map(plain).collect(),
+            at,
+            decisive,
+            stalls: &[],
+        }
+    }
+
+    pub(super) fn with_stalls(self, stalls: &'a [(NodeId, StallEvent)]) -> Scene<'a> {
+        Scene { stalls, ..self }
     }
 
     pub(super) fn lane_name(&self, lane: usize) -> &str {
@@ -179,7 +192,11 @@ pub(super) fn scripts(
         messages: columns,
         operations: operations[around(&operations, MAX_OPERATIONS, |op| op[1] < at / 1000)].to_vec(),
         marks: marks(history, stories, lanes),
-        areas: timeline::periods(history).iter().map(|period| area(history, period, end)).collect(),
+        areas: timeline::periods(history)
+            .iter()
+            .map(|period| area(history, period, end))
+            .chain(scene.stalls.iter().map(stall_area))
+            .collect(),
         follow: scene.follow.join(" "),
         at: at / 1000,
         decisive: scene.decisive.filter(|index| window.contains(index)).map(|index| index - window.start),
@@ -260,6 +277,11 @@ fn area(history: &History, period: &FaultPeriod, end: u64) -> Json {
     };
     let lanes: Vec<u32> = period.nodes.iter().filter_map(|name| Some(history.node_named(name)?.0)).collect();
     json!({"kind": kind, "lanes": lanes, "from": period.began / 1000, "to": period.ended.min(end) / 1000})
+}
+
+fn stall_area((node, stall): &(NodeId, StallEvent)) -> Json {
+    let (from, to) = (stall.at / 1000, (stall.at + stall.duration) / 1000);
+    json!({"kind": "stopped", "label": format!("held at {}", stall.location), "lanes": [node.0], "from": from, "to": to})
 }
 
 fn common_prefix_len(one: &[u8], other: &[u8]) -> usize {

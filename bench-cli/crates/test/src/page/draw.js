@@ -119,7 +119,7 @@ function drawAreas(pen, width, height) {
     pen.globalAlpha = 0.2;
     for (const i of area.lanes) pen.fillRect(xs[i] - unit / 2, from, unit, to - from);
     pen.globalAlpha = 1;
-    area.labels = area.lanes.length > 0 ? area.lanes.map((i) => [area.kind, xs[i]]) : [["network cut", width - 50]];
+    area.labels = area.lanes.length > 0 ? area.lanes.map((i) => [area.label ?? area.kind, xs[i]]) : [["network cut", width - 50]];
     area.y = Math.min(from + 10, to - 6);
   }
 }

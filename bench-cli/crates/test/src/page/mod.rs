@@ -10,10 +10,12 @@ mod sent;
 mod svg;
 mod view;
 
+use bench_harness::address::NodeId;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
 use maud::{DOCTYPE, PreEscaped, html};
+use simtime::StallEvent;
 
 use self::data::Scene;
 pub use self::sent::Traffic;
@@ -45,29 +47,33 @@ impl RunPage<'_> {
     /// Returns the names and contents of `run.html`, of `explanation.html` and `timeline.html`, which redirect
     /// to it, and of `messages.svg`.
     pub fn files(&self) -> [(&'static str, String); 4] {
-        self.all_files(self.verdict())
+        self.all_files(self.verdict(), &[])
     }
 
     /// Returns the files of a run's folder: [`RunPage::files`], without `explanation.html` if the run is
     /// valid.
     pub fn stored_files(&self) -> Vec<(&'static str, String)> {
-        self.files_with_heading(self.verdict())
+        self.files_with(self.verdict(), &[])
     }
 
-    /// Like [`RunPage::stored_files`], but shows `heading` instead of the checker's verdict. This is for
-    /// callers that judge more than the history, such as the limits of a challenge.
-    pub fn files_with_heading(&self, heading: &str) -> Vec<(&'static str, String)> {
+    /// Like [`RunPage::stored_files`], but shows `heading` instead of the checker's verdict, and draws the
+    /// stalls. The history has neither the limits of a challenge nor stalls.
+    pub(crate) fn files_with(
+        &self,
+        heading: &str,
+        stalls: &[(NodeId, StallEvent)],
+    ) -> Vec<(&'static str, String)> {
         let is_stored = |name| name != explain::EXPLANATION_FILE || self.validity != Validity::Valid;
-        self.all_files(heading).into_iter().filter(|(name, _)| is_stored(*name)).collect()
+        self.all_files(heading, stalls).into_iter().filter(|(name, _)| is_stored(*name)).collect()
     }
 
-    fn all_files(&self, heading: &str) -> [(&'static str, String); 4] {
+    fn all_files(&self, heading: &str, stalls: &[(NodeId, StallEvent)]) -> [(&'static str, String); 4] {
         let redirect = html! {
             (DOCTYPE)
             meta http-equiv="refresh" content={ "0; url=" (FILE) };
             a href=(FILE) { (FILE) " shows this run" }
         };
-        let (redirect, scene) = (redirect.into_string(), self.scene());
+        let (redirect, scene) = (redirect.into_string(), self.scene().with_stalls(stalls));
         [
             (FILE, self.render(&scene, heading)),
             (explain::EXPLANATION_FILE, redirect.clone()),

@@ -220,8 +220,13 @@ impl RunReport {
 
     pub(crate) fn write_page(&mut self, run: &ExecutedRun) {
         let Ok(result) = &run.result else { return };
-        let written =
-            problems::write_page(&self.sentence(), &self.command(PROGRAM), &self.injections, result);
+        let written = problems::write_page(
+            &self.sentence(),
+            &self.command(PROGRAM),
+            &self.injections,
+            &run.injections.stalls,
+            result,
+        );
         self.page = Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));
     }
 

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::FailedTrial;
 use super::explorer::{Candidate, Session};
 use super::failure::{self, Failure};
-use super::knowledge::{MessageCounts, count_message_types};
+use super::knowledge::Observation;
 use crate::options::engine::ClockKind;
 use crate::parallel::in_parallel;
 use crate::plan::{RunReport, TestCase};
@@ -20,7 +20,8 @@ pub(super) struct Checked {
     pub(super) failure: Option<Failure>,
     /// Whether the run failed, but passed when it was repeated.
     pub(super) is_flaky: bool,
-    pub(super) message_types: MessageCounts,
+    /// `None` while shrinking, and for a run without results.
+    pub(super) observation: Option<Observation>,
 }
 
 impl Session<'_> {
@@ -91,12 +92,12 @@ impl Session<'_> {
             failure.report = Some(Arc::new(report));
             let _kept = folder.keep();
         }
-        let message_types = match run.result {
-            Ok(result) if self.coverage.is_some() => count_message_types(&result.journal),
+        let observation = match run.result {
+            Ok(result) if self.coverage.is_some() => Some(Observation::new(candidate, &result)),
             Err(error) if failure.is_none() => return Err(error),
-            _ => MessageCounts::new(),
+            _ => None,
         };
-        Ok(Checked { failure, is_flaky: false, message_types })
+        Ok(Checked { failure, is_flaky: false, observation })
     }
 }
 

@@ -1,5 +1,7 @@
 //! The search loop: draws runs in batches until one fails, and then shrinks that run.
 
+use super::trial::choose_weighted;
+use bench_harness::rng_streams::{Purpose, RngStream};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,6 +26,8 @@ const SHRINK_TIME_DIVISOR: u32 = 6;
 /// on `--jobs`.
 const FIRST_BATCH: u64 = 4;
 const MAX_BATCH: u64 = 128;
+/// The number of runs, three batches, in which the strategies take turns.
+const RUNS_IN_TURN: u64 = 7 * FIRST_BATCH;
 
 /// When searching with a challenge, one in this many runs uses the challenge's official settings.
 const CHALLENGE_PERIOD: u64 = 64;
@@ -75,7 +79,36 @@ pub(super) struct Candidate {
     pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
 }
 
+/// The kinds of run that a search draws.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Strategy {
+    Stalls,
+    AimedFaults,
+    Random,
+}
+
+impl Strategy {
+    pub(super) const ALL: [Strategy; 3] = [Strategy::Stalls, Strategy::AimedFaults, Strategy::Random];
+
+    /// Returns the strategy's share of the processor time, relative to the others.
+    fn share(self) -> u64 {
+        match self {
+            Strategy::Stalls => 3,
+            Strategy::AimedFaults => 6,
+            Strategy::Random => 2,
+        }
+    }
+}
+
 impl Candidate {
+    pub(super) fn strategy(&self) -> Strategy {
+        match &self.scenario {
+            Some(scenario) if scenario.stalls.is_empty() => Strategy::AimedFaults,
+            Some(_) => Strategy::Stalls,
+            None => Strategy::Random,
+        }
+    }
+
     pub(super) fn seeded(trial: Trial) -> Candidate {
         Candidate { trial, scenario: None, is_full_test: false, challenge: None }
     }
@@ -129,7 +162,7 @@ impl Explorer {
             let outcome = session.first_failing(candidates, None, &mut |checked| {
                 result.passed += u64::from(checked.failure.is_none() && !checked.is_flaky);
                 result.unsteady += u64::from(checked.is_flaky);
-                knowledge.count_messages(&checked.message_types);
+                checked.observation.iter().for_each(|observation| knowledge.add(observation));
                 watch(Progress::Stage(SearchStage::Search));
             });
             match outcome {
@@ -173,19 +206,16 @@ impl Explorer {
         ShrunkFailure { first, smallest }
     }
 
-    /// Generates the run with index `number`. The search alternates between runs that stall threads, runs
-    /// with targeted faults, and purely random runs.
+    /// Generates the run with index `number`.
     fn draw(&self, number: u64, known: &Knowledge, is_real_time: bool) -> Candidate {
         if number == 0 || (self.challenge.is_some() && number.is_multiple_of(CHALLENGE_PERIOD)) {
             return self.full_test(number);
         }
-        let mut candidate = match number % 4 {
+        let mut candidate = match self.strategy(number, known) {
             _ if is_real_time => Candidate::seeded(self.short(self.search.draw(number))),
-            _ if number < FIRST_BATCH => Candidate::seeded(self.search.draw(number)),
-            0 if known.has_sites() => self.search.draw_stalls(number, known),
-            1 | 2 if self.has_faults() => self.draw_aimed_faults(number, known),
-            2 if known.has_sites() => self.search.draw_stalls(number, known),
-            _ => Candidate::seeded(self.search.draw(number)),
+            Strategy::Stalls => self.draw_stalls(number, known),
+            Strategy::AimedFaults => self.draw_aimed_faults(number, known),
+            Strategy::Random => Candidate::seeded(self.search.draw(number)),
         };
         if self.challenge.is_some() && number < RUNS_AT_CHALLENGE_LATENCY {
             let (latency, official) = (&mut candidate.trial.settings.latency, self.search.settings.latency);
@@ -194,8 +224,25 @@ impl Explorer {
         candidate
     }
 
-    fn has_faults(&self) -> bool {
-        self.search.allows_faults() || self.has_clock_faults
+    /// Chooses the kind of a run. They take turns at first, and then share the processor time, since a random
+    /// run can cost ten times as much as a planned one.
+    fn strategy(&self, number: u64, known: &Knowledge) -> Strategy {
+        let applies = |strategy: &Strategy| match strategy {
+            Strategy::Stalls => number >= FIRST_BATCH && known.has_sites(),
+            Strategy::AimedFaults => {
+                number >= FIRST_BATCH && (self.search.allows_faults() || self.has_clock_faults)
+            }
+            Strategy::Random => true,
+        };
+        let strategies: Vec<Strategy> = Strategy::ALL.into_iter().filter(applies).collect();
+        let weighted = |strategy: &Strategy| {
+            Some((*strategy, (strategy.share() << 32) / known.mean_cost(*strategy)?.max(1)))
+        };
+        let weights: Option<Vec<_>> = strategies.iter().map(weighted).collect();
+        let rng = &mut RngStream::new(self.search.seed.wrapping_add(number).rotate_left(32), Purpose::Soak);
+        let drawn =
+            weights.filter(|_| number >= RUNS_IN_TURN).and_then(|weights| choose_weighted(rng, weights));
+        drawn.unwrap_or(strategies[number as usize % strategies.len()])
     }
 
     /// Returns a run with the settings of one of the challenge's stages. Without a challenge, returns a run

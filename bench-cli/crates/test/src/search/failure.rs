@@ -129,7 +129,7 @@ impl Failure {
 
     /// Returns whether a smaller run could fail in the same way. A `Verdict` failure cannot be shrunk,
     /// because it is only meaningful for a full-length test.
-    pub(super) fn can_shrink(&self) -> bool {
+    pub fn can_shrink(&self) -> bool {
         self.kind != FailureKind::Verdict
     }
 

@@ -1,20 +1,53 @@
 //! What a search has learned about a node from its earlier runs, without knowing its protocol.
 
-use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::time::Duration;
 
-use bench_harness::address::Address;
-use bench_harness::rng_streams::RngStream;
-use serde::Deserialize;
+use bench_harness::history::{OpType, Process};
+use bench_harness::nemesis::timeline;
+use bench_harness::settings::Fault;
 use simtime::Coverage;
 
-use crate::store::journal::Journal;
+use super::explorer::{Candidate, Strategy};
+use super::message_types::MessageTypes;
+use crate::runner::TestResult;
 
-/// The maximum number of messages per run to inspect when counting message types.
-const MAX_MESSAGES: usize = 5_000;
+/// What starting a process and what a stall cost, in messages.
+const START_COST: u64 = 100;
+const STALL_COST: u64 = 5;
 
-/// The number of messages of each `type`.
-pub(super) type MessageCounts = BTreeMap<String, u64>;
+/// What one run showed.
+#[derive(Clone, Debug)]
+pub(super) struct Observation {
+    strategy: Strategy,
+    messages: MessageTypes,
+    /// When the first operation succeeded, in a run without a plan or faults.
+    first_success: Option<Duration>,
+    /// An estimate of the run's processor time, in messages. Measured time would differ from search to search.
+    cost: u64,
+}
+
+impl Observation {
+    pub(super) fn new(candidate: &Candidate, result: &TestResult) -> Observation {
+        let TestResult { history, journal, .. } = result;
+        let faults = timeline::periods(history);
+        let success = history
+            .events()
+            .iter()
+            .find(|event| event.kind == OpType::Ok && event.process != Process::Nemesis);
+        let starts =
+            history.nodes().len() + faults.iter().filter(|period| period.fault == Fault::Kill).count();
+        let stalls = candidate.scenario.as_ref().map_or(0, |scenario| scenario.stalls.len());
+        let is_calm = candidate.scenario.is_none() && faults.is_empty();
+        Observation {
+            strategy: candidate.strategy(),
+            messages: MessageTypes::from_journal(journal),
+            first_success: success.filter(|_| is_calm).map(|event| Duration::from_nanos(event.time)),
+            cost: (journal.messages().len() + journal.others().len()) as u64
+                + START_COST * starts as u64
+                + STALL_COST * stalls as u64,
+        }
+    }
+}
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Knowledge {
@@ -22,8 +55,11 @@ pub(super) struct Knowledge {
     pub(super) sites: Vec<String>,
     /// The shortest stall that lets another thread run, in nanoseconds.
     pub(super) min_stall: u64,
-    /// How many messages of each type the nodes have sent each other.
-    message_types: MessageCounts,
+    pub(super) messages: MessageTypes,
+    /// Sorted.
+    first_successes: Vec<Duration>,
+    /// The number of runs and their total cost, for each [`Strategy`].
+    costs: [(u64, u64); Strategy::ALL.len()],
 }
 
 impl Knowledge {
@@ -37,55 +73,22 @@ impl Knowledge {
         self.min_stall = coverage.min_stall();
     }
 
-    pub(super) fn count_messages(&mut self, counts: &MessageCounts) {
-        for (kind, count) in counts {
-            *self.message_types.entry(kind.clone()).or_default() += count;
+    pub(super) fn add(&mut self, observation: &Observation) {
+        self.messages.add(&observation.messages);
+        if let Some(time) = observation.first_success {
+            self.first_successes.insert(self.first_successes.partition_point(|other| *other < time), time);
         }
+        let (runs, cost) = &mut self.costs[observation.strategy as usize];
+        (*runs, *cost) = (*runs + 1, *cost + observation.cost);
     }
 
-    /// Picks a message type at random. Rare types are more likely to be picked, because they tend to mark
-    /// important steps of a protocol, such as an election.
-    pub(super) fn draw_message_type(&self, rng: &mut RngStream) -> Option<&str> {
-        let weight = |count: u64| 1_000 / count.isqrt().isqrt().clamp(1, 1_000);
-        let mut rest = rng.below(self.message_types.values().map(|count| weight(*count)).sum());
-        let chosen = self.message_types.iter().find(|(_, count)| {
-            let is_chosen = rest < weight(**count);
-            rest = rest.saturating_sub(weight(**count));
-            is_chosen
-        });
-        chosen.map(|(kind, _)| kind.as_str())
+    /// Returns the median time that a new cluster takes to complete an operation.
+    pub(super) fn time_to_first_success(&self) -> Option<Duration> {
+        self.first_successes.get(self.first_successes.len() / 2).copied()
     }
-}
 
-/// Counts the messages between nodes by their type.
-pub(super) fn count_message_types(journal: &Journal) -> MessageCounts {
-    #[derive(Deserialize)]
-    struct Typed<'a> {
-        #[serde(borrow)]
-        r#type: Cow<'a, str>,
-    }
-    let between_nodes = journal.messages().iter().filter(|message| matches!(message.dest, Address::Node(_)));
-    let mut counts = MessageCounts::new();
-    for message in between_nodes.take(MAX_MESSAGES) {
-        if let Ok(body) = serde_json::from_str::<Typed<'_>>(&message.body) {
-            *counts.entry(body.r#type.into_owned()).or_default() += 1;
-        }
-    }
-    counts
-}
-
-#[cfg(test)]
-mod tests {
-    use bench_harness::rng_streams::Purpose;
-
-    use super::*;
-
-    #[test]
-    fn rare_message_types_are_drawn_more_often() {
-        let (mut known, mut rng) = (Knowledge::default(), RngStream::new(1, Purpose::Soak));
-        assert_eq!(known.draw_message_type(&mut rng), None);
-        known.count_messages(&[("heartbeat".to_owned(), 10_000), ("vote".to_owned(), 16)].into());
-        let votes = (0..600).filter(|_| known.draw_message_type(&mut rng) == Some("vote")).count();
-        assert!((450..550).contains(&votes), "{votes}");
+    pub(super) fn mean_cost(&self, strategy: Strategy) -> Option<u64> {
+        let (runs, cost) = self.costs[strategy as usize];
+        cost.checked_div(runs)
     }
 }

@@ -91,6 +91,13 @@ impl Session<'_> {
             );
         }
         self.delete_entries(smallest, |scenario| &mut scenario.stalls, watch);
+        while let Some(scenario) = smallest.failure.scenario.clone() {
+            let trial = smallest.trial.clone();
+            let plans = simplify::by_key(&scenario).into_iter();
+            if !self.improve(smallest, plans.map(|plan| Candidate::planned(trial.clone(), plan)), watch) {
+                break;
+            }
+        }
         self.delete_entries(smallest, |scenario| &mut scenario.faults, watch);
         self.delete_entries(smallest, |scenario| &mut scenario.operations, watch);
         while self.improve(smallest, self.simplifications(smallest), watch) {}

@@ -14,6 +14,7 @@ mod execute;
 mod explorer;
 mod failure;
 mod knowledge;
+mod message_types;
 mod minimise;
 mod recorded;
 pub mod shrink;

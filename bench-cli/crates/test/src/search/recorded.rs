@@ -52,12 +52,12 @@ pub(super) fn from_history(history: &History, config: &TestConfig) -> Scenario {
             Fault::Partition => vec![FaultAction::Partition { side, duration }],
         };
         let trigger = Trigger::At(Duration::from_nanos(period.began));
-        faults.extend(actions.into_iter().map(|action| PlannedFault { trigger: trigger.clone(), action }));
+        faults.extend(actions.into_iter().map(|action| PlannedFault::new(trigger.clone(), action)));
     }
     faults.extend(config.output_kill.as_ref().and_then(|kill| {
         let node = id(&kill.node)?;
         let action = FaultAction::Kill { node: Target::Node(node), duration: CRASH_DOWNTIME };
-        Some(PlannedFault { trigger: Trigger::Output { node, start: 0, outputs: kill.outputs }, action })
+        Some(PlannedFault::new(Trigger::Output { node, start: 0, outputs: kill.outputs }, action))
     }));
     let mut scenario = Scenario { operations: operations.collect(), faults, stalls: Vec::new() };
     scenario.sort();

@@ -1,5 +1,8 @@
 //! Ways to simplify a failing plan other than deleting its entries.
 
+use bench_harness::history::OpValue;
+use bench_harness::scenario::PlannedOperation;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
@@ -44,14 +47,35 @@ fn nearby(location: &str) -> Vec<String> {
 pub(super) fn without_idle_start(scenario: &Scenario) -> Option<Scenario> {
     let idle = scenario.operations.first().map(|operation| operation.at).filter(|at| !at.is_zero())?;
     let mut scenario = scenario.clone();
-    let triggers = scenario.faults.iter_mut().filter_map(|fault| match &mut fault.trigger {
-        Trigger::At(time) | Trigger::Message { from: time, .. } => Some(time),
-        Trigger::Output { .. } => None,
+    let triggers = scenario.faults.iter_mut().flat_map(|fault| match &mut fault.trigger {
+        Trigger::At(time) => [Some(time), None],
+        Trigger::Message { from, until, .. } => [Some(from), until.as_mut()],
+        Trigger::Output { .. } => [None, None],
     });
     let operations = scenario.operations.iter_mut().map(|operation| &mut operation.at);
     let stalls = scenario.stalls.iter_mut().map(|stall| &mut stall.from);
-    triggers.chain(operations).chain(stalls).for_each(|time| *time = time.saturating_sub(idle));
+    triggers.flatten().chain(operations).chain(stalls).for_each(|time| *time = time.saturating_sub(idle));
+    scenario
+        .faults
+        .retain(|fault| !matches!(fault.trigger, Trigger::Message { until: Some(Duration::ZERO), .. }));
     Some(scenario)
+}
+
+/// Returns plans without the `lin-kv` operations on one key, or with only those. The operations on a key are
+/// spread over the plan, so deleting consecutive entries rarely removes them all.
+pub(super) fn by_key(scenario: &Scenario) -> Vec<Scenario> {
+    let key = |operation: &PlannedOperation| match &operation.value {
+        OpValue::Edn(value) => value.items()?.first()?.as_int(),
+        _ => None,
+    };
+    let keys: BTreeSet<i64> = scenario.operations.iter().filter_map(key).collect();
+    let filtered = |(chosen, is_kept): (i64, bool)| {
+        let mut scenario = scenario.clone();
+        scenario.operations.retain(|operation| (key(operation) == Some(chosen)) == is_kept);
+        scenario
+    };
+    let choices = [true, false].into_iter().flat_map(|is_kept| keys.iter().map(move |key| (*key, is_kept)));
+    if keys.len() > 1 { choices.map(filtered).collect() } else { Vec::new() }
 }
 
 /// Renumbers a plan for a cluster of `nodes` without node `removed`. Returns `None` if an entry needs that node.
@@ -70,6 +94,7 @@ pub(super) fn without_node(scenario: &Scenario, removed: usize, nodes: usize) ->
         }
         let targets = match &mut fault.action {
             FaultAction::Isolate { node, .. }
+            | FaultAction::IsolateOnly { node, .. }
             | FaultAction::Kill { node, .. }
             | FaultAction::Pause { node, .. }
             | FaultAction::Clock { node, .. } => vec![node],

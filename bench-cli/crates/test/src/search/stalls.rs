@@ -8,8 +8,8 @@ use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::scenario::{PlannedStall, Scenario};
 use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings};
 
-use super::Search;
-use super::explorer::Candidate;
+use super::aimed::Scale;
+use super::explorer::{Candidate, Explorer};
 use super::knowledge::Knowledge;
 use super::trial::{choose, has_keys};
 
@@ -20,15 +20,20 @@ const STALLS_PER_NODE: usize = 50;
 const MAX_EXTRA_STALL_MS: u64 = 12;
 /// How long some runs wait before sending requests, so that the nodes have time to elect a leader.
 const WARM_UP: Duration = Duration::from_secs(3);
+/// Nodes that take longer to complete their first operation are warmed up in most runs.
+const SLOW_START: Duration = Duration::from_millis(100);
+/// The time scale of the faults in a burst of requests.
+const PACE: Duration = Duration::from_millis(100);
 
-impl Search {
+impl Explorer {
     pub(super) fn draw_stalls(&self, number: u64, known: &Knowledge) -> Candidate {
-        let mut trial = self.draw(number);
+        let search = &self.search;
+        let mut trial = search.draw(number);
         let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
         let node_count =
-            if self.has_all_nodes { trial.settings.node_count } else { choose(rng, &[1, 2, 2, 3]) };
+            if search.has_all_nodes { trial.settings.node_count } else { choose(rng, &[1, 2, 2, 3]) };
         let mut settings = Settings {
-            node_count: node_count.min(self.settings.node_count),
+            node_count: node_count.min(search.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 6])),
             // The lowest rate makes the run long enough for requests to overlap with the node's timers.
             rate: choose(rng, &[60.0, 400.0, 1_000.0, 1_000.0]),
@@ -47,11 +52,14 @@ impl Search {
             settings.max_writes_per_key = choose(rng, &[2, 4, 16]);
         }
         (trial.settings, trial.output_kill) = (settings, None);
-        let trial = self.normalise(trial);
+        let trial = search.normalise(trial);
 
         let mut operations = Scenario::generate_operations(&trial.settings, trial.seed);
         operations.truncate(OPERATIONS);
-        let start = choose(rng, &[Duration::ZERO, Duration::ZERO, WARM_UP]);
+        let start = match known.time_to_first_success().filter(|time| *time >= SLOW_START) {
+            _ if rng.chance(0.2) => choose(rng, &[Duration::ZERO, WARM_UP]),
+            time => Duration::from_millis(2 * time.unwrap_or_default().as_millis() as u64),
+        };
         operations.iter_mut().for_each(|operation| operation.at += start);
 
         // Most runs stall at only a subset of the lines. Stalling at every line slows all handlers equally,
@@ -74,6 +82,10 @@ impl Search {
             }
         });
         let mut scenario = Scenario { stalls: stalls.collect(), operations, faults: Vec::new() };
+        // Some races are in retries, or only spoil what is on disk.
+        if let Some(last) = scenario.operations.last().filter(|_| rng.chance(0.3)) {
+            scenario.faults = self.draw_faults(known, Scale::new(&trial.settings, PACE, start..last.at), rng);
+        }
         scenario.sort();
         Candidate::planned(trial, scenario)
     }

@@ -243,6 +243,20 @@ fn pick<T: Copy>(rng: &mut RngStream, level: usize, choices: &[T]) -> T {
     choices[rng.index(choices.len().min(level + 1))]
 }
 
+/// Picks a choice with a probability in proportion to its weight. Returns `None` if all weights are 0.
+pub(super) fn choose_weighted<T>(
+    rng: &mut RngStream,
+    choices: impl IntoIterator<Item = (T, u64)>,
+) -> Option<T> {
+    let choices: Vec<(T, u64)> = choices.into_iter().collect();
+    let mut rest = rng.below(choices.iter().map(|(_, weight)| weight).sum::<u64>().max(1));
+    choices.into_iter().find_map(|(choice, weight)| {
+        let is_chosen = rest < weight;
+        rest = rest.saturating_sub(weight);
+        is_chosen.then_some(choice)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use bench_harness::settings::NodeCommand;

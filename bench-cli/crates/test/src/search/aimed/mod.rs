@@ -8,19 +8,19 @@ mod audit;
 mod rule;
 mod tactic;
 
-use std::ops::Range;
 use bench_harness::scenario::PlannedFault;
+use std::ops::Range;
 use std::time::Duration;
 
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::scenario::Scenario;
 use bench_harness::settings::{Concurrency, Fault, MessageFaults, Nemesis, Settings, WorkloadKind};
 
-pub(super) use self::rule::Rule;
+use self::rule::Rule;
 use self::tactic::Tactic;
 use super::explorer::{Candidate, Explorer};
 use super::knowledge::Knowledge;
-use super::trial::{choose, has_keys};
+use super::trial::{choose, choose_weighted, has_keys};
 
 const MIN_PACE: Duration = Duration::from_millis(200);
 const MAX_PACE: Duration = Duration::from_secs(4);
@@ -40,7 +40,13 @@ pub(super) struct Scale {
 impl Scale {
     pub(super) fn new(settings: &Settings, pace: Duration, faults: Range<Duration>) -> Scale {
         let round_trip = 2 * (settings.latency.mean + Duration::from_millis(1));
-        Scale { nodes: settings.node_count, pace, round_trip, start: faults.start, length: faults.end - faults.start }
+        Scale {
+            nodes: settings.node_count,
+            pace,
+            round_trip,
+            start: faults.start,
+            length: faults.end - faults.start,
+        }
     }
 }
 
@@ -63,7 +69,8 @@ impl Explorer {
             message_faults: MessageFaults::default(),
             ..trial.settings
         };
-        settings.latency.mean = settings.latency.mean.min(Duration::from_millis(choose(rng, &[2, 5, 10, 30])));
+        settings.latency.mean =
+            settings.latency.mean.min(Duration::from_millis(choose(rng, &[2, 5, 10, 30])));
         if has_keys(&settings) {
             settings.key_count = choose(rng, &[1, 2]);
         }
@@ -72,17 +79,8 @@ impl Explorer {
         let settings = &mut trial.settings;
         let scale = Scale::new(settings, pace, Duration::ZERO..settings.time_limit);
 
-        let tactics = self.allowed_tactics(known);
-        let draw = |rng: &mut RngStream| Rule::draw(choose(rng, &tactics), known, rng);
-        let rules: Vec<Rule> = match known.draw_novel_rules(rng) {
-            Some(mut rules) => {
-                let index = rng.index(rules.len() + 1);
-                if index < rules.len() && (rules.len() > 3 || rng.chance(0.5)) { rules[index] = draw(rng) } else if rules.len() < 4 { rules.push(draw(rng)) }
-                rules
-            }
-            None => (0..choose(rng, &[1, 1, 2, 2, 3, 4])).map(|_| draw(rng)).collect(),
-        };
-        let faults: Vec<_> = rules.iter().flat_map(|rule| rule.faults(scale, rng)).collect();
+        let rules = choose(rng, &[1, 1, 2, 2, 3, 4]);
+        let faults: Vec<_> = (0..rules).flat_map(|_| self.draw_faults(known, scale, rng)).collect();
         if faults.iter().any(|fault| fault.action.is_on_message()) && !search.fixed.contains("availability") {
             settings.availability = None;
         }
@@ -92,36 +90,52 @@ impl Explorer {
             audit::rewrite(&mut scenario, settings, scale, rng);
         }
         scenario.sort();
-        Candidate { rules, ..Candidate::planned(trial, scenario) }
+        Candidate::planned(trial, scenario)
     }
 
     /// Draws the faults of one rule, or none if no fault is allowed.
-    pub(super) fn draw_faults(&self, known: &Knowledge, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
-        let tactic = choose_weighted(rng, self.allowed_tactics(known));
-        tactic.map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).unwrap_or_default()
+    pub(super) fn draw_faults(
+        &self,
+        known: &Knowledge,
+        scale: Scale,
+        rng: &mut RngStream,
+    ) -> Vec<PlannedFault> {
+        let allowed = self.allowed_tactics(known);
+        let tactic = choose_weighted(rng, allowed.iter().copied());
+        // A forgotten promise does harm only if another node asks for the same.
+        let has_rivals = tactic == Some(Tactic::Amnesia)
+            && known.messages.has_peer_traffic()
+            && allowed.iter().any(|(tactic, _)| *tactic == Tactic::Rivals)
+            && rng.chance(0.5);
+        let tactics = tactic.into_iter().chain(has_rivals.then_some(Tactic::Rivals));
+        tactics.flat_map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).collect()
     }
 
-    /// Lists the tactics that the user or the challenge allows, each as often as its weight says.
-    fn allowed_tactics(&self, known: &Knowledge) -> Vec<Tactic> {
+    /// Lists the tactics that the user or the challenge allows, with their weights.
+    fn allowed_tactics(&self, known: &Knowledge) -> Vec<(Tactic, u64)> {
         let Settings { nemesis, message_faults, .. } = &self.search.settings;
         let is_allowed = |tactic: Tactic| match tactic {
             Tactic::Amnesia | Tactic::Crash | Tactic::CrashPoints | Tactic::Blackout => {
                 nemesis.faults.contains(Fault::Kill)
+            }
+            Tactic::Rivals => {
+                nemesis.faults.contains(Fault::Kill) && nemesis.faults.contains(Fault::Partition)
             }
             Tactic::Pause => nemesis.faults.contains(Fault::Pause),
             Tactic::Clock => self.has_clock_faults,
             Tactic::Duplicate => message_faults.duplication > 0.0,
             Tactic::Drop if message_faults.loss > 0.0 => true,
             // A node that tolerates partitions must also tolerate a single dropped or delayed message.
-            Tactic::Drop | Tactic::Delay | Tactic::Depose | Tactic::Bridge | Tactic::Cut | Tactic::Partition => {
-                nemesis.faults.contains(Fault::Partition)
-            }
+            Tactic::Drop
+            | Tactic::Delay
+            | Tactic::Depose
+            | Tactic::Bridge
+            | Tactic::Cut
+            | Tactic::Partition => nemesis.faults.contains(Fault::Partition),
         };
-        let weight = |&(tactic, weight): &(Tactic, usize)| {
-            if tactic.is_on_links() && !known.messages.has_peer_traffic() { 1 } else { 4 * weight }
-        };
-        let allowed = Tactic::WEIGHTS.iter().filter(|(tactic, _)| is_allowed(*tactic));
-        allowed.flat_map(|entry| std::iter::repeat_n(entry.0, weight(entry))).collect()
+        let is_idle = |tactic: Tactic| tactic.is_on_links() && !known.messages.has_peer_traffic();
+        let allowed = Tactic::WEIGHTS.into_iter().filter(|(tactic, _)| is_allowed(*tactic));
+        allowed.map(|(tactic, weight)| (tactic, if is_idle(tactic) { 1 } else { 4 * weight })).collect()
     }
 }
 

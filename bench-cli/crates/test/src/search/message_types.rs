@@ -1,0 +1,194 @@
+//! The types of message that nodes use, and which of them to aim a fault at.
+
+use std::collections::BTreeMap;
+
+use bench_harness::address::Address;
+use bench_harness::rng_streams::RngStream;
+use bench_harness::scenario::{Direction, Flag};
+use serde_json::value::RawValue;
+
+use super::trial::{choose, choose_weighted};
+use crate::store::journal::Journal;
+
+/// The most messages of a run to look at.
+const MAX_MESSAGES: usize = 5_000;
+/// A type that is rarer than one in this many messages is not favoured any further.
+const MAX_RARITY: u64 = 100;
+
+/// Who is at the other end of a node's message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Party {
+    Node,
+    Service,
+    Client,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct MessageType {
+    party: Party,
+    kind: String,
+    is_reply: bool,
+    /// The first boolean field, which often tells a granted request from a refused one.
+    flag: Option<Flag>,
+}
+
+impl MessageType {
+    fn new(party: Party, body: &str) -> Option<MessageType> {
+        let fields: BTreeMap<&str, &RawValue> = serde_json::from_str(body).ok()?;
+        let flag =
+            fields.iter().find_map(|(name, value)| Some(((*name).to_owned(), value.get().parse().ok()?)));
+        let kind = serde_json::from_str(fields.get("type")?.get()).ok()?;
+        Some(MessageType { party, kind, is_reply: fields.contains_key("in_reply_to"), flag })
+    }
+
+    /// Returns whether the message may be a promise, such as a vote or an acknowledgement. Some protocols
+    /// answer with a plain message that has a flag.
+    fn is_promise(&self) -> bool {
+        self.flag.as_ref().map_or(self.is_reply, |(_, value)| *value)
+    }
+}
+
+/// The number of messages of each type.
+#[derive(Clone, Debug, Default)]
+pub(super) struct MessageTypes(BTreeMap<MessageType, u64>);
+
+/// A node's sending or receiving a type of message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Event {
+    pub(super) kind: String,
+    pub(super) flag: Option<Flag>,
+    pub(super) direction: Direction,
+    /// Whether the message is between two nodes.
+    pub(super) has_peer: bool,
+}
+
+/// The events that a fault can be aimed at.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Wanted {
+    Any,
+    /// Any event, but most often a promise in this direction.
+    Promise(Direction),
+    BetweenNodes,
+    /// Messages between nodes, or between a node and a service.
+    BetweenServers,
+}
+
+impl MessageTypes {
+    pub(super) fn from_journal(journal: &Journal) -> MessageTypes {
+        let sent = journal
+            .messages()
+            .iter()
+            .take(MAX_MESSAGES)
+            .map(|message| (Address::Node(message.src), message.dest, &message.body));
+        let others = journal
+            .others()
+            .iter()
+            .take(MAX_MESSAGES)
+            .map(|message| (message.src, message.dest, &message.body));
+        let mut types = MessageTypes::default();
+        for (src, dest, body) in sent.chain(others) {
+            let party = match (src, dest) {
+                (Address::Client(_), _) | (_, Address::Client(_)) => Party::Client,
+                (Address::Service(_), _) | (_, Address::Service(_)) => Party::Service,
+                (Address::Node(_), Address::Node(_)) => Party::Node,
+            };
+            let Some(message) = MessageType::new(party, body) else { continue };
+            // Faults begin after the set-up.
+            if !["init", "topology"].contains(&message.kind.trim_end_matches("_ok")) {
+                *types.0.entry(message).or_default() += 1;
+            }
+        }
+        types
+    }
+
+    pub(super) fn add(&mut self, other: &MessageTypes) {
+        for (message, count) in &other.0 {
+            *self.0.entry(message.clone()).or_default() += count;
+        }
+    }
+
+    pub(super) fn has_peer_traffic(&self) -> bool {
+        self.0.keys().any(|message| message.party == Party::Node)
+    }
+
+    /// Draws an event. It favours the nodes' own protocol over what they forward for clients, and rare types
+    /// over frequent ones, because those mark its important steps, such as an election.
+    pub(super) fn draw_event(&self, wanted: Wanted, rng: &mut RngStream) -> Option<Event> {
+        let is_forwarded = |message: &MessageType| {
+            message.party == Party::Node
+                && self.0.contains_key(&MessageType { party: Party::Client, ..message.clone() })
+        };
+        let group = |party: Party, forwarded: bool| -> Vec<(&MessageType, u64)> {
+            let members = self
+                .0
+                .iter()
+                .filter(|(message, _)| (message.party, is_forwarded(message)) == (party, forwarded));
+            members.map(|(message, count)| (message, *count)).collect()
+        };
+        let groups = [
+            (group(Party::Node, false), 16),
+            (group(Party::Node, true), 1),
+            (group(Party::Service, false), if wanted == Wanted::BetweenNodes { 0 } else { 6 }),
+            (
+                group(Party::Client, false),
+                if matches!(wanted, Wanted::Any | Wanted::Promise(_)) { 3 } else { 0 },
+            ),
+        ];
+        let members = choose_weighted(rng, groups.into_iter().filter(|(members, _)| !members.is_empty()))?;
+        let total: u64 = members.iter().map(|(_, count)| count).sum();
+        let weighted = members.into_iter().map(|(message, count)| {
+            let preference = if message.is_promise() && matches!(wanted, Wanted::Promise(_)) { 6 } else { 1 };
+            (message, preference * (100 * (total / count).min(MAX_RARITY)).isqrt())
+        });
+        let message = choose_weighted(rng, weighted)?;
+        let direction = match (message.party, message.is_reply, wanted) {
+            (Party::Client, true, _) | (Party::Service, false, _) => Direction::Sends,
+            (Party::Client, false, _) | (Party::Service, true, _) => Direction::Receives,
+            (Party::Node, _, Wanted::Promise(direction)) if message.is_promise() => direction,
+            (Party::Node, ..) => choose(rng, &[Direction::Sends, Direction::Receives]),
+        };
+        Some(Event {
+            kind: message.kind.clone(),
+            flag: message.flag.clone(),
+            direction,
+            has_peer: message.party == Party::Node,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::rng_streams::Purpose;
+
+    use super::*;
+
+    fn share(types: &[(Party, &str, u64)], wanted: Wanted, kind: &str) -> usize {
+        let entry = |&(party, kind, count): &(Party, &str, u64)| {
+            (MessageType { party, kind: kind.to_owned(), is_reply: kind.ends_with("_ok"), flag: None }, count)
+        };
+        let (types, mut rng) =
+            (MessageTypes(types.iter().map(entry).collect()), RngStream::new(1, Purpose::Soak));
+        let events = (0..2_000).filter_map(|_| types.draw_event(wanted, &mut rng));
+        events.filter(|event| event.kind == kind).count() / 20
+    }
+
+    #[test]
+    fn rare_types_of_the_protocol_are_drawn_most_often() {
+        let types = [
+            (Party::Node, "heartbeat", 10_000),
+            (Party::Node, "vote", 16),
+            (Party::Node, "error", 1),
+            (Party::Client, "error", 1),
+        ];
+        assert!((82..89).contains(&share(&types, Wanted::BetweenNodes, "vote")));
+        assert!((4..8).contains(&share(&types, Wanted::BetweenNodes, "error")));
+    }
+
+    #[test]
+    fn messages_of_clients_and_services_are_never_dropped() {
+        let types = [(Party::Client, "add", 5), (Party::Service, "cas", 5)];
+        let shares =
+            [Wanted::BetweenNodes, Wanted::BetweenServers].map(|wanted| share(&types, wanted, "cas"));
+        assert_eq!((shares, share(&types, Wanted::BetweenServers, "add")), ([0, 100], 0));
+    }
+}
