@@ -112,6 +112,10 @@ test: ## Run all tests but the slow statistical ones
 	$(CARGO) test --locked --workspace --test kernel --test stalls --test waits --test real_time
 	$(CARGO) test --locked --workspace --doc
 
+.PHONY: test-aarch64
+test-aarch64: ## Test simulated time on aarch64, in qemu (needs what bench-cli/tests/aarch64/run.sh lists)
+	bench-cli/tests/aarch64/run.sh
+
 .PHONY: statistical
 statistical: ## Run the slow tests: error rates of compare and tune, and a report of 20,000 runs
 	$(CARGO) test --release --locked -p bench-cli --test it -- --ignored statistical:: sweep::large::

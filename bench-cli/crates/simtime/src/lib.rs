@@ -22,27 +22,28 @@
 //! | `filter` | The seccomp filter, generated from the table. Passed calls run at full speed. |
 //! | `kernel` | Threads, processes, signals and timers. One thread runs at a time; all others are held in a ptrace-stop. |
 //! | `clock`, `image` | The clock is a page of shared memory. At `execve`, the vDSO is patched to read it. |
-//! | `tracee`, `memory`, `descriptor`, `procfs` | Access to a traced thread. |
+//! | `tracee`, `memory`, `descriptor`, `scm_rights`, `procfs` | Access to a traced thread. |
 //! | `sites`, `breakpoints` | The places at which a thread can be stalled, and the breakpoints for stalls and coverage. |
 //! | `runtimes` | Shortcuts for language runtimes. |
+//! | `obstacle`, `slowdown` | What this system allows, and how slow it is. |
 //! | `arch` | Registers and machine code. |
 //! | `sys` | All unsafe code. |
 //!
-//! This needs Linux 5.6 on x86-64, and permission to use ptrace. [`check`] says whether it works here.
+//! This needs Linux 4.17 on x86-64 or aarch64, and permission to use ptrace. [`check`] says whether it works here.
 
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")), allow(dead_code))]
+#[cfg_attr(not(simulated), allow(dead_code))]
 mod coverage;
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")), allow(dead_code))]
+#[cfg_attr(not(simulated), allow(dead_code))]
 mod machine;
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[cfg(simulated)]
 #[path = "linux/mod.rs"]
 mod platform;
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
+#[cfg(not(simulated))]
 #[path = "unsupported.rs"]
 mod platform;
 mod stall;
@@ -53,7 +54,8 @@ pub use platform::{Program, check, has_fixed_addresses};
 pub use stall::{Location, ParseLocationError, Site, Stall, StallEvent};
 
 /// The most real CPU time that a thread may use between traced system calls. Beyond it the simulation ends,
-/// since the thread probably spins on a variable that only another thread can change.
+/// since the thread probably spins on a variable that only another thread can change. A machine as slow as
+/// an emulator gets more.
 pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);
 
 /// A function that returns how much simulated time an executable takes to start. Its arguments are the

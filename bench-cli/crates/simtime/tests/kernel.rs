@@ -1,10 +1,10 @@
 //! The kernel is the specification: each case in `kernel/*.c` prints the same natively and simulated.
 //!
 //! `kernel/cases.h` says how to write a case.
-#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#![cfg(simulated)]
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use simtime::{Program, Stream};
@@ -60,8 +60,8 @@ fn differences(native: &str, simulated: &str) -> String {
     text
 }
 
-/// Runs each case in a process of its own, so that one that is stuck or refused hides no other.
-fn compare(family: &str) {
+/// Compiles a program into a new folder, and returns both.
+fn build(family: &str) -> (PathBuf, PathBuf) {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{family}-{}", std::process::id()));
     fs::create_dir_all(&folder).expect("a folder");
     let program = folder.join(family);
@@ -71,7 +71,12 @@ fn compare(family: &str) {
         .arg(&program)
         .status();
     assert!(built.expect("a C compiler").success());
+    (folder, program)
+}
 
+/// Runs each case in a process of its own, so that one that is stuck or refused hides no other.
+fn compare(family: &str) {
+    let (folder, program) = build(family);
     let cases = Command::new(&program).output().expect("a list of cases").stdout;
     assert!(!cases.is_empty(), "{family}.c lists no cases");
     let mut report = String::new();
@@ -128,4 +133,15 @@ fn random() {
 #[test]
 fn io() {
     compare("io");
+}
+
+#[test]
+fn descriptors_work_under_the_seccomp_profile_of_a_container() {
+    let (folder, container) = build("container");
+    let mut command = Command::new(container);
+    command.arg(std::env::current_exe().expect("this test")).args(["--exact", "io", "poll", "timer"]);
+    let output = command.output().expect("a test that runs");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains("ok. 3 passed"), "{text}");
+    fs::remove_dir_all(folder).expect("a folder");
 }

@@ -1,5 +1,5 @@
 //! Programs that wait in all the ways that there are.
-#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#![cfg(simulated)]
 
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::PathBuf;

@@ -21,7 +21,7 @@ pub const MONOTONIC_OFFSET: u64 = 1_000 * SECOND;
 /// The size of the shared memory. The space after the clock holds arguments of injected system calls.
 pub const SHARED_SIZE: u64 = 64 << 10;
 
-/// The indices of the 64-bit words in the shared memory. They must match the offsets in `arch/x86_64.s`.
+/// The indices of the 64-bit words in the shared memory. They must match the offsets in `arch/*.s`.
 const MONOTONIC: usize = 0;
 const READS: usize = 1;
 const EPOCH: usize = 2;

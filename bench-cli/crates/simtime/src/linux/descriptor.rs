@@ -1,53 +1,38 @@
 //! Copies of a traced process's file descriptors, which the tracer polls on its behalf.
 
+use std::ops::RangeInclusive;
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
 use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
-/// A pidfd through which the tracer copies the file descriptors of a traced process.
-#[derive(Debug)]
-pub struct DescriptorTable {
-    pidfd: OwnedFd,
-    /// Copies of the descriptors that an event loop waits for again and again.
-    kept: Vec<(i32, Rc<OwnedFd>)>,
-}
+use super::procfs;
+
+/// The copies that the tracer has of a process's descriptors. A copy keeps its file open, so it must be dropped
+/// when the process closes the original.
+#[derive(Clone, Debug, Default)]
+pub struct DescriptorTable(Vec<(i32, Rc<OwnedFd>)>);
 
 impl DescriptorTable {
-    pub fn new(pid: Pid) -> nix::Result<DescriptorTable> {
-        Self::open(pid, PidfdFlags::empty())
+    pub fn get(&self, fd: i32) -> Option<Rc<OwnedFd>> {
+        self.0.iter().find(|(original, _)| *original == fd).map(|(_, copy)| Rc::clone(copy))
     }
 
-    /// Opens the file descriptor table through a thread other than the main thread. Needs Linux 6.9.
-    pub fn from_thread(tid: Pid) -> nix::Result<DescriptorTable> {
-        Self::open(tid, PidfdFlags::from_bits_retain(nix::libc::PIDFD_THREAD))
+    pub fn insert(&mut self, fd: i32, copy: OwnedFd) -> Rc<OwnedFd> {
+        let copy = Rc::new(copy);
+        self.0.push((fd, Rc::clone(&copy)));
+        copy
     }
 
-    fn open(id: Pid, flags: PidfdFlags) -> nix::Result<DescriptorTable> {
-        let id = rustix::process::Pid::from_raw(id.as_raw()).ok_or(Errno::ESRCH)?;
-        pidfd_open(id, flags).map(|pidfd| DescriptorTable { pidfd, kept: Vec::new() }).map_err(errno)
+    pub fn remove(&mut self, fds: RangeInclusive<u32>) {
+        self.0.retain(|(fd, _)| !fds.contains(&(*fd as u32)));
     }
 
-    /// Duplicates a descriptor into this process. Both refer to the same open file description.
-    pub fn copy(&self, fd: i32) -> nix::Result<Rc<OwnedFd>> {
-        if let Some((_, copy)) = self.kept.iter().find(|(kept, _)| *kept == fd) {
-            return Ok(Rc::clone(copy));
-        }
-        pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty()).map(Rc::new).map_err(errno)
-    }
-
-    /// Reuses one copy of `fd` until [`DescriptorTable::forget`], which must be called before `fd` is closed.
-    pub fn keep(&mut self, fd: i32) {
-        if self.kept.iter().all(|(kept, _)| *kept != fd) {
-            self.kept.extend(self.copy(fd).ok().map(|copy| (fd, copy)));
-        }
-    }
-
-    pub fn forget(&mut self) {
-        self.kept.clear();
+    /// Drops the copies of the descriptors that `execve` has closed.
+    pub fn on_exec(&mut self, pid: Pid) {
+        self.0.retain(|(fd, _)| procfs::descriptor_path(pid, *fd).symlink_metadata().is_ok());
     }
 }
 

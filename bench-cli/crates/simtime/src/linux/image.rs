@@ -10,9 +10,9 @@ use nix::unistd::Pid;
 use object::{Object as _, ObjectSymbol as _};
 use syscalls::Sysno;
 
-use super::arch::{self, Registers, VDSO_FUNCTIONS};
+use super::arch::{self, CODE_SIZE, Registers, VDSO_FUNCTIONS};
 use super::clock::{Clock, SHARED_SIZE};
-use super::memory::{Memory, PAGE_SIZE, Ptr};
+use super::memory::{Memory, Ptr};
 use super::syscall::table::Profile;
 use super::tracee::{self, TraceError, Tracee};
 use super::{filter, procfs};
@@ -33,13 +33,19 @@ pub fn prepare(
         Tracee { tid: pid, code: tracee::with_signals_blocked(pid, || map_code(pid, registers, profile))? };
     tracee.enter_seccomp_stop(registers)?;
     let call = |number, arguments| ensure_success(number, tracee.inject(registers, number, arguments)?);
-    let shared = tracee.code + PAGE_SIZE;
+    let shared = tracee.code + CODE_SIZE;
     Memory(pid).write_slice(Ptr::new(shared), format!("{}\0", clock.path()).as_bytes())?;
     let fd = call(Sysno::openat, [libc::AT_FDCWD as u64, shared, libc::O_RDWR as u64, 0, 0, 0])?;
     let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
     call(Sysno::mmap, [shared, SHARED_SIZE, READ_WRITE, flags, fd, 0])?;
     call(Sysno::close, [fd, 0, 0, 0, 0, 0])?;
-    call(arch::TRAP_COUNTER.0, arch::TRAP_COUNTER.1)?;
+    // Make reads of the processor's counter raise SIGSEGV. Children inherit the setting.
+    let trap_counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64, 0, 0, 0, 0];
+    match tracee.inject(registers, Sysno::prctl, trap_counter)? {
+        #[cfg(target_arch = "aarch64")]
+        result if result == -i64::from(libc::EINVAL) => arch::trap_counter_reads(pid)?,
+        result => drop(ensure_success(Sysno::prctl, result)?),
+    }
     registers.skipped(0).set(pid)?;
 
     let auxiliary = procfs::auxiliary_vector(pid);
@@ -77,11 +83,11 @@ fn map_code(pid: Pid, registers: Registers, profile: Option<Profile>) -> Result<
         ensure_success(number, Registers::get(pid)?.result())
     };
     let flags = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS) as u64;
-    let code = call(Sysno::mmap, [0, PAGE_SIZE + SHARED_SIZE, READ_WRITE, flags, u64::MAX, 0])?;
+    let code = call(Sysno::mmap, [0, CODE_SIZE + SHARED_SIZE, READ_WRITE, flags, u64::MAX, 0])?;
     memory.write_slice(Ptr::new(code), arch::CODE)?;
-    call(Sysno::mprotect, [code, PAGE_SIZE, (libc::PROT_READ | libc::PROT_EXEC) as u64, 0, 0, 0])?;
+    call(Sysno::mprotect, [code, CODE_SIZE, (libc::PROT_READ | libc::PROT_EXEC) as u64, 0, 0, 0])?;
     if let Some(profile) = profile {
-        call(Sysno::seccomp, filter::write(profile, memory, code + PAGE_SIZE)?)?;
+        call(Sysno::seccomp, filter::write(profile, memory, code + CODE_SIZE)?)?;
     }
     memory.write_code(entry, &original)?;
     Ok(code)
@@ -93,7 +99,10 @@ fn redirect_vdso(tracee: Tracee, vdso: u64) -> Result<(), TraceError> {
     };
     for (entry, offset) in (tracee.code..).step_by(arch::ENTRY_SIZE as usize).zip(*VDSO_OFFSETS) {
         if let Some(offset) = offset {
-            tracee.memory().write_code(vdso + offset, &arch::jump(entry))?;
+            let jump = arch::jump(tracee.memory(), vdso + offset, entry);
+            let jump =
+                jump.ok_or_else(|| TraceError::Unsupported("its vDSO cannot be replaced".to_owned()))?;
+            tracee.memory().write_code(vdso + offset, &jump)?;
         }
     }
     Ok(())

@@ -24,6 +24,9 @@ use super::syscall::types::{Siginfo, Sigset};
 /// The error by which a child reports that `ptrace` was refused. `execve` never returns it.
 pub const PTRACE_REFUSED: Errno = Errno::ENOTRECOVERABLE;
 
+/// The error by which a child reports that `ptrace` does not exist.
+pub const PTRACE_MISSING: Errno = Errno::EOWNERDEAD;
+
 /// Sets up `command` to be traced by the thread that spawns it. Also disables address randomization, and sets
 /// `no_new_privs`, which a seccomp filter requires.
 pub fn trace(command: &mut Command) {
@@ -33,7 +36,7 @@ pub fn trace(command: &mut Command) {
         let _ = personality::set(Persona::ADDR_NO_RANDOMIZE);
         nix::sys::prctl::set_no_new_privs()
             .and_then(|()| ptrace::traceme())
-            .map_err(|_| PTRACE_REFUSED.into())
+            .map_err(|errno| if errno == Errno::ENOSYS { PTRACE_MISSING } else { PTRACE_REFUSED }.into())
     };
     // SAFETY: between fork and exec, only async-signal-safe operations are allowed. The closure makes system
     // calls, and neither allocates nor locks.
@@ -61,6 +64,24 @@ pub fn set_signal_mask(tid: Pid, mask: Sigset) -> nix::Result<()> {
     let result =
         unsafe { libc::ptrace(PTRACE_SETSIGMASK, tid.as_raw(), size_of::<Sigset>(), &raw const mask) };
     Errno::result(result).map(drop)
+}
+
+/// Reads the register set with this ELF note type. A shorter set leaves the rest of the value zero.
+#[cfg(target_arch = "aarch64")]
+pub fn register_set<T: bytemuck::Pod>(tid: Pid, note: usize) -> nix::Result<T> {
+    let mut value = T::zeroed();
+    let mut buffer = libc::iovec { iov_base: (&raw mut value).cast(), iov_len: size_of::<T>() };
+    // SAFETY: the kernel writes at most `iov_len` bytes, and any bytes are valid for `T`.
+    let result = unsafe { libc::ptrace(libc::PTRACE_GETREGSET, tid.as_raw(), note, &raw mut buffer) };
+    Errno::result(result).map(|_| value)
+}
+
+#[cfg(target_arch = "aarch64")]
+pub fn set_register_set<T: bytemuck::Pod>(tid: Pid, note: usize, mut value: T) -> nix::Result<()> {
+    let mut buffer = libc::iovec { iov_base: (&raw mut value).cast(), iov_len: size_of::<T>() };
+    // SAFETY: the kernel reads at most `iov_len` bytes, and writes only `iov_len`.
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_SETREGSET, tid.as_raw(), note, &raw mut buffer) })
+        .map(drop)
 }
 
 const _: () = assert!(size_of::<Siginfo>() == size_of::<libc::siginfo_t>());

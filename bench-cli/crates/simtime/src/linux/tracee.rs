@@ -13,8 +13,9 @@ use syscalls::Sysno;
 
 use super::arch::{self, Registers};
 use super::clock::SHARED_SIZE;
-use super::memory::{Memory, PAGE_SIZE, Ptr};
+use super::memory::{Memory, Ptr};
 use super::procfs::{self, Activity};
+use super::slowdown::scaled;
 use super::sys;
 use super::syscall::types::Sigset;
 
@@ -113,7 +114,7 @@ pub fn expect_stop(tid: Pid) -> Result<Stop, TraceError> {
                 // A dead main thread: `waitpid` would not report it until all other threads are reaped.
                 Activity::Dead => return Err(TraceError::Killed(None)),
                 Activity::Sleeping(number, _) => {
-                    if asleep_since.get_or_insert_with(Instant::now).elapsed() > MAX_SLEEP {
+                    if asleep_since.get_or_insert_with(Instant::now).elapsed() > scaled(MAX_SLEEP) {
                         return Err(TraceError::blocked_in(number));
                     }
                 }
@@ -157,14 +158,16 @@ fn unexpected(stop: Stop) -> TraceError {
 #[derive(Clone, Copy, Debug)]
 pub struct Tracee {
     pub tid: Pid,
-    /// The address of [`arch::CODE`]. The shared memory follows on the next page.
+    /// The address of [`arch::CODE`]. The shared memory follows it.
     pub code: u64,
 }
 
-/// The layout of the shared memory: the clock comes first, then 64 zero bytes at this offset, then scratch
-/// space for the arguments of injected system calls.
+/// The layout of the shared memory: the clock comes first, then 64 zero bytes at this offset, then the
+/// area for copying a descriptor, and then scratch space for the arguments of other injected system calls.
 const ZEROS_OFFSET: u64 = 64;
-const SCRATCH_OFFSET: u64 = 128;
+const TRANSFER_OFFSET: u64 = 128;
+pub const TRANSFER_SIZE: u64 = 128;
+const SCRATCH_OFFSET: u64 = TRANSFER_OFFSET + TRANSFER_SIZE;
 
 impl Tracee {
     pub fn memory(self) -> Memory {
@@ -173,7 +176,11 @@ impl Tracee {
 
     /// Returns the address of 64 zero bytes, such as a timeout of zero.
     pub fn zeros(self) -> u64 {
-        self.code + PAGE_SIZE + ZEROS_OFFSET
+        self.code + arch::CODE_SIZE + ZEROS_OFFSET
+    }
+
+    pub fn transfer_area(self) -> u64 {
+        self.code + arch::CODE_SIZE + TRANSFER_OFFSET
     }
 
     /// Copies an argument of an injected call into the process, where it stays until the next such copy.
@@ -181,7 +188,7 @@ impl Tracee {
         if size_of_val(values) as u64 > SHARED_SIZE - SCRATCH_OFFSET {
             return Err(Errno::E2BIG.into());
         }
-        let pointer = Ptr::new(self.code + PAGE_SIZE + SCRATCH_OFFSET);
+        let pointer = Ptr::new(self.code + arch::CODE_SIZE + SCRATCH_OFFSET);
         self.memory().write_slice(pointer, values)?;
         Ok(pointer)
     }
@@ -189,19 +196,19 @@ impl Tracee {
     /// Executes a system call in a thread that is in a seccomp stop with these registers. Afterwards the
     /// thread is in such a stop again, with the same registers. Returns the raw result.
     pub fn inject(self, registers: Registers, number: Sysno, arguments: [u64; 6]) -> Result<i64, TraceError> {
-        let result = self.run_to_trap(registers.with_call(number, arguments))?;
+        let result = self.run_to_trap(registers.with_call(number, arguments), registers)?;
         registers.set(self.tid)?;
         Ok(result)
     }
 
     /// Moves a thread from any other stop into a seccomp stop. The caller sets its registers afterwards.
     pub fn enter_seccomp_stop(self, registers: Registers) -> Result<(), TraceError> {
-        self.run_to_trap(registers.skipped(0)).map(drop)
+        self.run_to_trap(registers.skipped(0), registers).map(drop)
     }
 
-    fn run_to_trap(self, registers: Registers) -> Result<i64, TraceError> {
+    fn run_to_trap(self, registers: Registers, original: Registers) -> Result<i64, TraceError> {
         with_signals_blocked(self.tid, || {
-            registers.with_instruction_pointer(self.code + arch::TRAP_OFFSET).set(self.tid)?;
+            registers.returning_to_trap(self.code + arch::TRAP_OFFSET, original).set(self.tid)?;
             let mut has_stop_signal = false;
             loop {
                 sys::resume(self.tid, 0)?;
@@ -216,8 +223,8 @@ impl Tracee {
                 kill(self.tid, Signal::SIGSTOP)?;
             }
             let trapped = Registers::get(self.tid)?;
-            debug_assert_eq!(trapped.number(), arch::TRAP_NUMBER);
-            Ok(trapped.arguments()[0] as i64)
+            debug_assert_eq!(trapped.number(), i64::from(Sysno::sched_yield.id()));
+            Ok(trapped.arguments()[1] as i64)
         })
     }
 }

@@ -10,6 +10,7 @@ use nix::sys::timer::{Expiration, Timer, TimerSetTimeFlags};
 use nix::time::ClockId;
 use nix::unistd::gettid;
 
+use super::slowdown::scaled;
 use super::sys::{WATCHDOG_SIGNAL, catch_watchdog_signal};
 
 /// How often the tracer looks at a thread that has not stopped.
@@ -32,7 +33,7 @@ impl Watchdog {
             let thread_id = gettid().as_raw();
             let notify = SigevNotify::SigevThreadId { signal: WATCHDOG_SIGNAL, thread_id, si_value: 0 };
             let mut timer = Timer::new(ClockId::CLOCK_MONOTONIC, SigEvent::new(notify))?;
-            timer.set(Expiration::Interval(TimeSpec::from(INTERVAL)), TimerSetTimeFlags::empty())?;
+            timer.set(Expiration::Interval(TimeSpec::from(scaled(INTERVAL))), TimerSetTimeFlags::empty())?;
             let watchdog = Rc::new(Watchdog { _timer: timer });
             *shared = Rc::downgrade(&watchdog);
             Ok(watchdog)

@@ -399,7 +399,17 @@ static void test_adjtimex_reads(void) {
     CHECK(is_near(buf.time.tv_sec * SECOND, CLOCK_REALTIME));
 }
 
-#ifdef __x86_64__
+#ifdef __aarch64__
+#define READ_REGISTER(name) ({ long value_; __asm__ volatile("isb; mrs %0, " name : "=r"(value_)); value_; })
+
+// Checks that the counter runs during sleep, at the frequency that the processor states.
+static void check_counter(void) {
+    long began = now(CLOCK_MONOTONIC), first = READ_REGISTER("cntvct_el0");
+    sleep_for(SHORT);
+    long counted = (READ_REGISTER("cntvct_el0") - first) * 1e9 / READ_REGISTER("cntfrq_el0");
+    CHECK(counted > SHORT * 9 / 10 && counted < (now(CLOCK_MONOTONIC) - began) * 11 / 10);
+}
+#else
 // Checks that the time stamp counter runs during sleep, at between 0.1 and 20 GHz.
 static void check_counter(void) {
     unsigned processor;
@@ -411,15 +421,16 @@ static void check_counter(void) {
     CHECK(second - first > SHORT / 10 && second - first < elapsed * 20);
     CHECK(third >= second);
 }
+#endif
 
-static void test_rdtsc(void) {
+static void test_counter(void) {
     check_counter();
     subject = "child";
     SHOW(reap(CHILD(check_counter())));
 }
 
-// A trapped rdtsc raises SIGSEGV, and the kernel resets that signal's action if it is blocked or ignored.
-static void test_rdtsc_and_sigsegv(void) {
+// A trapped read raises SIGSEGV, and the kernel resets that signal's action if it is blocked or ignored.
+static void test_counter_and_sigsegv(void) {
     struct sigaction action;
     subject = "caught";
     catch_signal(SIGSEGV, 0);
@@ -438,7 +449,6 @@ static void test_rdtsc_and_sigsegv(void) {
     sigaction(SIGSEGV, NULL, &action);
     CHECK(action.sa_handler == SIG_IGN);
 }
-#endif
 
 int main(int argc, char **argv) {
     static const struct test_case cases[] = {
@@ -447,9 +457,7 @@ int main(int argc, char **argv) {
         CASE(time), CASE(times), CASE(getrusage), CASE(sysinfo), CASE(nanosleep), CASE(nanosleep_interrupted),
         CASE(clock_nanosleep), CASE(clock_nanosleep_interrupted), CASE(monotonicity), CASE(file_times),
         CASE(clock_settime), CASE(settimeofday), CASE(adjtimex), CASE(adjtimex_reads),
-#ifdef __x86_64__
-        CASE(rdtsc), CASE(rdtsc_and_sigsegv),
-#endif
+        CASE(counter), CASE(counter_and_sigsegv),
     };
     return run_case(argc > 1 ? argv[1] : NULL, cases, COUNT(cases));
 }

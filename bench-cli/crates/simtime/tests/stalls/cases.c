@@ -1,4 +1,5 @@
 // Programs that fork, trap, take signals or watch the wall clock. The argument chooses one.
+#define _GNU_SOURCE
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -33,6 +34,21 @@ static void wall_clock(void) {
     if (read(fd, &raw, 8) == 8) say("timer");
 }
 
+#ifdef __aarch64__
+// The thread stops before `brk`, and would execute it again.
+static void skip_breakpoint(int number, siginfo_t *info, void *context) {
+    ((ucontext_t *)context)->uc_mcontext.pc += info->si_code == TRAP_BRKPT ? 4 : 0;
+    on_signal(number);
+}
+
+static void own_breakpoint(void) {
+    sigaction(SIGTRAP, &(struct sigaction){.sa_sigaction = skip_breakpoint, .sa_flags = SA_SIGINFO}, NULL);
+    __asm__ volatile("brk #0");
+}
+#else
+static void own_breakpoint(void) { __asm__ volatile("int3"); }
+#endif
+
 int main(int count, char **arguments) {
     const char *name = arguments[count - 1];
     signal(SIGTRAP, on_signal);
@@ -44,7 +60,7 @@ int main(int count, char **arguments) {
         say("done");
     } else if (!strcmp(name, "family")) {
         raise(SIGTRAP);
-        __asm__ volatile("int3");
+        own_breakpoint();
         if (!fork()) {
             say("child");
             return 0;

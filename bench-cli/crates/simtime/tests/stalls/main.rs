@@ -1,5 +1,5 @@
 //! Stalls, coverage and jumps of the wall clock.
-#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#![cfg(simulated)]
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};

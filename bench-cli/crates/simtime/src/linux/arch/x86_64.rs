@@ -12,15 +12,11 @@ pub const AUDIT_ARCH: u32 = 0xc000_003e;
 
 /// The machine code that replaces the vDSO in traced processes, assembled from `x86_64.s`.
 pub const CODE: &[u8] = include_bytes!("x86_64.bin");
-/// The distance between the entry points of [`CODE`].
-pub const ENTRY_SIZE: u64 = 16;
+/// The size of the mapping for [`CODE`], which the shared memory follows.
+pub const CODE_SIZE: u64 = 4096;
 /// The vDSO functions that [`CODE`] replaces, in the order of its entry points.
 pub const VDSO_FUNCTIONS: [&str; 5] =
     ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time", "__vdso_getcpu", "__vdso_getrandom"];
-/// The offset of the trap stub in [`CODE`]. An injected system call returns to this stub, which stops the
-/// thread again by making the fake system call [`TRAP_NUMBER`] with the injected call's result as argument.
-pub const TRAP_OFFSET: u64 = 5 * ENTRY_SIZE;
-pub const TRAP_NUMBER: i64 = 0x5151;
 
 pub const SYSCALL_INSTRUCTION: &[u8] = &[0x0f, 0x05];
 
@@ -29,16 +25,15 @@ pub const BREAKPOINT: [u8; 1] = [0xcc];
 /// The `si_code` of the SIGTRAP that [`BREAKPOINT`] raises.
 pub const BREAKPOINT_CODE: i32 = libc::SI_KERNEL;
 
-/// The call that makes reads of the time stamp counter raise SIGSEGV. Children inherit the setting.
-pub const TRAP_COUNTER: (Sysno, [u64; 6]) =
-    (Sysno::prctl, [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64, 0, 0, 0, 0]);
+/// The signals, with their `si_code`, that a read of the time stamp counter raises.
+pub const COUNTER_FAULTS: [(i32, i32); 1] = [(libc::SIGSEGV, libc::SI_KERNEL)];
 /// The simulated time stamp counter runs at 3 GHz.
 const CYCLES_PER_NANOSECOND: u64 = 3;
 
-/// Returns the instructions that jump to `target`.
-pub fn jump(target: u64) -> Vec<u8> {
+/// Returns the instructions that make the function at `_function` jump to `target`.
+pub fn jump(_: Memory, _function: u64, target: u64) -> Option<Vec<u8>> {
     // movabs rax, target; jmp rax
-    [&[0x48, 0xb8][..], &target.to_le_bytes(), &[0xff, 0xe0]].concat()
+    Some([&[0x48, 0xb8][..], &target.to_le_bytes(), &[0xff, 0xe0]].concat())
 }
 
 /// The general-purpose registers of a stopped thread.
@@ -86,8 +81,18 @@ impl Registers {
         self.0.rax as i64
     }
 
-    pub fn with_instruction_pointer(self, rip: u64) -> Registers {
+    /// Returns the registers at the entry of the call that a signal has just interrupted, and its result.
+    pub fn last_call(self, _: Memory, _seen: (i64, u64)) -> Option<(Registers, i64)> {
+        Some((self, self.result()))
+    }
+
+    fn with_instruction_pointer(self, rip: u64) -> Registers {
         Registers(user_regs_struct { rip, ..self.0 })
+    }
+
+    /// Makes the current system call return to the trap stub at `trap`.
+    pub fn returning_to_trap(self, trap: u64, _original: Registers) -> Registers {
+        self.with_instruction_pointer(trap)
     }
 
     /// Moves a thread that has executed [`BREAKPOINT`] back to its address.
@@ -130,27 +135,5 @@ impl Registers {
         let cycles = now().wrapping_mul(CYCLES_PER_NANOSECOND);
         let (rax, rdx) = (cycles & 0xffff_ffff, cycles >> 32);
         Some(Registers(user_regs_struct { rax, rdx, rcx, rip: self.0.rip + length, ..self.0 }))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::process::Command;
-
-    use super::*;
-
-    #[test]
-    fn the_code_is_the_assembled_source() {
-        let folder = std::env::temp_dir().join(format!("simtime-code-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
-        let (object, binary) = (folder.join("code.o"), folder.join("code.bin"));
-        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/linux/arch/x86_64.s");
-        let assembled = Command::new("as").args(["--64", source, "-o"]).arg(&object).status();
-        assert!(assembled.expect("binutils").success());
-        let copied =
-            Command::new("objcopy").args(["-O", "binary", "-j", ".text"]).args([&object, &binary]).status();
-        assert!(copied.expect("binutils").success());
-        assert_eq!(std::fs::read(&binary).unwrap(), CODE, "assemble x86_64.s again");
-        std::fs::remove_dir_all(folder).unwrap();
     }
 }

@@ -21,9 +21,9 @@ start:  jmp     clock_gettime                   # the entry points, 16 bytes eac
         jmp     getrandom
         .balign 16, 0xcc
 
-# An injected system call returns here. The number 0x5151 is unknown, so the filter stops the thread again.
-trap:   mov     rdi, rax
-        mov     eax, 0x5151
+# An injected system call returns here. The filter stops the thread again, with the result as second argument.
+trap:   mov     rsi, rax
+        mov     eax, 24                         # sched_yield
         syscall
         .balign 16, 0xcc
 

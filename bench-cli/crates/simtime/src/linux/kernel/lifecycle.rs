@@ -55,12 +55,12 @@ impl Process {
         if signal == libc::SIGTRAP { &mut self.trap_action } else { &mut self.segv_action }
     }
 
-    pub fn new(pid: Pid, descriptors: DescriptorTable) -> Process {
+    pub fn new(pid: Pid) -> Process {
         Process {
             pid,
             parent: None,
             code: 0,
-            descriptors,
+            descriptors: DescriptorTable::default(),
             has_new_signals: false,
             signal_target: None,
             segv_action: None,
@@ -100,7 +100,7 @@ impl Kernel {
             return Ok(Next::Resume(0));
         }
         let Process { code, segv_action, trap_action, .. } = *self.process(pid);
-        let descriptors = DescriptorTable::new(child).inspect_err(|_| self.kill_process(child))?;
+        let descriptors = self.process(pid).descriptors.clone();
         let breakpoints = self
             .process(pid)
             .breakpoints
@@ -112,7 +112,8 @@ impl Kernel {
             code,
             segv_action,
             trap_action,
-            ..Process::new(child, descriptors)
+            descriptors,
+            ..Process::new(child)
         });
         self.add_thread(Thread { affinity, ..Thread::new(child, child) });
         if is_vfork {
@@ -146,7 +147,7 @@ impl Kernel {
         self.random.fill_bytes(&mut random);
         let code = image::prepare(pid, &self.clock, random, profile)?.code;
         let process = self.process(pid);
-        process.descriptors.forget();
+        process.descriptors.on_exec(pid);
         (process.code, process.segv_action, process.go) = (code, None, GoRuntime::detect(pid));
         process.trap_action = None;
         self.load_breakpoints(pid)?;

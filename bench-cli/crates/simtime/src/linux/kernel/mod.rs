@@ -15,6 +15,7 @@ mod wall_clock;
 
 use std::collections::HashSet;
 use std::io;
+use std::os::fd::OwnedFd;
 use std::process::{Command, ExitStatus};
 use std::rc::Rc;
 
@@ -34,12 +35,11 @@ pub use self::stops::Next;
 use self::thread::Thread;
 use self::timers::Timer;
 use super::clock::{Clock, SECOND};
-use super::descriptor::DescriptorTable;
 use super::stdio::Stdio;
 use super::syscall::table::Profile;
 use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
-use super::{runtimes, sys};
+use super::{obstacle, runtimes, scm_rights, sys};
 use crate::machine::FileId;
 use crate::{Error, Options, StallEvent};
 
@@ -104,6 +104,7 @@ pub struct Refusal {
 impl Kernel {
     /// Starts a program, and holds it before its first instruction.
     pub fn start(mut command: Command, options: Options) -> Result<Kernel, Error> {
+        obstacle::check_kernel().map_err(Error::NotSimulated)?;
         let watchdog = Watchdog::current().map_err(|error| Error::Start(error.into()))?;
         let clock = Clock::new(options.now).map_err(Error::Start)?;
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
@@ -168,12 +169,7 @@ impl Kernel {
             self.root,
             events | O::PTRACE_O_TRACESECCOMP | O::PTRACE_O_TRACESYSGOOD | O::PTRACE_O_EXITKILL,
         )?;
-        let descriptors = DescriptorTable::new(self.root).and_then(|table| table.copy(0).map(|_| table));
-        let descriptors = descriptors.map_err(|errno| match errno {
-            Errno::EMFILE | Errno::ENFILE | Errno::ESRCH => errno.into(),
-            _ => TraceError::Unsupported(not_permitted("pidfd_getfd")),
-        })?;
-        self.add_process(Process::new(self.root, descriptors));
+        self.add_process(Process::new(self.root));
         self.add_thread(Thread::new(self.root, self.root));
         self.load_image(self.root, Some(profile))
     }
@@ -204,6 +200,20 @@ impl Kernel {
     pub fn tracee(&mut self, tid: Pid) -> Tracee {
         let pid = self.thread(tid).pid;
         Tracee { tid, code: self.process(pid).code }
+    }
+
+    /// Returns a copy of a descriptor, or `None` if it is not open. The first copy needs the help of `tid`, and is
+    /// `None` too unless that thread is held in a system call.
+    pub fn descriptor(&mut self, tid: Pid, fd: i32) -> Result<Option<Rc<OwnedFd>>, TraceError> {
+        let pid = self.thread(tid).pid;
+        if let Some(copy) = self.process(pid).descriptors.get(fd) {
+            return Ok(Some(copy));
+        }
+        let Some(registers) = self.thread(tid).call.as_ref().map(|call| call.registers) else {
+            return Ok(None);
+        };
+        let copy = scm_rights::copy(self.tracee(tid), pid, registers, fd)?;
+        Ok(copy.map(|copy| self.process(pid).descriptors.insert(fd, copy)))
     }
 
     /// Adds the simulated time since the last call to the CPU-time clocks of the running thread.
@@ -237,11 +247,8 @@ impl Drop for Kernel {
 
 fn spawn_error(error: io::Error) -> Error {
     match error.raw_os_error().map(Errno::from_raw) {
-        Some(sys::PTRACE_REFUSED) => Error::NotSimulated(not_permitted("ptrace")),
+        Some(sys::PTRACE_REFUSED) => Error::NotSimulated(obstacle::to_ptrace()),
+        Some(sys::PTRACE_MISSING) => Error::NotSimulated(obstacle::EMULATION.to_owned()),
         _ => Error::Start(error),
     }
-}
-
-fn not_permitted(call: &str) -> String {
-    format!("this system does not permit {call}; in a Docker container, --cap-add SYS_PTRACE does")
 }

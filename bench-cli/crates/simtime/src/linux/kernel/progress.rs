@@ -8,6 +8,7 @@ use nix::unistd::Pid;
 use super::Kernel;
 use super::thread::State;
 use crate::LONGEST_COMPUTATION;
+use crate::platform::slowdown::scaled;
 
 /// The most processor time that a program may use without becoming idle. It is the time that Maelstrom gives a
 /// node to start, so it allows for compilers and virtual machines.
@@ -100,12 +101,13 @@ impl Kernel {
         let elapsed = Duration::from_nanos(sample.simulated_time - start.simulated_time);
         let is_slower = cost * sharers > elapsed;
         match sample.has_poller {
-            true if is_slower && cost > LONGEST_COMPUTATION => {
+            true if is_slower && cost > scaled(LONGEST_COMPUTATION) => {
                 Err("it polls without sleeping, and simulating that is slower than real time".to_owned())
             }
-            false if is_slower && cost > MAX_BUSY_TIME => {
-                Err(format!("its threads run for {} s without all of them waiting", MAX_BUSY_TIME.as_secs()))
-            }
+            false if is_slower && cost > scaled(MAX_BUSY_TIME) => Err(format!(
+                "its threads run for {} s without all of them waiting",
+                scaled(MAX_BUSY_TIME).as_secs()
+            )),
             _ => Ok(()),
         }
     }

@@ -9,7 +9,7 @@ use syscalls::Sysno;
 use super::Kernel;
 use super::stops::Next;
 use super::thread::{Resume, State, Thread, Wait};
-use crate::platform::arch::Registers;
+use crate::platform::arch::{self, Registers};
 use crate::platform::clock::{MONOTONIC_OFFSET, NEVER};
 use crate::platform::memory::Memory;
 use crate::platform::procfs::{self, Signals};
@@ -118,7 +118,7 @@ impl Kernel {
             Err(Errno::EINVAL) => return self.on_group_stop(pid),
             info => info?,
         };
-        if signal == libc::SIGSEGV && info.code == libc::SI_KERNEL && self.read_counter(tid)? {
+        if arch::COUNTER_FAULTS.contains(&(signal, info.code)) && self.read_counter(tid, signal)? {
             self.yield_thread(tid, Resume::Continue);
             return Ok(Next::Schedule);
         }
@@ -165,11 +165,11 @@ impl Kernel {
     }
 
     /// Emulates the faulting instruction if it reads the time stamp counter.
-    fn read_counter(&mut self, tid: Pid) -> Result<bool, TraceError> {
+    fn read_counter(&mut self, tid: Pid, signal: i32) -> Result<bool, TraceError> {
         let now = || MONOTONIC_OFFSET + self.clock.tick();
         let Some(registers) = Registers::get(tid)?.read_counter(Memory(tid), now) else { return Ok(false) };
         self.charge(tid);
-        self.undo_fault(tid, libc::SIGSEGV, registers)?;
+        self.undo_fault(tid, signal, registers)?;
         Ok(true)
     }
 

@@ -11,7 +11,9 @@ use super::stalls::Trap;
 use super::thread::{PendingCall, Resume, State};
 use crate::LONGEST_COMPUTATION;
 use crate::platform::arch::Registers;
+use crate::platform::memory::Memory;
 use crate::platform::procfs::{self, Activity};
+use crate::platform::slowdown::scaled;
 use crate::platform::sys;
 use crate::platform::syscall::types::{RESTART_CODES, Siginfo};
 use crate::platform::syscall::{self, table};
@@ -93,7 +95,7 @@ impl Kernel {
             }
             Stop::Clone | Stop::Vfork => self.on_clone(tid, stop == Stop::Vfork),
             Stop::Exec => self.on_exec(tid),
-            Stop::Signal(libc::SIGSTOP) if self.thread(tid).is_interrupted_by_tracer => {
+            Stop::Signal(libc::SIGSTOP) if self.thread(tid).interrupted_call.is_some() => {
                 self.take_over_call(tid)
             }
             Stop::Signal(signal) => self.on_signal(tid, signal),
@@ -124,8 +126,9 @@ impl Kernel {
                 Activity::Running => {
                     asleep_since = None;
                     let used = processor_time(pid);
-                    if used.saturating_sub(*computing_since.get_or_insert(used)) > LONGEST_COMPUTATION {
-                        let seconds = LONGEST_COMPUTATION.as_secs_f64();
+                    if used.saturating_sub(*computing_since.get_or_insert(used)) > scaled(LONGEST_COMPUTATION)
+                    {
+                        let seconds = scaled(LONGEST_COMPUTATION).as_secs_f64();
                         return Err(TraceError::Unsupported(format!(
                             "it computes for {seconds:.1} s without waiting"
                         )));
@@ -138,10 +141,10 @@ impl Kernel {
                 }
                 Activity::Sleeping(number, fd) => {
                     if table::can_take_over(number) && procfs::regular_file(tid, fd as i32).is_none() {
-                        if !std::mem::replace(&mut self.thread(tid).is_interrupted_by_tracer, true) {
+                        if self.thread(tid).interrupted_call.replace((number, fd)).is_none() {
                             sys::queue_signal(pid, Some(tid), &Siginfo::new(libc::SIGSTOP, libc::SI_QUEUE))?;
                         }
-                    } else if asleep_since.get_or_insert_with(Instant::now).elapsed() > MAX_SLEEP {
+                    } else if asleep_since.get_or_insert_with(Instant::now).elapsed() > scaled(MAX_SLEEP) {
                         return Err(TraceError::blocked_in(number));
                     }
                 }
@@ -152,9 +155,10 @@ impl Kernel {
     /// Emulates the rest of a read or write that blocked in the real kernel, after the tracer has interrupted
     /// it. Such calls on the standard streams run untraced, since they are frequent and rarely block.
     fn take_over_call(&mut self, tid: Pid) -> Result<Next, TraceError> {
-        self.thread(tid).is_interrupted_by_tracer = false;
-        let registers = Registers::get(tid)?;
-        let result = registers.result();
+        let (registers, seen) = (Registers::get(tid)?, self.thread(tid).interrupted_call.take());
+        let Some((registers, result)) = seen.and_then(|seen| registers.last_call(Memory(tid), seen)) else {
+            return Ok(Next::Resume(0));
+        };
         let was_interrupted =
             result > 0 || result == -i64::from(libc::EINTR) || RESTART_CODES.contains(&-result);
         if !was_interrupted || !table::can_take_over(registers.number()) {

@@ -30,8 +30,9 @@ pub struct Thread {
     pub polls: PollCount,
     /// Whether a signal may be pending that this thread must take.
     pub is_signalled: bool,
-    /// Whether the tracer has sent SIGSTOP to interrupt a sleep in the real kernel.
-    pub is_interrupted_by_tracer: bool,
+    /// The number and first argument of a call that slept in the real kernel, if the tracer has sent SIGSTOP to
+    /// interrupt it.
+    pub interrupted_call: Option<(i64, u64)>,
     /// The registers and deadline of a system call that a signal without a handler interrupted. Linux
     /// restarts such a call, and the restarted call keeps this deadline.
     pub restart: Option<(Registers, u64)>,
@@ -172,7 +173,7 @@ impl Thread {
             has_yielded: false,
             polls: PollCount::default(),
             is_signalled: false,
-            is_interrupted_by_tracer: false,
+            interrupted_call: None,
             restart: None,
             cpu_time: 0,
             affinity: ALL_CPUS,

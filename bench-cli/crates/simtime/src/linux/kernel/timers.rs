@@ -146,20 +146,23 @@ impl Kernel {
 
     /// Returns a copy of a timerfd, unless all its descriptors have been closed.
     fn timerfd(&mut self, index: usize) -> Option<Rc<OwnedFd>> {
-        let Timer { pid, notification: Notification::File { id, fd }, .. } = &mut self.timers[index] else {
+        let Timer { pid, notification: Notification::File { id, fd }, .. } = self.timers[index] else {
             return None;
         };
-        let processes = &self.processes;
-        let everywhere = processes.iter().flat_map(|process| {
-            let timerfds = procfs::descriptors(process.pid)
-                .filter(|fd| procfs::is_anonymous(process.pid, *fd, "[timerfd]"));
-            timerfds.map(|fd| (process.pid, fd))
+        let pids: Vec<Pid> = self.processes.iter().map(|process| process.pid).collect();
+        let everywhere = pids.into_iter().flat_map(|pid| {
+            let timerfds =
+                procfs::descriptors(pid).filter(move |fd| procfs::is_anonymous(pid, *fd, "[timerfd]"));
+            timerfds.map(move |fd| (pid, fd))
         });
-        let (owner, file) = std::iter::once((*pid, *fd)).chain(everywhere).find_map(|(pid, fd)| {
-            let file = processes.iter().find(|process| process.pid == pid)?.descriptors.copy(fd).ok()?;
-            (timerfd_id(&file) == Some(*id)).then_some(((pid, fd), file))
+        let (pid, fd, file) = std::iter::once((pid, fd)).chain(everywhere).find_map(|(pid, fd)| {
+            let threads = self.threads.iter().filter(|thread| thread.pid == pid);
+            let tid = threads.max_by_key(|thread| thread.call.is_some())?.tid;
+            let file = self.descriptor(tid, fd).ok()??;
+            (timerfd_id(&file) == Some(id)).then_some((pid, fd, file))
         })?;
-        (*pid, *fd) = owner;
+        let timer = &mut self.timers[index];
+        (timer.pid, timer.notification) = (pid, Notification::File { id, fd });
         Some(file)
     }
 

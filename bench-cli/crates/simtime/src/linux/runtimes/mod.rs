@@ -136,8 +136,6 @@ pub fn on_epoll_wait(call: &mut Call) {
         let mut callers = registers.callers(memory).take(MAX_FRAMES);
         if callers.any(|address| go.functions.netpoll.contains(address.wrapping_sub(go.bias))) {
             go.netpoll_fd = Some(registers.arguments()[0]);
-            // The runtime never closes it.
-            call.process().descriptors.keep(registers.arguments()[0] as i32);
         }
     }
 }

@@ -12,7 +12,7 @@ use super::types::{Pollfd, Sigset};
 use super::{Action, SyscallError, SyscallResult, unsupported};
 use crate::platform::arch::Registers;
 use crate::platform::clock::NEVER;
-use crate::platform::descriptor::{self, DescriptorTable, Watch};
+use crate::platform::descriptor::{self, Watch};
 use crate::platform::kernel::thread::{PendingCall, State, Thread, Wait};
 use crate::platform::kernel::{Kernel, Process};
 use crate::platform::memory::{Memory, Ptr};
@@ -133,22 +133,7 @@ impl<'a> Call<'a> {
 
     /// Returns a copy of one of the process's descriptors.
     pub fn descriptor(&mut self, fd: i32) -> Result<Rc<OwnedFd>, SyscallError> {
-        let copy = match self.process().descriptors.copy(fd) {
-            // The main thread has exited, so reach the file descriptor table through the calling thread.
-            Err(Errno::ESRCH | Errno::EBADF)
-                if matches!(self.kernel.thread(self.pid).state, State::Zombie) =>
-            {
-                DescriptorTable::from_thread(self.tid).and_then(|table| table.copy(fd))
-            }
-            copy => copy,
-        };
-        copy.map_err(|errno| match errno {
-            Errno::EBADF => errno.into(),
-            _ => unsupported(format_args!(
-                "calls {} on a descriptor that cannot be copied ({errno})",
-                self.name()
-            )),
-        })
+        Ok(self.kernel.descriptor(self.tid, fd)?.ok_or(Errno::EBADF)?)
     }
 
     /// Returns the deadline for a relative timeout, which counts from the first attempt.

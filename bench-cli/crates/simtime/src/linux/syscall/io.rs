@@ -6,7 +6,7 @@ use std::rc::Rc;
 use nix::errno::Errno;
 use nix::libc;
 use rustix::event::PollFlags;
-use rustix::fs::{FileType, OFlags, Stat, fcntl_getfl, fcntl_setfl, fstat};
+use rustix::fs::{FileType, OFlags, Stat, fcntl_getfl, fcntl_setfl, fstat, stat};
 use rustix::net::SocketType;
 use rustix::net::sockopt::{Timeout, socket_timeout, socket_type};
 use syscalls::Sysno;
@@ -60,22 +60,23 @@ struct OpenFile {
 }
 
 impl OpenFile {
-    fn new(call: &mut Call, fd: i32) -> Result<OpenFile, SyscallError> {
+    /// Returns `None` for a file on disk, which never blocks, and so is not worth a copy.
+    fn new(call: &mut Call, fd: i32) -> Result<Option<OpenFile>, SyscallError> {
+        let is_on_disk = |stat: &Stat| {
+            let kind = FileType::from_raw_mode(stat.st_mode);
+            matches!(kind, FileType::RegularFile | FileType::Directory | FileType::BlockDevice)
+        };
+        let is_copied = call.process().descriptors.get(fd).is_some();
+        if !is_copied && stat(procfs::descriptor_path(call.tid, fd)).is_ok_and(|stat| is_on_disk(&stat)) {
+            return Ok(None);
+        }
         let copy = call.descriptor(fd)?;
-        Ok(OpenFile {
-            fd,
-            stat: fstat(&copy).map_err(errno)?,
-            flags: fcntl_getfl(&copy).map_err(errno)?,
-            copy,
-        })
+        let (stat, flags) = (fstat(&copy).map_err(errno)?, fcntl_getfl(&copy).map_err(errno)?);
+        Ok((!is_on_disk(&stat)).then_some(OpenFile { fd, copy, stat, flags }))
     }
 
     fn kind(&self) -> FileType {
         FileType::from_raw_mode(self.stat.st_mode)
-    }
-
-    fn is_on_disk(&self) -> bool {
-        matches!(self.kind(), FileType::RegularFile | FileType::Directory | FileType::BlockDevice)
     }
 
     fn is_nonblocking(&self, msg_flags: i32) -> bool {
@@ -91,11 +92,21 @@ impl OpenFile {
     }
 }
 
-/// Handles the calls that may close or replace standard input, of which the tracer keeps a copy.
-pub fn close_stdin(call: &mut Call) -> SyscallResult {
-    // Processes may share their descriptor table.
-    call.kernel.processes.iter_mut().for_each(|process| process.descriptors.forget());
+pub fn close(call: &mut Call, fd: u32) -> SyscallResult {
+    close_range(call, fd, fd, 0)
+}
+
+/// Drops the tracer's copies, which would keep the files open.
+pub fn close_range(call: &mut Call, first: u32, last: u32, flags: u32) -> SyscallResult {
+    if flags & libc::CLOSE_RANGE_CLOEXEC == 0 {
+        call.process().descriptors.remove(first..=last);
+    }
     Ok(Action::Native)
+}
+
+/// Handles `dup2` and `dup3`, which close `newfd`.
+pub fn dup3(call: &mut Call, _oldfd: u32, newfd: u32) -> SyscallResult {
+    close(call, newfd)
 }
 
 /// Translates the flags of `preadv2` and `pwritev2` into those of `recv` and `send`.
@@ -137,7 +148,7 @@ pub fn preadv2(
 /// Handles a read at an offset. Only random devices need emulation: the call cannot block, since pipes and
 /// sockets do not support offsets.
 fn read_at(call: &mut Call, fd: i32, buffers: Buffers, offset: i64) -> SyscallResult {
-    if offset >= 0 && random::is_random_device(&OpenFile::new(call, fd)?.stat) {
+    if offset >= 0 && OpenFile::new(call, fd)?.is_some_and(|file| random::is_random_device(&file.stat)) {
         return random::fill(call, &buffers.read(call)?);
     }
     Ok(Action::Native)
@@ -149,13 +160,9 @@ pub fn receive(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> Sy
     if call.pending().is_reading_pipe && call.is_ready(&interest)? {
         return Ok(Action::Native);
     }
-    if fd == 0 {
-        call.process().descriptors.keep(fd);
-    }
-    let file = OpenFile::new(call, fd)?;
-    if file.is_on_disk() || file.flags.contains(OFlags::WRONLY) {
+    let Some(file) = OpenFile::new(call, fd)?.filter(|file| !file.flags.contains(OFlags::WRONLY)) else {
         return Ok(Action::Native);
-    }
+    };
     if random::is_random_device(&file.stat) {
         return random::fill(call, &buffers.read(call)?);
     }
@@ -209,10 +216,7 @@ pub fn send(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> Sysca
         // Run the call natively, as if the filter had passed it. If it blocks, the watchdog interrupts it.
         return if fd == 1 { file::count_output(call) } else { Ok(Action::Native) };
     }
-    let file = OpenFile::new(call, fd)?;
-    if file.is_on_disk() {
-        return file::modify(call, fd);
-    }
+    let Some(file) = OpenFile::new(call, fd)? else { return file::modify(call, fd) };
     if file.is_nonblocking(msg_flags) {
         return Ok(Action::Native);
     }

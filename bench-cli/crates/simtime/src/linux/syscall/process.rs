@@ -63,8 +63,9 @@ pub fn capget(call: &mut Call, hdrp: Ptr<[i32; 2]>) -> SyscallResult {
 pub fn clone(call: &mut Call, flags: u64) -> SyscallResult {
     const NAMESPACES: i32 = libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWUSER;
     let flags = flags as i32;
-    let has_own_descriptors = flags & libc::CLONE_THREAD != 0 && flags & libc::CLONE_FILES == 0;
-    if flags & (libc::CLONE_UNTRACED | NAMESPACES) != 0 || has_own_descriptors {
+    // The tracer's copies of descriptors belong to a process.
+    let has_other_descriptors = (flags & libc::CLONE_THREAD == 0) != (flags & libc::CLONE_FILES == 0);
+    if flags & (libc::CLONE_UNTRACED | NAMESPACES) != 0 || has_other_descriptors {
         return Err(unsupported(format_args!("calls {} with the flags {flags:#x}", call.name())));
     }
     Ok(Action::Native)

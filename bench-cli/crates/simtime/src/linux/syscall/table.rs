@@ -166,6 +166,9 @@ impl Table {
         self.emulate(&[openat], file::openat);
         self.emulate(&[openat2], file::openat2);
         self.emulate(&[fstat], file::fstat);
+        #[cfg(target_arch = "aarch64")]
+        self.emulate(&[fstatat], file::fstatat);
+        #[cfg(target_arch = "x86_64")]
         self.emulate(&[newfstatat], file::fstatat);
         self.emulate(&[statx], file::statx);
         self.emulate(&[faccessat, faccessat2, readlinkat], file::with_path::<1>);
@@ -173,8 +176,9 @@ impl Table {
         self.emulate(&[pwrite64, pwritev, ftruncate], file::modify);
         self.emulate(&[copy_file_range], file::copy_file_range);
         self.emulate_unless(&[renameat, renameat2, truncate, unlinkat], file::count_output, unless_counted);
-        self.emulate_unless(&[close, close_range], io::close_stdin, |_| Pass::UnlessEither(0, [0; 2]));
-        self.emulate_unless(&[dup3], io::close_stdin, |_| Pass::UnlessEither(1, [0; 2]));
+        self.emulate(&[close], io::close);
+        self.emulate(&[close_range], io::close_range);
+        self.emulate(&[dup3], io::dup3);
         self.emulate(&[flock], file::flock);
         self.emulate(&[fcntl], file::fcntl);
 
@@ -225,7 +229,7 @@ impl Table {
         self.emulate(&[access, readlink], file::with_path::<0>);
         self.emulate(&[mkdir, utime, utimes], file::mkdir);
         self.emulate_unless(&[rename, unlink], file::count_output, unless_counted);
-        self.emulate_unless(&[dup2], io::close_stdin, |_| Pass::UnlessEither(1, [0; 2]));
+        self.emulate(&[dup2], io::dup3);
         self.pass(&[
             arch_prctl, chmod, chown, epoll_create, eventfd, fork, futimesat, getdents, inotify_init, lchown,
             link, map_shadow_stack, mknod, pipe, rmdir, symlink, vfork,
