@@ -14,24 +14,26 @@ FUZZ_SECONDS ?= 60
 
 .PHONY: help
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## Build the node and bench-cli (release)
 	$(CARGO) build --release --locked
 
-# Such as target/dist/bench-cli-0.2.0-x86_64-linux.tar.gz.
-DIST := target/dist
-DIST_NAME = bench-cli-$(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)-$(shell uname -m)-$(shell uname -s | tr A-Z a-z)
+# Such as aarch64-unknown-linux-gnu. The default is this machine.
+TARGET ?=
 
 .PHONY: dist
-dist: build ## Pack the programs with manual pages and shell completions into target/dist
-	rm -rf $(DIST) && mkdir -p $(DIST)/$(DIST_NAME)/man $(DIST)/$(DIST_NAME)/completions
-	cp $(addprefix $(or $(CARGO_TARGET_DIR),target)/release/,bench-cli glomers-node) README.md LICENSE-* $(DIST)/$(DIST_NAME)
-	cd $(DIST)/$(DIST_NAME) && ./bench-cli man > man/bench-cli.1 \
-		&& for command in test soak sweep tune plot compare serve confirm merge check doctor; do ./bench-cli man $$command > man/bench-cli-$$command.1; done \
-		&& for shell in bash zsh fish; do ./bench-cli completions $$shell > completions/bench-cli.$$shell; done
-	tar -czf $(DIST)/$(DIST_NAME).tar.gz -C $(DIST) $(DIST_NAME)
+dist: ## Pack an archive and a wheel, with checksums, into target/dist (needs bench-cli/dist/requirements.txt)
+	bench-cli/dist/pack.sh $(TARGET)
+
+CONTAINER_ENGINE ?= $(if $(shell command -v docker),docker,podman)
+# More Debian packages for the image, such as PACKAGES=default-jre-headless.
+PACKAGES ?=
+
+.PHONY: image
+image: ## Build the container image localhost/bench-cli (needs Docker or Podman)
+	$(CONTAINER_ENGINE) build -t localhost/bench-cli --build-arg 'PACKAGES=$(PACKAGES)' -f bench-cli/dist/Containerfile .
 
 .PHONY: sweep
 sweep: build ## Sweep the bundled node's batch timeout: CSV, plots and a report
@@ -115,6 +117,34 @@ test: ## Run all tests but the slow statistical ones
 .PHONY: test-aarch64
 test-aarch64: ## Test simulated time on aarch64, in qemu (needs what bench-cli/tests/aarch64/run.sh lists)
 	bench-cli/tests/aarch64/run.sh
+
+# Docker's profile: seccomp/default.json of github.com/moby/profiles.
+SECCOMP ?=
+
+.PHONY: test-container
+test-container: ## Test simulated time in podman: make test-container SECCOMP=default.json
+	$(if $(SECCOMP),,$(error no profile given; download seccomp/default.json of github.com/moby/profiles, and add SECCOMP=default.json))
+	bench-cli/tests/container/run.sh $(SECCOMP)
+
+PORTABLE := $(CARGO) test --locked --workspace --features bench-cli/portable --no-fail-fast
+
+# As on macOS, the folder for temporary files is behind a symbolic link, and the soft limit on open files is 256.
+.PHONY: test-portable
+test-portable: ## Run the tests with the code for macOS, on Linux
+	$(PORTABLE) --no-run
+	work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && mkdir $$work/private && ln -s private $$work/tmp && \
+		ulimit -Sn 256 && export TMPDIR=$$work/tmp && $(PORTABLE) --lib --examples --test api --test it -- --test-threads=4 && \
+		$(PORTABLE) --test real_time
+
+# --config skips the build script of mimalloc, whose C code would need Apple's SDK.
+.PHONY: check-apple
+check-apple: ## Type-check all code for both Apple targets (needs their standard libraries)
+	$(CARGO) check --locked --workspace --all-targets $(foreach target,aarch64-apple-darwin x86_64-apple-darwin, \
+		--target $(target) --config 'target.$(target).mimalloc.rustc-link-lib=[]')
+
+.PHONY: test-wheel
+test-wheel: ## Install the wheel of make dist into a new virtual environment, and use it
+	bench-cli/dist/test-wheel.sh
 
 .PHONY: statistical
 statistical: ## Run the slow tests: error rates of compare and tune, and a report of 20,000 runs

@@ -23,7 +23,7 @@ jobs:
       # The tests need root for their private Slurm, and for mount and PID namespaces.
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run
 
-  # Tests that need Linux (/proc, Slurm) are left out by cfg(target_os = "linux"). The tests in real_time measure
+  # Tests that need Linux (/proc, Slurm) are left out by cfg(linux). The tests in real_time measure
   # timers, for which shared macOS machines are too busy. They are also too busy for the skipped modules, which start
   # dozens of nodes at once: macOS has no simulated time.
   macos:

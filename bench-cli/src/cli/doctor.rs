@@ -11,14 +11,15 @@ use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
 use bench_sweep::spec::file::SpecFile;
-use bench_sweep::spec::{RunSpec, SweepSpec};
+use bench_sweep::spec::{Node, RunSpec, SweepSpec};
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
-use bench_test::outln;
 use bench_test::runner::probe;
+use bench_test::{out, outln};
 use clap::Args;
 
+use super::container;
 use super::flags::description::{ParameterArgs, ProgramArgs};
 use super::flags::engine::{EngineArgs, engine_help};
 
@@ -69,6 +70,9 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     findings.extend([machine::timers(), machine::clock()]);
     for finding in &findings {
         outln!("{finding}");
+    }
+    if let Node::Program(bin) = &spec.first_run()?.node {
+        container::advice(bin).iter().for_each(|advice| out!("\n{advice}\n"));
     }
     let faults = findings.iter().filter(|finding| finding.is_fault()).count();
     if faults > 0 {

@@ -1,5 +1,7 @@
 //! `bench-cli help`, `completions` and `man`, all generated from the clap definitions.
 
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
@@ -31,16 +33,44 @@ pub fn completions(args: &CompletionsArgs) -> anyhow::Result<ExitCode> {
     print(&String::from_utf8(text)?.replace("bench__subcmd__cli", "bench__cli"))
 }
 
-/// Prints the manual page of this program, or of its subcommand `name`.
-pub fn man(name: Option<&str>) -> anyhow::Result<ExitCode> {
+/// Print a manual page, or write all of them
+#[derive(Clone, Debug, Args)]
+#[command(after_help = "Examples:
+  bench-cli man sweep > sweep.1 && man ./sweep.1
+  bench-cli man --out ~/.local/share/man/man1")]
+pub struct ManArgs {
+    /// A command [default: all of bench-cli]
+    command: Option<String>,
+    /// Write the pages of bench-cli and of each command into this folder
+    #[arg(long, value_name = "DIR", conflicts_with = "command")]
+    out: Option<PathBuf>,
+}
+
+/// Prints one manual page, or writes all of them.
+pub fn man(args: &ManArgs) -> anyhow::Result<ExitCode> {
+    let Some(folder) = &args.out else { return print(&page(described(args.command.as_deref())?)?) };
+    write_pages(folder).with_context(|| format!("cannot write to --out {}", folder.display()))?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn write_pages(folder: &Path) -> anyhow::Result<()> {
+    let program = described(None)?;
+    fs::create_dir_all(folder)?;
+    for command in program.get_subcommands() {
+        fs::write(folder.join(format!("{PROGRAM}-{}.1", command.get_name())), page(command.clone())?)?;
+    }
+    Ok(fs::write(folder.join(format!("{PROGRAM}.1")), page(program)?)?)
+}
+
+fn page(command: clap::Command) -> anyhow::Result<String> {
     let mut text = Vec::new();
-    clap_mangen::Man::new(described(name)?).render(&mut text).context("cannot write the page")?;
+    clap_mangen::Man::new(command).render(&mut text).context("cannot write the page")?;
     // Refer to `bench-cli man NAME` instead of `bench-cli-NAME(1)`, which may not be installed.
     let command = |line: &str| {
         let name = line.strip_prefix("bench\\-cli\\-").and_then(|line| line.strip_suffix("(1)"));
         name.map_or_else(|| line.to_owned(), |name| format!("bench\\-cli man {name}")) + "\n"
     };
-    print(&String::from_utf8(text)?.lines().map(command).collect::<String>())
+    Ok(String::from_utf8(text)?.lines().map(command).collect())
 }
 
 /// Prints the list of all subcommands, or the long help of the subcommand `name`.

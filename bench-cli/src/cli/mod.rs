@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `flags` | flags of several commands, and the specs and options that they make |
 //! | `output` | progress, tables, files, and commands to paste |
+//! | `container` | the command that gives simulated time to a Mac |
 //! | `usage`, `signals` | errors in a command line; Ctrl-C |
 
 pub mod check;
@@ -14,6 +15,7 @@ pub mod compare;
 #[path = "../compat/completions.rs"]
 pub mod completions;
 pub mod confirm;
+mod container;
 pub mod doctor;
 mod flags;
 mod manual;
@@ -86,12 +88,8 @@ enum Command {
     Node,
     #[command(hide = true)]
     Completions(manual::CompletionsArgs),
-    /// Print a manual page: bench-cli man sweep | man -l -
     #[command(hide = true)]
-    Man {
-        /// A command [default: all of bench-cli]
-        command: Option<String>,
-    },
+    Man(manual::ManArgs),
     /// Describe all commands, or one
     #[command(hide = true)]
     Help {
@@ -125,7 +123,7 @@ pub fn run() -> ExitCode {
         Command::Parity(args) => guarded(|| parity::run(&args)),
         Command::Simulate(args) => simulate::run(&args),
         Command::Completions(args) => manual::completions(&args),
-        Command::Man { command } => manual::man(command.as_deref()),
+        Command::Man(args) => manual::man(&args),
         Command::Help { command } => manual::help(command.as_deref()),
     };
     result.unwrap_or_else(|error| {

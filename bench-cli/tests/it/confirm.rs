@@ -85,7 +85,7 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[cfg(simulated)]
 fn confirm_needs_the_directory_of_the_node_and_warns_if_the_node_changed() {
     let place = Place::new();
     let script = format!("#!/bin/sh\nexec '{}' node\n", common::called());

@@ -41,7 +41,13 @@ fn a_program_without_run_as_child_is_not_started_as_a_node() {
     assert!(error.to_string().contains("begin main with: if let Some(status)"), "{error}");
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+/// `build.rs` must agree with simtime, or the tests of simulated time would be left out unnoticed.
+#[test]
+fn simulated_time_is_tested_where_it_works() {
+    assert_eq!(simtime::check().is_ok(), cfg!(simulated));
+}
+
+#[cfg(simulated)]
 #[test]
 fn test_node_executes_every_run_of_test_count() {
     if !has(Tool::Python) {
@@ -75,7 +81,7 @@ fn test_node_passes_a_correct_node_and_explains_a_faulty_one() {
     assert!(unknown.to_string().contains("there is no challenge"), "{unknown}");
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[cfg(simulated)]
 #[test]
 fn search_node_gives_the_command_that_fails() {
     if !has(Tool::Python) {

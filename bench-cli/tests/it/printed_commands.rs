@@ -1,6 +1,6 @@
 //! Executes the commands that sweep, tune, confirm, compare, test and soak print, as a shell would.
 
-#![cfg(target_os = "linux")]
+#![cfg(linux)]
 
 use std::fs;
 use std::process::{Command, Output};

@@ -266,7 +266,7 @@ fn the_reports_lead_with_the_figures_of_the_terminal() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(simulated)]
 fn a_node_that_ignores_the_timeout_gets_no_recommendation() {
     if !common::tool::has(common::tool::Tool::Python) {
         return;

@@ -26,6 +26,7 @@
 //! | [`explain`] | turns anomalies and logs into text |
 //! | [`page`] | `run.html` |
 //! | [`output`] | terminal, tables and HTML |
+//! | [`system`] | what differs between Linux and macOS |
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
@@ -46,6 +47,7 @@ pub mod runner;
 pub mod search;
 pub mod spacing;
 pub mod store;
+pub mod system;
 pub mod text;
 pub mod wire;
 

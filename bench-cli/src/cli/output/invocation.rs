@@ -84,7 +84,7 @@ fn without_flags(words: &[String], flags: &[&str]) -> Vec<String> {
 }
 
 /// Returns the index of the `--` that precedes the node's arguments, or else the number of words.
-fn end_of_flags(words: &[String]) -> usize {
+pub(crate) fn end_of_flags(words: &[String]) -> usize {
     let is_separator = |&index: &usize| words[index] == "--" && words[index - 1] != "--node-args";
     (1..words.len()).find(is_separator).unwrap_or(words.len())
 }

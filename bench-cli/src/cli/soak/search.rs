@@ -12,12 +12,12 @@ use bench_test::plan::{Observer, RunReport};
 use bench_test::process::program::Unrunnable;
 use bench_test::runner::{ExecutedRun, RunError, TestConfig};
 use bench_test::search::{Exploration, Explorer, FailedTrial, Progress, SearchResult, SearchStage};
-use bench_test::{errln, outln};
+use bench_test::{errln, out, outln};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::cli::output::invocation;
 use crate::cli::test::text::{CHECKING_REPETITION, print_page, spinner};
-use crate::cli::{signals, usage};
+use crate::cli::{container, signals, usage};
 
 /// Searches for a run in which the node `bin` fails, and prints the smallest such run.
 pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
@@ -41,6 +41,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         Progress::RealTime(reason) => bar.suspend(|| {
             outln!("Searching in real time, since {reason}");
             outln!("That is slower, has no stalls or aimed faults, and a failure may not repeat.");
+            container::advice(bin).iter().for_each(|advice| out!("{advice}\n"));
         }),
     });
     bar.finish_and_clear();

@@ -10,7 +10,7 @@ use bench_test::{out, outln};
 use indicatif::ProgressBar;
 
 use super::text::{self, CHECKING_REPETITION, spinner};
-use super::with_address_notice;
+use super::{container_advice, with_address_notice};
 use crate::cli::check::{self, CheckArgs};
 use crate::cli::output::invocation;
 
@@ -113,7 +113,13 @@ impl Printer {
         let mut footer = Vec::new();
         if !self.is_quiet && self.cases_left == 0 {
             self.notes.extend(text::ranking(report));
-            footer = screen.wrapped(&self.summary(report, run));
+            footer.extend(
+                self.container_advice(report)
+                    .iter()
+                    .flat_map(|advice| advice.lines())
+                    .map(|line| terminal::plain(line).into_owned()),
+            );
+            footer.extend(screen.wrapped(&self.summary(report, run)));
             // Do not wrap the path and the command, so that the user can copy them.
             footer.extend(text::page_line(report).into_iter().chain(text::soak_advice(report)));
         }
@@ -153,7 +159,13 @@ impl Printer {
         }
         let traffic = run.result.as_ref().ok().filter(|_| !self.is_quiet).and_then(text::traffic);
         self.notes.iter().chain(&traffic).for_each(|paragraph| outln!("\n{paragraph}"));
+        self.container_advice(report).iter().for_each(|advice| out!("\n{advice}\n"));
         text::print_page(report);
+    }
+
+    fn container_advice(&self, report: &RunReport) -> Option<String> {
+        let is_useful = report.fallback.is_some() && !self.is_quiet && report.verdict != Verdict::NotStarted;
+        is_useful.then(|| container_advice(&report.case.config.node.bin))?
     }
 }
 

@@ -20,6 +20,8 @@ use bench_test::runner::probe;
 pub use bench_test::{NodeFailure, test_node};
 use bench_test::{errln, out};
 
+use super::container;
+
 /// Runs the command with the arguments that follow its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     ExitCode::from(match Invocation::parse(&arguments.collect::<Vec<_>>()) {
@@ -52,4 +54,12 @@ fn run(Invocation { plan, format, is_quiet, warnings }: Invocation) -> u8 {
 fn with_address_notice(show: impl FnOnce(&str)) {
     static SHOWN: Once = Once::new();
     SHOWN.call_once(|| probe::address_notice().map_or((), show));
+}
+
+/// Returns the command that runs this test in a container, if that would help and it has not been shown yet.
+fn container_advice(bin: &Path) -> Option<String> {
+    static SHOWN: Once = Once::new();
+    let mut advice = None;
+    SHOWN.call_once(|| advice = container::advice(bin));
+    advice
 }

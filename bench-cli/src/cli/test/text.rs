@@ -18,7 +18,7 @@ use bench_test::runner::{ExecutedRun, RunError, TestConfig, TestResult};
 use bench_test::{out, outln};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
-use super::with_address_notice;
+use super::{container_advice, with_address_notice};
 use crate::cli::check::{self, CheckArgs};
 use crate::cli::output::invocation;
 use crate::cli::usage;
@@ -58,7 +58,8 @@ impl Observer for Printer {
     fn clock_decided(&mut self, config: &TestConfig, fallback: Option<&str>) {
         self.spinner.finish_and_clear();
         if let Some(reason) = fallback {
-            return outln!("Nodes run in real time, since {reason}");
+            outln!("Nodes run in real time, since {reason}");
+            return container_advice(&config.node.bin).iter().for_each(|advice| out!("{advice}\n"));
         }
         outln!("Nodes run in simulated time, seed {}. With --real-time, they run in real time.", config.seed);
         with_address_notice(|notice| outln!("WARN {notice}"));

@@ -50,6 +50,18 @@ fn commands() -> Vec<String> {
 }
 
 #[test]
+fn every_command_gets_its_manual_page() {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(common::bench(folder.path(), "man --out share/man1").status.success());
+    for name in
+        commands().iter().map(|command| format!("bench-cli-{command}")).chain(["bench-cli".to_owned()])
+    {
+        let page = fs::read_to_string(folder.path().join(format!("share/man1/{name}.1"))).unwrap();
+        assert!(page.contains(&format!(".TH {name} 1")), "{page}");
+    }
+}
+
+#[test]
 fn short_help_fits_a_screen() {
     for args in [&["--help"][..], &["test", "-h"], &["sweep", "-h"], &["tune", "-h"]] {
         let help = stdout(&cli_with(args).env("COLUMNS", "80").output().unwrap());

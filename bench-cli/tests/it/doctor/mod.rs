@@ -1,5 +1,5 @@
 //! `bench-cli doctor`.
 
 mod checks;
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 mod container;

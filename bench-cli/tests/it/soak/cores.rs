@@ -1,6 +1,6 @@
 //! How `soak` assigns parallel runs to cores.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#![cfg(simulated)]
 
 use std::collections::BTreeSet;
 use std::fs;

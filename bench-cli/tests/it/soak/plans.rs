@@ -1,5 +1,5 @@
 //! `soak` with stalls and aimed faults, and the plans that `test --replay` executes.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(simulated)]
 
 use std::fs;
 use std::path::{Path, PathBuf};

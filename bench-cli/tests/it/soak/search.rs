@@ -1,5 +1,5 @@
 //! `soak --bin`: the search for a run that breaks a node.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(simulated)]
 
 use std::path::Path;
 

@@ -104,14 +104,14 @@ fn nodes_that_do_not_end_at_the_first_signal_are_killed_later() {
 }
 
 /// Lists the ids of the child processes of `pid`.
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 fn children(pid: u32) -> Vec<String> {
     let output = Command::new("ps").args(["-o", "pid=", "--ppid", &pid.to_string()]).output().unwrap();
     common::stdout(&output).split_whitespace().map(str::to_owned).collect()
 }
 
 /// Kills a sweep and all its guard processes, so that nothing cleans up its nodes.
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 fn kill_with_guards(sweep: &mut Child) {
     let guard = |pid: &String| {
         fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.trim() == "bench-guard")
@@ -127,7 +127,7 @@ fn kill_with_guards(sweep: &mut Child) {
     sweep.wait().unwrap();
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 #[test]
 fn nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
     let place = Place::new();
@@ -148,7 +148,7 @@ fn nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
     assert_eq!(place.records().len(), 3);
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 #[test]
 fn nodes_that_outlive_an_embedded_run_and_all_guards_are_ended_by_the_next_start() {
     let place = Place::new();
@@ -195,7 +195,7 @@ fn nodes_that_outlive_an_embedded_run_and_all_guards_are_ended_by_the_next_start
     }
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 #[test]
 fn a_process_that_leaves_its_group_does_not_outlive_its_run() {
     let place = Place::new();

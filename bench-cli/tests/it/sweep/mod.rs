@@ -5,12 +5,12 @@ mod disk;
 mod engines;
 mod grid;
 mod interruption;
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 mod interruption_table;
 mod large;
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 mod no_locks;
-#[cfg(target_os = "linux")]
+#[cfg(simulated)]
 mod node_flags;
 mod parameters;
 mod rebuilt_node;
@@ -20,7 +20,7 @@ mod runs;
 mod saved_folders;
 mod shards;
 mod simulated_time;
-#[cfg(target_os = "linux")]
+#[cfg(linux)]
 mod slurm;
 mod thresholds;
 mod usage;

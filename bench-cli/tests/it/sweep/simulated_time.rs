@@ -1,6 +1,6 @@
 //! `sweep --engine simulated --bin`: sweeps of any program in simulated time.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#![cfg(simulated)]
 
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, fixture_node, stderr, stdout, timeless};

@@ -1,5 +1,5 @@
 //! A node can neither exhaust the machine's memory nor set its clock.
-#![cfg(target_os = "linux")]
+#![cfg(linux)]
 
 use std::fs;
 use std::process::Command;

@@ -1,5 +1,5 @@
 //! Runs that fall back to real time or do not repeat, and how each command reports them.
-#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#![cfg(simulated)]
 
 use std::fs;
 use std::process::{Command, Output, Stdio};
@@ -203,7 +203,8 @@ fn a_failed_test_promises_repetition_only_if_a_second_run_agrees() {
 #[test]
 fn address_randomisation_that_cannot_be_disabled_is_reported_once() {
     const REFUSE_PERSONALITY: &str = "import ctypes, os, struct, sys
-load_number, equals, result, personality, eperm, allow = 0x20, 0x15, 0x06, 135, 0x50001, 0x7fff0000
+personality = {'x86_64': 135, 'aarch64': 92}[os.uname().machine]
+load_number, equals, result, eperm, allow = 0x20, 0x15, 0x06, 0x50001, 0x7fff0000
 code = [(load_number, 0, 0, 0), (equals, 0, 1, personality), (result, 0, 0, eperm), (result, 0, 0, allow)]
 code = ctypes.create_string_buffer(b''.join(struct.pack('HBBI', *one) for one in code))
 prctl, no_new_privs, seccomp = ctypes.CDLL(None).prctl, 38, 22
@@ -216,5 +217,6 @@ os.execv(sys.argv[1], sys.argv[1:])";
         python.args(["-c", REFUSE_PERSONALITY, &called()]).args(line.split(' ')).current_dir(&place.0);
         let said = stdout(&python.output().unwrap());
         assert_eq!(said.matches("address randomisation cannot be switched off").count(), 1, "{said}");
+        assert!(said.contains("add --security-opt seccomp=unconfined"), "{said}");
     }
 }

@@ -1,10 +1,12 @@
 //! `bench-cli test`. Tests of `--real-time` that measure time are in `real_time::test`.
 
 mod containment;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(simulated)]
 mod explanations;
 mod fallback;
 mod misbehaviour;
+#[cfg(not(linux))]
+mod portable;
 mod protocol;
 mod run_page;
 mod simulated_time;

@@ -140,7 +140,7 @@ fn a_run_can_be_explored_by_clicks_search_and_playback() {
 }
 
 /// Like the smallest run of a search, this one has few messages, and its first request is at time 0.
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(simulated)]
 #[test]
 fn a_small_run_is_shown_whole() {
     if !has(Tool::Python) {

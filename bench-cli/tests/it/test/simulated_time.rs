@@ -1,5 +1,5 @@
 //! `bench-cli test` with unmodified programs in simulated time.
-#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#![cfg(simulated)]
 
 use std::fs;
 use std::path::Path;

@@ -1,5 +1,5 @@
 //! One verdict in every view of a test, and the flags that choose the view.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(simulated)]
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use bench_harness::plural::count;
 use bench_test::parallel;
+use bench_test::system::IS_LINUX;
 
 use super::{Finding, Severity};
 
@@ -105,7 +106,7 @@ fn assess_clock(elapsed: Duration, wall: Option<Duration>, now: SystemTime) -> F
     const MAX_DRIFT: Duration = Duration::from_millis(10);
     /// The earliest plausible time: 2025-01-01 UTC, which is before this program was written.
     const MIN_UNIX_TIME: Duration = Duration::from_secs(1_735_689_600);
-    let remedy = "sudo timedatectl set-ntp true";
+    let remedy = if IS_LINUX { "sudo timedatectl set-ntp true" } else { "sudo sntp -sS time.apple.com" };
     let fault = |text: String| Finding::fault("clock", text, remedy).softened();
     if now.duration_since(SystemTime::UNIX_EPOCH).is_ok_and(|since| since < MIN_UNIX_TIME) {
         return fault("the wall clock shows a time before 2025; logs will have wrong dates".to_owned());
@@ -161,7 +162,7 @@ mod tests {
         ] {
             let finding = assess_clock(ms(100), wall, now);
             assert!(finding.severity == Severity::Note && finding.text.contains(said), "{finding}");
-            assert!(finding.remedy.unwrap().contains("timedatectl"));
+            assert!(finding.remedy.unwrap().contains(if IS_LINUX { "timedatectl" } else { "sntp" }));
         }
     }
 }

@@ -202,7 +202,7 @@ mod tests {
         }
         let windows = found(b"#!/usr/bin/env sh\r\nexit\r\n", 0o755).await;
         assert!(windows.text.ends_with("as files from Windows have"), "{windows}");
-        assert!(windows.remedy.unwrap().starts_with("sed -i"));
+        assert!(windows.remedy.unwrap().starts_with("perl -pi"));
         let directory = NodeCommand { bin: PathBuf::from("/"), args: Vec::new(), env: Vec::new() };
         let finding = check(&directory, 1).await;
         assert!(finding.is_fault() && finding.text.contains("is a directory"), "{finding}");

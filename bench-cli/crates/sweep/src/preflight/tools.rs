@@ -3,6 +3,7 @@
 use std::process::{Command, Stdio};
 
 use bench_test::process::program::on_path;
+use bench_test::system::IS_LINUX;
 
 use super::Finding;
 use crate::engine::locate::{Launcher, java_complaint};
@@ -45,9 +46,9 @@ fn install(program: &str) -> String {
         "dot" => ("graphviz", "graphviz"),
         other => (other, other),
     };
-    if cfg!(target_os = "macos") {
-        format!("brew install {brew}")
-    } else {
+    if IS_LINUX {
         format!("sudo apt-get install {debian}   (or your system's package of that name)")
+    } else {
+        format!("brew install {brew}")
     }
 }

@@ -9,7 +9,7 @@ use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 const INDENT: &str = "    ";
 
 /// The first words of the commands that messages suggest, other than bench-cli itself.
-const OTHER_PROGRAMS: [&str; 8] = ["cd", "(cd", "sudo", "chmod", "curl", "sed", "df", "scancel"];
+const OTHER_PROGRAMS: [&str; 8] = ["cd", "(cd", "sudo", "chmod", "curl", "perl", "df", "scancel"];
 
 /// Breaks `text` at spaces into lines for which `fits(line_index, line)` holds. An overlong word gets its own
 /// line.

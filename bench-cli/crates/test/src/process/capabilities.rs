@@ -7,7 +7,7 @@
 ///
 /// # Errors
 /// If a program could still get the capability from this thread.
-#[cfg(target_os = "linux")]
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
 pub fn drop_sys_time() -> std::io::Result<()> {
     use rustix::thread::{
         CapabilitySet, capabilities, remove_capability_from_bounding_set, set_capabilities, set_no_new_privs,
@@ -33,7 +33,7 @@ pub fn drop_sys_time() -> std::io::Result<()> {
 }
 
 /// Does nothing: only Linux has capabilities.
-#[cfg(not(target_os = "linux"))]
-pub(crate) fn drop_sys_time() -> std::io::Result<()> {
+#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
+pub fn drop_sys_time() -> std::io::Result<()> {
     Ok(())
 }

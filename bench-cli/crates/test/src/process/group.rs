@@ -7,6 +7,7 @@ use rustix::io::Errno;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
 
 use super::guard;
+use crate::system;
 
 /// A process group that is killed when this value is dropped. If this process is killed first, the guard
 /// process kills the group.
@@ -50,7 +51,10 @@ impl ProcessGroup {
             let caught = u64::from_str_radix(caught.trim(), 16).ok()?;
             (caught & (1 << (Signal::QUIT.as_raw() - 1)) != 0).then_some(pid)
         };
-        for pid in std::fs::read_dir("/proc")?.flatten().filter_map(handler) {
+        for pid in std::fs::read_dir(system::procfs().ok_or(io::ErrorKind::Unsupported)?)?
+            .flatten()
+            .filter_map(handler)
+        {
             kill_process(pid, Signal::QUIT)?;
         }
         Ok(())

@@ -17,6 +17,7 @@ use std::sync::{Mutex, PoisonError};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::orphans;
+use crate::system;
 
 /// The hidden command that makes this program a guard.
 pub const COMMAND: &str = "guard";
@@ -73,7 +74,9 @@ fn lock() -> std::sync::MutexGuard<'static, Option<ChildStdin>> {
 /// Runs the guard until the process that it guards is gone.
 pub fn main() {
     // Rename the process, so that `pkill bench-cli` spares the guard. This only works on Linux.
-    let _ = std::fs::write("/proc/self/comm", "bench-guard");
+    if let Some(procfs) = system::procfs() {
+        let _ = std::fs::write(procfs.join("self/comm"), "bench-guard");
+    }
     let guarded = orphans::identity(parent_id());
     for group in remaining_groups(io::stdin().lock()) {
         // Ignore errors: ESRCH means that the group has already exited.

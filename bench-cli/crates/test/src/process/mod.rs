@@ -1,12 +1,13 @@
 //! Node processes: starting them, exchanging lines with them, and making sure that none is left behind.
 //!
 //! - `real` and [`traced`] execute a program in real and in simulated time; `startup` models its boot time.
-//! - [`program`] explains why a program does not start.
+//! - [`program`] explains why a program does not start, and [`executable`] reads its header.
 //! - [`lines`], [`node_log`] and [`output_tail`] handle a node's output.
 //! - [`group`], [`guard`], [`orphans`] and [`init`] clean up processes.
 //! - [`capabilities`] keeps nodes from setting the machine's clock.
 
 pub mod capabilities;
+pub mod executable;
 pub mod group;
 pub mod guard;
 pub mod init;

@@ -8,7 +8,8 @@
 //! the supervising process and the run's directory. A marked process is an orphan if its run has ended or its
 //! supervisor is dead.
 //!
-//! Only Linux exposes the environments of processes. Elsewhere nothing is marked and nothing is found.
+//! Only Linux exposes the environments of processes. Elsewhere no orphan is found, and the mark only tells a
+//! run that a sweep supervises it.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
@@ -19,18 +20,21 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::system::procfs;
+
 /// The environment variable that holds the mark: the supervisor's [`identity`], a space, and the run's path.
 pub const VARIABLE: &str = "BENCH_CLI_RUN";
 
 /// Returns the environment variable that marks a process as part of the run in `directory`, supervised by
 /// this process.
 ///
-/// Returns `None` outside Linux, or if this process is itself marked, so that children inherit its mark.
+/// Returns `None` if this process is itself marked, so that children inherit its mark.
 pub fn mark(directory: &Path) -> Option<(&'static str, OsString)> {
     if is_marked() {
         return None;
     }
-    let mut mark = OsString::from(identity(std::process::id())? + " ");
+    let this = std::process::id();
+    let mut mark = OsString::from(identity(this).unwrap_or_else(|| this.to_string()) + " ");
     mark.push(std::path::absolute(directory).ok()?);
     Some((VARIABLE, mark))
 }
@@ -70,9 +74,9 @@ pub fn end(folder: &Path) -> Option<String> {
 }
 
 /// Returns `pid:start-time:pid-namespace`, which identifies a live process despite PID reuse and containers.
-/// The string contains no spaces. Returns `None` if the process has exited.
+/// The string contains no spaces. Returns `None` if the process has exited, or outside Linux.
 pub fn identity(process: u32) -> Option<String> {
-    let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    let stat = fs::read_to_string(procfs()?.join(format!("{process}/stat"))).ok()?;
     // The command name, in parentheses, may contain any character. The state follows it, and the start time
     // is field 22.
     let mut fields = stat.rsplit_once(") ")?.1.split(' ');
@@ -82,7 +86,7 @@ pub fn identity(process: u32) -> Option<String> {
 }
 
 fn namespace() -> Option<String> {
-    fs::read_link("/proc/self/ns/pid").ok()?.into_os_string().into_string().ok()
+    fs::read_link(procfs()?.join("self/ns/pid")).ok()?.into_os_string().into_string().ok()
 }
 
 /// Returns whether the process with this [`identity`] is dead. Assumes that it is alive if it belongs to
@@ -95,8 +99,9 @@ fn is_dead(supervisor: &str) -> bool {
 
 /// Lists the marked processes for whose supervisor and run directory `is_over` returns true.
 fn orphans(is_over: &impl Fn(&str, &Path) -> bool) -> Vec<Pid> {
+    let Some(procfs) = procfs() else { return Vec::new() };
     let is_orphan = |process: &Pid| {
-        let path = format!("/proc/{}/environ", process.as_raw_nonzero());
+        let path = procfs.join(format!("{}/environ", process.as_raw_nonzero()));
         let environment = fs::read(path).unwrap_or_default();
         let mut variables = environment.split(|&byte| byte == 0);
         let mark = variables.find_map(|entry| entry.strip_prefix(VARIABLE.as_bytes())?.strip_prefix(b"="));
@@ -105,7 +110,7 @@ fn orphans(is_over: &impl Fn(&str, &Path) -> bool) -> Vec<Pid> {
             is_over(&String::from_utf8_lossy(supervisor), Path::new(OsStr::from_bytes(&directory[1..])))
         })
     };
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let entries = fs::read_dir(procfs).into_iter().flatten().flatten();
     let numbers =
         entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok().and_then(Pid::from_raw));
     numbers.filter(is_orphan).collect()
@@ -142,7 +147,13 @@ mod tests {
     }
 
     #[test]
-    #[cfg_attr(not(target_os = "linux"), ignore = "there are no marks")]
+    fn runs_are_marked_on_every_system() {
+        let (_, mark) = mark(Path::new("/runs/1")).unwrap();
+        assert!(mark.to_string_lossy().ends_with(" /runs/1"), "{mark:?}");
+    }
+
+    #[test]
+    #[cfg_attr(not(all(target_os = "linux", not(feature = "portable"))), ignore = "marks cannot be read")]
     fn only_processes_without_a_supervisor_are_killed_and_only_below_the_folder() {
         let folder = tempfile::tempdir().unwrap();
         let this = identity(std::process::id()).unwrap();

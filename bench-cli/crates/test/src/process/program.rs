@@ -12,10 +12,14 @@ use std::sync::LazyLock;
 
 use rustix::io::Errno;
 
+use super::executable;
 use crate::options::shell;
 
 /// The number of bytes read from the start of a program to detect its format.
 const HEAD_BYTES: u64 = 256;
+
+/// Not `sed -i`, whose argument and escapes differ between GNU and BSD.
+const EDIT_IN_PLACE: &str = "perl -pi -e";
 
 /// Compiled languages: the extension of source files, the tool whose `run` subcommand builds and starts a
 /// program (if any), and advice on building. `{}` stands for the source path.
@@ -57,7 +61,7 @@ pub(crate) static PATH_WITHOUT_PYENV: LazyLock<Option<OsString>> = LazyLock::new
 /// and shells run scripts without `#!` in the same way.
 pub(crate) fn shell_command(bin: &Path, error: &io::Error) -> Option<Command> {
     let is_no_format = error.raw_os_error() == Some(Errno::NOEXEC.raw_os_error());
-    if !is_no_format || target_platform(&head(bin)?).is_some() {
+    if !is_no_format || executable::platform(&head(bin)?).is_some() {
         return None;
     }
     let mut shell = Command::new("/bin/sh");
@@ -123,11 +127,11 @@ impl Unrunnable {
             return Some(Unrunnable::new(problem, format!("mkdir -p {}", shell::path(&directory))));
         }
         let head = head(bin)?;
-        let this = format!("{} {}", std::env::consts::OS, std::env::consts::ARCH);
-        match target_platform(&head) {
-            Some(other) if other != this => Some(Unrunnable::new(
+        let this = executable::this_platform();
+        match executable::platform(&head) {
+            Some(other) if !this.starts_with(other) => Some(Unrunnable::new(
                 format!("is built for {other}, this is {this}"),
-                "build it for this machine (Rust: cargo build --release; Go: go build)",
+                executable::rebuild_advice(),
             )),
             // The executable exists, so `ENOENT` must mean that its dynamic loader is missing.
             Some(_) => error.filter(|error| error.kind() == io::ErrorKind::NotFound).map(|_| {
@@ -143,13 +147,14 @@ impl Unrunnable {
     /// Diagnoses a program that failed when run with `/bin/sh`. The shell is the fallback for files that are
     /// not binaries and do not start with `#!`.
     pub(crate) fn from_shell_fallback(bin: &Path) -> Option<Unrunnable> {
-        let head = head(bin).filter(|head| target_platform(head).is_none() && !head.starts_with(b"#!"))?;
+        let head =
+            head(bin).filter(|head| executable::platform(head).is_none() && !head.starts_with(b"#!"))?;
         let source = Unrunnable::from_source_file(bin);
         if source.is_some() {
             return source;
         }
         Some(if head.starts_with("\u{feff}#!".as_bytes()) {
-            let remedy = format!("sed -i '1s/^[^#]*//' {}", shell::path(bin));
+            let remedy = format!("{EDIT_IN_PLACE} 's/^[^#]*// if $. == 1' {}", shell::path(bin));
             Unrunnable::new("has a byte order mark before its #!, as files from Windows have", remedy)
         } else {
             let remedy = "let it begin with #! and its interpreter, such as #!/usr/bin/env python3";
@@ -211,7 +216,7 @@ fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
     let line = head.strip_prefix(b"#!")?.split(|&byte| byte == b'\n').next()?;
     if line.ends_with(b"\r") {
         let problem = "has a carriage return at the end of its first line, as files from Windows have";
-        return Some(Unrunnable::new(problem, format!("sed -i 's/\\r$//' {}", shell::path(bin))));
+        return Some(Unrunnable::new(problem, format!("{EDIT_IN_PLACE} 's/\\r$//' {}", shell::path(bin))));
     }
     let line = String::from_utf8_lossy(line);
     let mut words = line.split_whitespace();
@@ -227,22 +232,6 @@ fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
             format!("install {program}, or name another interpreter in the first line of {bin}"),
         )
     })
-}
-
-/// Returns the OS and architecture that an executable's header names. `None` for scripts and universal
-/// binaries.
-fn target_platform(head: &[u8]) -> Option<&'static str> {
-    match head {
-        [0x7f, b'E', b'L', b'F', ..] => match head.get(18..20) {
-            Some([62, 0]) => Some("linux x86_64"),
-            Some([183, 0]) => Some("linux aarch64"),
-            _ => Some("another machine"),
-        },
-        [0xcf, 0xfa, 0xed, 0xfe, 0x07, ..] => Some("macos x86_64"),
-        [0xcf, 0xfa, 0xed, 0xfe, 0x0c, ..] => Some("macos aarch64"),
-        [b'M', b'Z', ..] => Some("windows"),
-        _ => None,
-    }
 }
 
 #[cfg(test)]
@@ -284,12 +273,15 @@ mod tests {
             (b"#!/usr/bin/env -S A=b no-such-sh -e\n", 0o755, Some("names the interpreter no-such-sh in")),
             (&elsewhere, 0o755, Some("is built for another machine, this is")),
             (b"MZ\x90\0", 0o755, Some("is built for windows, this is")),
-            (b"\xcf\xfa\xed\xfe\x0c\0\0\x01", 0o755, Some("is built for macos aarch64, this is")),
         ] {
             assert_problem(explained(content, mode), expected);
         }
         if cfg!(target_os = "linux") {
             assert_problem(explained(&elf(), 0o755), Some("needs a program loader"));
+            let mach_o = b"\xcf\xfa\xed\xfe\x0c\0\0\x01";
+            assert_problem(explained(mach_o, 0o755), Some("is built for macos aarch64, this is"));
+        } else {
+            assert_problem(explained(&elf(), 0o755), Some("is built for linux"));
         }
         assert_problem(Unrunnable::explain(Path::new("/no/such/file"), None), Some("does not exist"));
         assert_problem(Unrunnable::explain(Path::new("/"), None), Some("is a directory"));
@@ -356,6 +348,9 @@ mod tests {
         std::fs::write(&bin, "#!/bin/sh\r\n").expect("a file");
         let remedy = Unrunnable::explain(&bin, None).expect("a file that cannot be executed").remedy;
         assert_eq!(remedy, format!("chmod +x '{}'", bin.display()));
+        let remedy = diagnose_shebang(&bin, b"#!/bin/sh\r\n").expect("a carriage return").remedy;
+        assert!(Command::new("sh").args(["-c", &remedy]).status().expect("a shell").success());
+        assert_eq!(std::fs::read(&bin).expect("a file"), b"#!/bin/sh\n");
     }
 
     #[test]

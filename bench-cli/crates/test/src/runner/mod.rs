@@ -39,7 +39,6 @@ use bench_harness::history::History;
 use bench_harness::results::Plots;
 use bench_harness::settings::{Fault, NodeCommand, Settings};
 use bench_harness::{history, results, verdict};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use simtime::Machine;
 
 use self::control::Recording;
@@ -58,6 +57,7 @@ use crate::store::Store;
 use crate::store::abort::AbortReason;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, Verbosity};
+use crate::system;
 
 /// The exit status of `bench-cli test` when the runner itself, not a node, prevented the run from finishing
 /// ([`RunError::is_runners`]). Maelstrom has no such status.
@@ -233,7 +233,7 @@ fn run_once(
     on_simulated: &mut dyn FnMut(),
     output: &mut RunOutput,
 ) -> Result<TestResult, RunError> {
-    raise_file_limit();
+    system::raise_file_limit();
     let store = Store::create(&spec.directory, spec.settings.workload)?;
     crate::store::settings::write(&store, spec)?;
     let spec = &with_data_folder(spec, control, &store)?;
@@ -335,14 +335,6 @@ fn with_data_folder(spec: &TestConfig, control: &RunControl, store: &Store) -> R
         spec.node.env.push((DATA_VARIABLE.to_owned(), folder.display().to_string()));
     }
     Ok(spec)
-}
-
-/// Raises the soft limit on file descriptors to the hard limit, as a JVM does, because each node needs four
-/// descriptors. The default soft limit is low only to protect programs that call `select`.
-fn raise_file_limit() {
-    let limit = getrlimit(Resource::Nofile);
-    // Ignore errors: the old limit then remains, and a run that exceeds it fails with its own error message.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
 }
 
 /// Builds the content of [`METRICS_FILE`]: the seed, the checker's settings and the runner's own metrics.

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use node::Time;
-use rustix::event::{PollFd, Timespec, poll};
-use rustix::io::Errno;
+use rustix::event::PollFd;
 use rustix::process::Signal;
 
 use super::clock::Clock;
@@ -14,6 +13,7 @@ use super::error::RunError;
 use crate::process::NodeProcess;
 use crate::process::output_tail::OutputTail;
 use crate::process::traced::{SimulatedProcess, Workers};
+use crate::system;
 use crate::wire::names::AddressBook;
 
 /// The maximum timeout of one `poll` call. A signal that arrives just before the call goes unnoticed for at
@@ -60,7 +60,7 @@ impl Nodes {
     }
 
     /// Advances the clock until `next`, or until a node has output or can accept pending input. Returns the
-    /// ready nodes. In real time, returns early with no nodes after [`MAX_WAIT`] or a signal.
+    /// ready nodes. In real time, may return early with no nodes, and does so after [`MAX_WAIT`] or a signal.
     pub(crate) fn advance(
         &mut self,
         clock: &mut Clock,
@@ -91,11 +91,7 @@ impl Nodes {
     fn wait(&self, timeout: Duration) -> io::Result<Vec<NodeId>> {
         let pipes = self.started().flat_map(|(node, process)| process.pipes().map(move |pipe| (node, pipe)));
         let (nodes, mut pipes): (Vec<NodeId>, Vec<PollFd<'_>>) = pipes.unzip();
-        let timeout = Timespec::try_from(timeout).expect("a wait is short");
-        match poll(&mut pipes, Some(&timeout)) {
-            Ok(_) | Err(Errno::INTR) => {}
-            Err(error) => return Err(error.into()),
-        }
+        system::poll(&mut pipes, timeout)?;
         let ready = nodes.into_iter().zip(&pipes).filter(|(_, pipe)| !pipe.revents().is_empty());
         let mut ready: Vec<NodeId> = ready.map(|(node, _)| node).collect();
         ready.dedup();

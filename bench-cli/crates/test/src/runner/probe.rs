@@ -105,8 +105,8 @@ pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(),
 
 /// Returns a notice if address randomisation cannot be disabled, so that seeds may not reproduce their runs.
 pub fn address_notice() -> Option<&'static str> {
-    let notice = "address randomisation cannot be switched off here (personality(2) is refused), so a seed may not \
-                  repeat its run";
+    let notice = "address randomisation cannot be switched off here (a seccomp profile refuses personality(2)), so a \
+                  seed may not repeat its run; in Docker or Podman, add --security-opt seccomp=unconfined";
     (!simtime::has_fixed_addresses()).then_some(notice)
 }
 

@@ -6,7 +6,7 @@
 
 pub(super) use self::platform::{Core, Pinned, lease};
 
-#[cfg(target_os = "linux")]
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod platform {
     use std::os::linux::net::SocketAddrExt as _;
     use std::os::unix::net::{SocketAddr, UnixDatagram};
@@ -100,7 +100,7 @@ mod platform {
 }
 
 /// Stubs for systems other than Linux, which do not support simulated time and so have no threads to pin.
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 mod platform {
     pub enum Core {}
 

@@ -1,0 +1,188 @@
+//! What a node's program needs before it runs in a Linux container.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use bench_test::options::shell;
+use bench_test::process::executable;
+
+use super::{go, relative};
+
+/// The interpreters in the image, all in `/usr/bin`. Keep this in step with `dist/Containerfile`.
+const INTERPRETERS: [&str; 4] = ["python3", "python", "node", "ruby"];
+/// The programs that the image has in `/usr/local/bin`.
+const BUNDLED: [&str; 2] = ["bench-cli", "glomers-node"];
+
+/// A node's program as the container runs it.
+#[derive(Debug, PartialEq)]
+pub(super) struct LinuxNode {
+    /// The value of `--bin`.
+    pub bin: PathBuf,
+    /// The folder that the container must see, unless the program is part of the image.
+    pub folder: Option<PathBuf>,
+    pub build: Build,
+}
+
+#[derive(Debug, PartialEq)]
+pub(super) enum Build {
+    None,
+    /// A shell command for the host.
+    Command(String),
+    /// `cargo build` in a container, since the host has no linker for Linux.
+    Cargo {
+        root: PathBuf,
+        arguments: String,
+    },
+    /// A step for which no command is known, in the imperative.
+    ByHand(String),
+}
+
+impl LinuxNode {
+    /// Inspects the program `bin`. Paths in the result are valid in the folder `here`.
+    pub(super) fn new(bin: &Path, here: &Path) -> LinuxNode {
+        let name = bin.file_name().unwrap_or_default().to_string_lossy();
+        let path = here.join(bin);
+        let path = path.canonicalize().unwrap_or(path);
+        let content = fs::read(&path).unwrap_or_default();
+        let in_image = |bin: String| LinuxNode { bin: bin.into(), folder: None, build: Build::None };
+        if BUNDLED.contains(&&*name) {
+            return in_image(format!("/usr/local/bin/{name}"));
+        }
+        // A compiled node is often called `node`, too. An installed interpreter is in a `bin` elsewhere.
+        let is_installed =
+            !path.starts_with(here) && bin.parent().is_some_and(|folder| folder.ends_with("bin"));
+        let rebuilt = here.join(format!("{name}-linux"));
+        let go_build = go::build_command(&content, &rebuilt, here);
+        if let Some(interpreter) = interpreter(&name).filter(|_| is_installed && go_build.is_none()) {
+            return in_image(format!("/usr/bin/{interpreter}"));
+        }
+        if executable::platform(&content).is_none() {
+            let (bin, folder) = (relative(&path, here), path.parent().map(Path::to_owned));
+            return LinuxNode {
+                build: script_step(&bin, &content).map_or(Build::None, Build::ByHand),
+                bin,
+                folder,
+            };
+        }
+        let bin = relative(&rebuilt, here);
+        match go_build {
+            Some(command) => LinuxNode { bin, folder: None, build: Build::Command(command) },
+            None => LinuxNode::from_cargo(&path, here).unwrap_or_else(|| {
+                let step = format!("build the node for Linux, as {}", shell::path(&bin));
+                LinuxNode { bin, folder: None, build: Build::ByHand(step) }
+            }),
+        }
+    }
+
+    /// Recognises `ROOT/target/PROFILE/NAME` and `ROOT/target/PROFILE/examples/NAME`.
+    fn from_cargo(path: &Path, here: &Path) -> Option<LinuxNode> {
+        let target = path.ancestors().find(|folder| folder.ends_with("target"))?;
+        let root = target.parent().filter(|root| root.join("Cargo.toml").exists())?;
+        let built = path.strip_prefix(target).ok()?;
+        let (profile, kind, name) = match built.to_str()?.split('/').collect::<Vec<_>>()[..] {
+            [profile, name] => (profile, "--bin", name),
+            [profile, "examples", name] => (profile, "--example", name),
+            _ => return None,
+        };
+        // A folder of its own keeps the build for the host.
+        let linux = relative(&target.join("linux"), here);
+        let arguments = format!(
+            "--manifest-path {} --target-dir {} --workspace {}",
+            shell::path(&relative(&root.join("Cargo.toml"), here)),
+            shell::path(&linux),
+            shell::join(&["--profile", if profile == "debug" { "dev" } else { profile }, kind, name])
+        );
+        let build = Build::Cargo { root: root.to_owned(), arguments };
+        Some(LinuxNode { bin: linux.join(built), folder: Some(root.to_owned()), build })
+    }
+}
+
+/// Returns the image's interpreter for a program name, which may end in a version.
+fn interpreter(name: &str) -> Option<&'static str> {
+    let is_version = |rest: &str| rest.chars().all(|next| next.is_ascii_digit() || next == '.');
+    INTERPRETERS.into_iter().find(|own| name.strip_prefix(own).is_some_and(is_version))
+}
+
+/// Says what to do if the image may lack what the script `bin` runs.
+fn script_step(bin: &Path, content: &[u8]) -> Option<String> {
+    let text = String::from_utf8_lossy(content);
+    let line = text.lines().next().and_then(|line| line.strip_prefix("#!")).unwrap_or("sh");
+    let program = line
+        .split_whitespace()
+        .find(|word| !word.ends_with("/env") && !word.contains('=') && !word.starts_with('-'))?;
+    let name = program.rsplit('/').next()?;
+    match interpreter(name) {
+        Some(own) if program.strip_prefix("/usr/bin/").unwrap_or(program) == own => None,
+        Some(own) => Some(format!("let {} begin with #!/usr/bin/env {own}", shell::path(bin))),
+        None => {
+            let needed =
+                if ["sh", "bash"].contains(&name) { "the programs that the script starts" } else { name };
+            Some(format!("add {needed} to the image: export PACKAGES='NAMES OF DEBIAN PACKAGES'"))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MACH_O: &[u8] = b"\xcf\xfa\xed\xfe\x0c\0\0\x01";
+
+    /// Creates the file `bin` in a Cargo project, and inspects it from the project's folder.
+    fn inspect(bin: &str, content: &[u8]) -> (String, Build) {
+        let folder = tempfile::tempdir().unwrap();
+        let here = folder.path().canonicalize().unwrap().join("app");
+        fs::create_dir_all(here.join(bin).parent().unwrap()).unwrap();
+        fs::write(here.join("Cargo.toml"), "").unwrap();
+        fs::write(here.join(bin), content).unwrap();
+        let node = LinuxNode::new(Path::new(bin), &here);
+        (node.bin.display().to_string(), node.build)
+    }
+
+    #[test]
+    fn an_executable_is_built_again_or_found_in_the_image() {
+        let go = [MACH_O, b"\xff Go buildinf:path\tm\n"].concat();
+        let go_build = || Build::Command("GOOS=linux go build -o ./node-linux m".to_owned());
+        let by_hand = Build::ByHand("build the node for Linux, as ./node-linux".to_owned());
+        for (bin, content, expected, build) in [
+            ("node", &go[..], "./node-linux", go_build()),
+            ("../go/bin/node", &go, "./node-linux", go_build()),
+            ("bin/node", MACH_O, "./node-linux", by_hand),
+            ("../brew/bin/python3.13", MACH_O, "/usr/bin/python3", Build::None),
+            ("../bin/glomers-node", MACH_O, "/usr/local/bin/glomers-node", Build::None),
+        ] {
+            assert_eq!(inspect(bin, content), (expected.to_owned(), build), "{bin}");
+        }
+    }
+
+    #[test]
+    fn cargo_builds_the_same_target_with_the_same_profile() {
+        for (built, flags) in [("debug/a", "dev --bin a"), ("release/examples/b", "release --example b")] {
+            let (bin, build) = inspect(&format!("target/{built}"), MACH_O);
+            assert_eq!(bin, format!("./target/linux/{built}"));
+            let expected = format!(
+                "--manifest-path ./Cargo.toml --target-dir ./target/linux --workspace --profile {flags}"
+            );
+            assert!(matches!(&build, Build::Cargo { arguments, .. } if *arguments == expected), "{build:?}");
+        }
+    }
+
+    #[test]
+    fn a_script_runs_as_it_is_if_the_image_has_its_interpreter() {
+        for (line, step) in [
+            ("#!/usr/bin/env python3", None),
+            ("#!/usr/bin/env -S A=b node --no-warnings", None),
+            ("#!/usr/bin/ruby -w", None),
+            ("#!/opt/homebrew/bin/python3.13", Some("let ./a begin with #!/usr/bin/env python3")),
+            ("#!/usr/bin/env elixir", Some("add elixir to the image")),
+            ("#!/bin/sh", Some("add the programs that the script starts")),
+        ] {
+            let (bin, build) = inspect("a", line.as_bytes());
+            assert_eq!(bin, "./a");
+            match (build, step) {
+                (Build::ByHand(text), Some(step)) => assert!(text.starts_with(step), "{text}"),
+                other => assert_eq!(other, (Build::None, None)),
+            }
+        }
+    }
+}
