@@ -41,8 +41,9 @@ rust() { "${RUSTC:-rustc}" --target $target -Clinker=aarch64-linux-gnu-gcc "${@:
 # The guest has no compilers, so what the tests of simtime would compile is built here; see `compiler`.
 add_simtime() {
     cargo test --locked --no-run --target $target -p simtime --test kernel --test waits --test stalls 2>&1 |
-        tee /dev/stderr | sed -n 's/.*Executable .*(\(.*\))$/\1/p' |
-        while read -r test; do name=${test##*/} && cp "$test" "$root/tests/${name%-*}"; done
+        tee "$work/build.log" | sed -n 's/.*Executable .*(\(.*\))$/\1/p' |
+        while read -r test; do name=${test##*/} && cp "$test" "$root/tests/${name%-*}"; done ||
+        { cat "$work/build.log"; exit 1; }
     mkdir -p "$root$simtime" "$root$builds/$target/tmp" "$root$builds/tmp"
     cp -r "$simtime/tests" "$root$simtime"
     (

@@ -104,10 +104,12 @@ fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
     if path.is_empty() { directory } else { directory.join(OsStr::from_bytes(path)) }
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn open(call: &mut Call, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
     open_file(call, libc::AT_FDCWD, (0, pathname), flags)
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn creat(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
     open(call, pathname, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC)
 }
@@ -174,6 +176,7 @@ fn touch(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     Ok(Action::Return(result))
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn mkdir(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
     touch(call, libc::AT_FDCWD, pathname)
 }
@@ -223,6 +226,7 @@ fn is_unchanged(call: &Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
 }
 
 /// Handles `stat` and `lstat`, replacing recent real timestamps with simulated ones.
+#[cfg(target_arch = "x86_64")]
 pub fn stat(call: &mut Call, pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
     if is_unchanged(call, libc::AT_FDCWD, pathname) {
         return Ok(Action::Native);

@@ -125,7 +125,9 @@ pub fn handle(kernel: &mut Kernel, tid: Pid) -> Result<Next, TraceError> {
 fn interrupt(call: Call, restart: Restart, sigmask: u64) -> Result<Next, TraceError> {
     // Replace the call with a `ppoll` that returns at once. Interrupted by the pending signal, `ppoll` keeps
     // `sigmask` in effect until the signal has been delivered, as the original call would.
-    call.registers.with_call(Sysno::ppoll, [0, 0, call.tracee.zeros(), sigmask, 8, 0]).set(call.tid)?;
+    // It ignores its first argument, which must stay: aarch64 may restart the call with this value.
+    let first = call.registers.arguments()[0];
+    call.registers.with_call(Sysno::ppoll, [first, 0, call.tracee.zeros(), sigmask, 8, 0]).set(call.tid)?;
     tracee::step_syscall(call.tid)?;
     call.registers.with_result(-(restart as i64)).set(call.tid)?;
     call.kernel.prepare_resume(call.tid, Resume::Continue)

@@ -84,6 +84,7 @@ fn complete<const UNIT: u64>(
     Ok(action)
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn poll(call: &mut Call, fds: Ptr<Pollfd>, nfds: u32, timeout: i32) -> SyscallResult {
     let timeout = Timeout { nanos: from_millis(timeout), pointer: Ptr::new(0) };
     poll_array(call, fds, nfds, timeout, Ptr::new(0), &[(2, 0)])
@@ -131,6 +132,7 @@ fn poll_array(
 
 type FdSet = Ptr<u64>;
 
+#[cfg(target_arch = "x86_64")]
 pub fn select(
     call: &mut Call,
     nfds: i32,
@@ -186,6 +188,7 @@ fn select_sets<const UNIT: u64>(
     complete(call, &interests, timeout, sigmask, &[(4, call.tracee.zeros()), (5, 0)])
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn epoll_wait(call: &mut Call, epfd: i32, _events: u64, maxevents: i32, timeout: i32) -> SyscallResult {
     wait_for_epoll(call, epfd, maxevents, from_millis(timeout), Ptr::new(0))
 }

@@ -76,6 +76,7 @@ pub fn rt_sigaction(call: &mut Call, signum: i32, act: Ptr<Sigaction>) -> Syscal
     Ok(Action::Native)
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn pause(call: &mut Call) -> SyscallResult {
     call.wait(NEVER, |_| Ok(Wait::Nothing))?;
     Ok(Restart::WithoutHandler.into())

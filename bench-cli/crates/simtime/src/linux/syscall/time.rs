@@ -113,6 +113,7 @@ pub fn gettimeofday(call: &mut Call, tv: Ptr<Timeval>, tz: Ptr<[i32; 2]>) -> Sys
     Ok(Action::Return(0))
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn time(call: &mut Call, tloc: Ptr<i64>) -> SyscallResult {
     let seconds = (read(call, Clock::Realtime) / SECOND) as i64;
     call.memory().write_optional(tloc, &seconds)?;

@@ -72,6 +72,7 @@ fn to_itimerval(setting: [u64; 2]) -> Itimerval {
     setting.map(|nanos| Timeval::from_nanos(if nanos == 0 { 0 } else { nanos.max(1_000) }))
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn alarm(call: &mut Call, seconds: u32) -> SyscallResult {
     let index = real_itimer(call);
     let [_, remaining] = set(call, index, [0, u64::from(seconds) * SECOND], false)?;
