@@ -5,7 +5,7 @@ use rustix::event::PollFlags;
 use rustix::process::{Resource, getrlimit};
 
 use super::call::Interest;
-use super::types::{Pollfd, Sigset, Time, Timespec, Timeval};
+use super::types::{Pollfd, Sigset, Time, Timespec};
 use super::{Action, Call, Restart, SyscallError, SyscallResult, Wakeup};
 use crate::platform::memory::Ptr;
 use crate::platform::{procfs, runtimes};
@@ -139,7 +139,7 @@ pub fn select(
     readfds: FdSet,
     writefds: FdSet,
     exceptfds: FdSet,
-    timeout: Ptr<Timeval>,
+    timeout: Ptr<super::types::Timeval>,
 ) -> SyscallResult {
     let timeout = Timeout::read(call, timeout)?;
     select_sets(call, nfds, [readfds, writefds, exceptfds], timeout, Ptr::new(0))

@@ -10,7 +10,9 @@ use nix::unistd::Pid;
 
 use super::types::{Clock, Itimerspec, Itimerval, Sigevent, Timespec, Timeval};
 use super::{Action, Call, SyscallError, SyscallResult, time, unsupported};
-use crate::platform::clock::{NEVER, SECOND};
+use crate::platform::clock::NEVER;
+#[cfg(target_arch = "x86_64")]
+use crate::platform::clock::SECOND;
 use crate::platform::kernel::timers::{Notification, PosixTimer, Timer, take_ticks};
 use crate::platform::memory::Ptr;
 
