@@ -10,7 +10,9 @@ use nix::unistd::Pid;
 
 use super::types::{Clock, Itimerspec, Itimerval, Sigevent, Timespec, Timeval};
 use super::{Action, Call, SyscallError, SyscallResult, time, unsupported};
-use crate::platform::clock::{NEVER, SECOND};
+use crate::platform::clock::NEVER;
+#[cfg(target_arch = "x86_64")]
+use crate::platform::clock::SECOND;
 use crate::platform::kernel::timers::{Notification, PosixTimer, Timer, take_ticks};
 use crate::platform::memory::Ptr;
 
@@ -72,6 +74,7 @@ fn to_itimerval(setting: [u64; 2]) -> Itimerval {
     setting.map(|nanos| Timeval::from_nanos(if nanos == 0 { 0 } else { nanos.max(1_000) }))
 }
 
+#[cfg(target_arch = "x86_64")]
 pub fn alarm(call: &mut Call, seconds: u32) -> SyscallResult {
     let index = real_itimer(call);
     let [_, remaining] = set(call, index, [0, u64::from(seconds) * SECOND], false)?;
