@@ -4,6 +4,8 @@
 
 // A test that cannot continue should panic.
 #![allow(clippy::unwrap_used)]
+// Some helpers serve only the tests of Linux or of simulated time.
+#![cfg_attr(not(simulated), allow(dead_code, unused_imports))]
 
 #[path = "../common/mod.rs"]
 mod common;
