@@ -6,6 +6,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use simtime::{Program, Stream};
 
@@ -60,6 +61,13 @@ fn differences(native: &str, simulated: &str) -> String {
     text
 }
 
+/// Makes the tests take turns. A process that one of them starts briefly has the tracer's descriptors, and so
+/// would keep the pipes of another's case open.
+fn take_turn() -> MutexGuard<'static, ()> {
+    static TURN: Mutex<()> = Mutex::new(());
+    TURN.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// Compiles a program into a new folder, and returns both.
 fn build(family: &str) -> (PathBuf, PathBuf) {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{family}-{}", std::process::id()));
@@ -76,6 +84,7 @@ fn build(family: &str) -> (PathBuf, PathBuf) {
 
 /// Runs each case in a process of its own, so that one that is stuck or refused hides no other.
 fn compare(family: &str) {
+    let _turn = take_turn();
     let (folder, program) = build(family);
     let cases = Command::new(&program).output().expect("a list of cases").stdout;
     assert!(!cases.is_empty(), "{family}.c lists no cases");
@@ -137,6 +146,7 @@ fn io() {
 
 #[test]
 fn descriptors_work_under_the_seccomp_profile_of_a_container() {
+    let _turn = take_turn();
     let (folder, container) = build("container");
     let mut command = Command::new(container);
     command.arg(std::env::current_exe().expect("this test")).args(["--exact", "io", "poll", "timer"]);

@@ -200,6 +200,8 @@ fn a_program_that_cannot_run_is_an_error_of_its_own() {
 
 #[test]
 fn opening_a_named_pipe_waits_for_its_other_end() {
+    // A compiler that starts meanwhile would briefly keep the pipe open.
+    LazyLock::force(&WAITS);
     let fifo = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("fifo-{}", std::process::id()));
     let script =
         "mkfifo $0; (sleep .1; echo a >$0) & cat $0; wait; (sleep .1; cat $0) & echo b >$0; wait; rm $0";

@@ -3,12 +3,21 @@
 use std::ops::RangeInclusive;
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
 use std::rc::Rc;
+use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::procfs;
+
+/// Read-locked from a `fork` to its `execve`, during which the child has the copies of all tracer threads.
+static FORKS: RwLock<()> = RwLock::new(());
+
+/// Returns a guard to hold until a new child has called `execve`.
+pub fn guard_fork() -> RwLockReadGuard<'static, ()> {
+    FORKS.read().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// The copies that the tracer has of a process's descriptors. A copy keeps its file open, so it must be dropped
 /// when the process closes the original.
@@ -27,12 +36,27 @@ impl DescriptorTable {
     }
 
     pub fn remove(&mut self, fds: RangeInclusive<u32>) {
-        self.0.retain(|(fd, _)| !fds.contains(&(*fd as u32)));
+        self.close(|fd| fds.contains(&(fd as u32)));
     }
 
     /// Drops the copies of the descriptors that `execve` has closed.
     pub fn on_exec(&mut self, pid: Pid) {
-        self.0.retain(|(fd, _)| procfs::descriptor_path(pid, *fd).symlink_metadata().is_ok());
+        self.close(|fd| procfs::descriptor_path(pid, fd).symlink_metadata().is_err());
+    }
+
+    fn close(&mut self, is_closed: impl Fn(i32) -> bool) {
+        let before = self.0.len();
+        self.0.retain(|(fd, _)| !is_closed(*fd));
+        // Wait for the children that have inherited a copy. Until they drop it, a pipe would not reach its end.
+        if self.0.len() < before {
+            drop(FORKS.write());
+        }
+    }
+}
+
+impl Drop for DescriptorTable {
+    fn drop(&mut self) {
+        self.close(|_| true);
     }
 }
 

@@ -39,7 +39,7 @@ use super::stdio::Stdio;
 use super::syscall::table::Profile;
 use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
-use super::{obstacle, runtimes, scm_rights, sys};
+use super::{descriptor, obstacle, runtimes, scm_rights, sys};
 use crate::machine::FileId;
 use crate::{Error, Options, StallEvent};
 
@@ -118,6 +118,7 @@ impl Kernel {
             options.index,
             i128::from(real.tv_sec) * i128::from(SECOND) + i128::from(real.tv_nsec),
         );
+        let fork = descriptor::guard_fork();
         let root = Pid::from_raw(command.spawn().map_err(spawn_error)?.id() as i32);
         // Close our copies of the child's pipe ends, which `command` still holds.
         drop(command);
@@ -149,7 +150,10 @@ impl Kernel {
             decisions: 0,
             _watchdog: watchdog,
         };
-        kernel.attach(profile).map_err(|error| {
+        // The first process stops after `execve`, because of `PTRACE_TRACEME`.
+        let stop = tracee::expect_stop(root);
+        drop(fork);
+        stop.and_then(|_| kernel.attach(profile)).map_err(|error| {
             kernel.kill_process(root);
             match error {
                 TraceError::Unsupported(reason) => Error::NotSimulated(reason),
@@ -159,10 +163,9 @@ impl Kernel {
         Ok(kernel)
     }
 
-    /// Takes control of the first process, which stops after `execve` because of `PTRACE_TRACEME`.
+    /// Takes control of the first process.
     fn attach(&mut self, profile: Profile) -> Result<(), TraceError> {
         use ptrace::Options as O;
-        tracee::expect_stop(self.root)?;
         let events =
             O::PTRACE_O_TRACECLONE | O::PTRACE_O_TRACEFORK | O::PTRACE_O_TRACEVFORK | O::PTRACE_O_TRACEEXEC;
         ptrace::setoptions(
