@@ -30,7 +30,9 @@ cd "$work/run"
 bench() {
     local status=0
     rm -rf store
+    # podman's default limits may be above this machine's hard limits.
     podman --root "$work/storage" --runtime runc --cgroup-manager cgroupfs --storage-driver vfs run --rm --network none \
+        --ulimit nofile=1024:4096 --ulimit nproc=4096:4096 \
         --security-opt "seccomp=$profile" -v "$PWD:/work" -w /work --rootfs "$root" bench-cli "${@:2}" >output 2>&1 ||
         status=$?
     if [ $status != "$1" ] || grep -q 'in real time, since' output; then
