@@ -17,6 +17,7 @@
 //! after 1.2s when n1 sends append_entries  isolate it for 800ms
 //! after 2s when any node receives request_vote  delay the message by 300ms
 //! between 3s and 4s when any node receives vote_ok with granted = true  12ms later isolate only it for 2s
+//! 5s  slow from n0 to n1 by 700ms for 3s
 //! when n2 reaches output 3 after restart 1  kill it for 1ms
 //! ```
 //!
@@ -44,6 +45,7 @@
 //! | `isolate only TARGET for DURATION` | the same, and heals all other cuts |
 //! | `partition NODE… for DURATION` | cuts the links between these nodes and the rest |
 //! | `cut from TARGET to TARGET for DURATION` | cuts one link in one direction |
+//! | `slow from TARGET to TARGET by DELAY for DURATION` | delays the messages of one link in one direction |
 //! | `kill TARGET for DURATION` | kills the node, and restarts it after the duration |
 //! | `pause TARGET for DURATION` | suspends the node |
 //! | `clock TARGET +DURATION`, `clock TARGET -DURATION` | offsets the node's wall clock |
@@ -183,6 +185,8 @@ pub enum FaultAction {
     Partition { side: Vec<NodeId>, duration: Duration },
     /// Cuts one link in one direction.
     Cut { src: Target, dest: Target, duration: Duration },
+    /// Adds `delay` to the latency of one link in one direction.
+    Slow { src: Target, dest: Target, delay: Duration, duration: Duration },
     /// Kills a node, and restarts it after `duration`.
     Kill { node: Target, duration: Duration },
     /// Suspends a node's process.
@@ -219,7 +223,7 @@ impl FaultAction {
             | FaultAction::Pause { node, .. }
             | FaultAction::Clock { node, .. } => vec![*node],
             FaultAction::Partition { side, .. } => side.iter().copied().map(Target::Node).collect(),
-            FaultAction::Cut { src, dest, .. } => vec![*src, *dest],
+            FaultAction::Cut { src, dest, .. } | FaultAction::Slow { src, dest, .. } => vec![*src, *dest],
             FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => Vec::new(),
         }
     }

@@ -157,10 +157,13 @@ impl Reader<'_> {
                 FaultAction::Partition { side, duration: length(words)? }
             }
             "cut" => {
-                words.require("from")?;
-                let src = self.target(words)?;
-                words.require("to")?;
-                FaultAction::Cut { src, dest: self.target(words)?, duration: length(words)? }
+                let (src, dest) = self.link(words)?;
+                FaultAction::Cut { src, dest, duration: length(words)? }
+            }
+            "slow" => {
+                let (src, dest) = self.link(words)?;
+                words.require("by")?;
+                FaultAction::Slow { src, dest, delay: words.duration()?, duration: length(words)? }
             }
             "clock" => {
                 let node = self.target(words)?;
@@ -176,11 +179,19 @@ impl Reader<'_> {
             "duplicate" => the_message(words).map(|()| FaultAction::Duplicate)?,
             _ => {
                 return Err(start.expected(
-                    "one of isolate, partition, cut, kill, pause, clock, delay, drop, duplicate; or, directly \
+                    "one of isolate, partition, cut, slow, kill, pause, clock, delay, drop, duplicate; or, directly \
                      after a time, client or stall",
                 ));
             }
         })
+    }
+
+    /// Parses `from TARGET to TARGET`.
+    fn link(&self, words: &mut Words<'_>) -> Result<(Target, Target), String> {
+        words.require("from")?;
+        let src = self.target(words)?;
+        words.require("to")?;
+        Ok((src, self.target(words)?))
     }
 
     fn target(&self, words: &mut Words<'_>) -> Result<Target, String> {

@@ -89,6 +89,9 @@ fn action(action: &FaultAction, names: &[String]) -> String {
         FaultAction::Cut { src, dest, duration } => {
             (format!("cut from {} to {}", target(src), target(dest)), duration)
         }
+        FaultAction::Slow { src, dest, delay, duration: length } => {
+            (format!("slow from {} to {} by {}", target(src), target(dest), duration(*delay)), length)
+        }
         FaultAction::Kill { node, duration } => (format!("kill {}", target(node)), duration),
         FaultAction::Pause { node, duration } => (format!("pause {}", target(node)), duration),
         FaultAction::Delay(delay) => return format!("delay the message by {}", duration(*delay)),

@@ -6,6 +6,7 @@ mod actions;
 mod triggers;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::time::Duration;
 
 use node::Time;
@@ -38,6 +39,10 @@ pub(super) struct Progress {
     scheduled: u64,
     /// The number of active faults that cut each link.
     cuts: BTreeMap<Link, usize>,
+    /// The links that faults slow down, with the time of that and the delay.
+    slow_links: Vec<(Link, Range<Time>, Duration)>,
+    /// Whether a fault has delayed a message.
+    has_delayed: bool,
     nodes: Vec<NodeState>,
     clock_changes: VecDeque<(NodeId, i64)>,
     /// The time at which the run became idle, with nothing left to do but wait for the triggers of the faults

@@ -92,7 +92,8 @@ impl<P: Payload> Run<P> {
         };
         match dest {
             Address::Node(dest) => {
-                let fate = fire(self, &payload);
+                let mut fate = fire(self, &payload);
+                fate.delay = fate.delay.saturating_add(self.slowness(now, src, dest));
                 self.network.send_planned(now, (src, dest), &kind, payload, fate);
             }
             Address::Service(service) => {
@@ -101,9 +102,8 @@ impl<P: Payload> Run<P> {
             }
             Address::Client(client) => {
                 match self.deliver_to_client(now, src, client, payload.clone()) {
-                    // Ignore a late reply from a node that was paused, since the pause may have caused the
-                    // delay.
-                    Err(Undeliverable::Late { .. }) if self.was_paused(src) => {}
+                    // Ignore a late reply that a pause or a delayed message may have caused.
+                    Err(Undeliverable::Late { .. }) if self.was_paused(src) || self.progress.has_delayed => {}
                     result => result?,
                 }
                 fire(self, &payload);
@@ -111,6 +111,15 @@ impl<P: Payload> Run<P> {
             }
         }
         Ok(())
+    }
+
+    /// Returns the delay that slow links add to a message. They are fast again after the main phase.
+    fn slowness(&self, now: Time, src: Address, dest: NodeId) -> Duration {
+        let links = self.progress.slow_links.iter().filter(|_| self.is_armed());
+        let own = links.filter(|((from, to), time, _)| {
+            (Address::Node(*from), *to) == (src, dest) && time.contains(&now)
+        });
+        own.map(|(.., delay)| *delay).sum()
     }
 
     fn was_paused(&self, address: Address) -> bool {
@@ -216,7 +225,13 @@ impl<P: Payload> Run<P> {
     /// Starts a fault that affects `nodes`, after its lag. Kills and pauses do not take effect before
     /// `stop_at`.
     fn fire(&mut self, now: Time, stop_at: Time, index: usize, fault: &PlannedFault, nodes: Vec<NodeId>) {
+        let at = now + fault.lag;
+        self.progress.has_delayed |= matches!(fault.action, FaultAction::Delay(_) | FaultAction::Slow { .. });
         let effect = match fault.action {
+            FaultAction::Slow { delay, duration, .. } => {
+                self.progress.slow_links.push(((nodes[0], nodes[1]), at..at + duration, delay));
+                None
+            }
             FaultAction::Isolate { duration, .. } | FaultAction::Partition { duration, .. } => {
                 Some(Effect::Cut(self.links_around(&nodes), duration))
             }
@@ -229,7 +244,6 @@ impl<P: Payload> Run<P> {
             FaultAction::Clock { offset_ms, .. } => Some(Effect::Clock(nodes[0], offset_ms)),
             FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => None,
         };
-        let at = now + fault.lag;
         match effect {
             // Cut at once, so that the node's next messages are lost even if it sends them at the same time.
             Some(cut @ (Effect::Cut(..) | Effect::CutOnly(..))) if at == now => self.apply(now, cut),

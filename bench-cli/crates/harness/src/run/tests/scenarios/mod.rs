@@ -108,6 +108,13 @@ fn a_fault_needs_its_window_and_its_flag_and_may_come_later() {
 }
 
 #[test]
+fn later_messages_overtake_those_on_a_slow_link() {
+    let cluster =
+        follow("0s slow from n0 to n1 by 1s for 100ms; 1ms client 0 broadcast 1; 200ms client 0 broadcast 2");
+    assert_eq!((cluster.heard(1), cluster.heard(2)), (vec![2, 1], vec![1, 2]));
+}
+
+#[test]
 fn a_cut_has_one_direction() {
     let cluster = follow("0s cut from n0 to n1 for 1s; 1ms client 0 broadcast 1; 50ms client 1 broadcast 2");
     assert_eq!([0, 1, 2].map(|node| cluster.heard(node)), [vec![2], vec![], vec![1, 2]]);
