@@ -1,5 +1,6 @@
 //! `bench-cli soak --bin`: searches for the run that breaks a program.
 
+use bench_test::options::setting_table::SettingDef;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -30,6 +31,14 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     }
     args.warnings(search).iter().for_each(|warning| errln!("warning: {warning}"));
     outln!("Searching runs of {} with {}.", search.settings.workload, faults(&explorer));
+    // The default is that of the challenges, which may be weaker than the default of `test`.
+    if SettingDef::named("consistency_models").is_some_and(|setting| setting.scope.includes(&search.settings))
+    {
+        outln!(
+            "They must be {}; --consistency-models demands another model.",
+            search.settings.consistency_models
+        );
+    }
     let style = ProgressStyle::with_template("runs: {pos}, {elapsed}{wide_msg}");
     let bar = ProgressBar::no_length().with_style(style.expect("the template is well-formed"));
     let started = Instant::now();

@@ -32,6 +32,10 @@ pub fn describe(
             FaultAction::Drop => format!("{message} was dropped"),
             FaultAction::Duplicate => format!("{message} was delivered twice"),
             FaultAction::Delay(delay) => format!("{message} was delayed by {} ms", delay.as_millis()),
+            FaultAction::Slow { delay, duration, .. } => {
+                let (link, delay, length) = (nodes.join(" to "), delay.as_millis(), duration.as_millis());
+                format!("Messages of {link} became {delay} ms slower for {length} ms")
+            }
             FaultAction::Clock { offset_ms, .. } => {
                 format!("The wall clock of {} was offset by {offset_ms:+} ms", nodes.concat())
             }

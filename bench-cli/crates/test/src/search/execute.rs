@@ -1,5 +1,6 @@
 //! Executes the runs of a search in scratch folders, and judges them.
 
+use bench_harness::settings::Fault;
 use std::io;
 use std::sync::Arc;
 
@@ -80,6 +81,11 @@ impl Session<'_> {
         let run = runner::execute(&config, &control, &mut |_| ());
         let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
         let mut failure = Failure::from_candidate(candidate, &case, &run);
+        // A node that answers late after a pause is not read any further, through no fault of its own.
+        let has_pauses =
+            candidate.scenario.is_none() && candidate.trial.settings.nemesis.faults.contains(Fault::Pause);
+        failure
+            .take_if(|_| has_pauses && run.result.as_ref().is_ok_and(|result| !result.journal.is_complete()));
         // If the trial's latency is higher than the node is required to tolerate, ignore failures that may
         // only mean that the run ended too soon.
         let is_slower = candidate.trial.settings.latency.mean > self.search.settings.latency.mean;

@@ -149,7 +149,7 @@ impl Explorer {
             signals: CaughtSignals::catch()?,
             deadline: search.time.map(|time| Instant::now() + time),
         };
-        let mut knowledge = Knowledge::default();
+        let mut knowledge = Knowledge::new(&search.node.bin);
         let mut result = SearchResult { passed: 0, unsteady: 0, found: None, signal: None };
         let (mut first, mut fallback) = (None, None);
         while first.is_none() && session.may_continue() {

@@ -1,5 +1,8 @@
 //! What a search has learned about a node from its earlier runs, without knowing its protocol.
 
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::history::{OpType, Process};
@@ -56,6 +59,8 @@ pub(super) struct Knowledge {
     /// The shortest stall that lets another thread run, in nanoseconds.
     pub(super) min_stall: u64,
     pub(super) messages: MessageTypes,
+    /// Whether the node is a script. Starting its interpreter or virtual machine costs ten times as much.
+    pub(super) is_script: bool,
     /// Sorted.
     first_successes: Vec<Duration>,
     /// The number of runs and their total cost, for each [`Strategy`].
@@ -63,6 +68,12 @@ pub(super) struct Knowledge {
 }
 
 impl Knowledge {
+    pub(super) fn new(node: &Path) -> Knowledge {
+        let mut start = [0; 2];
+        let read = File::open(node).and_then(|mut file| file.read_exact(&mut start));
+        Knowledge { is_script: read.is_ok() && start == *b"#!", ..Knowledge::default() }
+    }
+
     pub(super) fn has_sites(&self) -> bool {
         !self.sites.is_empty()
     }

@@ -68,6 +68,8 @@ pub(super) enum Wanted {
     Any,
     /// Any event, but most often a promise in this direction.
     Promise(Direction),
+    /// A node's receiving a message of the protocol that is no reply, whether rare or not.
+    Request,
     BetweenNodes,
     /// Messages between nodes, or between a node and a service.
     BetweenServers,
@@ -128,7 +130,10 @@ impl MessageTypes {
         let groups = [
             (group(Party::Node, false), 16),
             (group(Party::Node, true), 1),
-            (group(Party::Service, false), if wanted == Wanted::BetweenNodes { 0 } else { 6 }),
+            (
+                group(Party::Service, false),
+                if matches!(wanted, Wanted::BetweenNodes | Wanted::Request) { 0 } else { 6 },
+            ),
             (
                 group(Party::Client, false),
                 if matches!(wanted, Wanted::Any | Wanted::Promise(_)) { 3 } else { 0 },
@@ -137,14 +142,21 @@ impl MessageTypes {
         let members = choose_weighted(rng, groups.into_iter().filter(|(members, _)| !members.is_empty()))?;
         let total: u64 = members.iter().map(|(_, count)| count).sum();
         let weighted = members.into_iter().map(|(message, count)| {
-            let preference = if message.is_promise() && matches!(wanted, Wanted::Promise(_)) { 6 } else { 1 };
-            (message, preference * (100 * (total / count).min(MAX_RARITY)).isqrt())
+            let rarity = (100 * (total / count).min(MAX_RARITY)).isqrt();
+            let weight = match wanted {
+                Wanted::Promise(_) if message.is_promise() => 6 * rarity,
+                Wanted::Request if message.is_reply || message.flag.is_some() => 1,
+                Wanted::Request => 10 + 100 * count / total,
+                _ => rarity,
+            };
+            (message, weight)
         });
         let message = choose_weighted(rng, weighted)?;
         let direction = match (message.party, message.is_reply, wanted) {
             (Party::Client, true, _) | (Party::Service, false, _) => Direction::Sends,
             (Party::Client, false, _) | (Party::Service, true, _) => Direction::Receives,
             (Party::Node, _, Wanted::Promise(direction)) if message.is_promise() => direction,
+            (Party::Node, _, Wanted::Request) => Direction::Receives,
             (Party::Node, ..) => choose(rng, &[Direction::Sends, Direction::Receives]),
         };
         Some(Event {

@@ -98,7 +98,7 @@ pub(super) fn without_node(scenario: &Scenario, removed: usize, nodes: usize) ->
             | FaultAction::Kill { node, .. }
             | FaultAction::Pause { node, .. }
             | FaultAction::Clock { node, .. } => vec![node],
-            FaultAction::Cut { src, dest, .. } => vec![src, dest],
+            FaultAction::Cut { src, dest, .. } | FaultAction::Slow { src, dest, .. } => vec![src, dest],
             FaultAction::Partition { side, .. } => {
                 named.extend(side);
                 Vec::new()

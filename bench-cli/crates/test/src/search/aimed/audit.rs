@@ -21,7 +21,7 @@ const MAX_ROUNDS: usize = 3;
 
 /// Replaces the functions and values of a scenario's operations, and appends the rounds of reads.
 pub(super) fn rewrite(scenario: &mut Scenario, settings: &Settings, scale: Scale, rng: &mut RngStream) {
-    let (keys, reads) = (choose(rng, &[2, 6, 12, 16]), choose(rng, &[0.1, 0.1, 0.4]));
+    let (keys, reads) = (choose(rng, &[1, 2, 6, 12, 16]), choose(rng, &[0.1, 0.1, 0.4]));
     let mut latest: Vec<Option<i64>> = vec![None; keys];
     for (index, operation) in scenario.operations.iter_mut().enumerate() {
         let (key, new) = (rng.index(keys), index as i64);

@@ -8,6 +8,7 @@ mod audit;
 mod rule;
 mod tactic;
 
+use bench_harness::scenario::FaultAction;
 use bench_harness::scenario::PlannedFault;
 use std::ops::Range;
 use std::time::Duration;
@@ -80,11 +81,19 @@ impl Explorer {
         let scale = Scale::new(settings, pace, Duration::ZERO..settings.time_limit);
 
         let rules = choose(rng, &[1, 1, 2, 2, 3, 4]);
-        let faults: Vec<_> = (0..rules).flat_map(|_| self.draw_faults(known, scale, rng)).collect();
-        if faults.iter().any(|fault| fault.action.is_on_message()) && !search.fixed.contains("availability") {
+        let faults: Vec<PlannedFault> =
+            (0..rules).flat_map(|_| self.draw_faults(known, scale, rng)).collect();
+        let is_on_messages = |fault: &PlannedFault| {
+            fault.action.is_on_message() || matches!(fault.action, FaultAction::Slow { .. })
+        };
+        if faults.iter().any(is_on_messages) && !search.fixed.contains("availability") {
             settings.availability = None;
         }
-        let operations = Scenario::generate_operations(settings, trial.seed);
+        let mut operations = Scenario::generate_operations(settings, trial.seed);
+        // A replica that has missed a write cannot be elected, so pauses in the load make elections closer.
+        if rng.chance(0.25) {
+            operations.retain(|operation| operation.at.as_millis() / pace.as_millis() % 2 == 1);
+        }
         let mut scenario = Scenario { operations, faults, stalls: Vec::new() };
         if settings.workload == WorkloadKind::LinKv && rng.chance(0.7) {
             audit::rewrite(&mut scenario, settings, scale, rng);
@@ -103,11 +112,11 @@ impl Explorer {
         let allowed = self.allowed_tactics(known);
         let tactic = choose_weighted(rng, allowed.iter().copied());
         // A forgotten promise does harm only if another node asks for the same.
-        let has_rivals = tactic == Some(Tactic::Amnesia)
-            && known.messages.has_peer_traffic()
-            && allowed.iter().any(|(tactic, _)| *tactic == Tactic::Rivals)
-            && rng.chance(0.5);
-        let tactics = tactic.into_iter().chain(has_rivals.then_some(Tactic::Rivals));
+        let is_contested =
+            tactic == Some(Tactic::Amnesia) && known.messages.has_peer_traffic() && rng.chance(0.7);
+        let contest = choose(rng, &[Tactic::Rivals, Tactic::Rivals, Tactic::Slow]);
+        let is_allowed = allowed.iter().any(|(tactic, _)| *tactic == contest);
+        let tactics = tactic.into_iter().chain((is_contested && is_allowed).then_some(contest));
         tactics.flat_map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).collect()
     }
 
@@ -118,7 +127,7 @@ impl Explorer {
             Tactic::Amnesia | Tactic::Crash | Tactic::CrashPoints | Tactic::Blackout => {
                 nemesis.faults.contains(Fault::Kill)
             }
-            Tactic::Rivals => {
+            Tactic::Rivals | Tactic::Latecomer => {
                 nemesis.faults.contains(Fault::Kill) && nemesis.faults.contains(Fault::Partition)
             }
             Tactic::Pause => nemesis.faults.contains(Fault::Pause),
@@ -131,11 +140,17 @@ impl Explorer {
             | Tactic::Depose
             | Tactic::Bridge
             | Tactic::Cut
-            | Tactic::Partition => nemesis.faults.contains(Fault::Partition),
+            | Tactic::Partition
+            | Tactic::Slow
+            | Tactic::Straggler => nemesis.faults.contains(Fault::Partition),
         };
-        let is_idle = |tactic: Tactic| tactic.is_on_links() && !known.messages.has_peer_traffic();
+        let factor = |tactic: Tactic| match () {
+            () if tactic.is_on_links() && !known.messages.has_peer_traffic() => 1,
+            () if tactic.kills() && known.is_script => 4,
+            () => 12,
+        };
         let allowed = Tactic::WEIGHTS.into_iter().filter(|(tactic, _)| is_allowed(*tactic));
-        allowed.map(|(tactic, weight)| (tactic, if is_idle(tactic) { 1 } else { 4 * weight })).collect()
+        allowed.map(|(tactic, weight)| (tactic, factor(tactic) * weight)).collect()
     }
 }
 

@@ -30,7 +30,13 @@ pub(super) struct Rule {
 impl Rule {
     pub(super) fn draw(tactic: Tactic, known: &Knowledge, rng: &mut RngStream) -> Rule {
         let wanted = match tactic {
-            Tactic::CrashPoints | Tactic::Bridge | Tactic::Rivals | Tactic::Partition => None,
+            Tactic::CrashPoints
+            | Tactic::Bridge
+            | Tactic::Rivals
+            | Tactic::Partition
+            | Tactic::Slow
+            | Tactic::Latecomer => None,
+            Tactic::Straggler => Some(Wanted::Request),
             Tactic::Depose => Some(Wanted::Promise(Direction::Receives)),
             Tactic::Amnesia => Some(Wanted::Promise(Direction::Sends)),
             Tactic::Cut | Tactic::Drop | Tactic::Duplicate => Some(Wanted::BetweenNodes),
@@ -40,12 +46,14 @@ impl Rule {
             }
         };
         let event = wanted.and_then(|wanted| known.messages.draw_event(wanted, rng));
-        let is_on_peer = event.as_ref().is_some_and(|event| event.has_peer) && rng.chance(0.15);
+        let is_on_peer = event.as_ref().is_some_and(|event| event.has_peer)
+            && tactic != Tactic::Straggler
+            && rng.chance(0.15);
         let frequencies: &[f64] = match tactic {
             Tactic::Depose | Tactic::Amnesia => &[1.0, 3.0, 3.0],
             Tactic::Delay | Tactic::Drop | Tactic::Duplicate => &[1.0, 4.0, 16.0],
             Tactic::Cut | Tactic::Partition | Tactic::Clock => &[0.3, 0.6, 2.0],
-            Tactic::Rivals => &[0.3, 0.5],
+            Tactic::Rivals | Tactic::Latecomer | Tactic::Slow | Tactic::Straggler => &[0.3, 0.5],
             Tactic::Crash | Tactic::Pause => &[0.3, 0.6, 1.0],
             Tactic::CrashPoints | Tactic::Blackout | Tactic::Bridge => &[0.1, 0.3],
         };
@@ -96,12 +104,10 @@ impl Rule {
             }
             None if self.tactic.is_on_message() => return Vec::new(),
             None => {
-                // A bridge lasts for its window, so that it also shapes the first election.
-                let at = if matches!(self.tactic, Tactic::Bridge | Tactic::Rivals) {
-                    from
-                } else {
-                    from + up_to(width, rng)
-                };
+                // A fault that fills its window also shapes the first election.
+                let fills_window =
+                    matches!(self.tactic, Tactic::Bridge | Tactic::Rivals | Tactic::Slow | Tactic::Latecomer);
+                let at = if fills_window { from } else { from + up_to(width, rng) };
                 (Trigger::At(at), Target::Node(nodes[0]), Target::Node(nodes[1 % nodes.len()]))
             }
         };
@@ -122,6 +128,19 @@ impl Rule {
             Tactic::Partition => {
                 nodes.truncate(1 + rng.index((scale.nodes / 2).max(1)));
                 vec![FaultAction::Partition { side: nodes, duration: outage }]
+            }
+            Tactic::Latecomer if !from.is_zero() => {
+                [slow_links(&nodes, width, scale, rng), blackout(&nodes, rng)].concat()
+            }
+            Tactic::Slow | Tactic::Latecomer => slow_links(&nodes, width, scale, rng),
+            Tactic::Straggler => {
+                let lag = up_to(scale.pace / choose(rng, &[2, 4]), rng);
+                let isolation = FaultAction::IsolateOnly { node: peer, duration: 4 * scale.pace };
+                let delay = PlannedFault::new(trigger.clone(), FaultAction::Delay(lag));
+                return vec![
+                    delay,
+                    PlannedFault { trigger, lag: lag + scale.round_trip / 2, action: isolation },
+                ];
             }
             Tactic::Delay => {
                 let short = up_to(4 * scale.round_trip, rng);
@@ -161,6 +180,16 @@ fn crash_points(scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
         }
     }
     faults
+}
+
+/// Slows down the links to the first node, or those from it.
+fn slow_links(nodes: &[NodeId], duration: Duration, scale: Scale, rng: &mut RngStream) -> Vec<FaultAction> {
+    let (node, is_inbound) = (Target::Node(nodes[0]), rng.chance(0.6));
+    // A delay of about the pace makes the node's timeouts expire.
+    let delay = choose(rng, &[Duration::ZERO, scale.pace / 2]) + up_to(scale.pace, rng);
+    let others = nodes[1..].iter().map(|other| Target::Node(*other));
+    let links = others.map(|other| if is_inbound { (other, node) } else { (node, other) });
+    links.map(|(src, dest)| FaultAction::Slow { src, dest, delay, duration }).collect()
 }
 
 fn blackout(nodes: &[NodeId], rng: &mut RngStream) -> Vec<FaultAction> {

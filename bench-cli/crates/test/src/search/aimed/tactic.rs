@@ -19,9 +19,16 @@ pub(super) enum Tactic {
     /// A bridge and a blackout together. Two nodes then compete for a quorum, and only the nodes between them
     /// keep both from winning.
     Rivals,
+    /// A slow node and a blackout together. The answers to its first attempt at a quorum then arrive during its
+    /// next.
+    Latecomer,
     /// Cuts one direction of a link.
     Cut,
     Partition,
+    /// Delays all messages to or from one node, which then acts on the past.
+    Slow,
+    /// Delays a message, and isolates its sender once it has arrived, so that nothing repairs its damage.
+    Straggler,
     Delay,
     Drop,
     Duplicate,
@@ -30,7 +37,7 @@ pub(super) enum Tactic {
 
 impl Tactic {
     /// How often each tactic is drawn, relative to the other allowed ones.
-    pub(super) const WEIGHTS: [(Tactic, u64); 14] = [
+    pub(super) const WEIGHTS: [(Tactic, u64); 17] = [
         (Tactic::Depose, 6),
         (Tactic::Amnesia, 4),
         (Tactic::Crash, 2),
@@ -41,20 +48,31 @@ impl Tactic {
         (Tactic::Rivals, 1),
         (Tactic::Cut, 1),
         (Tactic::Partition, 2),
-        (Tactic::Delay, 3),
-        (Tactic::Drop, 2),
+        (Tactic::Latecomer, 2),
+        (Tactic::Slow, 3),
+        (Tactic::Straggler, 3),
+        (Tactic::Delay, 2),
+        (Tactic::Drop, 1),
         (Tactic::Duplicate, 3),
         (Tactic::Clock, 5),
     ];
 
     /// Returns whether the tactic affects only messages between nodes.
     pub(super) fn is_on_links(self) -> bool {
-        use Tactic::{Bridge, Cut, Depose, Drop, Duplicate, Partition, Rivals};
-        matches!(self, Depose | Bridge | Rivals | Cut | Partition | Drop | Duplicate)
+        use Tactic::{Bridge, Cut, Depose, Drop, Duplicate, Latecomer, Partition, Rivals, Slow, Straggler};
+        matches!(
+            self,
+            Depose | Bridge | Rivals | Latecomer | Cut | Partition | Slow | Straggler | Drop | Duplicate
+        )
+    }
+
+    pub(super) fn kills(self) -> bool {
+        use Tactic::{Amnesia, Blackout, Crash, CrashPoints, Latecomer, Rivals};
+        matches!(self, Amnesia | Blackout | Crash | CrashPoints | Rivals | Latecomer)
     }
 
     /// Returns whether the tactic acts on the triggering message.
     pub(super) fn is_on_message(self) -> bool {
-        matches!(self, Tactic::Delay | Tactic::Drop | Tactic::Duplicate)
+        matches!(self, Tactic::Straggler | Tactic::Delay | Tactic::Drop | Tactic::Duplicate)
     }
 }
