@@ -162,16 +162,12 @@ bench: ## Measure simulated runs and sweeps, the embedded runner and the node (a
 	$(CARGO) build --release --locked -p glomers-node
 	node/benches/process.py
 
-# Each entry is a bug of bench-cli/tests/fixtures/nodes/workloads/ids.go, and the faults that it needs.
-ZOO := race:none seconds:kill late-save:kill wall-clock:clock refuses:none
+# Flags of bench-cli/zoo/run.py, such as ZOO_FLAGS='--method correct'.
+ZOO_FLAGS ?=
 
 .PHONY: zoo
-zoo: build ## Give soak two minutes for each bug of a faulty node, and 1,000 runs of the correct one (needs Go)
-	mkdir -p target/zoo && go build -o target/zoo/ids bench-cli/tests/fixtures/nodes/workloads/ids.go
-	cd target/zoo && for entry in $(ZOO); do echo "$${entry%:*}:"; \
-		$(BENCH) soak --bin ./ids -w unique-ids --nemesis $${entry#*:} --for 2m -- $${entry%:*} | sed -n '2,3s/^/  /p'; \
-	done
-	cd target/zoo && $(BENCH) soak --bin ./ids -w unique-ids --nemesis partition,kill,pause,clock --rate 100 --runs 1000
+zoo: build ## Give soak two minutes for each of the 16 bugs in bench-cli/zoo (needs Go and Python)
+	bench-cli/zoo/run.py $(or $(CARGO_TARGET_DIR),target)/release/bench-cli $(ZOO_FLAGS)
 
 .PHONY: soak
 soak: build ## Search 10,000 random simulated runs for lost values
