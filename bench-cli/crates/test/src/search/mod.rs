@@ -6,7 +6,7 @@
 //! |---|---|---|
 //! | `trial` | random settings and a seed, mild ones first | protocol errors |
 //! | `stalls` | a plan that holds threads at lines of the node's code | races |
-//! | `aimed` | a plan with faults at rare messages and early outputs | consensus and recovery bugs |
+//! | `aimed` | a plan with faults at rare messages, and at early outputs | consensus and recovery bugs |
 
 mod aimed;
 mod coverage;

@@ -23,7 +23,7 @@ use super::explorer::{Candidate, Explorer};
 use super::knowledge::Knowledge;
 use super::trial::{choose, choose_weighted, has_keys};
 
-const MIN_PACE: Duration = Duration::from_millis(200);
+const MIN_PACE: Duration = Duration::from_millis(100);
 const MAX_PACE: Duration = Duration::from_secs(4);
 
 /// The size of a run, in the units that its faults are measured in.
@@ -59,7 +59,7 @@ impl Explorer {
         let pace = draw_pace(rng, known);
         let node_count =
             if search.has_all_nodes { trial.settings.node_count } else { choose(rng, &[3, 3, 3, 3, 3, 5]) };
-        let time_limit = Duration::from_secs((pace * choose(rng, &[3, 8, 12, 20])).as_secs().clamp(2, 40));
+        let time_limit = Duration::from_secs((pace * choose(rng, &[3, 8, 12, 20])).as_secs().clamp(1, 40));
         let mut settings = Settings {
             node_count: node_count.min(search.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 4])),
@@ -155,10 +155,12 @@ impl Explorer {
 }
 
 /// Draws how long the nodes take to recover. The time to their first success is a good guess, since it
-/// includes the first election.
+/// includes the first election. Nodes without one get mostly short runs, in which requests compete.
 fn draw_pace(rng: &mut RngStream, known: &Knowledge) -> Duration {
-    let guess = Duration::from_millis(choose(rng, &[300, 1_000, 1_000, 3_000]));
-    let measured = known.time_to_first_success().filter(|time| *time >= MIN_PACE / 2 && rng.chance(0.9));
-    let pace = measured.map_or(guess, |time| time * 3 / 2).clamp(MIN_PACE, MAX_PACE);
-    Duration::from_millis(pace.as_millis() as u64 / 100 * 100)
+    let millis = match known.time_to_first_success().filter(|_| rng.chance(0.9)) {
+        Some(time) if time >= MIN_PACE => (time * 3 / 2).min(MAX_PACE).as_millis() as u64 / 100 * 100,
+        Some(_) => choose(rng, &[100, 100, 300, 1_000]),
+        None => choose(rng, &[300, 1_000, 3_000]),
+    };
+    Duration::from_millis(millis)
 }
