@@ -103,6 +103,15 @@ impl MessageTypes {
         types
     }
 
+    /// Returns one request between nodes, and its reply.
+    #[cfg(test)]
+    pub(super) fn example() -> MessageTypes {
+        let bodies = [r#"{"type":"vote"}"#, r#"{"type":"vote_ok","in_reply_to":1,"is_granted":true}"#];
+        MessageTypes(
+            bodies.into_iter().filter_map(|body| Some((MessageType::new(Party::Node, body)?, 1))).collect(),
+        )
+    }
+
     pub(super) fn add(&mut self, other: &MessageTypes) {
         for (message, count) in &other.0 {
             *self.0.entry(message.clone()).or_default() += count;

@@ -258,13 +258,13 @@ pub(super) fn choose_weighted<T>(
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use bench_harness::settings::NodeCommand;
 
     use super::*;
     use crate::search::failure::{Failure, FailureKind};
 
-    fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {
+    pub(in crate::search) fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {
         let nemesis = Nemesis { faults: Faults::of(faults.iter().copied()), ..Nemesis::default() };
         Search {
             jobs: std::num::NonZeroUsize::MIN,

@@ -7,6 +7,8 @@
 mod audit;
 mod rule;
 mod tactic;
+#[cfg(test)]
+mod tests;
 
 use bench_harness::scenario::FaultAction;
 use bench_harness::scenario::PlannedFault;
@@ -33,7 +35,7 @@ pub(super) struct Scale {
     /// About how long the nodes take to recover from a fault, for example by an election.
     pace: Duration,
     round_trip: Duration,
-    /// The time during which faults begin.
+    /// Faults begin from this time on, for `length`.
     start: Duration,
     length: Duration,
 }
@@ -144,6 +146,7 @@ impl Explorer {
             | Tactic::Slow
             | Tactic::Straggler => nemesis.faults.contains(Fault::Partition),
         };
+        // Favour the tactics that can have an effect, and those that are cheap.
         let factor = |tactic: Tactic| match () {
             () if tactic.is_on_links() && !known.messages.has_peer_traffic() => 1,
             () if tactic.kills() && known.is_script => 4,

@@ -90,27 +90,7 @@ impl Rule {
     ) -> Vec<PlannedFault> {
         let mut nodes: Vec<NodeId> = (0..scale.nodes as u32).map(NodeId).collect();
         rng.shuffle(&mut nodes);
-        let (trigger, node, peer) = match &self.event {
-            Some(Event { kind, flag, direction, .. }) => {
-                // A node sends to its peers in a fixed order, so the first message would always be the same one.
-                let node = (self.tactic.is_on_message() && rng.chance(0.5)).then_some(nodes[0]);
-                let (until, direction, kind) = (Some(from + width), *direction, kind.clone());
-                let other = if self.target == Target::Peer { Target::Subject } else { Target::Peer };
-                (
-                    Trigger::Message { from, until, node, direction, kind, flag: flag.clone() },
-                    self.target,
-                    other,
-                )
-            }
-            None if self.tactic.is_on_message() => return Vec::new(),
-            None => {
-                // A fault that fills its window also shapes the first election.
-                let fills_window =
-                    matches!(self.tactic, Tactic::Bridge | Tactic::Rivals | Tactic::Slow | Tactic::Latecomer);
-                let at = if fills_window { from } else { from + up_to(width, rng) };
-                (Trigger::At(at), Target::Node(nodes[0]), Target::Node(nodes[1 % nodes.len()]))
-            }
-        };
+        let Some((trigger, node, peer)) = self.trigger(from, width, &nodes, rng) else { return Vec::new() };
         let outage = up_to(scale.pace * choose(rng, &[1, 2, 4]), rng);
         let bridge =
             [(node, peer), (peer, node)].map(|(src, dest)| FaultAction::Cut { src, dest, duration: width });
@@ -156,6 +136,37 @@ impl Rule {
         };
         let lag = self.lag(scale, rng);
         actions.into_iter().map(|action| PlannedFault { trigger: trigger.clone(), lag, action }).collect()
+    }
+
+    /// Returns the trigger for a window, the node that its fault hits, and that node's peer. `nodes` is shuffled.
+    fn trigger(
+        &self,
+        from: Duration,
+        width: Duration,
+        nodes: &[NodeId],
+        rng: &mut RngStream,
+    ) -> Option<(Trigger, Target, Target)> {
+        Some(match &self.event {
+            Some(Event { kind, flag, direction, .. }) => {
+                // A node sends to its peers in a fixed order, so the first message would always be the same one.
+                let node = (self.tactic.is_on_message() && rng.chance(0.5)).then_some(nodes[0]);
+                let (until, direction, kind) = (Some(from + width), *direction, kind.clone());
+                let other = if self.target == Target::Peer { Target::Subject } else { Target::Peer };
+                (
+                    Trigger::Message { from, until, node, direction, kind, flag: flag.clone() },
+                    self.target,
+                    other,
+                )
+            }
+            None if self.tactic.is_on_message() => return None,
+            None => {
+                // A fault that fills its window also shapes the first election.
+                let fills_window =
+                    matches!(self.tactic, Tactic::Bridge | Tactic::Rivals | Tactic::Slow | Tactic::Latecomer);
+                let at = if fills_window { from } else { from + up_to(width, rng) };
+                (Trigger::At(at), Target::Node(nodes[0]), Target::Node(nodes[1 % nodes.len()]))
+            }
+        })
     }
 
     /// Draws whether a fault comes at once, or lets the protocol take a few more steps.

@@ -1,0 +1,42 @@
+use std::collections::BTreeSet;
+
+use bench_harness::settings::node_names;
+
+use super::*;
+use crate::search::message_types::MessageTypes;
+use crate::search::trial::tests::search;
+
+/// Returns the text of 200 plans, after checking that each can be replayed.
+fn plans(workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
+    let explorer = Explorer { search: search(workload, faults), challenge: None, has_clock_faults: false };
+    let mut known = Knowledge::default();
+    known.messages = MessageTypes::example();
+    let text = |number| {
+        let Candidate { trial, scenario, .. } = explorer.draw_aimed_faults(number, &known);
+        let (scenario, names) = (scenario.expect("a plan"), node_names(trial.settings.node_count));
+        let text = scenario.to_text(&names);
+        assert_eq!(Scenario::from_text(&text, &names, &trial.settings).as_ref(), Ok(&*scenario), "{text}");
+        text
+    };
+    (0..200).map(text).collect()
+}
+
+#[test]
+fn plans_have_all_allowed_faults_and_no_others() {
+    let network = ["cut", "delay", "drop", "isolate", "partition", "slow"];
+    for (fault, expected) in
+        [(Fault::Partition, &network[..]), (Fault::Kill, &["kill"]), (Fault::Pause, &["pause"])]
+    {
+        let text = plans(WorkloadKind::LinKv, &[fault]).concat();
+        let words: BTreeSet<&str> = text.split_whitespace().collect();
+        let actions = network.into_iter().chain(["clock", "duplicate", "kill", "pause"]);
+        assert_eq!(actions.filter(|action| words.contains(action)).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn a_granted_promise_deposes_its_receiver_or_restarts_its_sender() {
+    let text = plans(WorkloadKind::Broadcast, &[Fault::Partition, Fault::Kill]).concat();
+    assert!(text.contains("receives vote_ok with is_granted = true  isolate only it"));
+    assert!(text.contains("sends vote_ok with is_granted = true  kill it"));
+}
