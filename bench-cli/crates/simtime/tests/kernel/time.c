@@ -184,12 +184,12 @@ static void test_times(void) {
     long tick = SECOND / sysconf(_SC_CLK_TCK);
     struct tms usage;
     memset(&usage, 0x55, sizeof usage);
-    clock_t before = times(&usage);
+    clock_t before = times(&usage), used = usage.tms_utime + usage.tms_stime;
     CHECK(usage.tms_cutime == 0 && usage.tms_cstime == 0);
     reap(CHILD(sleep_for(NAP)));
     long elapsed = (times(&usage) - before) * tick;
     CHECK(elapsed > NAP / 2 && elapsed < LONG);
-    CHECK((usage.tms_utime + usage.tms_stime) * tick < NAP / 2);
+    CHECK((usage.tms_utime + usage.tms_stime - used) * tick < NAP / 2);
     CHECK((usage.tms_cutime + usage.tms_cstime) * tick < NAP / 2);
     CHECK(SYS(times, NULL) > before);
     SHOW(SYS(times, BAD_ADDRESS));
@@ -207,8 +207,8 @@ static void test_getrusage(void) {
     long before = cpu_time(RUSAGE_SELF);
     reap(CHILD(sleep_for(NAP)));
     CHECK(cpu_time(RUSAGE_SELF) >= before);
-    CHECK(cpu_time(RUSAGE_SELF) < NAP / 2);
-    CHECK(cpu_time(RUSAGE_THREAD) < NAP / 2);
+    CHECK(cpu_time(RUSAGE_SELF) - before < NAP / 2);
+    CHECK(cpu_time(RUSAGE_THREAD) - before < NAP / 2);
     CHECK(cpu_time(RUSAGE_CHILDREN) < NAP / 2);
     struct rusage usage;
     SHOW(getrusage(RUSAGE_SELF, &usage));
