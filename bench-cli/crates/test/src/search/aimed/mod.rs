@@ -7,7 +7,10 @@
 mod audit;
 mod rule;
 mod tactic;
+#[cfg(test)]
+mod tests;
 
+use bench_harness::scenario::FaultAction;
 use bench_harness::scenario::PlannedFault;
 use std::ops::Range;
 use std::time::Duration;
@@ -22,7 +25,7 @@ use super::explorer::{Candidate, Explorer};
 use super::knowledge::Knowledge;
 use super::trial::{choose, choose_weighted, has_keys};
 
-const MIN_PACE: Duration = Duration::from_millis(200);
+const MIN_PACE: Duration = Duration::from_millis(100);
 const MAX_PACE: Duration = Duration::from_secs(4);
 
 /// The size of a run, in the units that its faults are measured in.
@@ -32,7 +35,7 @@ pub(super) struct Scale {
     /// About how long the nodes take to recover from a fault, for example by an election.
     pace: Duration,
     round_trip: Duration,
-    /// The time during which faults begin.
+    /// Faults begin from this time on, for `length`.
     start: Duration,
     length: Duration,
 }
@@ -58,7 +61,7 @@ impl Explorer {
         let pace = draw_pace(rng, known);
         let node_count =
             if search.has_all_nodes { trial.settings.node_count } else { choose(rng, &[3, 3, 3, 3, 3, 5]) };
-        let time_limit = Duration::from_secs((pace * choose(rng, &[3, 8, 12, 20])).as_secs().clamp(2, 40));
+        let time_limit = Duration::from_secs((pace * choose(rng, &[3, 8, 12, 20])).as_secs().clamp(1, 40));
         let mut settings = Settings {
             node_count: node_count.min(search.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 4])),
@@ -80,11 +83,19 @@ impl Explorer {
         let scale = Scale::new(settings, pace, Duration::ZERO..settings.time_limit);
 
         let rules = choose(rng, &[1, 1, 2, 2, 3, 4]);
-        let faults: Vec<_> = (0..rules).flat_map(|_| self.draw_faults(known, scale, rng)).collect();
-        if faults.iter().any(|fault| fault.action.is_on_message()) && !search.fixed.contains("availability") {
+        let faults: Vec<PlannedFault> =
+            (0..rules).flat_map(|_| self.draw_faults(known, scale, rng)).collect();
+        let is_on_messages = |fault: &PlannedFault| {
+            fault.action.is_on_message() || matches!(fault.action, FaultAction::Slow { .. })
+        };
+        if faults.iter().any(is_on_messages) && !search.fixed.contains("availability") {
             settings.availability = None;
         }
-        let operations = Scenario::generate_operations(settings, trial.seed);
+        let mut operations = Scenario::generate_operations(settings, trial.seed);
+        // A replica that has missed a write cannot be elected, so pauses in the load make elections closer.
+        if rng.chance(0.25) {
+            operations.retain(|operation| operation.at.as_millis() / pace.as_millis() % 2 == 1);
+        }
         let mut scenario = Scenario { operations, faults, stalls: Vec::new() };
         if settings.workload == WorkloadKind::LinKv && rng.chance(0.7) {
             audit::rewrite(&mut scenario, settings, scale, rng);
@@ -103,11 +114,11 @@ impl Explorer {
         let allowed = self.allowed_tactics(known);
         let tactic = choose_weighted(rng, allowed.iter().copied());
         // A forgotten promise does harm only if another node asks for the same.
-        let has_rivals = tactic == Some(Tactic::Amnesia)
-            && known.messages.has_peer_traffic()
-            && allowed.iter().any(|(tactic, _)| *tactic == Tactic::Rivals)
-            && rng.chance(0.5);
-        let tactics = tactic.into_iter().chain(has_rivals.then_some(Tactic::Rivals));
+        let is_contested =
+            tactic == Some(Tactic::Amnesia) && known.messages.has_peer_traffic() && rng.chance(0.7);
+        let contest = choose(rng, &[Tactic::Rivals, Tactic::Rivals, Tactic::Slow]);
+        let is_allowed = allowed.iter().any(|(tactic, _)| *tactic == contest);
+        let tactics = tactic.into_iter().chain((is_contested && is_allowed).then_some(contest));
         tactics.flat_map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).collect()
     }
 
@@ -118,7 +129,7 @@ impl Explorer {
             Tactic::Amnesia | Tactic::Crash | Tactic::CrashPoints | Tactic::Blackout => {
                 nemesis.faults.contains(Fault::Kill)
             }
-            Tactic::Rivals => {
+            Tactic::Rivals | Tactic::Latecomer => {
                 nemesis.faults.contains(Fault::Kill) && nemesis.faults.contains(Fault::Partition)
             }
             Tactic::Pause => nemesis.faults.contains(Fault::Pause),
@@ -131,19 +142,28 @@ impl Explorer {
             | Tactic::Depose
             | Tactic::Bridge
             | Tactic::Cut
-            | Tactic::Partition => nemesis.faults.contains(Fault::Partition),
+            | Tactic::Partition
+            | Tactic::Slow
+            | Tactic::Straggler => nemesis.faults.contains(Fault::Partition),
         };
-        let is_idle = |tactic: Tactic| tactic.is_on_links() && !known.messages.has_peer_traffic();
+        // Favour the tactics that can have an effect, and those that are cheap.
+        let factor = |tactic: Tactic| match () {
+            () if tactic.is_on_links() && !known.messages.has_peer_traffic() => 1,
+            () if tactic.kills() && known.is_script => 4,
+            () => 12,
+        };
         let allowed = Tactic::WEIGHTS.into_iter().filter(|(tactic, _)| is_allowed(*tactic));
-        allowed.map(|(tactic, weight)| (tactic, if is_idle(tactic) { 1 } else { 4 * weight })).collect()
+        allowed.map(|(tactic, weight)| (tactic, factor(tactic) * weight)).collect()
     }
 }
 
 /// Draws how long the nodes take to recover. The time to their first success is a good guess, since it
-/// includes the first election.
+/// includes the first election. Nodes without one get mostly short runs, in which requests compete.
 fn draw_pace(rng: &mut RngStream, known: &Knowledge) -> Duration {
-    let guess = Duration::from_millis(choose(rng, &[300, 1_000, 1_000, 3_000]));
-    let measured = known.time_to_first_success().filter(|time| *time >= MIN_PACE / 2 && rng.chance(0.9));
-    let pace = measured.map_or(guess, |time| time * 3 / 2).clamp(MIN_PACE, MAX_PACE);
-    Duration::from_millis(pace.as_millis() as u64 / 100 * 100)
+    let millis = match known.time_to_first_success().filter(|_| rng.chance(0.9)) {
+        Some(time) if time >= MIN_PACE => (time * 3 / 2).min(MAX_PACE).as_millis() as u64 / 100 * 100,
+        Some(_) => choose(rng, &[100, 100, 300, 1_000]),
+        None => choose(rng, &[300, 1_000, 3_000]),
+    };
+    Duration::from_millis(millis)
 }
