@@ -1,10 +1,9 @@
 //! Decodes text files saved by editors and spreadsheets: UTF-8, UTF-16 or Windows-1252, with or without a
 //! byte order mark, and with any line endings.
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::string::FromUtf8Error;
+use std::{fs, io};
 
 /// Reads a text file in UTF-8, UTF-16 or Windows-1252.
 ///

@@ -2,7 +2,6 @@
 
 mod search;
 
-use bench_test::options::search_args::SearchArgs;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
@@ -12,16 +11,17 @@ use bench_sweep::campaign::bundled_soak;
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_sweep::spec::parameter::strategy;
 use bench_sweep::stats::median::Spread;
+use bench_test::options::search_args::SearchArgs;
 use bench_test::outln;
 use bench_test::output::sheet::Sheet;
+#[doc(hidden)]
+pub use bench_test::search_node;
 use clap::{ArgAction, Args};
 use indicatif::{ProgressBar, ProgressStyle};
 use node::StrategyKind;
 
 use super::output;
 use super::output::invocation;
-#[doc(hidden)]
-pub use bench_test::search_node;
 
 /// Search for a run that breaks a node
 ///

@@ -1,6 +1,5 @@
 //! `bench-cli soak --bin`: searches for the run that breaks a program.
 
-use bench_test::options::setting_table::SettingDef;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -8,6 +7,7 @@ use std::time::{Duration, Instant};
 use bench_harness::plural::count;
 use bench_harness::settings::{Latency, Settings};
 use bench_test::options::search_args::SearchArgs;
+use bench_test::options::setting_table::SettingDef;
 use bench_test::options::usage::UsageError;
 use bench_test::plan::{Observer, RunReport};
 use bench_test::process::program::Unrunnable;

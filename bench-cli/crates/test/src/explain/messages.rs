@@ -199,8 +199,9 @@ fn address(names: &[String], address: Address) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn long_messages_are_shown_around_the_value() {

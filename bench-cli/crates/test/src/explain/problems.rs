@@ -1,15 +1,15 @@
 //! Gathers everything that is wrong with a completed run, for the terminal and for `run.html`.
 
-use bench_harness::address::NodeId;
-use simtime::StallEvent;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 
+use bench_harness::address::NodeId;
 use bench_harness::checker::{Validity, missing_values};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::{Fault, Settings, WorkloadKind};
+use simtime::StallEvent;
 
 use super::performer;
 use super::silence::STOPPED;

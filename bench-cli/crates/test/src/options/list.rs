@@ -171,8 +171,9 @@ pub(crate) fn ensure_no_dash_range(text: &str, hint: &str) -> anyhow::Result<()>
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     fn ms(text: &str) -> Result<Vec<u128>, String> {
         choices(text, Some(DefaultUnit::Milliseconds))

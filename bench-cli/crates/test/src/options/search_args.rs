@@ -1,6 +1,5 @@
 //! The flags of `bench-cli soak --bin`.
 
-use super::value_list::ValueList;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,6 +13,7 @@ use super::node_args::NodeArgs;
 use super::setting_table::SettingDef;
 use super::settings_args::{SettingsArgs, positive};
 use super::usage::UsageError;
+use super::value_list::ValueList;
 use crate::challenge::{self, Challenge};
 use crate::parallel::cores;
 use crate::runner::DATA_VARIABLE;

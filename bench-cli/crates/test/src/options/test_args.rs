@@ -1,6 +1,5 @@
 //! The flags of `bench-cli test`, which are those of `maelstrom test`.
 
-use super::replay::PlanFile;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -17,6 +16,7 @@ use clap::{Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _,
 use super::engine::ClockKind;
 use super::no_effect;
 use super::node_args::NodeArgs;
+use super::replay::PlanFile;
 use super::setting_table::SettingDef;
 use super::settings_args::{self, SettingsArgs};
 use super::usage::random_seed;

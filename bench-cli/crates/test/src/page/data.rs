@@ -3,7 +3,6 @@
 //! Times are in microseconds. A message body often shares a long prefix with an earlier body from the same
 //! sender. To save space, the shared prefix is omitted.
 
-use simtime::StallEvent;
 use std::ops::Range;
 
 use bench_harness::address::{Address, ClientId, NodeId};
@@ -20,6 +19,7 @@ use memchr::memchr2;
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
+use simtime::StallEvent;
 
 use crate::explain;
 use crate::store::journal::{COUNTERS, Journal, LogLine, Message, plain};

@@ -1,6 +1,5 @@
 //! One configuration to test, and the command line that repeats it.
 
-use crate::options::replay;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -11,8 +10,8 @@ use crate::challenge::{Challenge, Stage, maelstrom_defaults};
 use crate::options::engine::ClockKind;
 use crate::options::search_args::workload_settings;
 use crate::options::setting_table::SettingDef;
-use crate::options::shell;
 use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags};
+use crate::options::{replay, shell};
 use crate::runner::{DATA_VARIABLE, TestConfig};
 
 /// One or more runs that differ only in their seeds.

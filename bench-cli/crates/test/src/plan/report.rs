@@ -1,12 +1,12 @@
 //! The outcome of a test plan: one verdict per run, and the details that the output formats need.
 
-use bench_harness::scenario::Scenario;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
+use bench_harness::scenario::Scenario;
 use rustix::process::Signal;
 use serde::Serialize;
 

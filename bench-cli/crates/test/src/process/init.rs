@@ -3,10 +3,9 @@
 //! PID 1 adopts orphaned processes. Unless it reaps them, they remain as zombies and keep their process
 //! groups alive. So this program runs itself again as a child, and PID 1 only forwards signals and reaps.
 
-use std::env;
-use std::io;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, ExitCode};
+use std::{env, io};
 
 use rustix::io::Errno;
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};

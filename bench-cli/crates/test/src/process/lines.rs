@@ -62,8 +62,9 @@ impl LineSplitter {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     /// Feeds `pieces` to a splitter one by one, and returns all lines.
     fn lines(pieces: &[&[u8]]) -> Vec<String> {

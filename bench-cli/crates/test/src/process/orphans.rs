@@ -138,8 +138,9 @@ fn end_all(is_over: impl Fn(&str, &Path) -> bool) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::process::{Child, Command, Stdio};
+
+    use super::*;
 
     fn sleeper(supervisor: &str, directory: &Path) -> Child {
         let mark = format!("{supervisor} {}", directory.display());

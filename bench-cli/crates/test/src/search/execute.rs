@@ -1,9 +1,9 @@
 //! Executes the runs of a search in scratch folders, and judges them.
 
-use bench_harness::settings::Fault;
 use std::io;
 use std::sync::Arc;
 
+use bench_harness::settings::Fault;
 use rustix::fs::statvfs;
 use tempfile::TempDir;
 

@@ -1,17 +1,17 @@
 //! The search loop: draws runs in batches until one fails, and then shrinks that run.
 
-use super::trial::choose_weighted;
-use bench_harness::rng_streams::{Purpose, RngStream};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::scenario::Scenario;
 use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings};
 use simtime::Coverage;
 
 use super::coverage::LineCoverage;
 use super::knowledge::Knowledge;
+use super::trial::choose_weighted;
 use super::{FailedTrial, Failure, Search, SearchResult, SearchStage, ShrunkFailure, Trial};
 use crate::challenge::{Challenge, Stage};
 use crate::runner::{CaughtSignals, RunError};

@@ -7,8 +7,7 @@ use bench_harness::settings::{LatencyDistribution, Noise, Settings};
 
 use super::explorer::{Candidate, Session};
 use super::shrink::reduce;
-use super::simplify;
-use super::{FailedTrial, SearchStage, Trial};
+use super::{FailedTrial, SearchStage, Trial, simplify};
 
 /// The number of seeds to try for each simplified trial, in each pass. The first pass uses few seeds, to
 /// quickly remove settings that have no effect on the failure.

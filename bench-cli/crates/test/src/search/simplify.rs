@@ -1,12 +1,11 @@
 //! Ways to simplify a failing plan other than deleting its entries.
 
-use bench_harness::history::OpValue;
-use bench_harness::scenario::PlannedOperation;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
-use bench_harness::scenario::{FaultAction, PlannedStall, Scenario, Target, Trigger};
+use bench_harness::history::OpValue;
+use bench_harness::scenario::{FaultAction, PlannedOperation, PlannedStall, Scenario, Target, Trigger};
 
 /// How many lines before and after a stall are tried in its place.
 const NEARBY_LINES: u32 = 4;

@@ -6,15 +6,16 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use anyhow::{Context as _, bail};
+use bench_harness::history::History;
+use bench_harness::settings::WorkloadKind;
+use bench_harness::{edn, history};
+
 use crate::runner::METRICS_FILE;
 use crate::store::abort::AbortReason;
 use crate::store::maelstrom_log::reported_crash;
 use crate::store::settings;
 use crate::text;
-use anyhow::{Context as _, bail};
-use bench_harness::history::History;
-use bench_harness::settings::WorkloadKind;
-use bench_harness::{edn, history};
 
 pub struct RecordedRun {
     folder: PathBuf,

@@ -10,9 +10,6 @@ mod lifecycle;
 mod node_output;
 mod thread_dump;
 
-use super::control::{Recording, RunControl};
-use crate::process::traced::StallLog;
-use bench_harness::scenario::Scenario;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -21,12 +18,14 @@ use bench_harness::history::History;
 use bench_harness::launch;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::run::{Run, RunPhase};
+use bench_harness::scenario::Scenario;
 use node::Time;
 use rustix::event::Timespec;
 use rustix::time::{ClockId, clock_gettime};
 use simtime::{Machine, Schedule};
 
 use super::clock::Clock;
+use super::control::{Recording, RunControl};
 use super::error::{Refusal, RunError};
 use super::flood::FloodGuard;
 use super::lateness::Lateness;
@@ -34,6 +33,7 @@ use super::nodes::Nodes;
 use super::signals::CaughtSignals;
 use super::{TestConfig, message_storm};
 use crate::process::output_tail::OutputTail;
+use crate::process::traced::StallLog;
 use crate::store::Store;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};

@@ -10,13 +10,11 @@ mod tactic;
 #[cfg(test)]
 mod tests;
 
-use bench_harness::scenario::FaultAction;
-use bench_harness::scenario::PlannedFault;
 use std::ops::Range;
 use std::time::Duration;
 
 use bench_harness::rng_streams::{Purpose, RngStream};
-use bench_harness::scenario::Scenario;
+use bench_harness::scenario::{FaultAction, PlannedFault, Scenario};
 use bench_harness::settings::{Concurrency, Fault, MessageFaults, Nemesis, Settings, WorkloadKind};
 
 use self::rule::Rule;
