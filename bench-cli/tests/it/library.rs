@@ -73,7 +73,9 @@ fn test_node_passes_a_correct_node_and_explains_a_faulty_one() {
     bench_cli::test_node(&node, "--challenge 1 --time-limit 1").expect("a right node");
     let failure = bench_cli::test_node(&node, "-w echo --node-count 1 --time-limit 1 --rate 50 -- changed");
     let failure = failure.expect_err("a node that changes texts").to_string();
-    assert!(failure.starts_with("Changed text: n0 was sent \"Please echo"), "{failure}");
+    // Without simulated time, the first line says so.
+    let first = failure.lines().nth(usize::from(cfg!(not(simulated)))).expect("an explanation");
+    assert!(first.starts_with("Changed text: n0 was sent \"Please echo"), "{failure}");
     let (_, folder) = failure.rsplit_once("The files of the run: ").expect("a folder");
     assert!(Path::new(folder).join("store/latest/history.edn").exists(), "{failure}");
     fs::remove_dir_all(folder).expect("a removed folder");

@@ -48,6 +48,11 @@ pub fn read(msg_id: usize) -> Vec<u8> {
     line("c1", json!({"type": "read", "msg_id": msg_id}))
 }
 
+/// Leaves out messages to the peer n1, which a timer sends if the machine is slow.
+fn client_replies(output: &Output) -> Vec<Value> {
+    replies(output).into_iter().filter(|message| message["dest"] != "n1").collect()
+}
+
 #[test]
 fn a_session_is_answered_in_full_before_the_end() {
     let values =
@@ -134,7 +139,7 @@ fn many_values_are_read_back_in_order() {
     input.extend(read(10));
     let output = feed(command(&["--batch-timeout", "1h"]), input);
     assert!(output.status.success());
-    let replies = replies(&output);
+    let replies = client_replies(&output);
     assert_eq!(replies.len(), count + 3);
     let all: Vec<_> = (0..count).collect();
     for reply in &replies[count + 1..] {
@@ -238,5 +243,5 @@ fn a_closed_stderr_does_not_end_the_node() {
     let output = child.wait_with_output().unwrap();
     writer.join().expect("no panic").expect("the node reads all of its input");
     assert!(output.status.success(), "{output:?}");
-    assert_eq!(replies(&output).len(), 2);
+    assert_eq!(client_replies(&output).len(), 2);
 }

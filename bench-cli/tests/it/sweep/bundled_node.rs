@@ -1,6 +1,6 @@
 //! bench-cli contains the bundled node, so it sweeps without `glomers-node` next to it.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::TempDir;
@@ -50,8 +50,10 @@ fn real_maelstrom_gets_bench_cli_as_the_node_s_program() {
     command.args(["sweep", "--engine", "maelstrom", "--maelstrom"]).arg(crate::common::fake());
     let output = command.args(["--batch-timeouts", "50", "--dry-run"]).current_dir(folder.path()).output();
     let shown = stdout(&output.unwrap());
-    let expected = format!("--bin {} -- node --batch-timeout 50ms --strategy hub", copy.display());
-    assert!(shown.contains(&expected), "{shown}");
+    // Linux resolves symbolic links in the path of the current executable, and macOS does not.
+    let expected =
+        |bin: &Path| format!("--bin {} -- node --batch-timeout 50ms --strategy hub", bin.display());
+    assert!([copy.canonicalize().unwrap(), copy].iter().any(|bin| shown.contains(&expected(bin))), "{shown}");
 }
 
 #[test]

@@ -238,7 +238,8 @@ mod tests {
         assert_eq!(status, Some(7), "{text}");
         let names = ["n0".to_owned(), "n1".to_owned()];
         assert!(text.starts_with(&format!("two words b c {}\n", probe::init_line(&names))), "{text}");
-        assert_eq!(Path::new(text.lines().last().unwrap()), std::env::temp_dir().canonicalize().unwrap());
+        let directory = Path::new(text.lines().last().unwrap()).canonicalize().unwrap();
+        assert_eq!(directory, std::env::temp_dir().canonicalize().unwrap());
         // A path relative to the user's directory fails in the pasted command, just as in a run.
         std::fs::write(node.bin.with_file_name("main.sh"), "echo main").unwrap();
         std::fs::write(&node.bin, "#!/bin/sh\nexec sh main.sh\n").unwrap();
