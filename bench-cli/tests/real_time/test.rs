@@ -125,10 +125,11 @@ fn a_crash_ends_the_run_and_shows_the_last_output_of_the_node() {
 #[test]
 fn programs_that_cannot_be_run_are_named() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let text = directory.path().join("node.txt");
+    let directory = directory.path().canonicalize().expect("a path without links");
+    let text = directory.join("node.txt");
     fs::write(&text, "not a program").expect("a written file");
     fs::set_permissions(&text, fs::Permissions::from_mode(0o644)).expect("a file that is not executable");
-    for (bin, problem) in [(directory.path().join("nowhere"), "No such file"), (text, "Permission denied")] {
+    for (bin, problem) in [(directory.join("nowhere"), "No such file"), (text, "Permission denied")] {
         let (output, run) = start_bin(tempfile::tempdir().expect("a directory"), &bin, 3, &[]).finish();
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(255), "{stdout}");
