@@ -1,6 +1,7 @@
 //! Says why this system does not allow tracing, and what would.
 
 use std::fs;
+use std::sync::LazyLock;
 
 /// `SECCOMP_FILTER_FLAG_SPEC_ALLOW` is the newest feature that is needed.
 const MIN_KERNEL: (u32, u32) = (4, 17);
@@ -9,7 +10,9 @@ pub const EMULATION: &str = "this system has no ptrace, as when qemu or Rosetta 
                              container image and a node that are built for the machine's own processor";
 
 pub fn check_kernel() -> Result<(), String> {
-    check_release(read("/proc/sys/kernel/osrelease").trim())
+    static VERDICT: LazyLock<Result<(), String>> =
+        LazyLock::new(|| check_release(read("/proc/sys/kernel/osrelease").trim()));
+    VERDICT.clone()
 }
 
 fn check_release(release: &str) -> Result<(), String> {

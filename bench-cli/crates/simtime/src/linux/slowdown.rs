@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nix::time::ClockId;
 
-/// More than any real machine takes for one probe, so that all of them have the same limits.
+/// A machine whose probe takes at most this long keeps the usual limits.
 const USUAL_PROBE: Duration = Duration::from_micros(40);
 const PROBES: usize = 20;
 const MAX_SLOWDOWN: f64 = 50.0;
@@ -18,7 +18,7 @@ static SLOWDOWN: LazyLock<f64> = LazyLock::new(|| {
         used().saturating_sub(before)
     };
     let fastest = (0..PROBES).map(probe).min().unwrap_or_default();
-    // A usual machine takes a quarter of `USUAL_PROBE`.
+    // The threshold is generous, so scale against a quarter of it.
     if fastest > USUAL_PROBE { (4.0 * fastest.div_duration_f64(USUAL_PROBE)).min(MAX_SLOWDOWN) } else { 1.0 }
 });
 

@@ -205,7 +205,7 @@ pub fn on_path(name: &str) -> Option<PathBuf> {
 }
 
 /// Reads the first [`HEAD_BYTES`] bytes of a file.
-fn head(bin: &Path) -> Option<Vec<u8>> {
+pub(crate) fn head(bin: &Path) -> Option<Vec<u8>> {
     let mut head = Vec::new();
     File::open(bin).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
     Some(head)

@@ -225,7 +225,7 @@ impl Explorer {
     }
 
     /// Chooses the kind of a run. They take turns at first, and then share the processor time, since a random
-    /// run can cost ten times as much as a planned one.
+    /// run can cost far more than a planned one.
     fn strategy(&self, number: u64, known: &Knowledge) -> Strategy {
         let applies = |strategy: &Strategy| match strategy {
             Strategy::Stalls => number >= FIRST_BATCH && known.has_sites(),

@@ -1,7 +1,5 @@
 //! What a search has learned about a node from its earlier runs, without knowing its protocol.
 
-use std::fs::File;
-use std::io::Read as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,9 +10,10 @@ use simtime::Coverage;
 
 use super::explorer::{Candidate, Strategy};
 use super::message_types::MessageTypes;
+use crate::process::program;
 use crate::runner::TestResult;
 
-/// What starting a process and what a stall cost, in messages.
+/// The assumed cost of a process start and of a stall, in messages.
 const START_COST: u64 = 100;
 const STALL_COST: u64 = 5;
 
@@ -59,7 +58,7 @@ pub(super) struct Knowledge {
     /// The shortest stall that lets another thread run, in nanoseconds.
     pub(super) min_stall: u64,
     pub(super) messages: MessageTypes,
-    /// Whether the node is a script. Starting its interpreter or virtual machine costs ten times as much.
+    /// Whether the node is a script. Its interpreter or virtual machine makes restarts expensive.
     pub(super) is_script: bool,
     /// Sorted.
     first_successes: Vec<Duration>,
@@ -69,9 +68,8 @@ pub(super) struct Knowledge {
 
 impl Knowledge {
     pub(super) fn new(node: &Path) -> Knowledge {
-        let mut start = [0; 2];
-        let read = File::open(node).and_then(|mut file| file.read_exact(&mut start));
-        Knowledge { is_script: read.is_ok() && start == *b"#!", ..Knowledge::default() }
+        let is_script = program::head(node).is_some_and(|head| head.starts_with(b"#!"));
+        Knowledge { is_script, ..Knowledge::default() }
     }
 
     pub(super) fn has_sites(&self) -> bool {

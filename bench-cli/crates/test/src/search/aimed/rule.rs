@@ -12,7 +12,7 @@ use crate::search::knowledge::Knowledge;
 use crate::search::message_types::{Event, Wanted};
 use crate::search::trial::choose;
 
-/// The most faults of one rule. A restart costs as much as a hundred messages.
+/// The maximum number of windows per rule. It is lower for kills, since restarts are expensive.
 const MAX_KILLS: u32 = 40;
 const MAX_FAULTS: u32 = 80;
 

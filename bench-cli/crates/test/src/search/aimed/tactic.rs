@@ -14,7 +14,7 @@ pub(super) enum Tactic {
     /// Kills all nodes at once, so that none can restore another.
     Blackout,
     Pause,
-    /// Cuts the link between two nodes, which both still reach the others.
+    /// A partial partition: two nodes cannot reach each other, but both reach the rest.
     Bridge,
     /// A bridge and a blackout together. Two nodes then compete for a quorum, and only the nodes between them
     /// keep both from winning.
