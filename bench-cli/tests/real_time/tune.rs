@@ -46,11 +46,12 @@ fn a_time_budget_is_kept() {
     }
     let place = tempfile::tempdir().unwrap();
     let begun = Instant::now();
-    let output = tune_relay(place.path(), &["--budget", "10s", "--quiet"]).output().unwrap();
+    // A run takes more than a second, so the search cannot settle within the budget, however fast the machine is.
+    let output = tune_relay(place.path(), &["--budget", "8s", "--jobs", "1", "--quiet"]).output().unwrap();
     let took = begun.elapsed();
     assert!(output.status.code().is_some_and(|code| code < 2), "{}", common::stderr(&output));
     // The margin allows for a late last run and for drawing the plots.
-    assert!(took < Duration::from_secs(16), "{took:?}");
+    assert!(took < Duration::from_secs(14), "{took:?}");
     assert!(stdout(&output).contains("ended: the budget is used up"), "{}", stdout(&output));
 }
 
