@@ -43,7 +43,7 @@ pub enum Due {
 }
 
 /// Schedules the operations and faults of a run's main phase.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Generator {
     clients: Stagger,
     partitions: Stagger,
@@ -70,7 +70,7 @@ pub struct Generator {
 }
 
 /// A schedule with uniformly random intervals, like Jepsen's `stagger` generator.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Stagger {
     /// The longest interval, in nanoseconds.
     max_nanos: u64,

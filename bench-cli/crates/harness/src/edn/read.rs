@@ -126,8 +126,18 @@ impl<'a> Reader<'a> {
         let (open, mut items) = (self.open(close, depth)?, Vec::new());
         while let Some(item) = self.next(open)? {
             items.push(item);
+            items.extend(std::iter::from_fn(|| self.small_number()));
         }
         Ok(items)
+    }
+
+    /// Reads a space and a number of up to nine digits that another space follows. Most of a history is such numbers.
+    fn small_number(&mut self) -> Option<Value> {
+        let rest = self.text.as_bytes().get(self.position..)?.strip_prefix(b" ")?;
+        let length = rest.iter().take(10).position(|byte| !byte.is_ascii_digit())?;
+        let (digits @ [b'1'..=b'9', ..], [b' ', ..]) = rest.split_at(length) else { return None };
+        self.position += 1 + length;
+        Some(Value::Int(digits.iter().fold(0, |number, digit| 10 * number + i64::from(digit - b'0'))))
     }
 
     fn map(&mut self, depth: usize) -> Result<Value, ReadError> {

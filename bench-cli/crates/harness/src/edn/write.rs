@@ -16,12 +16,12 @@ impl Value {
     }
 
     /// Writes the value, wrapping it if it does not fit when it starts at `column`. `None` disables wrapping.
-    fn write(&self, out: &mut dyn fmt::Write, column: Option<usize>) -> fmt::Result {
+    fn write(&self, out: &mut impl fmt::Write, column: Option<usize>) -> fmt::Result {
         let column = column.filter(|column| column + self.to_string().chars().count() > MAX_WIDTH);
         match self {
             Value::Nil => out.write_str("nil"),
             Value::Bool(value) => write!(out, "{value}"),
-            Value::Int(value) => write!(out, "{value}"),
+            Value::Int(value) => out.write_str(itoa::Buffer::new().format(*value)),
             Value::Float(value) => write_float(out, *value),
             Value::Str(text) => write_string(out, text),
             Value::Keyword(name) => write!(out, ":{name}"),
@@ -51,12 +51,15 @@ impl Value {
 
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.write(f, None)
+        // A formatter that writes to a file is too slow to call for each element of a long read.
+        let mut text = String::new();
+        self.write(&mut text, None)?;
+        f.write_str(&text)
     }
 }
 
 fn write_items(
-    out: &mut dyn fmt::Write,
+    out: &mut impl fmt::Write,
     column: Option<usize>,
     [open, close]: [&str; 2],
     items: &[Value],
@@ -73,14 +76,14 @@ fn write_items(
 }
 
 /// Writes a newline and indents to `column`, or writes a space if wrapping is disabled.
-fn separate(out: &mut dyn fmt::Write, column: Option<usize>) -> fmt::Result {
+fn separate(out: &mut impl fmt::Write, column: Option<usize>) -> fmt::Result {
     match column {
         Some(column) => write!(out, "\n{:column$}", ""),
         None => out.write_str(" "),
     }
 }
 
-fn write_string(out: &mut dyn fmt::Write, text: &str) -> fmt::Result {
+fn write_string(out: &mut impl fmt::Write, text: &str) -> fmt::Result {
     out.write_char('"')?;
     let mut rest = text;
     while let Some(at) = rest.find(['"', '\\', '\n', '\r', '\t', '\u{c}', '\u{8}']) {
@@ -102,7 +105,7 @@ fn write_string(out: &mut dyn fmt::Write, text: &str) -> fmt::Result {
 
 /// Prints a float as Java's `toString` does: plain from 10⁻³ up to 10⁷, otherwise with an exponent, and
 /// always with a decimal point.
-fn write_float(out: &mut dyn fmt::Write, value: f64) -> fmt::Result {
+fn write_float(out: &mut impl fmt::Write, value: f64) -> fmt::Result {
     let magnitude = value.abs();
     if value.is_finite() && (magnitude == 0.0 || (1e-3..1e7).contains(&magnitude)) {
         return write!(out, "{value:?}");

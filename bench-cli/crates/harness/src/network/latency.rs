@@ -28,13 +28,20 @@ impl Latency {
         Time::from_nanos(sent.as_nanos().saturating_add(millis.saturating_mul(MILLISECOND)))
     }
 
+    /// Returns the lowest latency that [`Latency::after`] draws.
+    pub(crate) fn minimum(self) -> Duration {
+        match self.distribution {
+            LatencyDistribution::Constant => {
+                self.mean - Duration::from_nanos(u64::from(self.mean.subsec_nanos()) % MILLISECOND)
+            }
+            LatencyDistribution::Uniform | LatencyDistribution::Exponential => Duration::ZERO,
+        }
+    }
+
     /// Returns a lower bound on the time until delivery. A message can arrive up to a millisecond early,
     /// because the delivery thread rounds its sleep down to whole milliseconds.
     pub fn shortest(self) -> Duration {
-        match self.distribution {
-            LatencyDistribution::Constant => self.mean.saturating_sub(Duration::from_millis(1)),
-            LatencyDistribution::Uniform | LatencyDistribution::Exponential => Duration::ZERO,
-        }
+        self.minimum().saturating_sub(Duration::from_millis(1))
     }
 }
 

@@ -9,6 +9,7 @@
 pub mod counts;
 pub mod delays;
 pub mod latency;
+mod lookahead;
 pub(crate) mod planned;
 pub(crate) mod stable_streams;
 
@@ -83,6 +84,8 @@ pub struct Network<M> {
     timing: DeliveryTiming,
     rng: RngStream,
     overshoot_rng: RngStream,
+    /// A stream for each node that replaces `overshoot_rng`. Empty unless lookahead is enabled.
+    inbox_rngs: Vec<RngStream>,
     next_id: u64,
     counts: MessageCounts,
     /// The messages dropped since the last call of [`Network::drain_lost`].
@@ -96,10 +99,31 @@ pub struct Network<M> {
 struct Inbox<M> {
     /// The queued messages, ordered by deadline and then by ID.
     waiting: VecDeque<InFlight<M>>,
-    /// The message that the delivery thread has taken from the queue and will deliver when it wakes, with the
-    /// message's [`Delivery::due`] time.
-    taken: Option<(Time, InFlight<M>)>,
+    /// The message that the delivery thread has taken from the queue and will deliver when it wakes.
+    taken: Option<Scheduled<M>>,
+    /// The messages that the thread is certain to take after that one, in order; see [`lookahead`].
+    following: VecDeque<Scheduled<M>>,
     is_paused: bool,
+}
+
+impl<M> Inbox<M> {
+    fn scheduled(&self) -> impl DoubleEndedIterator<Item = &Scheduled<M>> {
+        self.taken.iter().chain(&self.following)
+    }
+
+    fn take_scheduled(&mut self) -> impl Iterator<Item = InFlight<M>> + use<M> {
+        self.taken.take().into_iter().chain(std::mem::take(&mut self.following)).map(|one| one.message)
+    }
+}
+
+/// A message whose time of delivery is decided.
+#[derive(Debug)]
+struct Scheduled<M> {
+    /// When the delivery thread wakes.
+    at: Time,
+    /// See [`Delivery::due`].
+    due: Time,
+    message: InFlight<M>,
 }
 
 #[derive(Clone, Debug)]
@@ -114,7 +138,8 @@ struct InFlight<M> {
 impl<M: Clone> Network<M> {
     /// Creates a network of `nodes` nodes without partitions.
     pub fn new(nodes: usize, latency: Latency, timing: DeliveryTiming, seed: u64) -> Network<M> {
-        let inbox = || Inbox { waiting: VecDeque::new(), taken: None, is_paused: false };
+        let inbox =
+            || Inbox { waiting: VecDeque::new(), taken: None, following: VecDeque::new(), is_paused: false };
         Network {
             inboxes: (0..nodes).map(|_| inbox()).collect(),
             wake_ups: TimerQueue::new(nodes),
@@ -124,6 +149,7 @@ impl<M: Clone> Network<M> {
             timing,
             rng: RngStream::new(seed, Purpose::Network),
             overshoot_rng: RngStream::new(seed, Purpose::Overshoot),
+            inbox_rngs: Vec::new(),
             next_id: 0,
             counts: MessageCounts::default(),
             lost: Vec::new(),
@@ -151,7 +177,7 @@ impl<M: Clone> Network<M> {
     /// Returns the sender, receiver and payload of each message in flight.
     pub(crate) fn undelivered(&self) -> impl Iterator<Item = (Address, NodeId, &M)> {
         (0..).map(NodeId).zip(&self.inboxes).flat_map(|(dest, inbox)| {
-            let messages = inbox.taken.iter().map(|(_, message)| message).chain(&inbox.waiting);
+            let messages = inbox.scheduled().map(|one| &one.message).chain(&inbox.waiting);
             messages.map(move |message| (message.src, dest, &message.payload))
         })
     }
@@ -159,10 +185,10 @@ impl<M: Clone> Network<M> {
     /// Drops all messages in flight to `dest`.
     fn empty(&mut self, now: Time, dest: NodeId, why: Loss) {
         let inbox = &mut self.inboxes[dest.index()];
-        let taken = inbox.taken.take().map(|(_, message)| message);
+        let taken = inbox.take_scheduled();
         let waiting = std::mem::take(&mut inbox.waiting);
         self.wake_ups.set(dest.index(), Deadline::NEVER);
-        self.lose(now, dest, taken.into_iter().chain(waiting), why);
+        self.lose(now, dest, taken.chain(waiting), why);
     }
 
     fn lose(&mut self, at: Time, dest: NodeId, messages: impl IntoIterator<Item = InFlight<M>>, why: Loss) {
@@ -219,7 +245,8 @@ impl<M: Clone> Network<M> {
                 return self.lose(now, dest, [message], Loss::Partition);
             }
             let taken_at = if deadline == now { now } else { now + self.timing.take_delay };
-            self.take(taken_at, taken_at, dest, message);
+            let scheduled = self.schedule(taken_at, taken_at, dest, message);
+            self.take(dest, scheduled);
         }
     }
 
@@ -237,7 +264,8 @@ impl<M: Clone> Network<M> {
     pub fn poll_delivery(&mut self, now: Time) -> Option<Delivery<M>> {
         let dest = NodeId(self.wake_ups.due((now, u64::MAX))? as u32);
         let taken = self.inboxes[dest.index()].taken.take();
-        let (due, message) = taken.expect("a delivery thread sleeps only when it has taken a message");
+        let Scheduled { due, message, .. } =
+            taken.expect("a delivery thread sleeps only when it has taken a message");
         let InFlight { id, src, sent, payload, .. } = message;
         match src {
             Address::Client(_) => {
@@ -246,7 +274,9 @@ impl<M: Clone> Network<M> {
             }
             Address::Node(_) | Address::Service(_) => self.counts.servers.received += 1,
         }
-        if self.inboxes[dest.index()].is_paused {
+        if let Some(next) = self.inboxes[dest.index()].following.pop_front() {
+            self.take(dest, next);
+        } else if self.inboxes[dest.index()].is_paused {
             self.wake_ups.set(dest.index(), Deadline::NEVER);
         } else {
             self.take_next(now, due, dest);
@@ -257,8 +287,7 @@ impl<M: Clone> Network<M> {
     /// Returns the delivery time, ID, sender and payload of the message that the node's delivery thread has
     /// already taken, if any. No later message can overtake it.
     pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &M)> {
-        let (_, InFlight { id, src, payload, .. }) = self.inboxes[node.index()].taken.as_ref()?;
-        Some((self.wake_ups.get(node.index()).0, *id, *src, payload))
+        self.next_deliveries(node).next()
     }
 
     /// Suspends delivery to a node that is not reading its input, until [`Network::resume`]. A message that
@@ -272,7 +301,7 @@ impl<M: Clone> Network<M> {
     pub fn kill(&mut self, now: Time, node: NodeId) {
         let inbox = &mut self.inboxes[node.index()];
         inbox.is_paused = true;
-        let taken = inbox.taken.take().map(|(_, message)| message);
+        let taken = inbox.take_scheduled();
         self.wake_ups.set(node.index(), Deadline::NEVER);
         self.lose(now, node, taken, Loss::Killed);
     }
@@ -300,7 +329,8 @@ impl<M: Clone> Network<M> {
     fn take_next(&mut self, now: Time, free: Time, node: NodeId) {
         while let Some(message) = self.inboxes[node.index()].waiting.pop_front() {
             if !self.is_cut_off(node, &message) {
-                return self.take(now, free, node, message);
+                let scheduled = self.schedule(now, free, node, message);
+                return self.take(node, scheduled);
             }
             self.lose(now, node, [message], Loss::Partition);
         }
@@ -313,22 +343,27 @@ impl<M: Clone> Network<M> {
     }
 
     /// Hands a message to the node's delivery thread, and schedules the thread's wake-up.
-    fn take(&mut self, now: Time, free: Time, node: NodeId, message: InFlight<M>) {
+    fn take(&mut self, node: NodeId, scheduled: Scheduled<M>) {
+        self.wake_ups.set(node.index(), (scheduled.at, scheduled.message.id));
+        self.inboxes[node.index()].taken = Some(scheduled);
+    }
+
+    /// Decides when to deliver a message that the node's delivery thread takes at `now`.
+    fn schedule(&mut self, now: Time, free: Time, node: NodeId, message: InFlight<M>) -> Scheduled<M> {
         let wakes_from = after_whole_millis(now, message.deadline);
         let sleeps = wakes_from > now;
         let at = match self.timing.overshoot {
             Some(overshoot) if sleeps => {
+                let rng = self.inbox_rngs.get_mut(node.index()).unwrap_or(&mut self.overshoot_rng);
                 if let Some(planned) = &mut self.planned {
-                    self.overshoot_rng =
-                        planned.streams.next(Purpose::Overshoot, now, (message.src, node), "");
+                    *rng = planned.streams.next(Purpose::Overshoot, now, (message.src, node), "");
                 }
-                overshoot.after(wakes_from, &mut self.overshoot_rng)
+                overshoot.after(wakes_from, rng)
             }
             _ => wakes_from,
         };
-        self.wake_ups.set(node.index(), (at, message.id));
         let due = if sleeps { at } else { now.min(free.max(message.deadline)) };
-        self.inboxes[node.index()].taken = Some((due, message));
+        Scheduled { at, due, message }
     }
 
     /// Counts a message as sent and returns its ID. Messages to clients have no latency, so the network only

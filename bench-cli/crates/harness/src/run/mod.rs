@@ -7,6 +7,7 @@
 mod clients;
 mod faults;
 mod follow;
+mod lookahead;
 mod operations;
 #[cfg(test)]
 mod tests;
@@ -141,6 +142,8 @@ pub struct Run<P> {
     /// Whether a scenario replaces the generator. If not, `progress` is empty.
     is_following: bool,
     progress: Progress,
+    /// For each node, the earliest time of its next request. Empty if it must be computed again.
+    forecast: Vec<Time>,
 }
 
 impl<P: Payload> Run<P> {
@@ -176,6 +179,7 @@ impl<P: Payload> Run<P> {
             seed,
             is_following: false,
             progress: Progress::default(),
+            forecast: Vec::new(),
             settings,
             names,
         }
@@ -299,23 +303,6 @@ impl<P: Payload> Run<P> {
     /// Removes and returns the next message that is due at a node by `now`.
     pub fn poll_delivery(&mut self, now: Time) -> Option<Delivery<P>> {
         if self.is_following { self.poll_planned_delivery(now) } else { self.network.poll_delivery(now) }
-    }
-
-    /// Peeks at the message that `node` is certain to receive next. See [`Network::next_delivery`]. Always
-    /// returns `None` if the run follows a scenario, since any message may trigger a fault that changes what
-    /// is delivered.
-    pub fn next_delivery(&self, node: NodeId) -> Option<(Time, u64, Address, &P)> {
-        if self.is_following { None } else { self.network.next_delivery(node) }
-    }
-
-    /// Returns the earliest time at which a message that has not been sent yet could reach a node. Until
-    /// then, nodes receive only messages that are already in flight.
-    pub fn quiet_until(&mut self, now: Time) -> Time {
-        let is_planned = matches!(self.phase, RunPhase::Main | RunPhase::Recovery(_))
-            && self.free_threads > 0
-            && !self.is_following;
-        // In other phases, or with all threads busy, a reply can trigger the next request immediately.
-        if is_planned { self.next_timeout().min(now + self.settings.latency.shortest()) } else { now }
     }
 
     /// Lets a service handle the next request that is due, sends the reply, and returns both. If nodes use

@@ -40,6 +40,10 @@ impl Thread {
         }
     }
 
+    pub(super) fn node(&self) -> NodeId {
+        self.node
+    }
+
     pub(super) fn is_free(&self) -> bool {
         self.pending.is_none()
     }
@@ -175,8 +179,8 @@ impl<P: Payload> Run<P> {
     /// Passes the turn to the next thread in round-robin order, with the nemesis counting as the last thread.
     /// This is called for every operation, regardless of which thread performs it.
     pub(super) fn count_turn(&mut self) {
-        let is_nemesis = self.next_thread == self.threads.len();
-        self.next_thread = if is_nemesis { 0 } else { self.next_thread + 1 };
+        self.next_thread = (self.next_thread + 1) % (self.threads.len() + 1);
+        self.forecast.clear();
     }
 
     pub(super) fn begin(&mut self, now: Time, thread: usize, operation: Invocation) {

@@ -17,17 +17,28 @@ pub(super) struct Counter {
     pub(super) shrinks: bool,
 }
 
-impl Workload for Counter {
-    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
+impl Counter {
+    fn draw(&self, rng: &mut RngStream) -> Invocation {
         loop {
             if rng.below(2) == 1 {
-                return (turn.first(), Invocation::new(Function::Read, OpValue::Nil));
+                return Invocation::new(Function::Read, OpValue::Nil);
             }
             let delta = rng.below(10) as i64 - 5;
             if self.shrinks || delta >= 0 {
-                return (turn.first(), Invocation::new(Function::Add, Value::Int(delta).into()));
+                return Invocation::new(Function::Add, Value::Int(delta).into());
             }
         }
+    }
+}
+
+impl Workload for Counter {
+    fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
+        (turn.first(), self.draw(rng))
+    }
+
+    fn skip(&self, rng: &mut RngStream) -> bool {
+        self.draw(rng);
+        true
     }
 
     fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {

@@ -41,6 +41,14 @@ pub trait Workload: fmt::Debug {
     /// it.
     fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation);
 
+    /// Draws the random numbers that [`Workload::next`] would, so that later operations can be forecast.
+    ///
+    /// Returns false if they depend on the run so far, if an operation can take several requests, or if it does
+    /// not go to [`Turn::first`].
+    fn skip(&self, _rng: &mut RngStream) -> bool {
+        false
+    }
+
     /// Generates a thread's next final operation, with the delay before its invocation.
     ///
     /// The run calls this method after the recovery period, whenever the thread is free, until it returns

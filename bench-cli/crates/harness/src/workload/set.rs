@@ -25,6 +25,10 @@ impl Set {
     }
 }
 
+fn draw_is_read(rng: &mut RngStream) -> bool {
+    rng.below(2) == 1
+}
+
 impl Workload for Set {
     fn set_up(&self, names: &[String]) -> Option<Call> {
         let neighbours = neighbours(self.topology?, names.len());
@@ -37,7 +41,7 @@ impl Workload for Set {
     }
 
     fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
-        let is_read = std::mem::replace(&mut self.next_is_read, rng.below(2) == 1);
+        let is_read = std::mem::replace(&mut self.next_is_read, draw_is_read(rng));
         let operation = if is_read {
             Invocation::new(Function::Read, OpValue::Nil)
         } else {
@@ -46,6 +50,11 @@ impl Workload for Set {
             Invocation::new(function, OpValue::Element(Element::generated(self.next_value - 1)))
         };
         (turn.first(), operation)
+    }
+
+    fn skip(&self, rng: &mut RngStream) -> bool {
+        draw_is_read(rng);
+        true
     }
 
     fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {

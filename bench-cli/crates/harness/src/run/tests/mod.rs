@@ -2,6 +2,7 @@
 
 mod failures;
 mod faults;
+mod lookahead;
 mod messages;
 mod phases;
 mod scenarios;
