@@ -111,7 +111,7 @@ results: reference records parity kills kafka tuned tables ## Measure everything
 test: ## Run all tests but the slow statistical ones
 	$(CARGO) test --locked --workspace --no-run
 	$(CARGO) test --locked --workspace --lib --examples --test api --test it -- --test-threads=4
-	$(CARGO) test --locked --workspace --test kernel --test stalls --test waits --test real_time
+	$(CARGO) test --locked --workspace --test buffer --test kernel --test stalls --test waits --test real_time
 	$(CARGO) test --locked --workspace --doc
 
 .PHONY: test-aarch64

@@ -25,6 +25,7 @@
 //! | `tracee`, `memory`, `descriptor`, `scm_rights`, `procfs` | Access to a traced thread. |
 //! | `sites`, `breakpoints` | The places at which a thread can be stalled, and the breakpoints for stalls and coverage. |
 //! | `runtimes` | Shortcuts for language runtimes. |
+//! | `syscall_buffer` | Shared memory from which a Go program gets several inputs without a system call. |
 //! | `obstacle`, `slowdown` | What this system allows, and how slow it is. |
 //! | `arch` | Registers and machine code. |
 //! | `sys` | All unsafe code. |
@@ -84,6 +85,39 @@ pub struct Options {
     pub has_stalls: bool,
     /// Collects the program's sites, and which of them it reaches.
     pub coverage: Option<Coverage>,
+}
+
+/// Bytes for a program's standard input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Input<'a> {
+    /// When they are written, in simulated nanoseconds.
+    pub at: u64,
+    /// The bytes.
+    pub bytes: &'a [u8],
+}
+
+/// What the caller of [`Program::run_ahead`] knows of the near future.
+#[derive(Clone, Copy, Debug)]
+pub struct Lookahead<'a, I> {
+    /// The next [`Input`]s in time order, including all up to `until`.
+    pub inputs: I,
+    /// The latest time at which the program may wake.
+    pub until: u64,
+    /// How many nanoseconds after each of its next deadlines the program wakes, unless input comes first.
+    pub timer_delays: &'a [u64],
+}
+
+/// How far [`Program::run_ahead`] has come.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Progress {
+    /// When the program last woke.
+    pub now: u64,
+    /// How many inputs it has been given.
+    pub inputs: usize,
+    /// How many timer delays it has used: one for each later wake-up at or after a deadline.
+    pub timers: usize,
+    /// What it wrote.
+    pub outputs: Vec<Output>,
 }
 
 /// Where a program writes.

@@ -2,7 +2,7 @@
 
 use std::process::{Command, ExitStatus};
 
-use crate::{Error, Options, Output, Stall, StallEvent};
+use crate::{Error, Input, Lookahead, Options, Output, Progress, Stall, StallEvent};
 
 /// A stand-in for a simulated program. It has no values, since no program can be simulated on this system.
 #[derive(Debug)]
@@ -75,6 +75,15 @@ impl Program {
 
     /// Sets the time, runs the program until all its threads block, and returns what it wrote.
     pub fn run(&mut self, _: u64) -> Result<Vec<Output>, Error> {
+        match *self {}
+    }
+
+    /// Like [`Program::run`], but may go on to later inputs and deadlines.
+    pub fn run_ahead<'a>(
+        &mut self,
+        _: u64,
+        _: Lookahead<'_, impl Iterator<Item = Input<'a>>>,
+    ) -> Result<Progress, Error> {
         match *self {}
     }
 

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, ftruncate, memfd_create};
 
 use super::sys::SharedWords;
+use super::syscall_buffer::{self, SyscallBuffer};
 
 pub const SECOND: u64 = 1_000_000_000;
 /// The deadline of a wait without a timeout.
@@ -18,8 +19,10 @@ pub const REALTIME_OFFSET: u64 = 1_767_225_600 * SECOND;
 /// `CLOCK_MONOTONIC` at simulated time 0, as on a machine that was booted earlier.
 pub const MONOTONIC_OFFSET: u64 = 1_000 * SECOND;
 
-/// The size of the shared memory. The space after the clock holds arguments of injected system calls.
-pub const SHARED_SIZE: u64 = 64 << 10;
+/// The offset of the system call buffer in the shared memory. The space between the clock and the buffer holds
+/// arguments of injected system calls.
+pub const BUFFER_OFFSET: u64 = 64 << 10;
+pub const SHARED_SIZE: u64 = BUFFER_OFFSET + syscall_buffer::SIZE as u64;
 
 /// The indices of the 64-bit words in the shared memory. They must match the offsets in `arch/*.s`.
 const MONOTONIC: usize = 0;
@@ -46,7 +49,7 @@ impl Clock {
         let file = memfd_create("simtime", MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING)?;
         ftruncate(&file, SHARED_SIZE)?;
         fcntl_add_seals(&file, SealFlags::SHRINK)?;
-        let clock = Clock { shared: SharedWords::map(&file)?, file };
+        let clock = Clock { shared: SharedWords::map(&file, 0)?, file };
         clock.set_wall_clock_offset(0);
         clock.advance_to(now);
         Ok(clock)
@@ -59,6 +62,10 @@ impl Clock {
     /// Returns the path by which a traced process opens the shared memory.
     pub fn path(&self) -> String {
         format!("/proc/{}/fd/{}", std::process::id(), self.file.as_raw_fd())
+    }
+
+    pub fn map_syscall_buffer(&self) -> io::Result<SyscallBuffer> {
+        SharedWords::map(&self.file, BUFFER_OFFSET).map(SyscallBuffer::new)
     }
 
     pub fn now(&self) -> u64 {

@@ -17,6 +17,7 @@ mod slowdown;
 mod stdio;
 mod sys;
 mod syscall;
+mod syscall_buffer;
 mod tracee;
 mod watchdog;
 
@@ -26,7 +27,7 @@ use std::process::{Command, ExitStatus};
 use nix::sys::personality::{self, Persona};
 
 use self::kernel::Kernel;
-use crate::{Error, Options, Output, Stall, StallEvent};
+use crate::{Error, Input, Lookahead, Options, Output, Progress, Stall, StallEvent};
 
 /// A program under a simulated clock. Dropping it kills it.
 ///
@@ -96,6 +97,21 @@ impl Program {
     pub fn run(&mut self, now: u64) -> Result<Vec<Output>, Error> {
         self.0.run(now)?;
         Ok(self.0.stdio.take_output())
+    }
+
+    /// Like [`Program::run`], but first writes the first input if it is due at `now`.
+    ///
+    /// Where that is faster, the program goes on to later inputs and deadlines. The result is the same as if it had
+    /// been run for each of them.
+    ///
+    /// # Errors
+    /// As for [`Program::run`].
+    pub fn run_ahead<'a>(
+        &mut self,
+        now: u64,
+        ahead: Lookahead<'_, impl Iterator<Item = Input<'a>>>,
+    ) -> Result<Progress, Error> {
+        self.0.run_ahead(now, ahead)
     }
 
     /// Lets the program make this many more outputs, and kills it before the next one. An output is a write to

@@ -131,6 +131,25 @@ pub fn descriptors(tid: Pid) -> impl Iterator<Item = i32> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
+fn descriptor_info(tid: Pid, fd: i32) -> String {
+    fs::read_to_string(format!("/proc/{tid}/fdinfo/{fd}")).unwrap_or_default()
+}
+
+pub fn is_nonblocking(tid: Pid, fd: i32) -> bool {
+    let flags =
+        field(&descriptor_info(tid, fd), "flags:").and_then(|flags| i32::from_str_radix(flags, 8).ok());
+    flags.is_some_and(|flags| flags & nix::libc::O_NONBLOCK != 0)
+}
+
+/// Returns the `data` with which `fd` is registered with an epoll instance.
+pub fn epoll_data(tid: Pid, epoll_fd: i32, fd: i32) -> Option<u64> {
+    descriptor_info(tid, epoll_fd).lines().find_map(|line| {
+        let fields: Vec<&str> = line.split_whitespace().collect();
+        let ["tfd:", target, "events:", _, "data:", data, ..] = fields[..] else { return None };
+        hex(data).filter(|_| target.parse() == Ok(fd))
+    })
+}
+
 /// Reads the auxiliary vector, and returns a function that looks up its entries.
 pub fn auxiliary_vector(pid: Pid) -> impl Fn(u64) -> Option<u64> {
     let bytes = fs::read(format!("/proc/{pid}/auxv")).unwrap_or_default();

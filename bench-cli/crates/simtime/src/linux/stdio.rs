@@ -5,9 +5,12 @@ use std::io::{self, PipeReader, PipeWriter, pipe};
 use std::os::fd::{AsFd as _, BorrowedFd};
 use std::process::Command;
 
+use nix::unistd::Pid;
 use rustix::buffer::spare_capacity;
-use rustix::io::{Errno, ioctl_fionbio, read, write};
+use rustix::fs::{Stat, fstat, stat};
+use rustix::io::{Errno, ioctl_fionbio, ioctl_fionread, read, write};
 
+use super::procfs;
 use crate::{Error, Output, Stream};
 
 /// The most bytes that a program may write at one simulated time.
@@ -20,8 +23,15 @@ pub struct Stdio {
     stdin: PipeWriter,
     /// Input that did not fit into the pipe.
     backlog: VecDeque<u8>,
-    readers: [(Stream, PipeReader); 2],
+    /// Indexed by [`Stream`].
+    readers: [PipeReader; 2],
+    /// Whether the stdin pipe may hold bytes.
+    is_stdin_used: bool,
+    /// What the program has written to the system call buffer instead of stdout and stderr, since the last drain.
+    captured: [Vec<u8>; 2],
     output: Vec<Output>,
+    /// The index in `output` at which the current turn begins.
+    turn: usize,
     /// Reused by each read, since an allocation takes longer than most reads.
     buffer: Vec<u8>,
     pub has_written_stdout: bool,
@@ -40,8 +50,11 @@ impl Stdio {
         Ok(Stdio {
             stdin,
             backlog: VecDeque::new(),
-            readers: [(Stream::Stdout, stdout), (Stream::Stderr, stderr)],
+            readers: [stdout, stderr],
+            is_stdin_used: false,
+            captured: Default::default(),
             output: Vec::new(),
+            turn: 0,
             buffer: Vec::with_capacity(PIPE_CAPACITY),
             has_written_stdout: false,
         })
@@ -68,12 +81,65 @@ impl Stdio {
                 Err(_) => self.backlog.clear(),
             }
         }
+        self.is_stdin_used |= self.backlog.len() < before;
         self.backlog.len() < before
+    }
+
+    /// Returns whether the program has read all its input.
+    pub fn is_stdin_empty(&mut self) -> bool {
+        self.is_stdin_used = self.is_stdin_used && ioctl_fionread(&self.stdin) != Ok(0);
+        !self.is_stdin_used && self.backlog.is_empty()
+    }
+
+    /// Adds bytes that the next drain returns as if they were at the front of the stream's pipe.
+    pub fn capture(&mut self, stream: Stream, bytes: &[u8]) {
+        self.captured[stream as usize].extend_from_slice(bytes);
+    }
+
+    pub fn has_captured_stdout(&self) -> bool {
+        !self.captured[Stream::Stdout as usize].is_empty()
+    }
+
+    /// Dates the captured output, and keeps all output so far before any later one.
+    pub fn end_turn(&mut self, now: u64) {
+        self.drain_captured(now);
+        self.output[self.turn..].sort_by_key(|output| (output.at, output.stream));
+        self.turn = self.output.len();
+    }
+
+    fn drain_captured(&mut self, now: u64) {
+        for stream in [Stream::Stdout, Stream::Stderr] {
+            let mut bytes = std::mem::take(&mut self.captured[stream as usize]);
+            self.add_output(now, stream, &bytes);
+            bytes.clear();
+            self.captured[stream as usize] = bytes;
+        }
+    }
+
+    /// Merges output with the same time and stream, so that it does not matter how reads split it.
+    fn add_output(&mut self, at: u64, stream: Stream, bytes: &[u8]) {
+        if bytes.is_empty() {
+            return;
+        }
+        self.has_written_stdout |= stream == Stream::Stdout;
+        match self.output[self.turn..].iter_mut().find(|output| (output.at, output.stream) == (at, stream)) {
+            Some(output) => output.bytes.extend_from_slice(bytes),
+            None => self.output.push(Output { at, stream, bytes: bytes.to_vec() }),
+        }
     }
 
     /// Returns the read ends of stdout and stderr.
     pub fn readers(&self) -> [BorrowedFd<'_>; 2] {
-        self.readers.each_ref().map(|(_, pipe)| pipe.as_fd())
+        self.readers.each_ref().map(|pipe| pipe.as_fd())
+    }
+
+    /// Returns whether a thread's descriptors 0, 1 and 2 are the other ends of these pipes.
+    pub fn is_connected_to(&self, tid: Pid) -> bool {
+        let id = |stat: Stat| (stat.st_dev, stat.st_ino);
+        let mut pipes = (0..).zip([self.stdin.as_fd()].into_iter().chain(self.readers()));
+        pipes.all(|(fd, pipe)| {
+            stat(procfs::descriptor_path(tid, fd)).is_ok_and(|own| fstat(pipe).map(id) == Ok(id(own)))
+        })
     }
 
     /// Empties the selected pipes of [`Stdio::readers`]. Returns the number of bytes read.
@@ -81,26 +147,22 @@ impl Stdio {
     /// # Errors
     /// Fails if the program has written more than `MAX_OUTPUT` bytes that have not been taken.
     pub fn drain(&mut self, selected: [bool; 2], now: u64) -> Result<usize, Error> {
-        let mut total = 0;
-        for ((stream, pipe), _) in self.readers.iter().zip(selected).filter(|(_, is_selected)| *is_selected) {
-            self.buffer.clear();
+        self.drain_captured(now);
+        let (mut total, mut buffer) = (0, std::mem::take(&mut self.buffer));
+        for stream in [Stream::Stdout, Stream::Stderr].into_iter().filter(|stream| selected[*stream as usize])
+        {
             // One read takes a full pipe, unless the program has enlarged it.
-            while let Ok(count @ 1..) = read(pipe, spare_capacity(&mut self.buffer)) {
+            while let Ok(count @ 1..) = read(&self.readers[stream as usize], spare_capacity(&mut buffer)) {
                 total += count;
-                self.has_written_stdout |= *stream == Stream::Stdout;
-                // Merge output with the same time and stream, so that it does not matter how the reads split
-                // it.
-                match self.output.iter_mut().find(|output| (output.at, output.stream) == (now, *stream)) {
-                    Some(output) => output.bytes.extend_from_slice(&self.buffer),
-                    None => self.output.push(Output { at: now, stream: *stream, bytes: self.buffer.clone() }),
-                }
-                self.buffer.clear();
+                self.add_output(now, stream, &buffer);
+                buffer.clear();
                 if count < PIPE_CAPACITY || total > MAX_OUTPUT {
                     break;
                 }
             }
         }
-        if self.output.iter().map(|output| output.bytes.len()).sum::<usize>() > MAX_OUTPUT {
+        self.buffer = buffer;
+        if self.output[self.turn..].iter().map(|output| output.bytes.len()).sum::<usize>() > MAX_OUTPUT {
             let limit = MAX_OUTPUT >> 20;
             return Err(Error::NotSimulated(format!("it writes more than {limit} MiB without waiting")));
         }
@@ -108,7 +170,7 @@ impl Stdio {
     }
 
     pub fn take_output(&mut self) -> Vec<Output> {
-        self.output.sort_by_key(|output| (output.at, output.stream));
+        self.output[std::mem::take(&mut self.turn)..].sort_by_key(|output| (output.at, output.stream));
         std::mem::take(&mut self.output)
     }
 }

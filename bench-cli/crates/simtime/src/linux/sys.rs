@@ -134,15 +134,16 @@ pub fn catch_watchdog_signal() -> nix::Result<()> {
     })
 }
 
-/// The first `N` words of a file, in a shared mapping.
+/// `N` words of a file, in a shared mapping.
 pub struct SharedWords<const N: usize>(NonNull<[AtomicU64; N]>);
 
 impl<const N: usize> SharedWords<N> {
     /// Maps a file that is long enough, and sealed against shrinking.
-    pub fn map(file: impl AsFd) -> io::Result<Self> {
+    pub fn map(file: impl AsFd, offset: u64) -> io::Result<Self> {
         let protection = ProtFlags::READ | ProtFlags::WRITE;
         // SAFETY: the kernel chooses an unused address.
-        let address = unsafe { mmap(std::ptr::null_mut(), 8 * N, protection, MapFlags::SHARED, file, 0) }?;
+        let address =
+            unsafe { mmap(std::ptr::null_mut(), 8 * N, protection, MapFlags::SHARED, file, offset) }?;
         NonNull::new(address.cast()).map(SharedWords).ok_or_else(|| io::ErrorKind::OutOfMemory.into())
     }
 

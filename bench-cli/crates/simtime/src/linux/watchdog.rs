@@ -15,10 +15,12 @@ use super::sys::{WATCHDOG_SIGNAL, catch_watchdog_signal};
 
 /// How often the tracer looks at a thread that has not stopped.
 const INTERVAL: Duration = Duration::from_millis(2);
+/// The time until the next look if the thread is expected to block in the real kernel.
+const SHORT_INTERVAL: Duration = Duration::from_micros(150);
 
 /// A timer that interrupts the blocking calls of the thread that created it.
 pub struct Watchdog {
-    _timer: Timer,
+    timer: RefCell<Timer>,
 }
 
 impl Watchdog {
@@ -34,9 +36,18 @@ impl Watchdog {
             let notify = SigevNotify::SigevThreadId { signal: WATCHDOG_SIGNAL, thread_id, si_value: 0 };
             let mut timer = Timer::new(ClockId::CLOCK_MONOTONIC, SigEvent::new(notify))?;
             timer.set(Expiration::Interval(TimeSpec::from(scaled(INTERVAL))), TimerSetTimeFlags::empty())?;
-            let watchdog = Rc::new(Watchdog { _timer: timer });
+            let watchdog = Rc::new(Watchdog { timer: RefCell::new(timer) });
             *shared = Rc::downgrade(&watchdog);
             Ok(watchdog)
         })
+    }
+
+    /// Brings the next tick forward.
+    pub fn hurry(&self) {
+        let [first, interval] = [SHORT_INTERVAL, INTERVAL].map(|time| TimeSpec::from(scaled(time)));
+        let _ = self
+            .timer
+            .borrow_mut()
+            .set(Expiration::IntervalDelayed(first, interval), TimerSetTimeFlags::empty());
     }
 }

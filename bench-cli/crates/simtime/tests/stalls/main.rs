@@ -1,47 +1,21 @@
 //! Stalls, coverage and jumps of the wall clock.
 #![cfg(simulated)]
 
+#[path = "../common/mod.rs"]
+mod common;
+
 use std::collections::HashSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use simtime::{Coverage, Location, Machine, Options, Program, Stall, StallEvent};
+
+use self::common::{Built, has};
 
 const MS: u64 = 1_000_000;
 const REQUESTS: u64 = 40;
 const FIRST_REQUEST: u64 = 100 * MS;
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stalls");
-
-/// Returns whether a tool is installed. `REQUIRE_TEST_TOOLS` makes a missing one a failure.
-fn has(tool: &str) -> bool {
-    let is_found = Command::new(tool).arg("--version").output().is_ok();
-    assert!(is_found || std::env::var_os("REQUIRE_TEST_TOOLS").is_none(), "{tool} is missing");
-    is_found
-}
-
-/// An executable that is removed after its test.
-struct Built(PathBuf);
-
-impl Built {
-    fn new(name: &str, compiler: &str, source: &str) -> Built {
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
-        let mut words = compiler.split(' ');
-        let mut command = Command::new(words.next().expect("a compiler"));
-        command.args(words).arg("-o").arg(&path).arg(source).current_dir(SOURCES);
-        assert!(command.status().expect("a compiler").success());
-        Built(path)
-    }
-
-    fn with<'a>(&'a self, argument: &'a str) -> [&'a str; 2] {
-        [self.0.to_str().expect("a path in UTF-8"), argument]
-    }
-}
-
-impl Drop for Built {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_file(&self.0);
-    }
-}
 
 /// Returns the line of a source file that ends with a comment.
 fn line(source: &str, comment: &str) -> Location {
@@ -237,7 +211,7 @@ fn a_jump_of_the_wall_clock_moves_only_absolute_timers() {
         (-4, "relative@3000 10 10@14000 timer@24000"),
         (100, "101 101@1000 timer@1000 relative@3000"),
     ] {
-        let mut command = Command::new(&built.0);
+        let mut command = Command::new(built.with("")[0]);
         command.arg("wall-clock");
         let mut program = Program::start(command, 0, 1, false).expect("a simulated program");
         let mut run = Run::default();

@@ -9,6 +9,7 @@ use super::aarch64_counter::CounterRead;
 use crate::platform::memory::{Memory, Ptr};
 use crate::platform::sys;
 use crate::platform::syscall::types::RESTART_CODES;
+use crate::platform::tracee::Tracee;
 
 /// `AUDIT_ARCH_AARCH64`, as seccomp reports it.
 pub const AUDIT_ARCH: u32 = 0xc000_00b7;
@@ -62,6 +63,24 @@ struct General {
     sp: u64,
     pc: u64,
     pstate: u64,
+}
+
+/// A function that is diverted to the system call buffer. There is none on this processor.
+#[derive(Clone, Copy, Debug)]
+pub enum Hook {}
+
+impl Hook {
+    pub fn install(_: Tracee, _function: u64, _slot: usize) -> Option<Hook> {
+        None
+    }
+
+    pub fn holds(self, _: Registers) -> bool {
+        match self {}
+    }
+
+    pub fn take_input(self, _: Tracee, _: Registers) -> Registers {
+        match self {}
+    }
 }
 
 /// The general-purpose registers of a stopped thread. `x0` is both the first argument and the result of a call.

@@ -23,6 +23,10 @@ pub use self::x86_64::*;
 mod x86_64_decoder;
 #[cfg(target_arch = "x86_64")]
 pub use self::x86_64_decoder::Disassembler;
+#[cfg(target_arch = "x86_64")]
+mod x86_64_hook;
+#[cfg(target_arch = "x86_64")]
+pub use self::x86_64_hook::Hook;
 
 /// The distance between the entry points of [`CODE`].
 pub const ENTRY_SIZE: u64 = 16;

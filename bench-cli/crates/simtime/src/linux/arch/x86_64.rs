@@ -95,6 +95,11 @@ impl Registers {
         self.with_instruction_pointer(trap)
     }
 
+    /// Continues at `target` in [`CODE`], as if from the hook of the `syscall` instruction at `site`.
+    pub(super) fn diverted(self, target: u64, site: u64) -> Registers {
+        Registers(user_regs_struct { rip: target, r11: site, ..self.0 })
+    }
+
     /// Moves a thread that has executed [`BREAKPOINT`] back to its address.
     pub fn before_breakpoint(self) -> Registers {
         self.with_instruction_pointer(self.0.rip.wrapping_sub(BREAKPOINT.len() as u64))

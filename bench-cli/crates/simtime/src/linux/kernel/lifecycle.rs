@@ -148,7 +148,7 @@ impl Kernel {
         let code = image::prepare(pid, &self.clock, random, profile)?.code;
         let process = self.process(pid);
         process.descriptors.on_exec(pid);
-        (process.code, process.segv_action, process.go) = (code, None, GoRuntime::detect(pid));
+        (process.code, process.segv_action, process.go) = (code, None, GoRuntime::attach(pid));
         process.trap_action = None;
         self.load_breakpoints(pid)?;
         let startup = self.options.startup_time.as_ref().and_then(|startup_time| {

@@ -1,5 +1,6 @@
 //! The part of the kernel that is simulated: which thread runs, what it waits for, and when it wakes.
 
+mod buffering;
 pub mod ids;
 mod lifecycle;
 mod polling;
@@ -27,6 +28,7 @@ use rand_chacha::rand_core::SeedableRng as _;
 use rustix::time::{ClockId, clock_gettime};
 use syscalls::Sysno;
 
+use self::buffering::Buffering;
 use self::ids::Ids;
 pub use self::lifecycle::Process;
 use self::progress::BusyPeriod;
@@ -37,6 +39,7 @@ use self::timers::Timer;
 use super::clock::{Clock, SECOND};
 use super::stdio::Stdio;
 use super::syscall::table::Profile;
+use super::syscall_buffer::SyscallBuffer;
 use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
 use super::{descriptor, obstacle, runtimes, scm_rights, sys};
@@ -88,7 +91,10 @@ pub struct Kernel {
     /// The simulated time up to which the running thread's CPU time has been accounted.
     charged_until: u64,
     busy: BusyPeriod,
-    _watchdog: Rc<Watchdog>,
+    /// Mapped when it is first used.
+    syscall_buffer: Option<SyscallBuffer>,
+    buffering: Buffering,
+    watchdog: Rc<Watchdog>,
 }
 
 /// A call that the tracer failed with `ENOSYS` although the real kernel has it. Most programs have a
@@ -128,6 +134,8 @@ impl Kernel {
             now: options.now,
             charged_until: options.now,
             busy: BusyPeriod::default(),
+            syscall_buffer: None,
+            buffering: Buffering::default(),
             options,
             clock,
             stdio,
@@ -148,7 +156,7 @@ impl Kernel {
             root,
             sequence: 0,
             decisions: 0,
-            _watchdog: watchdog,
+            watchdog,
         };
         // The first process stops after `execve`, because of `PTRACE_TRACEME`.
         let stop = tracee::expect_stop(root);

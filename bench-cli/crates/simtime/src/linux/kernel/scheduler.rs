@@ -73,12 +73,13 @@ impl Kernel {
         threads.into_iter().chain(timers).min().filter(|deadline| *deadline < MAX_DEADLINE)
     }
 
+    /// Returns the threads that have a deadline.
+    pub(super) fn sleepers(&self) -> impl Iterator<Item = &Thread> {
+        self.threads.iter().filter(|thread| thread.deadline != NEVER && !runtimes::can_sleep_on(self, thread))
+    }
+
     fn first_sleeper(&self) -> Option<&Thread> {
-        let sleepers = self
-            .threads
-            .iter()
-            .filter(|thread| thread.deadline != NEVER && !runtimes::can_sleep_on(self, thread));
-        sleepers.min_by_key(|thread| (thread.deadline, thread.sequence))
+        self.sleepers().min_by_key(|thread| (thread.deadline, thread.sequence))
     }
 
     /// Expires the earliest timer or deadline, if it is due.
@@ -170,7 +171,12 @@ impl Kernel {
         loop {
             let pipes = self.stdio.readers().map(|pipe| (pipe, PollFlags::IN));
             let watches = self.threads.iter().flat_map(Thread::watches).map(Watch::request);
-            descriptor::poll_into(pipes.into_iter().chain(watches), &mut results);
+            if self.has_only_buffered() {
+                results.clear();
+                results.resize(pipes.len() + watches.count(), false);
+            } else {
+                descriptor::poll_into(pipes.into_iter().chain(watches), &mut results);
+            }
             // A pipe that blocks its writer holds at least half its capacity. After draining that much, poll
             // again, since the writer may now continue.
             if self.drain([results[0], results[1]])? < PIPE_CAPACITY / 2 {
@@ -199,21 +205,24 @@ impl Kernel {
         Ok(())
     }
 
-    fn is_isolated(&self) -> bool {
+    pub(super) fn is_isolated(&self) -> bool {
         self.options.machine.schedule() == Schedule::Parallel
     }
 
     /// Reads the program's stdout if `selected[0]`, and its stderr if `selected[1]`. Returns the bytes read.
     pub(super) fn drain(&mut self, selected: [bool; 2]) -> Result<usize, String> {
-        if selected[0] {
+        if selected[0] || self.stdio.has_captured_stdout() {
             self.on_progress();
             self.refusal.iter_mut().for_each(|refusal| refusal.is_answering = true);
         }
-        let ahead = self.clock.now() - self.now;
-        self.stdio
-            .drain(selected, self.now + ahead - ahead % OUTPUT_RESOLUTION)
-            .map_err(|error| error.to_string())
+        self.stdio.drain(selected, output_time(self.now, self.clock.now())).map_err(|error| error.to_string())
     }
+}
+
+/// Returns the time of output from a program that woke at `now`, and whose own clock shows `clock`.
+pub(super) fn output_time(now: u64, clock: u64) -> u64 {
+    let ahead = clock.saturating_sub(now);
+    now + ahead - ahead % OUTPUT_RESOLUTION
 }
 
 /// Hashes a value with SplitMix64's finalizer. Scheduling decisions hash the seed and the time instead of

@@ -14,10 +14,15 @@ use crate::platform::arch::Registers;
 use crate::platform::memory::Memory;
 use crate::platform::procfs::{self, Activity};
 use crate::platform::slowdown::scaled;
-use crate::platform::sys;
 use crate::platform::syscall::types::{RESTART_CODES, Siginfo};
 use crate::platform::syscall::{self, table};
 use crate::platform::tracee::{self, MAX_SLEEP, Stop, TraceError};
+use crate::platform::{runtimes, sys};
+
+/// How many watchdog ticks come early for a thread that is about to block.
+const MAX_HURRIES: u32 = 8;
+/// Threads usually stop sooner than this, and are not worth a look into `/proc` before.
+const USUAL_SLICE: Duration = Duration::from_micros(700);
 
 /// What happens after a stop has been handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,11 +52,15 @@ impl Kernel {
             while stop == Some(Stop::Signal(libc::SIGTRAP)) {
                 match self.on_trap(tid)? {
                     Trap::Foreign => break,
-                    Trap::Stalled => return Ok(()),
+                    Trap::Stalled => {
+                        self.end_buffering();
+                        return Ok(());
+                    }
                     Trap::Passed => sys::resume(tid, 0)?,
                 }
                 stop = self.wait_for_stop(pid, tid)?;
             }
+            self.end_buffering();
             if stop == Some(Stop::Vanished) && tid != pid {
                 stop = Some(tracee::expect_stop(pid)?);
                 self.become_leader(tid);
@@ -113,12 +122,21 @@ impl Kernel {
     /// report.
     fn wait_for_stop(&mut self, pid: Pid, tid: Pid) -> Result<Option<Stop>, TraceError> {
         let (mut computing_since, mut asleep_since) = (None::<Duration>, None::<Instant>);
+        let mut hurries = if runtimes::is_about_to_block(self, pid) { MAX_HURRIES } else { 0 };
+        let first_look = Instant::now() + if hurries > 0 { Duration::ZERO } else { USUAL_SLICE };
         loop {
+            if hurries > 0 {
+                hurries -= 1;
+                self.watchdog.hurry();
+            }
             if let Some(stop) = tracee::wait(tid) {
                 return Ok(Some(stop));
             }
             self.busy.count_tick();
             self.ensure_progress().map_err(TraceError::Unsupported)?;
+            if Instant::now() < first_look {
+                continue;
+            }
             self.collect_killed_siblings(pid, tid);
             match procfs::activity(tid) {
                 Activity::Dead if tid == pid && self.on_leader_exit(pid) => return Ok(None),
@@ -126,8 +144,11 @@ impl Kernel {
                 Activity::Running => {
                     asleep_since = None;
                     let used = processor_time(pid);
-                    if used.saturating_sub(*computing_since.get_or_insert(used)) > scaled(LONGEST_COMPUTATION)
-                    {
+                    let computed = used.saturating_sub(*computing_since.get_or_insert(used));
+                    if computed > LONGEST_COMPUTATION / 100 {
+                        self.shorten_buffering();
+                    }
+                    if computed > scaled(LONGEST_COMPUTATION) {
                         let seconds = scaled(LONGEST_COMPUTATION).as_secs_f64();
                         return Err(TraceError::Unsupported(format!(
                             "it computes for {seconds:.1} s without waiting"

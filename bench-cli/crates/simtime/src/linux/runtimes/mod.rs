@@ -7,9 +7,13 @@
 //!   holds a processor outside the scheduler, so it sleeps on at all other times.
 //! - `GOMAXPROCS` is 1 unless the user has set it, while `runtime.NumCPU` is 2. Only one thread runs at a time
 //!   anyway, and waking a second one for each goroutine makes a run 1.7 times as expensive.
+//! - Goroutines start with a stack of [`STACK_SIZE`]. Maelstrom's library starts one for each message, and growing
+//!   their stacks would take a sixth of the node's time.
 //! - Standard input is made non-blocking if the program reads it through `os.Stdin`. The runtime then waits for
 //!   it with epoll, holds no processor, and its reads need not be traced.
+//! - On x86-64, such a program also reads, writes and waits without system calls; see [`go_hooks`].
 
+pub mod go_hooks;
 pub mod inline_tree;
 pub mod pclntab;
 
@@ -23,17 +27,21 @@ use nix::libc;
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
+use self::go_hooks::GoHooks;
 use self::pclntab::Functions;
 use super::filter;
 use super::kernel::Kernel;
 use super::kernel::thread::{State, Thread, Wait};
-use super::memory::{Memory, PAGE_SIZE};
+use super::memory::{Memory, PAGE_SIZE, Ptr};
 use super::procfs;
 use super::syscall::table::Profile;
 use super::syscall::{Call, SyscallError};
 
 /// How many stack frames of a system call are searched for a known function of the Go runtime.
 const MAX_FRAMES: usize = 6;
+
+/// The largest stack that Go takes from its per-processor cache.
+const STACK_SIZE: u32 = 16 << 10;
 
 /// Environment variables that make language runtimes cheaper to simulate. Every command gets all of them,
 /// since a script may start any runtime. The .NET and Erlang ones stop idle worker threads from spinning,
@@ -46,7 +54,11 @@ const ENVIRONMENT: [(&str, &str); 3] = [
 
 /// Adds the variables of [`ENVIRONMENT`] that the user has not set.
 pub fn set_environment(command: &mut Command, has_stalls: bool) {
-    for (name, value) in ENVIRONMENT {
+    // Each garbage collection would otherwise replace `STACK_SIZE`.
+    let has_stack_size =
+        go_functions(command.get_program().as_ref()).is_some_and(|go| go.starting_stack_size.is_some());
+    let fixed_stack_size = has_stack_size.then_some(("GODEBUG", "adaptivestackstart=0"));
+    for (name, value) in ENVIRONMENT.into_iter().chain(fixed_stack_size) {
         // A stalled goroutine keeps its processor, so the others need a second one.
         let value = if has_stalls && name == "GOMAXPROCS" { "2" } else { value };
         if std::env::var_os(name).is_none() && command.get_envs().all(|(set, _)| set != name) {
@@ -70,6 +82,10 @@ pub fn is_go(executable: &Path) -> bool {
     read.is_ok() && page.windows(NOTE.len()).any(|bytes| bytes == NOTE)
 }
 
+fn go_functions(executable: &Path) -> Option<Arc<Functions>> {
+    is_go(executable).then(|| Functions::from_executable(executable))?
+}
+
 /// What is known about the runtime of a Go process.
 pub struct GoRuntime {
     functions: Arc<Functions>,
@@ -79,6 +95,7 @@ pub struct GoRuntime {
     /// The epoll descriptor of the runtime's network poller.
     netpoll_fd: Option<u64>,
     stdin: Stdin,
+    hooks: GoHooks,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,12 +108,21 @@ enum Stdin {
 }
 
 impl GoRuntime {
-    pub fn detect(pid: Pid) -> Option<GoRuntime> {
-        let executable = format!("/proc/{pid}/exe");
-        let functions =
-            is_go(executable.as_ref()).then(|| Functions::from_executable(executable.as_ref()))??;
+    /// Prepares a process that has just called `execve`, if it is a Go program.
+    pub fn attach(pid: Pid) -> Option<GoRuntime> {
+        let functions = go_functions(format!("/proc/{pid}/exe").as_ref())?;
         let bias = procfs::auxiliary_vector(pid)(libc::AT_ENTRY)?.wrapping_sub(functions.entry);
-        Some(GoRuntime { functions, bias, sysmon: None, netpoll_fd: None, stdin: Stdin::Untouched })
+        if let Some(address) = functions.starting_stack_size {
+            let _ = Memory(pid).write(Ptr::new(address.wrapping_add(bias)), &STACK_SIZE);
+        }
+        Some(GoRuntime {
+            functions,
+            bias,
+            sysmon: None,
+            netpoll_fd: None,
+            stdin: Stdin::Untouched,
+            hooks: GoHooks::default(),
+        })
     }
 
     /// Records the first new thread as `sysmon`, the monitor thread that the Go runtime starts before any
@@ -129,6 +155,12 @@ pub fn can_sleep_on(kernel: &Kernel, thread: &Thread) -> bool {
     })
 }
 
+/// Returns whether a process is about to block in a call that is not traced: Go's first read of standard input.
+pub fn is_about_to_block(kernel: &mut Kernel, pid: Pid) -> bool {
+    !kernel.stdio.has_written_stdout
+        && kernel.process(pid).go.as_ref().is_some_and(|go| go.stdin == Stdin::Registered)
+}
+
 /// Remembers the epoll file descriptor of Go's network poller, if this `epoll_wait` comes from that poller.
 pub fn on_epoll_wait(call: &mut Call) {
     let (registers, memory) = (call.registers, Memory(call.tid));
@@ -137,6 +169,13 @@ pub fn on_epoll_wait(call: &mut Call) {
         if callers.any(|address| go.functions.netpoll.contains(address.wrapping_sub(go.bias))) {
             go.netpoll_fd = Some(registers.arguments()[0]);
         }
+    }
+}
+
+/// Notes that a call closes or replaces descriptor `fd` and perhaps later ones, or changes its flags.
+pub fn on_descriptor_change(call: &mut Call, fd: u32) {
+    if let Some(go) = call.process().go.as_mut().filter(|_| fd <= 2) {
+        go.hooks.registration = None;
     }
 }
 
@@ -160,6 +199,7 @@ pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
         // A program that calls `syscall.Read` itself would not expect EAGAIN.
         let mut callers = registers.callers(memory).take(MAX_FRAMES);
         if callers.any(|address| go.functions.poll_read.contains(address.wrapping_sub(go.bias))) {
+            on_descriptor_change(call, 0);
             return Ok(rustix::io::ioctl_fionbio(call.descriptor(0)?, true).is_ok());
         }
     }

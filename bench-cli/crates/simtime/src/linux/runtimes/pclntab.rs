@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use gimli::{EndianSlice, LittleEndian, Reader as _};
-use object::{Object as _, ObjectSection as _, ReadCache};
+use object::{Object as _, ObjectSection as _, ObjectSymbol as _, ReadCache};
 
 /// The magic numbers of the formats of Go 1.18 and 1.20.
 const MAGICS: [u32; 2] = [0xffff_fff0, 0xffff_fff1];
@@ -23,6 +23,10 @@ impl Ranges {
     pub fn contains(&self, address: u64) -> bool {
         self.0.iter().any(|range| range.contains(&address))
     }
+
+    pub fn starts(&self) -> impl Iterator<Item = u64> {
+        self.0.iter().map(|range| range.start)
+    }
 }
 
 /// The functions of the Go runtime that the tracer recognizes.
@@ -35,6 +39,16 @@ pub struct Functions {
     pub netpoll: Ranges,
     /// The function behind `os.File.Read`, which waits in Go's network poller after `EAGAIN`.
     pub poll_read: Ranges,
+    /// The function that makes the system calls of the standard library.
+    pub syscall: Ranges,
+    /// The runtime's own `write`, which is behind `println`.
+    pub write: Ranges,
+    /// The runtime's own `epoll_wait`, before Go 1.20.
+    pub epoll_wait: Ranges,
+    /// Whether other code may use the standard streams: C, or the standard library of Go 1.18.
+    pub has_other_calls: bool,
+    /// The address of the variable that holds the stack size of new goroutines, unless the executable is stripped.
+    pub starting_stack_size: Option<u64>,
 }
 
 /// Identifies one version of an executable: device, inode number, and change time in seconds and nanoseconds.
@@ -56,17 +70,39 @@ impl Functions {
 fn parse(file: File) -> Option<Functions> {
     let cache = ReadCache::new(file);
     let elf = object::File::parse(&cache).ok()?;
-    let mut functions = Functions { entry: elf.entry(), ..Functions::default() };
-    for function in Pclntab::new(&elf)?.functions() {
+    let starting_stack_size = elf.symbol_by_name("runtime.startingStackSize").map(|symbol| symbol.address());
+    let mut functions = Functions { entry: elf.entry(), starting_stack_size, ..Functions::default() };
+    let table = Pclntab::new(&elf)?;
+    for function in table.functions() {
         let ranges = match function.name {
             b"runtime.futex" | b"runtime.usleep" => &mut functions.parks,
             b"runtime.netpoll" => &mut functions.netpoll,
             b"internal/poll.(*FD).Read" => &mut functions.poll_read,
-            _ => continue,
+            b"runtime/internal/syscall.Syscall6"
+            | b"internal/runtime/syscall.Syscall6"
+            | b"internal/runtime/syscall/linux.Syscall6" => &mut functions.syscall,
+            b"runtime.write1" => &mut functions.write,
+            b"runtime.epollwait" => &mut functions.epoll_wait,
+            b"syscall.Syscall" => {
+                functions.has_other_calls |=
+                    table.files(&function).iter().any(|(_, file)| file.ends_with(b".s"));
+                continue;
+            }
+            name => {
+                functions.has_other_calls |= is_foreign_call(name);
+                continue;
+            }
         };
         ranges.0.push(function.range);
     }
     Some(functions)
+}
+
+/// Returns whether a function calls C, other than the standard library does to look up names.
+fn is_foreign_call(name: &[u8]) -> bool {
+    let name = str::from_utf8(name).unwrap_or_default();
+    let package = name.split_once("._Cfunc_").or_else(|| name.split_once("._C2func_"));
+    name == "racecall" || package.is_some_and(|(package, _)| !matches!(package, "net" | "os/user"))
 }
 
 /// The table, with the offsets of its parts as in the runtime's `pcHeader`.

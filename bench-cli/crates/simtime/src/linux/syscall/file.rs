@@ -340,6 +340,10 @@ pub fn fcntl(call: &mut Call, fd: i32, op: i32, arg: u64) -> SyscallResult {
             0 => Ok(Action::Native),
             extra => Ok(Action::Return(call.execute()? | i64::from(extra))),
         },
+        libc::F_SETFL => {
+            runtimes::on_descriptor_change(call, fd as u32);
+            Ok(Action::Native)
+        }
         // These operations make the real kernel send signals at times that the simulation cannot control.
         libc::F_SETOWN | F_SETOWN_EX | libc::F_SETLEASE | libc::F_NOTIFY => {
             Err(unsupported("calls fcntl for signal-driven I/O"))

@@ -100,6 +100,7 @@ pub fn close(call: &mut Call, fd: u32) -> SyscallResult {
 pub fn close_range(call: &mut Call, first: u32, last: u32, flags: u32) -> SyscallResult {
     if flags & libc::CLOSE_RANGE_CLOEXEC == 0 {
         call.process().descriptors.remove(first..=last);
+        runtimes::on_descriptor_change(call, first);
     }
     Ok(Action::Native)
 }

@@ -1,0 +1,84 @@
+//! Diverts a function's system call to the code that answers from the system call buffer.
+
+use iced_x86::{Decoder, DecoderOptions, Mnemonic};
+
+use super::{CODE_SIZE, ENTRY_SIZE, Registers, SYSCALL_INSTRUCTION, TRAP_OFFSET};
+use crate::platform::memory::Ptr;
+use crate::platform::tracee::Tracee;
+
+/// The entry points `intercept` and `take_input` of `x86_64.s`.
+const INTERCEPT_OFFSET: u64 = TRAP_OFFSET + ENTRY_SIZE;
+const TAKE_INPUT_OFFSET: u64 = INTERCEPT_OFFSET + ENTRY_SIZE;
+
+/// The trampolines lie at the end of the tracer's code, and each has this size.
+const TRAMPOLINE_SIZE: u64 = 64;
+/// The most bytes before a `syscall` instruction that fit into a trampoline.
+const MAX_PROLOGUE: usize = 48;
+/// The length of the jump to a trampoline.
+const MIN_PROLOGUE: usize = 12;
+
+/// A hooked function.
+#[derive(Clone, Copy, Debug)]
+pub struct Hook {
+    /// The address of its `syscall` instruction.
+    site: u64,
+}
+
+impl Hook {
+    /// Hooks a function that only loads registers before its system call, and takes no argument in rdx. Each hook
+    /// of a process needs its own `slot`.
+    pub fn install(tracee: Tracee, function: u64, slot: usize) -> Option<Hook> {
+        let memory = tracee.memory();
+        let code =
+            memory.read_slice(Ptr::<u8>::new(function), MAX_PROLOGUE + SYSCALL_INSTRUCTION.len()).ok()?;
+        let prologue = &code[..prologue_length(&code)?];
+        let site = function + prologue.len() as u64;
+        let trampoline = tracee.code + CODE_SIZE - TRAMPOLINE_SIZE * (slot as u64 + 1);
+        // The prologue; movabs r11, site; jmp intercept
+        let mut moved = [prologue, &[0x49, 0xbb], &site.to_le_bytes(), &[0xe9]].concat();
+        let distance = (tracee.code + INTERCEPT_OFFSET).wrapping_sub(trampoline + moved.len() as u64 + 4);
+        moved.extend((distance as u32).to_le_bytes());
+        memory.write_code(trampoline, &moved).ok()?;
+        // movabs rdx, trampoline; jmp rdx
+        memory
+            .write_code(function, &[&[0x48, 0xba][..], &trampoline.to_le_bytes(), &[0xff, 0xe2]].concat())
+            .ok()?;
+        Some(Hook { site })
+    }
+
+    /// Returns whether a thread is held in this function's system call.
+    pub fn holds(self, registers: Registers) -> bool {
+        registers.instruction_pointer() == self.site + SYSCALL_INSTRUCTION.len() as u64
+    }
+
+    /// Makes the `epoll_pwait` in which this function is held return the buffer's first input.
+    pub fn take_input(self, tracee: Tracee, registers: Registers) -> Registers {
+        registers.skipped(0).diverted(tracee.code + TAKE_INPUT_OFFSET, self.site)
+    }
+}
+
+/// Returns the offset of the `syscall` instruction, if the code before it can be moved and has room for a jump.
+fn prologue_length(code: &[u8]) -> Option<usize> {
+    let can_move = |one: &iced_x86::Instruction| {
+        matches!(one.mnemonic(), Mnemonic::Mov | Mnemonic::Xor) && !one.is_ip_rel_memory_operand()
+    };
+    let end = Decoder::new(64, code, DecoderOptions::NONE).into_iter().find(|one| !can_move(one))?;
+    Some(end.ip() as usize).filter(|length| end.mnemonic() == Mnemonic::Syscall && *length >= MIN_PROLOGUE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_enough_series_of_moves_is_a_prologue() {
+        let moves = [0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf];
+        let length = |code: &[&[u8]]| prologue_length(&code.concat());
+        assert_eq!(length(&[&moves, SYSCALL_INSTRUCTION]), Some(12));
+        assert_eq!(length(&[&moves[3..], SYSCALL_INSTRUCTION]), None);
+        // push rbp
+        assert_eq!(length(&[&[0x55], &moves, SYSCALL_INSTRUCTION]), None);
+        // mov rax, [rip]
+        assert_eq!(length(&[&[0x48, 0x8b, 0x05, 0, 0, 0, 0], &moves, SYSCALL_INSTRUCTION]), None);
+    }
+}

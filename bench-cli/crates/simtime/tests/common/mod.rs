@@ -1,0 +1,36 @@
+//! Builds the programs that tests run.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// Returns whether a tool is installed. `REQUIRE_TEST_TOOLS` makes a missing one a failure.
+pub fn has(tool: &str) -> bool {
+    let is_found = Command::new(tool).arg("--version").output().is_ok();
+    assert!(is_found || std::env::var_os("REQUIRE_TEST_TOOLS").is_none(), "{tool} is missing");
+    is_found
+}
+
+/// An executable that is removed after its test.
+pub struct Built(PathBuf);
+
+impl Built {
+    /// Compiles a file in the test's `SOURCES`.
+    pub fn new(name: &str, compiler: &str, source: &str) -> Built {
+        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
+        let mut words = compiler.split(' ');
+        let mut command = Command::new(words.next().expect("a compiler"));
+        command.args(words).arg("-o").arg(&path).arg(source).current_dir(crate::SOURCES);
+        assert!(command.status().expect("a compiler").success());
+        Built(path)
+    }
+
+    pub fn with<'a>(&'a self, argument: &'a str) -> [&'a str; 2] {
+        [self.0.to_str().expect("a path in UTF-8"), argument]
+    }
+}
+
+impl Drop for Built {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_file(&self.0);
+    }
+}
