@@ -173,7 +173,7 @@ pub(super) fn draw_plots(report: &RunReport, result: &TestResult) -> Option<Stri
 
 /// Describes the most frequent messages of a broadcast that sends many.
 pub(super) fn traffic(result: &TestResult) -> Option<String> {
-    let words = || Traffic::of(&result.history, &result.journal).in_words().trim_end().to_owned();
+    let words = || Traffic::describe(&result.history, &result.journal).trim_end().to_owned();
     (result.history.workload() == WorkloadKind::Broadcast).then(words).filter(|words| !words.is_empty())
 }
 

@@ -55,6 +55,53 @@ fn a_seed_repeats_a_run() {
     }
 }
 
+/// Nodes that write to one file run one at a time, and never ahead of the clock.
+#[test]
+fn running_ahead_does_not_change_a_run() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| folder.path().join(name);
+    std::os::unix::fs::symlink("/dev/null", path("device")).expect("a link");
+    let example = include_str!("../../../examples/nodes/broadcast.go");
+    let opens = "func init() { os.OpenFile(os.Getenv(\"FILE\"), os.O_CREATE|os.O_WRONLY, 0o666) }";
+    fs::write(path("node.go"), format!("{example}{opens}")).expect("a file");
+    assert!(
+        Command::new("go").args(["build", "node.go"]).current_dir(&folder).status().expect("go").success()
+    );
+    program(&path("wrapper"), &format!("#!/bin/sh\n: >>\"$FILE\"\nexec '{}'\n", built_node().display()));
+    let flags = "-w broadcast --node-count 9 --rate 50 --latency 100 --time-limit 3 --recovery 3 --seed 1";
+    for node in ["node", "wrapper"] {
+        for faults in ["", "--nemesis partition --nemesis-interval 1 --duplication 0.1"] {
+            let [ahead, in_lockstep] = ["device", "shared"].map(|file| {
+                test(
+                    folder.path(),
+                    &path(node),
+                    &format!("{flags} {faults} --node-env FILE={}", path(file).display()),
+                );
+                history(folder.path())
+            });
+            assert!(ahead.lines().count() > 100 && ahead == in_lockstep, "{node} {faults}");
+        }
+    }
+}
+
+#[test]
+fn a_duplicate_right_after_its_original_arrives() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let wrapper = folder.path().join("wrapper");
+    let script = "#!/bin/sh\nwhile read -r line; do printf '%s\\n' \"$line\" >&2; printf '%s\\n' \"$line\"; done | \"$1\"\n";
+    program(&wrapper, script);
+    let flags =
+        "-w broadcast --node-count 2 --rate 20 --latency 100 --time-limit 2 --duplication 0.5 --seed 1";
+    let output = test(folder.path(), &wrapper, &format!("{flags} -- {}", built_node().display()));
+    assert!(stdout(&output).starts_with("Nodes run in simulated time"), "{}", stdout(&output));
+    let log = fs::read_to_string(folder.path().join("store/latest/node-logs/n0.log")).expect("a log");
+    let received: Vec<&str> = log.lines().filter(|line| line.contains(r#""src":"n1""#)).collect();
+    assert!(received.windows(2).any(|pair| pair[0] == pair[1]), "{log}");
+}
+
 #[test]
 fn a_failed_test_prints_the_command_that_repeats_it() {
     if !has(Tool::Python) {

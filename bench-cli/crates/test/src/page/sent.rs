@@ -92,23 +92,39 @@ fn count_by_type<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType
     kinds
 }
 
+fn operations(history: &History) -> f64 {
+    Stats::of(history).invocations.max(1) as f64
+}
+
+/// An efficient broadcast sends about `nodes / 2` messages per operation: spreading a value takes `nodes - 1`
+/// messages, and half of the operations are reads, which take none.
+fn is_heavy(journal: &Journal, nodes: &[String], operations: f64) -> bool {
+    nodes.len() >= 2 && journal.messages().len() as f64 / operations >= 0.8 * nodes.len() as f64
+}
+
 impl<'a> Traffic<'a> {
     /// Counts the messages of a run.
     pub fn of(history: &'a History, journal: &'a Journal) -> Traffic<'a> {
-        let operations = Stats::of(history).invocations.max(1) as f64;
+        let operations = operations(history);
         Traffic { journal, nodes: history.nodes(), kinds: count_by_type(history, journal), operations }
+    }
+
+    /// Returns [`Traffic::in_words`] for a run. The messages are only parsed if there is something to say.
+    pub fn describe(history: &History, journal: &Journal) -> String {
+        match is_heavy(journal, history.nodes(), operations(history)) {
+            true => Traffic::of(history, journal).in_words(),
+            false => String::new(),
+        }
     }
 
     /// Describes the three most frequent message types if the nodes sent unusually many messages per
     /// operation. Otherwise returns "".
     pub fn in_words(&self) -> String {
-        let (nodes, operations) = (self.nodes.len() as f64, self.operations);
-        let per_operation = self.journal.messages().len() as f64 / operations;
-        // An efficient broadcast sends about `nodes / 2` messages per operation: spreading a value takes
-        // `nodes - 1` messages, and half of the operations are reads, which take none.
-        if nodes < 2.0 || per_operation < 0.8 * nodes {
+        let operations = self.operations;
+        if !is_heavy(self.journal, self.nodes, operations) {
             return String::new();
         }
+        let per_operation = self.journal.messages().len() as f64 / operations;
         let mut text =
             format!("The nodes sent {per_operation:.1} messages per operation. Most of them were:\n");
         for kind in self.kinds.iter().take(3) {

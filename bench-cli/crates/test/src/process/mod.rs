@@ -76,12 +76,12 @@ enum Execution {
 
 impl Execution {
     /// Reads what the node has written, and returns the new bytes.
-    fn read<'a>(&mut self, now: Time, stream: Stream, output: &'a mut Output) -> &'a [u8] {
+    fn read<'a>(&mut self, stream: Stream, output: &'a mut Output) -> &'a [u8] {
         let buffer = output.lines.buffer();
         let before = buffer.len();
         let is_open = match self {
             Execution::Real(process) => process.read(stream, buffer),
-            Execution::Simulated(process) => process.read(now, stream, buffer),
+            Execution::Simulated(process) => process.read(stream, buffer),
         };
         output.is_closed = !is_open;
         &output.lines.unfinished()[before..]
@@ -182,15 +182,14 @@ impl NodeProcess {
         !self.stdout.is_closed && self.refused.is_none()
     }
 
-    /// Writes `line`, which holds the message with ID `id`, to the node's stdin. Returns the number of input
-    /// bytes still pending.
-    pub(crate) fn send(&mut self, now: Time, id: u64, line: &str) -> usize {
+    /// Writes a line to the node's stdin. Returns the number of input bytes still pending.
+    pub(crate) fn send(&mut self, now: Time, line: impl FnOnce() -> String) -> usize {
         match &mut self.execution {
             Execution::Real(process) => {
-                process.write(line.as_bytes());
+                process.write(line().as_bytes());
                 process.flush()
             }
-            Execution::Simulated(process) => process.write(now, id, line),
+            Execution::Simulated(process) => process.write(now, line),
         }
     }
 
@@ -203,17 +202,17 @@ impl NodeProcess {
     }
 
     /// Returns the new complete lines on the node's stdout.
-    pub(crate) fn read_stdout(&mut self, now: Time) -> Vec<String> {
+    pub(crate) fn read_stdout(&mut self) -> Vec<String> {
         if self.refused.is_some() {
             return Vec::new();
         }
-        self.execution.read(now, Stream::Stdout, &mut self.stdout);
+        self.execution.read(Stream::Stdout, &mut self.stdout);
         self.stdout.take_lines(usize::MAX)
     }
 
     /// Returns the new lines on stdout that are not messages, and copies them to the node's log if possible.
-    pub(crate) fn log_stdout(&mut self, now: Time) -> Vec<String> {
-        let mut lines = self.read_stdout(now);
+    pub(crate) fn log_stdout(&mut self) -> Vec<String> {
+        let mut lines = self.read_stdout();
         lines.retain(|line| !line.starts_with('{'));
         let _ = lines.iter().try_for_each(|line| self.log.write(format!("{line}\n").as_bytes()).map(drop));
         lines
@@ -236,8 +235,8 @@ impl NodeProcess {
 
     /// Copies new stderr output to the node's log. Returns whether the log truncated or skipped the output,
     /// along with the new complete lines.
-    pub(crate) fn read_stderr(&mut self, now: Time) -> io::Result<(LogWrite, Vec<String>)> {
-        let write = self.log.write(self.execution.read(now, Stream::Stderr, &mut self.stderr))?;
+    pub(crate) fn read_stderr(&mut self) -> io::Result<(LogWrite, Vec<String>)> {
+        let write = self.log.write(self.execution.read(Stream::Stderr, &mut self.stderr))?;
         Ok((write, self.stderr.take_lines(MAX_STDERR_LINE_BYTES)))
     }
 

@@ -62,6 +62,8 @@ impl OutputTail {
 #[derive(Debug, Default)]
 pub(crate) struct LastLines {
     lines: VecDeque<String>,
+    /// The last line that was dropped, whose memory the next one reuses.
+    spare: String,
     report: Vec<String>,
     /// The number of lines since the error report began, including its first line.
     since: usize,
@@ -70,8 +72,12 @@ pub(crate) struct LastLines {
 impl LastLines {
     /// Adds a line, truncated to [`KEPT_BYTES`].
     pub(crate) fn push(&mut self, line: &str) {
-        let shown = &line[..line.floor_char_boundary(KEPT_BYTES)];
-        let shown = format!("{shown}{}", if shown.len() < line.len() { " …" } else { "" });
+        let mut shown = std::mem::take(&mut self.spare);
+        shown.clear();
+        shown.push_str(&line[..line.floor_char_boundary(KEPT_BYTES)]);
+        if shown.len() < line.len() {
+            shown.push_str(" …");
+        }
         let before = self.lines.back().map_or("", String::as_str);
         // Keep the first error, which may have caused the later ones, unless a fatal Go error follows. A JSON
         // message never starts a report.
@@ -88,7 +94,7 @@ impl LastLines {
             }
         }
         if self.lines.len() == KEPT_LINES {
-            self.lines.pop_front();
+            self.spare = self.lines.pop_front().unwrap_or_default();
         }
         self.lines.push_back(shown);
     }

@@ -46,7 +46,7 @@ pub fn working_directory() -> PathBuf {
 
 /// The nodes' `PATH`, with pyenv's shims replaced by the selected version's `bin` directory. `None` without
 /// pyenv. A shim starts about 40 processes to find the real program, and would do so for each node.
-pub(crate) static PATH_WITHOUT_PYENV: LazyLock<Option<OsString>> = LazyLock::new(|| {
+pub static PATH_WITHOUT_PYENV: LazyLock<Option<OsString>> = LazyLock::new(|| {
     let path = std::env::var_os("PATH")?;
     let is_pyenvs = |folder: &PathBuf| folder.ends_with(".pyenv/shims");
     let root = std::env::split_paths(&path).find(is_pyenvs)?.parent()?.to_owned();

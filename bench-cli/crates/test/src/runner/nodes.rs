@@ -24,6 +24,9 @@ const MAX_WAIT: Duration = Duration::from_millis(50);
 pub(crate) struct Nodes {
     /// The process of each node, or `None` if the node has not started yet or has been killed.
     processes: Vec<Option<NodeProcess>>,
+    /// [`SimulatedProcess::next_deadline`] of each node, or `None` if it may have changed. Most events concern one
+    /// node, and visiting the others for each would take longer than handling it.
+    deadlines: Vec<Option<Time>>,
     /// Declared after `processes`, which must be dropped first: dropping `workers` joins their threads.
     workers: Workers,
 }
@@ -31,7 +34,8 @@ pub(crate) struct Nodes {
 impl Nodes {
     /// Creates `count` nodes, none of which has a process yet.
     pub(crate) fn new(count: usize) -> Nodes {
-        Nodes { processes: (0..count).map(|_| None).collect(), workers: Workers::default() }
+        let processes = (0..count).map(|_| None).collect();
+        Nodes { processes, deadlines: vec![None; count], workers: Workers::default() }
     }
 
     /// Returns the threads that execute nodes in simulated time.
@@ -41,6 +45,7 @@ impl Nodes {
 
     pub(crate) fn add(&mut self, node: NodeId, process: NodeProcess) {
         self.processes[node.index()] = Some(process);
+        self.deadlines[node.index()] = None;
     }
 
     /// Returns whether the node currently has a process.
@@ -53,10 +58,30 @@ impl Nodes {
         (0..).map(NodeId).zip(&self.processes).filter_map(|(node, process)| Some((node, process.as_ref()?)))
     }
 
-    /// Iterates over the nodes that run in simulated time.
-    pub(crate) fn simulated(&mut self) -> impl Iterator<Item = (NodeId, &mut SimulatedProcess)> {
-        let nodes = (0..).map(NodeId).zip(&mut self.processes);
-        nodes.filter_map(|(node, process)| Some((node, process.as_mut()?.simulated()?)))
+    /// Returns the node's process, unless it is dead or runs in real time.
+    pub(crate) fn simulated(&mut self, node: NodeId) -> Option<&mut SimulatedProcess> {
+        self.deadlines[node.index()] = None;
+        self.processes[node.index()].as_mut()?.simulated()
+    }
+
+    /// Returns the next time at which a simulated node may wake or has output, or [`Time::NEVER`].
+    pub(crate) fn next_deadline(&mut self) -> Time {
+        let deadlines = self.deadlines.iter_mut().zip(&mut self.processes).map(|(deadline, process)| {
+            *deadline.get_or_insert_with(|| {
+                let process = process.as_mut().and_then(NodeProcess::simulated);
+                process.map_or(Time::NEVER, |process| process.next_deadline())
+            })
+        });
+        deadlines.fold(Time::NEVER, Time::min)
+    }
+
+    /// Returns the simulated nodes that may wake or have output by `time`.
+    pub(crate) fn due(&self, time: Time) -> Vec<NodeId> {
+        let nodes = (0..).map(NodeId).zip(&self.deadlines);
+        nodes
+            .filter(|(_, deadline)| deadline.is_none_or(|deadline| deadline <= time))
+            .map(|(node, _)| node)
+            .collect()
     }
 
     /// Advances the clock until `next`, or until a node has output or can accept pending input. Returns the
@@ -73,10 +98,10 @@ impl Nodes {
                 Ok(self.wait(timeout.min(MAX_WAIT))?)
             }
             Clock::Simulated(now) => {
-                let node_deadline = self.simulated().map(|(_, process)| process.next_deadline()).min();
-                *now = next.min(node_deadline.unwrap_or(Time::NEVER)).max(*now);
+                *now = next.min(self.next_deadline()).max(*now);
                 let mut ready = Vec::new();
-                for (node, process) in self.simulated() {
+                for node in self.due(*now) {
+                    let Some(process) = self.simulated(node) else { continue };
                     if process.run(*now).map_err(|error| RunError::of_node(names.of(node), error))? {
                         ready.push(node);
                     }
@@ -107,11 +132,12 @@ impl Nodes {
                 let _ = process.signal(Time::ZERO, Signal::KILL);
             }
         }
-        nodes.for_each(|node| self.processes[node.index()] = None);
+        nodes.for_each(|node| (self.processes[node.index()], self.deadlines[node.index()]) = (None, None));
     }
 
     /// Returns the node's process. Panics if it has none.
     pub(crate) fn process(&mut self, node: NodeId) -> &mut NodeProcess {
+        self.deadlines[node.index()] = None;
         self.processes[node.index()].as_mut().expect("only a node that runs is sent messages, or has pipes")
     }
 

@@ -121,8 +121,17 @@ fn from_fields(mut message: Object) -> Result<NodeMessage<'static>, BadLine> {
 
 /// Formats a message for a node's stdin, including the newline.
 pub fn line(id: u64, src: &str, dest: &str, body: &Body) -> String {
-    let (src, dest) = (quoted(src), quoted(dest));
-    format!("{{\"id\":{id},\"src\":{src},\"dest\":{dest},\"body\":{}}}\n", body.0)
+    let mut line = String::with_capacity(64 + body.0.len());
+    line.extend([r#"{"id":"#, itoa::Buffer::new().format(id)]);
+    for (key, name) in [(r#","src":"#, src), (r#","dest":"#, dest)] {
+        if name.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+            line.extend([key, "\"", name, "\""]);
+        } else {
+            line.extend([key, &quoted(name)]);
+        }
+    }
+    line.extend([r#","body":"#, &body.0, "}\n"]);
+    line
 }
 
 impl Payload for Body {

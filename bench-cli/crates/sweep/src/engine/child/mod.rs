@@ -18,6 +18,7 @@ use bench_harness::settings::{Fault, NodeCommand, Settings};
 use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
 use bench_test::process::orphans;
+use bench_test::process::program::PATH_WITHOUT_PYENV;
 use bench_test::runner::DATA_VARIABLE;
 use exit_outcome::RunFiles;
 use phases::PhaseReader;
@@ -45,6 +46,8 @@ impl Engine {
         }
         let mut command = Command::new(&self.program);
         command
+            // Ask pyenv once, and not in each run.
+            .envs(PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)))
             .args(self.arguments(&request.run, &request.node))
             .envs(variables(&request.run, &request.node, &request.directory))
             .envs(orphans::mark(&request.directory))

@@ -2,8 +2,8 @@
 //!
 //! Worker threads execute the programs while the driver processes the run's events in order. The driver
 //! blocks on a node only when the clock reaches the earliest time at which that node could produce output.
-//! Once the network has chosen a node's next message, nothing can overtake it, so the node can handle it
-//! ahead of the clock, in parallel with other nodes. The number of threads does not affect the run.
+//! A node runs ahead of the clock as far as its next messages are certain. It then handles them in a row, with
+//! warm caches, and in parallel with other nodes. Neither that nor the number of threads affects the run.
 
 mod affinity;
 mod timed_program;
@@ -14,11 +14,11 @@ use std::process::{Command, ExitStatus};
 
 use node::Time;
 use rustix::process::Signal;
-use simtime::{Error, Machine, Output, Schedule, Stall, Stream};
+use simtime::{Error, Machine, Schedule, Stall, Stream};
 
 pub(crate) use self::timed_program::StallLog;
 pub use self::timed_program::Start;
-use self::timed_program::{Activity, TimedProgram};
+use self::timed_program::{Activity, Event, TimedProgram};
 use self::workers::Worker;
 pub use self::workers::Workers;
 
@@ -36,13 +36,15 @@ pub fn on_machine<T>(mut attempt: impl FnMut(&Machine) -> T) -> T {
 /// The driver's handle to a program that a worker thread executes in simulated time.
 pub struct SimulatedProcess {
     worker: Worker,
-    /// The program's unread output, each piece with the time at which it becomes readable.
-    outbox: VecDeque<(Time, Output)>,
+    /// The events that the clock has not reached, each with the time at which it becomes visible.
+    events: VecDeque<(Time, Event)>,
+    /// The output that is readable, on stdout and on stderr.
+    readable: [Vec<u8>; 2],
     /// The earliest time at which the program's own timer, or a queued action, can have a visible
     /// effect.
     next_wake: Time,
-    /// The ID of the last message that was delivered early, before the clock reached its due time.
-    given: Option<u64>,
+    /// How many of the network's next deliveries the program already has.
+    delivered_early: usize,
     is_stdout_ignored: bool,
     status: Option<ExitStatus>,
     unread: usize,
@@ -58,8 +60,9 @@ impl SimulatedProcess {
         Ok(SimulatedProcess {
             next_wake: start.at,
             worker: workers.start(command, start)?,
-            outbox: VecDeque::new(),
-            given: None,
+            events: VecDeque::new(),
+            readable: Default::default(),
+            delivered_early: 0,
             is_stdout_ignored: false,
             status: None,
             unread: 0,
@@ -76,7 +79,7 @@ impl SimulatedProcess {
     fn act(
         &mut self,
         first: Time,
-        action: impl FnOnce(&mut TimedProgram) -> Result<Activity, Error> + Send + 'static,
+        action: impl FnOnce(&mut TimedProgram) -> Result<(), Error> + Send + 'static,
     ) {
         self.worker.act(action);
         self.next_wake = self.next_wake.min(first);
@@ -86,34 +89,45 @@ impl SimulatedProcess {
         self.act(self.next_wake, move |program| program.advance(until));
     }
 
-    /// Delivers message `id` before the clock reaches its due time `at`, so that the program can handle it in
-    /// the background. Does nothing if the message has already been delivered.
-    pub fn give(&mut self, at: Time, id: u64, line: impl FnOnce() -> String) {
-        if self.given != Some(id) {
-            self.given = Some(id);
+    /// Returns how many of its next messages [`SimulatedProcess::run_ahead`] has passed to the program.
+    pub(crate) fn delivered_early(&self) -> usize {
+        self.delivered_early
+    }
+
+    /// Returns when the program wakes without further input, or `None` if that is not known yet.
+    pub(crate) fn idle_until(&self) -> Option<Time> {
+        self.worker.is_idle().then_some(self.next_wake)
+    }
+
+    /// Lets the program run up to `until` in the background. `messages` are all that it receives before that,
+    /// apart from those that it already has.
+    pub(crate) fn run_ahead(&mut self, messages: Vec<(Time, Vec<u8>)>, until: Time) {
+        let first = messages.first().map_or(Time::NEVER, |(at, _)| *at).min(self.next_wake);
+        if first <= until {
+            self.delivered_early += messages.len();
+            self.act(first, move |program| {
+                messages.into_iter().for_each(|(at, line)| program.deliver(at, line));
+                program.run_ahead(until)
+            });
+        }
+    }
+
+    /// Writes a message to the program's stdin, unless [`SimulatedProcess::run_ahead`] has delivered it. Returns
+    /// [`SimulatedProcess::unread`].
+    pub(crate) fn write(&mut self, now: Time, line: impl FnOnce() -> String) -> usize {
+        if self.delivered_early > 0 {
+            self.delivered_early -= 1;
+        } else {
             let line = line().into_bytes();
-            self.act(at, move |program| program.deliver(at, line));
-        }
-    }
-
-    /// Lets an idle program run its timers up to `until`. No message may arrive before that time.
-    pub fn advance(&mut self, until: Time) {
-        if self.worker.is_idle() && self.next_wake < until {
-            self.advance_to(until);
-        }
-    }
-
-    /// Writes message `id` to the program's stdin, unless [`SimulatedProcess::give`] already delivered it.
-    /// Returns [`SimulatedProcess::unread`].
-    pub(crate) fn write(&mut self, now: Time, id: u64, line: &str) -> usize {
-        if self.given != Some(id) {
-            let line = line.as_bytes().to_vec();
-            self.act(now, move |program| program.deliver(now, line));
+            self.act(now, move |program| {
+                program.deliver(now, line);
+                program.run_ahead(now)
+            });
         }
         self.unread
     }
 
-    /// Returns the number of unread input bytes, as last reported by the worker thread.
+    /// Returns the number of unread input bytes.
     pub(crate) fn unread(&self) -> usize {
         self.unread
     }
@@ -121,49 +135,50 @@ impl SimulatedProcess {
     /// Returns the next time at which the program may wake or its output becomes readable, or
     /// [`Time::NEVER`].
     pub fn next_deadline(&self) -> Time {
-        self.outbox.front().map_or(Time::NEVER, |(at, _)| *at).min(self.next_wake)
+        self.events.front().map_or(Time::NEVER, |(at, _)| *at).min(self.next_wake)
     }
 
-    /// Runs the program up to `now`. Returns whether it has readable output or may have consumed input.
+    /// Runs the program up to `now`. Returns whether it has written output, consumed input or exited.
     pub fn run(&mut self, now: Time) -> Result<bool, Error> {
-        let wakes = self.next_wake <= now;
-        if wakes {
+        if self.next_wake <= now {
             self.collect()?;
             if self.next_wake <= now {
                 self.advance_to(now);
                 self.collect()?;
             }
         }
-        Ok(wakes || self.outbox.front().is_some_and(|(at, _)| *at <= now))
+        let due = self.events.iter().take_while(|(at, _)| *at <= now).count();
+        for (_, event) in self.events.drain(..due) {
+            match event {
+                Event::Output(output) if output.stream == Stream::Stdout && self.is_stdout_ignored => {}
+                Event::Output(output) => self.readable[output.stream as usize].extend(output.bytes),
+                Event::Unread(bytes) => self.unread = bytes,
+                Event::Exit(status) => self.status = Some(status),
+            }
+        }
+        Ok(due > 0)
     }
 
     /// Blocks until the worker thread has finished all queued actions, and records their results.
     fn collect(&mut self) -> Result<(), Error> {
         while let Some(reply) = self.worker.next_reply() {
-            let Activity { written, next_wake, status, unread } = reply?;
-            let is_read = |output: &Output| !(self.is_stdout_ignored && output.stream == Stream::Stdout);
-            self.outbox.extend(written.into_iter().filter(|(_, output)| is_read(output)));
-            (self.next_wake, self.status, self.unread) = (next_wake, status, unread);
+            let Activity { events, next_wake } = reply?;
+            self.events.extend(events);
+            self.next_wake = next_wake;
         }
         Ok(())
     }
 
-    /// Appends the output on `stream` that is readable at `now` to `into`. Returns false at the end of the
-    /// stream.
-    pub(crate) fn read(&mut self, now: Time, stream: Stream, into: &mut Vec<u8>) -> bool {
-        let is_due = |(at, output): &(Time, Output)| *at <= now && output.stream == stream;
-        for (_, output) in self.outbox.iter().filter(|entry| is_due(entry)) {
-            into.extend_from_slice(&output.bytes);
-        }
-        self.outbox.retain(|entry| !is_due(entry));
-        // Report end of file only once all output is due, so that the other stream's last lines are not lost.
-        self.status.is_none() || self.outbox.iter().any(|(at, output)| output.stream == stream || *at > now)
+    /// Moves the readable output on `stream` to `into`. Returns false at the end of the stream.
+    pub(crate) fn read(&mut self, stream: Stream, into: &mut Vec<u8>) -> bool {
+        into.append(&mut self.readable[stream as usize]);
+        self.status.is_none()
     }
 
     /// Discards the program's pending and future output on stdout.
     pub(crate) fn ignore_stdout(&mut self) {
         self.is_stdout_ignored = true;
-        self.outbox.retain(|(_, output)| output.stream != Stream::Stdout);
+        self.readable[Stream::Stdout as usize].clear();
     }
 
     /// Returns the exit status, or `None` while the program runs.
@@ -180,7 +195,10 @@ impl SimulatedProcess {
 
     /// Queues stalls, each with its index in the scenario.
     pub(crate) fn add_stalls(&mut self, stalls: Vec<(usize, Stall)>) -> Result<(), Error> {
-        self.act(self.next_wake, move |program| Ok(program.add_stalls(stalls)));
+        self.act(self.next_wake, move |program| {
+            program.add_stalls(stalls);
+            Ok(())
+        });
         self.collect()
     }
 

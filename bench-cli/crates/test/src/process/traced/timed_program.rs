@@ -15,7 +15,9 @@ use bench_harness::network::delays::{HostDelays, RecentDeliveries, StageDelays};
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::Noise;
 use node::Time;
-use simtime::{Coverage, Error, Machine, Options, Output, Program, Stall, StallEvent};
+use simtime::{
+    Coverage, Error, Input, Lookahead, Machine, Options, Output, Program, Progress, Stall, StallEvent,
+};
 
 use crate::process::startup;
 
@@ -26,6 +28,12 @@ const HANDLING_TIME: Duration = Duration::from_micros(2);
 /// A message that has waited longer than this is assumed to have queued up while the program was paused.
 const BACKLOG_AGE: Duration = Duration::from_millis(10);
 
+/// A program stops running ahead of the clock after this many bytes of output, so that a flood is noticed in time.
+const MAX_BYTES_AHEAD: usize = 1 << 20;
+
+/// How many timer delays are drawn in advance, and so how many timers can expire in one call of the tracer.
+const TIMER_DELAYS: usize = 8;
+
 /// A simulated program whose input, output and timers are delayed as on a real machine.
 #[derive(Debug)]
 pub(super) struct TimedProgram {
@@ -35,14 +43,26 @@ pub(super) struct TimedProgram {
     now: Time,
     /// Pending input, each message with the time at which the program wakes to read it.
     inbox: VecDeque<(Time, Vec<u8>)>,
+    /// The earliest time at which the program can read a further message.
+    next_input: Time,
     /// The program's next deadline, and the slightly later time at which it actually wakes.
     timer: Option<(Time, Time)>,
     is_paused: bool,
-    /// The time at which the latest output becomes readable. Later output must not become readable before it.
-    last_written: Time,
+    /// The time at which the latest event becomes visible. Later events must not become visible before it.
+    last_event: Time,
+    /// The events that [`TimedProgram::take_activity`] has not returned yet.
+    events: Vec<(Time, Event)>,
+    /// The bytes of output in `events`.
+    output_bytes: usize,
+    reported_unread: usize,
     delays: &'static HostDelays,
     stages: &'static StageDelays,
-    rng: RngStream,
+    /// A stream for each kind of delay, so that they do not depend on how far the program runs ahead.
+    input_rng: RngStream,
+    output_rng: RngStream,
+    timer_rng: RngStream,
+    /// How many nanoseconds after each of its next deadlines the program wakes.
+    timer_delays: Vec<u64>,
     node: NodeId,
     stall_log: StallLog,
 }
@@ -81,17 +101,22 @@ impl StallLog {
     }
 }
 
-/// A program's output and state after it has been advanced.
+/// Something that the driver can observe of a program.
+#[derive(Debug)]
+pub(super) enum Event {
+    Output(Output),
+    /// The number of input bytes that the program has not read, because it is busy or paused, has changed.
+    Unread(usize),
+    Exit(ExitStatus),
+}
+
+/// What a program has done.
 #[derive(Debug)]
 pub(super) struct Activity {
-    /// The new output, each piece with the time at which it becomes readable.
-    pub(super) written: Vec<(Time, Output)>,
+    /// The new events in order, each with the time at which it becomes visible.
+    pub(super) events: Vec<(Time, Event)>,
     /// When the program next wakes without further input, or [`Time::NEVER`].
     pub(super) next_wake: Time,
-    /// The exit status, or `None` while the program runs.
-    pub(super) status: Option<ExitStatus>,
-    /// The number of input bytes that the program has not read, because it is busy or paused.
-    pub(super) unread: usize,
 }
 
 impl TimedProgram {
@@ -123,86 +148,94 @@ impl TimedProgram {
             ready_at,
             now: at,
             inbox: VecDeque::new(),
+            next_input: at,
             timer: Some((ready_at, ready_at)),
             is_paused: false,
-            last_written: at,
+            last_event: at,
+            events: Vec::new(),
+            output_bytes: 0,
+            reported_unread: 0,
             delays,
             stages: delays.stages(Time::ZERO, &RecentDeliveries::default()),
-            rng: RngStream::new(seed, Purpose::Stdin),
+            input_rng: RngStream::new(seed, Purpose::Stdin),
+            output_rng: RngStream::new(seed, Purpose::Stdout),
+            timer_rng: RngStream::new(seed, Purpose::Overshoot),
+            timer_delays: Vec::new(),
             node,
             stall_log,
         })
     }
 
-    /// Delivers a message at `at`, and runs the program until it has handled the message, unless it is
-    /// paused. Messages must be delivered in time order.
-    pub(super) fn deliver(&mut self, at: Time, text: Vec<u8>) -> Result<Activity, Error> {
-        let readable_at = self.stages.stdin.after(at.max(self.ready_at), &mut self.rng);
-        let wakes_at = self.stages.wakeup.after(readable_at, &mut self.rng).max(self.now);
+    /// Queues a message that is delivered at `at`. Messages must come in time order.
+    pub(super) fn deliver(&mut self, at: Time, text: Vec<u8>) {
+        let readable_at = self.stages.stdin.after(at.max(self.ready_at), &mut self.input_rng);
+        let wakes_at = self.stages.wakeup.after(readable_at, &mut self.input_rng).max(self.next_input);
         self.inbox.push_back((wakes_at, text));
-        self.advance(if self.is_paused { at } else { wakes_at })
+        self.next_input = wakes_at + HANDLING_TIME;
+        self.report_unread(at);
     }
 
     /// Runs the program through all messages and timers that are due by `until`, in order.
-    pub(super) fn advance(&mut self, until: Time) -> Result<Activity, Error> {
-        let mut written = Vec::new();
+    pub(super) fn advance(&mut self, until: Time) -> Result<(), Error> {
         while self.next_wake() <= until {
-            self.now = self.now.max(self.next_wake());
-            let readable = self.readable();
-            self.inbox.drain(..readable).for_each(|(_, text)| self.program.write(&text));
-            self.wake(&mut written)?;
-            if readable > 0 {
-                self.now = self.now + HANDLING_TIME;
-            }
+            self.wake(until)?;
         }
-        Ok(self.activity(written))
+        Ok(())
     }
 
-    pub(super) fn activity(&self, written: Vec<(Time, Output)>) -> Activity {
-        Activity {
-            written,
-            next_wake: self.next_wake(),
-            status: self.program.status(),
-            unread: self.inbox.iter().map(|(_, text)| text.len()).sum::<usize>() + self.program.unread(),
+    /// Runs the program through all its messages, and the timers that are due by then or by `until`. Stops early if
+    /// it writes much.
+    pub(super) fn run_ahead(&mut self, until: Time) -> Result<(), Error> {
+        let until = self.inbox.back().map_or(until, |(at, _)| until.max(*at));
+        while self.next_wake() <= until && self.output_bytes < MAX_BYTES_AHEAD {
+            self.wake(until)?;
         }
+        Ok(())
     }
 
-    /// Returns how many messages to write to stdin now: one, or all that queued up during a pause. As with a
-    /// real pipe, a program can tell from such a burst that the messages are old.
-    fn readable(&self) -> usize {
-        let due = self.inbox.partition_point(|(at, _)| *at <= self.now);
+    pub(super) fn take_activity(&mut self) -> Activity {
+        self.output_bytes = 0;
+        Activity { events: std::mem::take(&mut self.events), next_wake: self.next_wake() }
+    }
+
+    /// Writes all messages that queued up during a pause at once. As with a real pipe, a program can tell from such
+    /// a burst that the messages are old. Returns whether there were any.
+    fn write_backlog(&mut self) -> bool {
         let has_waited = self.inbox.front().is_some_and(|(at, _)| *at + BACKLOG_AGE < self.now);
-        if has_waited { due } else { due.min(1) }
+        if has_waited {
+            let due = self.inbox.partition_point(|(at, _)| *at <= self.now);
+            self.inbox.drain(..due).for_each(|(_, text)| self.program.write(&text));
+        }
+        has_waited
     }
 
     /// Pauses or resumes the program at `at`. A resumed program sees the clock jump, and finds its queued
     /// messages.
-    pub(super) fn pause(&mut self, at: Time, is_paused: bool) -> Result<Activity, Error> {
+    pub(super) fn pause(&mut self, at: Time, is_paused: bool) -> Result<(), Error> {
         self.is_paused = is_paused;
         self.now = self.now.max(at);
         self.advance(self.now)
     }
 
     /// Arranges to kill the program after `outputs` more outputs. `None` cancels this.
-    pub(super) fn kill_after(&mut self, outputs: Option<u64>) -> Result<Activity, Error> {
+    pub(super) fn kill_after(&mut self, outputs: Option<u64>) -> Result<(), Error> {
         self.program.kill_after(outputs);
         self.advance(self.now)
     }
 
     /// Makes the program print the stacks of its threads at `at`, if its runtime can.
-    pub(super) fn request_thread_dump(&mut self, at: Time) -> Result<Activity, Error> {
+    pub(super) fn request_thread_dump(&mut self, at: Time) -> Result<(), Error> {
         self.program.request_thread_dump();
         self.timer = Some((at, at));
         self.advance(at)
     }
 
-    pub(super) fn add_stalls(&mut self, stalls: Vec<(usize, Stall)>) -> Activity {
+    pub(super) fn add_stalls(&mut self, stalls: Vec<(usize, Stall)>) {
         stalls.into_iter().for_each(|(index, stall)| self.program.add_stall(index, stall));
-        self.activity(Vec::new())
     }
 
     /// Offsets the wall clock at `at`, and wakes the program, since its timers may have moved.
-    pub(super) fn set_wall_clock_offset(&mut self, at: Time, nanos: i64) -> Result<Activity, Error> {
+    pub(super) fn set_wall_clock_offset(&mut self, at: Time, nanos: i64) -> Result<(), Error> {
         self.program.set_wall_clock_offset(nanos);
         self.timer = Some((at, at));
         self.advance(at)
@@ -216,17 +249,59 @@ impl TimedProgram {
         input.min(self.timer.map_or(Time::NEVER, |(_, at)| at))
     }
 
-    fn wake(&mut self, written: &mut Vec<(Time, Output)>) -> Result<(), Error> {
-        for output in self.program.run(self.now.as_nanos())? {
-            let at = self.stages.stdout.after(Time::from_nanos(output.at), &mut self.rng);
-            self.last_written = self.last_written.max(at);
-            written.push((self.last_written, output));
+    /// Runs the program at [`TimedProgram::next_wake`]. It may go on with what is due by `until`.
+    fn wake(&mut self, until: Time) -> Result<(), Error> {
+        self.now = self.now.max(self.next_wake());
+        self.use_timer_delays(usize::from(self.timer.is_some_and(|(deadline, _)| deadline <= self.now)));
+        let (has_backlog, now) = (self.write_backlog(), self.now);
+        // Overdue messages come one by one, each after the one before has been handled.
+        let is_overdue = self.inbox.get(1).is_some_and(|(at, _)| *at < now + HANDLING_TIME);
+        let ahead = Lookahead {
+            inputs: self.inbox.iter().map(|(at, text)| Input { at: at.as_nanos(), bytes: text }),
+            until: if is_overdue { 0 } else { until.as_nanos() },
+            timer_delays: &self.timer_delays,
+        };
+        let Progress { now: last_wake, inputs, timers, outputs } =
+            self.program.run_ahead(now.as_nanos(), ahead)?;
+        self.now = now.max(Time::from_nanos(last_wake));
+        self.use_timer_delays(timers);
+        let last_input =
+            self.inbox.drain(..inputs.min(self.inbox.len())).next_back().map(|(at, _)| at.max(now));
+        for output in outputs {
+            let at = self.stages.stdout.after(Time::from_nanos(output.at), &mut self.output_rng);
+            self.output_bytes += output.bytes.len();
+            self.report(at, Event::Output(output));
+        }
+        self.report_unread(self.now);
+        if let Some(status) = self.program.status() {
+            self.report(self.now, Event::Exit(status));
         }
         self.program.take_stall_events().into_iter().for_each(|stall| self.stall_log.add(self.node, stall));
-        self.timer = self.program.next_deadline().map(Time::from_nanos).map(|deadline| match self.timer {
-            Some((before, wake)) if before == deadline && wake > self.now => (before, wake),
-            _ => (deadline, self.delays.timer.after(deadline.max(self.now), &mut self.rng)),
-        });
+        let deadline = self.program.next_deadline().map(Time::from_nanos);
+        let delay = Duration::from_nanos(self.timer_delays[0]);
+        self.timer = deadline.map(|deadline| (deadline, deadline.max(self.now) + delay));
+        if has_backlog || last_input == Some(self.now) {
+            self.now = self.now + HANDLING_TIME;
+        }
         Ok(())
+    }
+
+    fn use_timer_delays(&mut self, count: usize) {
+        self.timer_delays.drain(..count.min(self.timer_delays.len()));
+        self.timer_delays.resize_with(TIMER_DELAYS, || self.delays.timer.nanos(&mut self.timer_rng));
+    }
+
+    fn report(&mut self, at: Time, event: Event) {
+        self.last_event = self.last_event.max(at);
+        self.events.push((self.last_event, event));
+    }
+
+    fn report_unread(&mut self, at: Time) {
+        // Unless the program is paused, it has yet to get the messages in the inbox.
+        let held = self.inbox.iter().take_while(|_| self.is_paused);
+        let unread = held.map(|(_, text)| text.len()).sum::<usize>() + self.program.unread();
+        if std::mem::replace(&mut self.reported_unread, unread) != unread {
+            self.report(at, Event::Unread(unread));
+        }
     }
 }

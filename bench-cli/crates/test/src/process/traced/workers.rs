@@ -28,7 +28,7 @@ const DRIVER_SHARE: usize = 2;
 const THREAD_SHARE: usize = 3;
 
 type Reply = Result<Activity, Error>;
-type Action = Box<dyn FnOnce(&mut TimedProgram) -> Reply + Send>;
+type Action = Box<dyn FnOnce(&mut TimedProgram) -> Result<(), Error> + Send>;
 
 enum Job {
     Start(Box<(Command, Start)>, Sender<Reply>),
@@ -52,15 +52,15 @@ impl Executor {
         // Errors from sending a reply are ignored, since they occur only after the run has ended.
         match job {
             Job::Start(arguments, replies) => match TimedProgram::start(arguments.0, arguments.1) {
-                Ok(program) => {
-                    let _ = replies.send(Ok(program.activity(Vec::new())));
+                Ok(mut program) => {
+                    let _ = replies.send(Ok(program.take_activity()));
                     self.programs.insert(id, (program, replies));
                 }
                 Err(error) => drop(replies.send(Err(error))),
             },
             Job::Act(action) => {
                 if let Some((program, replies)) = self.programs.get_mut(&id) {
-                    let _ = replies.send(action(program));
+                    let _ = replies.send(action(program).map(|()| program.take_activity()));
                 }
             }
             // The program is dropped before its reply channel, so a closed channel means that it has exited.
@@ -108,6 +108,11 @@ impl Workers {
         let mut worker = Worker { id, local: Rc::clone(&self.local), remote, replies, pending: 1 };
         worker.submit(Job::Start(Box::new((command, start)), sender));
         worker.next_reply().transpose().map(|_| worker)
+    }
+
+    /// Returns whether any program runs on another thread than the driver's.
+    pub(crate) fn are_several(&self) -> bool {
+        !self.remotes.is_empty()
     }
 
     /// Chooses the thread that will execute program `id`. Returns `None` for the driver's own thread.
@@ -170,7 +175,10 @@ pub(super) struct Worker {
 
 impl Worker {
     /// Queues `action`. [`Worker::next_reply`] returns its result.
-    pub(super) fn act(&mut self, action: impl FnOnce(&mut TimedProgram) -> Reply + Send + 'static) {
+    pub(super) fn act(
+        &mut self,
+        action: impl FnOnce(&mut TimedProgram) -> Result<(), Error> + Send + 'static,
+    ) {
         self.pending += 1;
         self.submit(Job::Act(Box::new(action)));
     }

@@ -3,12 +3,12 @@
 use bench_harness::address::Address;
 use bench_harness::network::Delivery;
 use bench_harness::services::Served;
-use bench_harness::settings::Fault;
 use node::Time;
 
 use super::Driver;
 use crate::runner::error::RunError;
 use crate::wire::message;
+use crate::wire::names::AddressBook;
 use crate::wire::protocol_error::shortened;
 
 /// Deliveries to a node are paused when it has more than this many unread bytes of input.
@@ -23,12 +23,13 @@ impl Driver<'_> {
             if due > sent {
                 self.lateness.push(self.now().saturating_since(due));
             }
-            let line = message::line(id, &self.names.name(src), self.names.of(dest), &payload);
+            let line = |names: &AddressBook| message::line(id, &names.name(src), names.of(dest), &payload);
             if self.log.verbosity.receives {
-                self.log.line(&format!(":recv {}", shortened(line.trim_end())))?;
+                self.log.line(&format!(":recv {}", shortened(line(&self.names).trim_end())))?;
             }
+            self.run_ahead_with(dest, now, line);
             // Writes never block, so one node's full pipe does not delay messages to the others.
-            if self.nodes.process(dest).send(now, id, &line) > MAX_UNREAD_BYTES {
+            if self.nodes.process(dest).send(now, || line(&self.names)) > MAX_UNREAD_BYTES {
                 self.run.pause(dest);
             }
             self.flood.count_received(dest);
@@ -52,26 +53,5 @@ impl Driver<'_> {
             self.check_signals()?;
         }
         Ok(())
-    }
-
-    /// Lets simulated nodes run ahead of the clock, so that they work in parallel.
-    ///
-    /// Each node gets its next message early, or else runs its timers up to the earliest time at which a
-    /// message could arrive. Does nothing if nodes may be killed or paused, since work cannot be undone.
-    pub(super) fn run_ahead(&mut self) {
-        let faults = self.spec.settings.nemesis.faults;
-        let may_be_stopped =
-            faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
-        if may_be_stopped || self.control.scenario.is_some() || !self.is_parallel() {
-            return;
-        }
-        let quiet_until = self.run.quiet_until(self.clock.now());
-        for (node, process) in self.nodes.simulated() {
-            match self.run.next_delivery(node) {
-                Some((at, id, src, payload)) => process
-                    .give(at, id, || message::line(id, &self.names.name(src), self.names.of(node), payload)),
-                None => process.advance(quiet_until),
-            }
-        }
     }
 }

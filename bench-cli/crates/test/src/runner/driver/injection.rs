@@ -94,7 +94,7 @@ impl Driver<'_> {
         node: NodeId,
         action: impl FnOnce(&mut SimulatedProcess) -> Result<(), simtime::Error>,
     ) -> Result<(), RunError> {
-        let Some((_, process)) = self.nodes.simulated().find(|(other, _)| *other == node) else {
+        let Some(process) = self.nodes.simulated(node) else {
             return Ok(());
         };
         action(process).map_err(|error| RunError::of_node(self.names.of(node), error))

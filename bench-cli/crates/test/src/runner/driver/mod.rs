@@ -2,11 +2,12 @@
 //! sets.
 //!
 //! [`lifecycle`] starts and stops processes, [`delivery`] writes to them, [`node_output`] reads from them,
-//! and [`injection`] arms crash points, stalls and clock jumps.
+//! [`lookahead`] lets them run ahead of the clock, and [`injection`] arms crash points, stalls and clock jumps.
 
 mod delivery;
 mod injection;
 mod lifecycle;
+mod lookahead;
 mod node_output;
 mod thread_dump;
 
@@ -33,7 +34,7 @@ use super::nodes::Nodes;
 use super::signals::CaughtSignals;
 use super::{TestConfig, message_storm};
 use crate::process::output_tail::OutputTail;
-use crate::process::traced::StallLog;
+use crate::process::traced::{SimulatedProcess, StallLog};
 use crate::store::Store;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
@@ -155,6 +156,8 @@ struct Driver<'a> {
     wall_clock_offsets: Vec<Option<i64>>,
     control: RunControl,
     stall_log: StallLog,
+    /// When other threads next get the work that is due soon.
+    next_head_start: Time,
     /// For each delayed message, how long after its due time it was delivered.
     lateness: Vec<Duration>,
     journal: Journal,
@@ -176,6 +179,7 @@ impl<'a> Driver<'a> {
         let bin = std::fs::canonicalize(&spec.node.bin)
             .map_err(|error| RunError::Launch { bin: spec.node.bin.clone(), error })?;
         let mut run = Run::new(spec.settings.clone(), spec.names.clone(), spec.seed);
+        run.enable_lookahead();
         if let Some(max) = spec.max_operations {
             run.limit_operations(max);
         }
@@ -196,6 +200,7 @@ impl<'a> Driver<'a> {
             wall_clock_offsets: vec![None; count],
             control: RunControl::default(),
             stall_log: StallLog::default(),
+            next_head_start: Time::ZERO,
             lateness: Vec::new(),
             // Record the nodes' stderr for the run's HTML page, unless the run is part of a sweep.
             journal: Journal::new(!crate::process::orphans::is_marked()),
@@ -225,7 +230,9 @@ impl<'a> Driver<'a> {
                 self.nodes.add(node, process);
             }
             if self.is_parallel() {
-                self.nodes.simulated().for_each(|(_, process)| process.begin());
+                self.names.nodes().for_each(|node| {
+                    self.nodes.simulated(node).into_iter().for_each(SimulatedProcess::begin)
+                });
             }
         }
         let mut launches = std::mem::take(&mut self.launches).into_iter().peekable();
@@ -273,8 +280,9 @@ impl<'a> Driver<'a> {
     /// Waits until the harness's next deadline or `limit` is reached, or until a node's pipe is ready. Then
     /// flushes the input and reads the output of each ready node. May return early in real time.
     fn wait(&mut self, limit: Time) -> Result<(), RunError> {
-        self.run_ahead();
-        let ready = self.nodes.advance(&mut self.clock, self.run.next_deadline().min(limit), &self.names)?;
+        let next = self.run.next_deadline().min(limit);
+        self.run_ahead(next);
+        let ready = self.nodes.advance(&mut self.clock, next, &self.names)?;
         self.check_signals()?;
         if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
             return Err(RunError::Limit { what: "the run has reached its deadline".to_owned() });
@@ -289,7 +297,7 @@ impl<'a> Driver<'a> {
                 busiest,
             )?;
         }
-        for node in ready {
+        for &node in &ready {
             if self.nodes.process(node).flush() == 0 {
                 self.run.resume(self.now(), node);
             }
@@ -297,7 +305,9 @@ impl<'a> Driver<'a> {
             self.read_stderr(node)?;
             self.check_signals()?;
         }
-        self.check_alive(self.nodes.unread())
+        // In simulated time, a node is ready when it exits.
+        let exited = if let Clock::Real(_) = self.clock { self.nodes.unread() } else { ready };
+        self.check_alive(exited)
     }
 
     /// Fails if SIGINT, SIGTERM or SIGHUP has been caught.

@@ -15,7 +15,7 @@ use crate::wire::protocol_error::{ProtocolError, shortened};
 impl Driver<'_> {
     pub(super) fn read_stdout(&mut self, node: NodeId) -> Result<(), RunError> {
         let now = self.now();
-        for line in self.nodes.process(node).read_stdout(now) {
+        for line in self.nodes.process(node).read_stdout() {
             if let Some(refused) = self.handle_line(now, node, &line)? {
                 self.log.refuse(self.names.of(node), &refused)?;
                 self.journal.stop_reading();
@@ -35,7 +35,7 @@ impl Driver<'_> {
     }
 
     pub(super) fn read_stderr(&mut self, node: NodeId) -> Result<(), RunError> {
-        let (write, lines) = self.nodes.process(node).read_stderr(self.clock.now())?;
+        let (write, lines) = self.nodes.process(node).read_stderr()?;
         self.flood.count_stderr(&self.names, node, &lines)?;
         self.journal.log(node, self.clock.now(), &lines);
         if self.log.verbosity.stderr && write == LogWrite::Complete {

@@ -46,8 +46,8 @@ impl Driver<'_> {
             }
             let before = lines.len();
             // Go writes its dump to stderr, and the JVM to stdout.
-            lines.extend(process.read_stderr(now).map(|(_, lines)| lines).unwrap_or_default());
-            lines.extend(process.log_stdout(now));
+            lines.extend(process.read_stderr().map(|(_, lines)| lines).unwrap_or_default());
+            lines.extend(process.log_stdout());
             if before > 0 && lines.len() == before {
                 break;
             }
