@@ -3,7 +3,6 @@
 use std::io;
 use std::sync::Arc;
 
-use bench_harness::settings::Fault;
 use rustix::fs::statvfs;
 use tempfile::TempDir;
 
@@ -82,10 +81,7 @@ impl Session<'_> {
         let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
         let mut failure = Failure::from_candidate(candidate, &case, &run);
         // A node that answers late after a pause is not read any further, through no fault of its own.
-        let has_pauses =
-            candidate.scenario.is_none() && candidate.trial.settings.nemesis.faults.contains(Fault::Pause);
-        failure
-            .take_if(|_| has_pauses && run.result.as_ref().is_ok_and(|result| !result.journal.is_complete()));
+        failure.take_if(|_| run.result.as_ref().is_ok_and(|result| result.journal.has_only_excused_gaps()));
         // If the trial's latency is higher than the node is required to tolerate, ignore failures that may
         // only mean that the run ended too soon.
         let is_slower = candidate.trial.settings.latency.mean > self.search.settings.latency.mean;

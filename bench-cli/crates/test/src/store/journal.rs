@@ -27,6 +27,8 @@ pub struct Journal {
     bytes: usize,
     /// Whether messages are missing because a protocol error stopped the reading of a node's stdout.
     has_gaps: bool,
+    /// Whether messages are missing because a paused node answered late, which also stops the reading.
+    has_excused_gaps: bool,
     logs: Vec<LogLine>,
     /// How many more bytes of stderr may be recorded.
     log_room: usize,
@@ -164,9 +166,19 @@ impl Journal {
         self.has_gaps = true;
     }
 
+    /// Like [`Journal::stop_reading`], for a node that is not to blame.
+    pub(crate) fn stop_reading_after_pause(&mut self) {
+        self.has_excused_gaps = true;
+    }
+
+    /// Returns whether a node is no longer read, and a pause is the only reason.
+    pub(crate) fn has_only_excused_gaps(&self) -> bool {
+        self.has_excused_gaps && !self.has_gaps
+    }
+
     /// Returns whether the journal has every message of the run.
     pub fn is_complete(&self) -> bool {
-        self.bytes <= MAX_BYTES && !self.has_gaps
+        self.bytes <= MAX_BYTES && !self.has_gaps && !self.has_excused_gaps
     }
 
     /// Iterates over the messages that contain all `values`, in the order sent. Two values are taken as a key
@@ -352,6 +364,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_pause_does_not_excuse_another_protocol_error() {
+        let mut journal = Journal::default();
+        assert!(journal.is_complete() && !journal.has_only_excused_gaps());
+        journal.stop_reading_after_pause();
+        assert!(!journal.is_complete() && journal.has_only_excused_gaps());
+        journal.stop_reading();
+        assert!(!journal.has_only_excused_gaps());
+    }
 
     /// Records a message from node `src`, sent and delivered at `now`, with an optional service reply.
     fn note(journal: &mut Journal, now: u64, src: u32, dest: Address, body: &Json, reply: Option<Json>) {

@@ -18,7 +18,10 @@ impl Driver<'_> {
         for line in self.nodes.process(node).read_stdout() {
             if let Some(refused) = self.handle_line(now, node, &line)? {
                 self.log.refuse(self.names.of(node), &refused)?;
-                self.journal.stop_reading();
+                match refused {
+                    ProtocolError::Resumed(..) => self.journal.stop_reading_after_pause(),
+                    _ => self.journal.stop_reading(),
+                }
                 self.nodes.process(node).stop_reading(refused);
                 self.run.handle_unread(node);
                 break;
