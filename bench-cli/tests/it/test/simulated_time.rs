@@ -88,6 +88,29 @@ fn running_ahead_does_not_change_a_run() {
 }
 
 #[test]
+fn a_crash_right_after_the_last_reply_is_reported() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let script = r#"#!/usr/bin/env python3
+import json, sys
+for message in map(json.loads, sys.stdin):
+    kind = message["body"]["type"]
+    body = {"type": kind + "_ok", "in_reply_to": message["body"]["msg_id"]}
+    body.update({"messages": []} if kind == "read" else {})
+    print(json.dumps({"src": "n0", "dest": message["src"], "body": body}), flush=True)
+    assert kind != "read", "last words"
+"#;
+    program(&folder.path().join("node"), script);
+    for seed in 1..=5 {
+        let flags = format!("-w broadcast --node-count 1 --rate 0 --time-limit 1 --seed {seed}");
+        let said = stdout(&test(folder.path(), &folder.path().join("node"), &flags));
+        assert!(said.contains("crashed with exit status 1") && said.contains("last words"), "{said}");
+    }
+}
+
+#[test]
 fn a_duplicate_right_after_its_original_arrives() {
     let folder = tempfile::tempdir().expect("a folder");
     let wrapper = folder.path().join("wrapper");

@@ -148,15 +148,26 @@ impl SimulatedProcess {
             }
         }
         let due = self.events.iter().take_while(|(at, _)| *at <= now).count();
-        for (_, event) in self.events.drain(..due) {
+        self.apply_events(due);
+        Ok(due > 0)
+    }
+
+    /// Makes the exit of a program visible at once, if it happened by `now`. For the end of a run.
+    pub(crate) fn reveal_exit(&mut self, now: Time) {
+        if self.events.iter().any(|(_, event)| matches!(event, Event::Exit(at, _) if *at <= now)) {
+            self.apply_events(self.events.len());
+        }
+    }
+
+    fn apply_events(&mut self, count: usize) {
+        for (_, event) in self.events.drain(..count) {
             match event {
                 Event::Output(output) if output.stream == Stream::Stdout && self.is_stdout_ignored => {}
                 Event::Output(output) => self.readable[output.stream as usize].extend(output.bytes),
                 Event::Unread(bytes) => self.unread = bytes,
-                Event::Exit(status) => self.status = Some(status),
+                Event::Exit(_, status) => self.status = Some(status),
             }
         }
-        Ok(due > 0)
     }
 
     /// Blocks until the worker thread has finished all queued actions, and records their results.

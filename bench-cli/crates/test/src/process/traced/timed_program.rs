@@ -107,7 +107,8 @@ pub(super) enum Event {
     Output(Output),
     /// The number of input bytes that the program has not read, because it is busy or paused, has changed.
     Unread(usize),
-    Exit(ExitStatus),
+    /// The program exited at this time. The event comes later, after its last output.
+    Exit(Time, ExitStatus),
 }
 
 /// What a program has done.
@@ -274,7 +275,7 @@ impl TimedProgram {
         }
         self.report_unread(self.now);
         if let Some(status) = self.program.status() {
-            self.report(self.now, Event::Exit(status));
+            self.report(self.now, Event::Exit(self.now, status));
         }
         self.program.take_stall_events().into_iter().for_each(|stall| self.stall_log.add(self.node, stall));
         let deadline = self.program.next_deadline().map(Time::from_nanos);

@@ -273,6 +273,12 @@ impl<'a> Driver<'a> {
         }
         // Report nodes that crashed just before the end. Nodes killed by the nemesis have no process.
         let started: Vec<NodeId> = self.nodes.started().map(|(node, _)| node).collect();
+        let now = self.now();
+        for &node in &started {
+            if let Some(process) = self.nodes.simulated(node) {
+                process.reveal_exit(now);
+            }
+        }
         self.check_alive(started)?;
         Ok(set_up.unwrap_or_default())
     }
