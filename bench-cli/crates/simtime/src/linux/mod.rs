@@ -4,6 +4,7 @@ mod arch;
 mod breakpoints;
 mod clock;
 mod descriptor;
+mod executable_cache;
 mod filter;
 mod image;
 mod kernel;

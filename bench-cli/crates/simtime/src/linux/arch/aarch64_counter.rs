@@ -3,10 +3,7 @@
 //! Since Linux 6.12, a read can be made to raise SIGSEGV. On older kernels, each read in the executable is
 //! replaced by a breakpoint, and shared libraries see the real counter.
 
-use std::collections::HashMap;
 use std::fs::File;
-use std::os::unix::fs::MetadataExt as _;
-use std::sync::{LazyLock, Mutex, PoisonError};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -14,6 +11,7 @@ use nix::unistd::Pid;
 use object::{Object as _, ObjectSection as _, ReadCache};
 
 use crate::platform::clock::SECOND;
+use crate::platform::executable_cache::ExecutableCache;
 use crate::platform::memory::Memory;
 use crate::platform::procfs;
 
@@ -71,14 +69,10 @@ type Patches = Vec<(u64, [u8; 4])>;
 
 /// Replaces the reads in the executable of a process that has just called `execve`.
 pub fn trap_counter_reads(pid: Pid) -> nix::Result<()> {
-    /// Device, inode number and change time.
-    type Version = (u64, u64, i64, i64);
-    static CACHE: LazyLock<Mutex<HashMap<Version, Patches>>> = LazyLock::new(Mutex::default);
-    let file = File::open(format!("/proc/{pid}/exe")).map_err(|_| Errno::EACCES)?;
-    let metadata = file.metadata().map_err(|_| Errno::EACCES)?;
-    let version = (metadata.dev(), metadata.ino(), metadata.ctime(), metadata.ctime_nsec());
-    let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-    let patches = cache.entry(version).or_insert_with(|| find_reads(file).unwrap_or_default());
+    static CACHE: ExecutableCache<Patches> = ExecutableCache::new();
+    let patches =
+        CACHE.get_or_parse(format!("/proc/{pid}/exe").as_ref(), |file| find_reads(file).unwrap_or_default());
+    let patches = patches.map_err(|_| Errno::EACCES)?;
     let entry = procfs::auxiliary_vector(pid)(libc::AT_ENTRY).ok_or(Errno::ESRCH)?;
     Memory(pid)
         .patch_code(patches.iter().map(|(offset, code)| (entry.wrapping_add(*offset), &code[..])).collect())

@@ -1,7 +1,7 @@
 //! Connects a Go process to the [system call buffer](crate::platform::syscall_buffer).
 //!
-//! Since 1.19, Go makes all reads, writes and waits in a few small functions. Hooking those catches every use of the standard
-//! streams, unless the program has C code.
+//! Since 1.19, Go makes all reads, writes and waits in a few small functions. Hooking those catches every use of
+//! the standard streams, unless the program has C code.
 
 use nix::unistd::Pid;
 

@@ -52,7 +52,7 @@ const ENVIRONMENT: [(&str, &str); 3] = [
     ("ERL_AFLAGS", "+sbwt none +sbwtdcpu none +sbwtdio none"),
 ];
 
-/// Adds the variables of [`ENVIRONMENT`] that the user has not set.
+/// Adds the variables of [`ENVIRONMENT`], and `GODEBUG` for [`STACK_SIZE`], unless the user has set them.
 pub fn set_environment(command: &mut Command, has_stalls: bool) {
     // Each garbage collection would otherwise replace `STACK_SIZE`.
     let has_stack_size =

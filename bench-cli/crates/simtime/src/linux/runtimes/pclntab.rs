@@ -1,15 +1,15 @@
 //! Finds functions and lines in `.gopclntab`, the table that Go executables keep even when they are stripped.
 
-use std::collections::HashMap;
 use std::ffi::CStr;
 use std::fs::File;
 use std::ops::Range;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::Arc;
 
 use gimli::{EndianSlice, LittleEndian, Reader as _};
 use object::{Object as _, ObjectSection as _, ObjectSymbol as _, ReadCache};
+
+use crate::platform::executable_cache::ExecutableCache;
 
 /// The magic numbers of the formats of Go 1.18 and 1.20.
 const MAGICS: [u32; 2] = [0xffff_fff0, 0xffff_fff1];
@@ -51,19 +51,11 @@ pub struct Functions {
     pub starting_stack_size: Option<u64>,
 }
 
-/// Identifies one version of an executable: device, inode number, and change time in seconds and nanoseconds.
-type Version = (u64, u64, i64, i64);
-
 impl Functions {
-    /// Finds the runtime's functions in a Go executable. Cached, since all nodes usually run the same one.
+    /// Finds the runtime's functions in a Go executable.
     pub fn from_executable(path: &Path) -> Option<Arc<Functions>> {
-        static CACHE: LazyLock<Mutex<HashMap<Version, Option<Arc<Functions>>>>> =
-            LazyLock::new(Mutex::default);
-        let file = File::open(path).ok()?;
-        let metadata = file.metadata().ok()?;
-        let version = (metadata.dev(), metadata.ino(), metadata.ctime(), metadata.ctime_nsec());
-        let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-        cache.entry(version).or_insert_with(|| parse(file).map(Arc::new)).clone()
+        static CACHE: ExecutableCache<Option<Arc<Functions>>> = ExecutableCache::new();
+        CACHE.get_or_parse(path, |file| parse(file).map(Arc::new)).ok()?
     }
 }
 
