@@ -5,5 +5,7 @@
 mod release_0feea638;
 #[rustfmt::skip]
 mod release_625f5d9;
+#[rustfmt::skip]
+mod release_6c873d1b;
 mod types;
 mod wrappers;

@@ -19,7 +19,7 @@ fn a_project_that_only_tests_its_node_builds_few_crates_and_keeps_its_allocator(
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let place = Place::new();
     let package = "[package]\nname = 'small'\nedition = '2024'\n[lib]\npath = 'lib.rs'";
-    let dependency = format!("bench-test = {{ path = {:?} }}", root.join("bench-cli/crates/test"));
+    let dependency = format!("bench-test = {{ path = {:?} }}", root.join("bench-cli/crates/bench-test"));
     fs::write(place.path("Cargo.toml"), format!("{package}\n[dependencies]\n{dependency}")).unwrap();
     fs::copy(root.join("Cargo.lock"), place.path("Cargo.lock")).unwrap();
     let mut cargo = Command::new(env!("CARGO"));

@@ -93,7 +93,7 @@ fn the_manual_has_a_row_for_each_anomaly() {
         let name = expected.split(':').next().unwrap_or_default();
         assert!(documented.lines().any(|line| line.starts_with('|') && line.contains(name)), "{run}: {name}");
     }
-    let words = include_str!("../../../crates/harness/data/anomaly-texts.txt");
+    let words = include_str!("../../../crates/bench-harness/data/anomaly-texts.txt");
     for headline in words.split("\n\n").filter_map(|words| words.lines().nth(1)) {
         let name = headline.split(':').next().unwrap_or_default();
         assert!(documented.contains(name), "{name}");
