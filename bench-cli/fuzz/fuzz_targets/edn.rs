@@ -17,7 +17,7 @@ fn compare_readers(text: &str) {
         return;
     }
     let expected = match bench_harness::edn::parse(text) {
-        Ok(value) => results::figures(&value, WorkloadKind::Broadcast),
+        Ok(value) => results::metrics(&value, WorkloadKind::Broadcast),
         // Only the history reader counts tags towards the depth limit.
         Err(error) if error.problem.starts_with("nested more than") => return,
         Err(error) => Err(error.to_string()),

@@ -1,6 +1,6 @@
 //! `bench-cli check`: checks a recorded history as Maelstrom does.
 
-use bench_test::options::test_args::BAD_ARGUMENTS_STATUS;
+use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 use bench_test::store::recorded::RecordedRun;
 use std::fs;
 use std::path::PathBuf;
@@ -84,10 +84,11 @@ pub(super) fn check(
         Some(crash) => results::of_broken_run(history, &report, crash),
     };
     on_results(&results)?;
-    let write_page = |validity, stories: &[Counterexample], problems: &str| {
+    let write_page = |validity, counterexamples: &[Counterexample], problems: &str| {
         let Some(path) = &args.page else { return Ok(()) };
         let title = format!("{} in {}", history.workload(), args.history.display());
-        let page = RunPage { title: &title, validity, history, stories, sent: None, problems };
+        let page =
+            RunPage { title: &title, validity, history, stories: counterexamples, sent: None, problems };
         fs::write(path, page.html()).with_context(|| format!("cannot write {}", path.display()))
     };
     if let Some(crash) = &run.crash {
@@ -96,11 +97,11 @@ pub(super) fn check(
         write_page(Validity::Invalid, &[], crash)?;
         return Ok(Validity::Invalid.exit_status());
     }
-    let mut stories = report.workload.stories.clone();
-    if stories.is_empty() {
-        stories = checker::never_successful(history, &report.stats);
+    let mut counterexamples = report.workload.stories.clone();
+    if counterexamples.is_empty() {
+        counterexamples = checker::never_successful(history, &report.stats);
     }
-    let explained = explain::text(history, &stories, None);
+    let explained = explain::text(history, &counterexamples, None);
     if !explained.is_empty() {
         errln!("\n{explained}");
     }
@@ -115,6 +116,6 @@ pub(super) fn check(
     if let Some(overlooked) = overlooked {
         errln!("\n{overlooked}");
     }
-    write_page(report.validity(), &stories, overlooked.unwrap_or_default())?;
+    write_page(report.validity(), &counterexamples, overlooked.unwrap_or_default())?;
     Ok(report.validity().exit_status())
 }

@@ -92,7 +92,7 @@ fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
 /// `node`, which have separate parsers.
 fn program() -> clap::Command {
     let own_parser = |command: &clap::Command| match command.get_name() {
-        "test" => Some(bench_test::options::test_args::TestArgs::command().name("test")),
+        "test" => Some(bench_test::flags::test_args::TestArgs::command().name("test")),
         "node" => Some(node::command::command().name("node")),
         _ => None,
     };
@@ -112,7 +112,7 @@ fn program() -> clap::Command {
 /// time because a sweep starts `test` for every run.
 pub(super) fn command(name: &str) -> Option<clap::Command> {
     match name {
-        "test" => Some(bench_test::options::test_args::TestArgs::command()),
+        "test" => Some(bench_test::flags::test_args::TestArgs::command()),
         _ => Cli::command().find_subcommand(name).cloned(),
     }
 }

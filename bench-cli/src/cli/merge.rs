@@ -14,7 +14,7 @@ use bench_test::options::shell;
 use bench_test::{errln, outln};
 use clap::Args;
 
-use super::flags::display::{Extent, FormatArgs};
+use super::flags::display::{Extent, FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::output;
 use super::output::{artifacts, invocation};
@@ -47,6 +47,8 @@ pub struct MergeArgs {
     #[command(flatten)]
     formats: FormatArgs,
     #[command(flatten)]
+    plots: PlotsArgs,
+    #[command(flatten)]
     limits: LimitArgs,
 }
 
@@ -71,7 +73,14 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
         );
     }
     let sweep = &merged.sweep;
-    output::write_reports(sweep, out, Extent::from_verbose(args.verbose), &args.limits, &args.formats)?;
+    output::write_reports(
+        sweep,
+        out,
+        Extent::from_verbose(args.verbose),
+        &args.limits,
+        &args.formats,
+        args.plots.plots(),
+    )?;
     let all = count(sweep.planned, "run");
     outln!("merged {}: {} of {all}", count(shards.len(), "shard"), sweep.records.len());
     if merged.doubled > 0 {

@@ -32,7 +32,7 @@ pub mod test;
 pub mod tune;
 mod usage;
 
-use bench_test::options::test_args::HELP_WIDTH;
+use bench_test::flags::test_args::HELP_WIDTH;
 use std::process::ExitCode;
 
 use bench_sweep::engine::programs;
@@ -45,7 +45,7 @@ use clap::{Parser, Subcommand};
 pub use self::flags::limits;
 use self::output::invocation;
 #[doc(hidden)]
-pub use bench_test::options::settings_args as settings;
+pub use bench_test::flags::settings_args as settings;
 
 /// Test nodes as Maelstrom does, and find the best values of their parameters
 #[derive(Debug, Parser)]

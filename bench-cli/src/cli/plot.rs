@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
+use bench_harness::results::Plots;
 use bench_report::plot::page::Page;
 use bench_report::plot::rename::{self, Rename};
 use bench_report::plot::{Content, Recommended, page};
@@ -146,7 +147,7 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
             outln!("drew {}", file.display());
         }
         None if args.paper.given() => draw_figures(content, &outputs)?,
-        None => write_all(sweep, &outputs, &args.formats)?,
+        None => write_all(sweep, &outputs, &args.formats, Plots::Drawn)?,
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -15,8 +15,8 @@ use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::engine::in_process::{SimulatedRun, Storage};
 use bench_sweep::record::StableLatencies;
 use bench_sweep::spec::parameter::strategy;
+use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::options::durations::{DefaultUnit, parse_duration};
-use bench_test::options::settings_args::SettingsArgs;
 use bench_test::output::wrap;
 use bench_test::page::{FILE, RunPage, Traffic};
 use bench_test::{out, outln};
@@ -140,13 +140,13 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
 /// Summarizes the run's verdict and metrics in a few lines.
 fn summary(case: &Case, finished: &SimulatedRun) -> String {
     let Case { settings, config, seed, .. } = case;
-    let figures = finished.figures();
+    let metrics = finished.metrics();
     let mut lines = vec![format!(
         "{}, batch timeout {} ms, {}, seed {seed}: {}",
         config.strategy.name(),
         config.batch_timeout.as_millis(),
         count(settings.node_count, "node"),
-        match figures.validity {
+        match metrics.validity {
             Validity::Valid => "valid",
             Validity::Invalid => "invalid",
             Validity::Unknown => "unknown",
@@ -155,10 +155,10 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
     let number = |ratio: Option<f64>| ratio.map_or_else(|| "no".to_owned(), |ratio| format!("{ratio:.2}"));
     lines.push(format!(
         "  messages        {} per operation between nodes, {} with clients",
-        number(figures.msgs_per_op),
-        number(figures.msgs_per_op_all)
+        number(metrics.msgs_per_op),
+        number(metrics.msgs_per_op_all)
     ));
-    lines.push(match figures.stable {
+    lines.push(match metrics.stable {
         Some(StableLatencies { p50, p95, p99, max, .. }) => {
             let [p50, p95, p99, max] = [p50, p95, p99, max].map(|latency| latency.as_millis());
             format!("  stable latency  median {p50} ms, p95 {p95} ms, p99 {p99} ms, max {max} ms")
@@ -167,11 +167,11 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
     });
     lines.push(format!(
         "  operations      {}, {} failed for certain, {} with unknown outcome",
-        figures.operations, figures.fail_count, figures.info_count
+        metrics.operations, metrics.fail_count, metrics.info_count
     ));
     lines.push(format!(
         "  values          {} broadcast, {} stable, {} lost, {} never read",
-        figures.attempt_count, figures.stable_count, figures.lost_count, figures.never_read_count
+        metrics.attempt_count, metrics.stable_count, metrics.lost_count, metrics.never_read_count
     ));
     let missing = checker::missing_values(&finished.history, settings.client_count(), settings.node_count);
     let missing =

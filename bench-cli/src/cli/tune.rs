@@ -20,18 +20,19 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
+use bench_test::flags::settings_args;
+use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::options::list::Choice;
-use bench_test::options::settings_args::SettingsArgs;
+use bench_test::options::usage;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
-use bench_test::options::{settings_args, usage};
 use bench_test::output::wrap;
 use bench_test::{errln, out, outln};
 use clap::Args;
 
 use super::flags::description::{DescriptionArgs, strategies_help, timeouts_help};
-use super::flags::display::{Extent, FormatArgs};
+use super::flags::display::{Extent, FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::flags::{description, limits};
@@ -106,6 +107,8 @@ pub struct TuneArgs {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
+    plots: PlotsArgs,
+    #[command(flatten)]
     limits: LimitArgs,
     #[command(flatten)]
     settings: SettingsArgs,
@@ -175,7 +178,14 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    output::write_reports(&found.searched, &directory, Extent::Files, &args.limits, &FormatArgs::default())?;
+    output::write_reports(
+        &found.searched,
+        &directory,
+        Extent::Files,
+        &args.limits,
+        &FormatArgs::default(),
+        args.plots.plots(),
+    )?;
     print_tally(&found, given.as_ref());
     Ok(print_answer(&found, &spec, &directory))
 }
@@ -358,7 +368,8 @@ fn print_near_miss(
     searched: &SweepSpec,
     spec: &TuneSpec,
 ) {
-    let score = |one: &Assessed| one.figure(spec.minimize).map_or(f64::INFINITY, |predicted| predicted.mean);
+    let score =
+        |one: &Assessed| one.predicted(spec.minimize).map_or(f64::INFINITY, |predicted| predicted.mean);
     let is_near_miss = |one: &&Assessed| {
         one.verdict == Verdict::Unclear
             && one.runs > 1

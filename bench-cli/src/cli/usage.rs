@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use bench_test::errln;
 use bench_test::options::shell;
 use bench_test::options::usage::UsageError;
-use bench_test::process::program::{build_instead, is_executable, on_path};
+use bench_test::program::{build_instead, is_executable, on_path};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 

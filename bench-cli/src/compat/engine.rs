@@ -28,7 +28,7 @@ pub mod simulated {
         use bench_sweep::record::Metrics;
 
         pub fn of(finished: &SimulatedRun) -> Metrics {
-            finished.figures()
+            finished.metrics()
         }
     }
 }

@@ -1,17 +1,21 @@
 //! `bench_cli::runner` of earlier releases.
 
+pub use bench_test::config::Verbosity;
+pub use bench_test::config::{CrashPoint as OutputKill, DATA_VARIABLE, TestConfig as Spec};
+pub use bench_test::error::RunError;
 pub use bench_test::explain::failures::unanswered;
 pub use bench_test::explain::retries::PrematureRetries as HastyResends;
 pub use bench_test::options::engine::ClockKind;
-pub use bench_test::process::output_tail::OutputTail;
+pub use bench_test::output_tail::OutputTail;
 pub use bench_test::runner::{
-    CaughtSignals, CrashPoint as OutputKill, DATA_VARIABLE, FAILED_STATUS, Lateness, METRICS_FILE, RunError,
-    TestConfig as Spec, TestResult as Finished, TestResult as TestedRun, run,
+    FAILED_STATUS, Lateness, TestResult as Finished, TestResult as TestedRun, run,
     run_without_fallback as run_as_specified,
 };
+pub use bench_test::signals::CaughtSignals;
+pub use bench_test::store::METRICS_FILE;
 pub use bench_test::store::abort::{AbortReason as Broken, on_one_line};
 pub use bench_test::store::journal::Journal;
-pub use bench_test::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS, Verbosity};
+pub use bench_test::store::log::{OPERATIONS_BEGIN, RECOVERY_BEGINS};
 
 pub mod early_end {
     pub use bench_test::explain::early_end::TOO_SHORT;
@@ -44,7 +48,5 @@ pub mod probe {
 }
 
 pub mod program {
-    pub use bench_test::process::program::{
-        Unrunnable, build_instead, is_executable, on_path, working_directory,
-    };
+    pub use bench_test::program::{Unrunnable, build_instead, is_executable, on_path, working_directory};
 }

@@ -252,14 +252,14 @@ fn a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
 }
 
 #[test]
-fn the_reports_lead_with_the_figures_of_the_terminal() {
+fn the_reports_lead_with_the_metrics_of_the_terminal() {
     let place = tempfile::tempdir().unwrap();
     let said = stdout(&tune(place.path(), &["--max-latency", "500ms", "--seed", "1", "--repetitions", "4"]));
-    let figures = said.lines().find_map(|line| line.strip_prefix("  simulated: ")).unwrap();
+    let metrics = said.lines().find_map(|line| line.strip_prefix("  simulated: ")).unwrap();
     let read = |name: &str| std::fs::read_to_string(place.path().join("out").join(name)).unwrap();
     let summary = read("summary.md");
     let first = summary.split("## Recommendation").nth(1).unwrap().lines().nth(4).unwrap();
-    assert!(first.starts_with("- confirmed by check-") && first.ends_with(figures), "{figures}\n{summary}");
+    assert!(first.starts_with("- confirmed by check-") && first.ends_with(metrics), "{metrics}\n{summary}");
     assert!(read("report.html").contains("confirmed by check-"));
     assert!(bench(place.path(), "plot out").status.success());
     assert_eq!(read("summary.md"), summary);

@@ -51,3 +51,8 @@ impl Turn<'_> {
         self.now
     }
 }
+
+/// The module [`plan`](crate::plan) under its earlier name.
+pub mod scenario {
+    pub use crate::plan::{Plan as Scenario, PlanError as ScenarioError, *};
+}

@@ -19,7 +19,7 @@
 //! 5. [`payload`] (message bodies), [`nemesis`] (faults), [`checker`] (checkers that workloads share)
 //! 6. [`generator`] (what happens when), [`services`] (`lin-kv` and others), [`results`] (`results.edn`)
 //! 7. [`workload`] (each workload's clients and checker)
-//! 8. [`scenario`] (a run as an explicit plan)
+//! 8. [`plan`] (the operations, faults and stalls of a run, written out)
 //! 9. [`run`] (the state machine), [`verdict`] (runs all checkers)
 
 pub mod address;
@@ -35,15 +35,18 @@ pub mod named;
 pub mod nemesis;
 pub mod network;
 pub mod payload;
+pub mod plan;
 pub mod plural;
 pub mod results;
 pub mod rng_streams;
 pub mod run;
-pub mod scenario;
 pub mod services;
 pub mod settings;
 pub mod verdict;
 pub mod workload;
+
+#[doc(hidden)]
+pub use compat::scenario;
 
 #[cfg(test)]
 #[path = "../../../../node/tests/it/props.rs"]

@@ -33,7 +33,7 @@ pub trait Payload: Clone {
         None
     }
 
-    /// Returns the body's `type`. Runs that follow a scenario call this for every message. Other runs never
+    /// Returns the body's `type`. Runs that follow a plan call this for every message. Other runs never
     /// call it.
     fn kind(&self) -> Option<Cow<'_, str>> {
         Some(self.body().get("type")?.as_str()?.to_owned().into())

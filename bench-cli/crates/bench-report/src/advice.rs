@@ -191,7 +191,7 @@ mod tests {
     fn advice_names_timeouts_the_best_and_the_next_sweep() {
         let run = |timeout: u64, (repetition, percent): (u32, u64)| {
             with_args(with_max(timeout, repetition, (200 + timeout) * percent / 100)).with(|record| {
-                record.figures_mut().msgs_per_op = Some(300.0 / timeout as f64 * percent as f64 / 100.0);
+                record.metrics_mut().msgs_per_op = Some(300.0 / timeout as f64 * percent as f64 / 100.0);
             })
         };
         let records: Vec<RunRecord> = [100, 200, 300, 380, 800]

@@ -409,11 +409,11 @@ mod tests {
 
     #[test]
     fn changes_are_per_cent_as_in_the_table() {
-        let said = |figure, relative: f64, conclusion, runs| {
+        let said = |metric, relative: f64, conclusion, runs| {
             let [worse, _] = differences();
-            ratio(&Difference { figure, relative, conclusion, runs, ..worse })
+            ratio(&Difference { figure: metric, relative, conclusion, runs, ..worse })
         };
-        let better = |figure, relative| said(figure, relative, Conclusion::Better, (3, 3));
+        let better = |metric, relative| said(metric, relative, Conclusion::Better, (3, 3));
         assert_eq!(better(Metric::MsgsPerOp, 1.0 / 8.8 - 1.0), "-88.6 % messages (8.8 × fewer)");
         assert_eq!(better(Metric::MsgsPerOp, 1.0 / 24.0 - 1.0), "-95.8 % messages (24 × fewer)");
         assert_eq!(better(Metric::P50, 1.0 / 1.4 - 1.0), "-28.6 % median latency");

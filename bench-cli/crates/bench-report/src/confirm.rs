@@ -45,16 +45,16 @@ pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
         let runs = count(confirmation.runs.len(), "run");
         let below = format!("{} of {runs} below limits", confirmation.runs_within_limits());
         let titles = [format!("{}, {}:", limits.short(), aim), assessed.configuration(), below];
-        sheet.rows.extend(titles.into_iter().zip(Metric::LIMITED).map(|(title, figure)| {
-            let decimals = figure.decimals();
-            let predicted = assessed.figure(figure).map(|Predicted { mean, margin }| {
+        sheet.rows.extend(titles.into_iter().zip(Metric::LIMITED).map(|(title, metric)| {
+            let decimals = metric.decimals();
+            let predicted = assessed.predicted(metric).map(|Predicted { mean, margin }| {
                 let margin = margin.map(|margin| format!(" ± {margin:.decimals$}")).unwrap_or_default();
                 format!("{mean:.decimals$}{margin}")
             });
-            let measured = Spread::of(confirmation.runs.iter().filter_map(|record| figure.of(record)));
+            let measured = Spread::of(confirmation.runs.iter().filter_map(|record| metric.of(record)));
             vec![
                 title,
-                figure.label().to_owned(),
+                metric.label().to_owned(),
                 predicted.unwrap_or_else(|| "–".to_owned()),
                 summary::spread(measured, decimals),
             ]

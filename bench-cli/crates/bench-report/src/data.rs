@@ -39,7 +39,7 @@ pub fn summary(records: &[RunRecord]) -> anyhow::Result<String> {
         let keys = columns::all().iter().filter(is_key);
         row.extend(keys.map(|column| (column.name.to_owned(), column.cell(run))));
         row.extend(parameters.names().zip(parameters.cells(&run.run)));
-        let figures = [
+        let metrics = [
             ("runs", Cell::Count(point.runs as u64)),
             ("ok", Cell::Count(point.ok as u64)),
             ("msgs_per_op", median(point.msgs_per_op)),
@@ -49,7 +49,7 @@ pub fn summary(records: &[RunRecord]) -> anyhow::Result<String> {
             ("stable_max_ms", median(point.latency(Quantile::Max))),
             ("pareto", fronts.map_or(Cell::Empty, |fronts| Fronts::name(fronts).into())),
         ];
-        row.extend(figures.map(|(name, cell)| (name.to_owned(), cell)));
+        row.extend(metrics.map(|(name, cell)| (name.to_owned(), cell)));
         row
     };
     csv(pareto::standings(&series).into_iter().map(row))

@@ -146,7 +146,7 @@ mod tests {
     fn a_summary_has_headings_and_nothing_empty_or_repeated() {
         let run = |timeout: u64| {
             of_program("a.py", timeout)
-                .with(|record| record.figures_mut().msgs_per_op = Some(900.0 / timeout as f64))
+                .with(|record| record.metrics_mut().msgs_per_op = Some(900.0 / timeout as f64))
         };
         let said = summary(Sweep { records: &[100, 200, 400].map(run), spec: None, axis: None, limits: &[] });
         assert!(

@@ -123,7 +123,7 @@ impl Overview<'_> {
 }
 
 fn configuration(best: &Assessed) -> Value {
-    let mean = |figure| best.figure(figure).map(|predicted| predicted.mean);
+    let mean = |metric| best.predicted(metric).map(|predicted| predicted.mean);
     json!({
         "series": best.series,
         "x": best.x,

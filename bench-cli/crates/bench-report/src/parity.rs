@@ -110,8 +110,8 @@ mod tests {
     fn ratio(configuration: &RunRecord, measured: f64) -> MedianRatio<'_> {
         let spread = |median| Spread { median, min: median - 10.0, max: median + 10.0 };
         let (recorded, measured) = (spread(400.0), spread(measured));
-        let (figure, runs, interval, limit) = (Metric::Max, (3, 7), None, 0.1);
-        MedianRatio { configuration, figure, recorded, measured, runs, interval, limit }
+        let (metric, runs, interval, limit) = (Metric::Max, (3, 7), None, 0.1);
+        MedianRatio { configuration, figure: metric, recorded, measured, runs, interval, limit }
     }
 
     fn parity<'a>(ratios: impl Into<Vec<MedianRatio<'a>>>) -> Parity<'a> {

@@ -99,7 +99,7 @@ fn files(record: &RunRecord) -> Markup {
 
 /// Returns the run's store directory, or `None` if the run has no metrics or its files were not kept.
 fn store(record: &RunRecord) -> Option<String> {
-    let (folder, _) = record.measured.log.rsplit_once('/').filter(|_| record.figures().is_some())?;
+    let (folder, _) = record.measured.log.rsplit_once('/').filter(|_| record.metrics().is_some())?;
     Some(format!("{folder}/store/latest"))
 }
 

@@ -2,9 +2,12 @@
 
 use bench_test::options::shell;
 
-use crate::analysis::Metric;
-use crate::analysis::advice::Assessed;
+use crate::analysis::advice::{Assessed, Predicted};
+use crate::analysis::pareto::FrontLatency;
 use crate::analysis::parity::Tolerance;
+use crate::analysis::{Metric, Series};
+use crate::engine::in_process::SimulatedRun;
+use crate::record::{Metrics, Outcome, RunRecord};
 use crate::spec::file::SpecFile;
 use crate::spec::template::ArgsTemplate;
 use crate::spec::{Grid, Limits, SweepSpec};
@@ -51,5 +54,61 @@ impl ArgsTemplate {
     pub fn literal(args: &[String]) -> ArgsTemplate {
         let escaped: Vec<String> = args.iter().map(|arg| arg.replace('{', "{{").replace('}', "}}")).collect();
         shell::join(&escaped).parse().unwrap_or_default()
+    }
+}
+
+impl Assessed {
+    #[doc(hidden)]
+    #[deprecated(note = "use `predicted`")]
+    pub fn figure(&self, metric: Metric) -> Option<Predicted> {
+        self.predicted(metric)
+    }
+}
+
+impl FrontLatency {
+    #[doc(hidden)]
+    #[deprecated(note = "use `metric`")]
+    pub const fn figure(self) -> Metric {
+        self.metric()
+    }
+}
+
+impl Series<'_> {
+    #[doc(hidden)]
+    #[deprecated(note = "use `values`")]
+    pub fn figures(&self, metric: Metric) -> Vec<(f64, f64)> {
+        self.values(metric)
+    }
+}
+
+impl Limits {
+    #[doc(hidden)]
+    #[deprecated(note = "use `bounds`")]
+    pub fn figures(&self) -> Vec<(Metric, f64)> {
+        self.bounds()
+    }
+}
+
+impl RunRecord {
+    #[doc(hidden)]
+    #[deprecated(note = "use `metrics`")]
+    pub fn figures(&self) -> Option<&Metrics> {
+        self.metrics()
+    }
+}
+
+impl Outcome {
+    #[doc(hidden)]
+    #[deprecated(note = "use `metrics`")]
+    pub fn figures(&self) -> Option<&Metrics> {
+        self.metrics()
+    }
+}
+
+impl SimulatedRun {
+    #[doc(hidden)]
+    #[deprecated(note = "use `metrics`")]
+    pub fn figures(&self) -> Metrics {
+        self.metrics()
     }
 }

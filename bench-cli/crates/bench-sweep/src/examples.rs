@@ -128,12 +128,12 @@ impl RunRecord {
     }
 
     /// Returns the metrics. Panics if the record has none.
-    pub fn figures_mut(&mut self) -> &mut Metrics {
+    pub fn metrics_mut(&mut self) -> &mut Metrics {
         self.measured.figures.as_mut().expect("a valid example")
     }
 
     /// Returns the stable latencies. Panics if the record has none.
     pub fn stable_mut(&mut self) -> &mut StableLatencies {
-        self.figures_mut().stable.as_mut().expect("a valid example")
+        self.metrics_mut().stable.as_mut().expect("a valid example")
     }
 }

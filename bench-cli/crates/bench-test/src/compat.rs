@@ -1,8 +1,11 @@
-//! Methods kept for compatibility with earlier releases. Do not use them in this workspace or add new ones.
+//! Names kept for compatibility with earlier releases. Do not use them in this workspace or add new ones.
 
+use bench_harness::checker::counterexample::Counterexample;
+use bench_harness::history::History;
 use bench_harness::run::SetupError;
 
-use crate::runner::RunError;
+use crate::error::RunError;
+use crate::store::journal::{Journal, Message};
 
 impl RunError {
     #[doc(hidden)]
@@ -10,5 +13,22 @@ impl RunError {
     pub fn is_silence(&self) -> bool {
         let RunError::SetUp { error: SetupError::Silent { .. }, tail } = self else { return false };
         tail.stdout.is_empty() && tail.unfinished.is_empty()
+    }
+}
+
+/// The module [`suite`](crate::suite) under its earlier name.
+pub mod plan {
+    pub use crate::suite::{TestSuite as TestPlan, *};
+}
+
+impl Journal {
+    #[doc(hidden)]
+    #[deprecated(note = "use `of_counterexample`")]
+    pub fn of_story<'a>(
+        &'a self,
+        history: &History,
+        story: &'a Counterexample,
+    ) -> impl Iterator<Item = &'a Message> {
+        self.of_counterexample(history, story)
     }
 }

@@ -8,47 +8,58 @@
 //! # One test
 //!
 //! ```text
-//! flags ─► TestPlan ─► runner ⇄ harness ─► TestReport ─► terminal, run.html, JSON, JUnit, NodeFailure
-//!                        │
-//!                        └─ node processes, under the real or the simulated clock
+//! flags ─► TestSuite ─► runner ⇄ harness ─► TestReport ─► terminal, run.html, JSON, JUnit, NodeFailure
+//!                         │
+//!                         └─ node processes, under the real or the simulated clock
 //! ```
 //!
-//! | module | job |
-//! |---|---|
-//! | [`plan`] | the test loop, and the verdict of each run |
-//! | [`search`] | draws runs until one fails, then shrinks it |
-//! | [`challenge`] | settings and limits of the Gossip Glomers challenges |
-//! | [`options`] | the table of settings, and the flags of `test` and `soak` |
-//! | [`runner`] | the event loop of one run |
-//! | [`process`] | starts, traces and kills node processes |
-//! | [`wire`] | messages as lines of JSON |
-//! | [`store`] | the folder of a run, written and read |
-//! | [`explain`] | turns anomalies and logs into text |
-//! | [`page`] | `run.html` |
-//! | [`output`] | terminal, tables and HTML |
-//! | [`system`] | what differs between Linux and macOS |
+//! # Modules
+//!
+//! A module imports only from the layers listed before its own.
+//!
+//! 1. [`text`], [`spacing`], [`parallel`], [`signals`], [`system`] (what differs between Linux and macOS),
+//!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), [`stack_trace`]
+//! 2. [`options`] (the table of settings), [`output_tail`] (a node's last lines)
+//! 3. [`config`] (what one run is to do), [`program`] (why a file does not start)
+//! 4. [`error`] (why a run has no result)
+//! 5. [`process`] (starts, traces and kills nodes), [`store`] (the folder of a run, written and read)
+//! 6. [`explain`] (turns anomalies and logs into text)
+//! 7. [`page`] (`run.html`), [`runner`] (the event loop of one run)
+//! 8. [`challenge`] (settings and limits of Gossip Glomers)
+//! 9. [`suite`] (the test loop, and the verdict of each run)
+//! 10. [`search`] (draws runs until one fails, then shrinks it)
+//! 11. [`flags`] (the command lines of `test` and `soak`)
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 pub mod challenge;
 mod compat;
+pub mod config;
+pub mod error;
 pub mod explain;
+pub mod flags;
 mod library;
 pub mod options;
 pub mod output;
+pub mod output_tail;
 pub mod page;
 pub mod parallel;
-pub mod plan;
 pub mod process;
+pub mod program;
 #[cfg(test)]
 #[path = "../../../../node/tests/it/props.rs"]
 mod props;
 pub mod runner;
 pub mod search;
+pub mod signals;
 pub mod spacing;
+pub mod stack_trace;
 pub mod store;
+pub mod suite;
 pub mod system;
 pub mod text;
 pub mod wire;
 
+#[doc(hidden)]
+pub use compat::plan;
 pub use library::{NodeFailure, search_node, test_node};

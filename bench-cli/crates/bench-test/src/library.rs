@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use clap::Parser;
 
 use crate::errln;
-use crate::options::search_args::SearchArgs;
-use crate::options::test_args::Invocation;
+use crate::flags::search_args::SearchArgs;
+use crate::flags::test_args::Invocation;
 use crate::options::usage::PROGRAM;
-use crate::plan::{Keep, RunReport, TestPlan};
 use crate::runner::Repetition;
+use crate::suite::{Keep, RunReport, TestSuite};
 
 /// The stack size in bytes. In a debug build, deeply nested replies would overflow a test thread's stack.
 const STACK_BYTES: usize = 16 << 20;
@@ -29,9 +29,9 @@ const STACK_BYTES: usize = 16 << 20;
 /// with the files of the run.
 pub fn test_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
     let invocation = Invocation::parse(&arguments(bin.as_ref(), flags));
-    let Invocation { plan, warnings, .. } = invocation.map_err(|exit| NodeFailure(exit.text))?;
+    let Invocation { suite, warnings, .. } = invocation.map_err(|exit| NodeFailure(exit.text))?;
     warnings.iter().for_each(|warning| errln!("warning: {warning}"));
-    run_plan(plan)
+    run_suite(suite)
 }
 
 /// Searches for a run that breaks a node, as `bench-cli soak` does with these flags. `--seed` selects the
@@ -62,9 +62,9 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
             if let Some(report) = found.smallest.failure.report() {
                 return Err(NodeFailure::from_run(report, report.case.config.directory.clone()));
             }
-            let plan = search.plan(&found.smallest, Path::new("."));
-            let command = plan.cases[0].command(PROGRAM);
-            run_plan(plan)?;
+            let suite = search.suite(&found.smallest, Path::new("."));
+            let command = suite.cases[0].command(PROGRAM);
+            run_suite(suite)?;
             Err(NodeFailure(format!("A run failed twice, and then passed: {command}")))
         }
         (None, Some(_)) => Err(NodeFailure("The search was interrupted.".to_owned())),
@@ -82,18 +82,18 @@ fn arguments(bin: &Path, flags: &str) -> Vec<OsString> {
     ["--bin".into(), bin.into()].into_iter().chain(words.into_iter().map(OsString::from)).collect()
 }
 
-/// Runs a plan silently in a temporary folder, which is kept only after a failure.
-fn run_plan(mut plan: TestPlan) -> Result<(), NodeFailure> {
+/// Runs a suite silently in a temporary folder, which is kept only after a failure.
+fn run_suite(mut suite: TestSuite) -> Result<(), NodeFailure> {
     let folder = tempfile::tempdir().map_err(NodeFailure::new)?;
-    if plan.keep == Keep::All {
-        plan.keep = Keep::Failed;
+    if suite.keep == Keep::All {
+        suite.keep = Keep::Failed;
     }
-    for case in &mut plan.cases {
+    for case in &mut suite.cases {
         case.config.directory = folder.path().to_owned();
         case.config.verbosity.silent = true;
     }
     let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
-    let running = thread.spawn(move || plan.run(&mut ())).map_err(NodeFailure::new)?;
+    let running = thread.spawn(move || suite.run(&mut ())).map_err(NodeFailure::new)?;
     let report = running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     report.failure().map_or(Ok(()), |run| Err(NodeFailure::from_run(run, folder.keep())))
 }

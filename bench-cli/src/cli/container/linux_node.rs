@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use bench_test::options::shell;
-use bench_test::process::executable;
+use bench_test::program::executable;
 
 use super::{go, relative};
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use bench_test::options::shell;
 use bench_test::process::orphans;
-use bench_test::process::program::{is_executable, on_path};
+use bench_test::program::{is_executable, on_path};
 use bench_test::system::IS_LINUX;
 
 use self::linux_node::{Build, LinuxNode};

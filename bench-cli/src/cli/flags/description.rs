@@ -8,8 +8,8 @@ use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, NodeTable, SPEC_FILE, Spec
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::options::engine::EngineKind;
-use bench_test::options::settings_args::SettingsArgs;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
 use clap::builder::NonEmptyStringValueParser;

@@ -1,5 +1,6 @@
 //! The flags that control output: file formats, the horizontal axis, and verbosity.
 
+use bench_harness::results::Plots;
 use bench_sweep::spec::{Parameter, RunSpec};
 use bench_test::options::usage::UsageError;
 use clap::{ArgAction, Args, ValueEnum};
@@ -30,6 +31,25 @@ impl FormatArgs {
         // CSV and Markdown are always written.
         let json = self.has_json().then_some(["--format", "json"]);
         json.into_iter().flatten().map(str::to_owned).collect()
+    }
+}
+
+/// The `--no-plots` flag.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct PlotsArgs {
+    /// Draw no plots; `bench-cli plot` draws them later
+    #[arg(long, hide_short_help = true)]
+    no_plots: bool,
+}
+
+impl PlotsArgs {
+    pub(crate) const fn plots(self) -> Plots {
+        if self.no_plots { Plots::Skipped } else { Plots::Drawn }
+    }
+
+    /// Returns the arguments that pass this choice on to another `bench-cli` process.
+    pub(crate) fn words(self) -> Option<String> {
+        self.no_plots.then(|| "--no-plots".to_owned())
     }
 }
 

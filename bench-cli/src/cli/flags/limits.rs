@@ -5,8 +5,8 @@ use std::time::Duration;
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::conditions::Conditions;
 use bench_sweep::spec::{Limits, SweepSpec};
+use bench_test::flags::settings_args::positive;
 use bench_test::options::durations::DefaultUnit;
-use bench_test::options::settings_args::positive;
 use bench_test::options::usage::setting_flags;
 use clap::{ArgAction, Args};
 

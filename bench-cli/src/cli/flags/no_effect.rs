@@ -10,8 +10,8 @@ use bench_sweep::spec::file::{NodeTable, SpecFile};
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::errln;
+use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::options::setting_table::SettingDef;
-use bench_test::options::settings_args::SettingsArgs;
 use bench_test::options::shell;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 

@@ -7,9 +7,9 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use bench_sweep::campaign::sweep::{Existing, Keep, Options};
 use bench_sweep::spec::SweepSpec;
+use bench_test::flags::settings_args::positive;
 use bench_test::options::durations;
 use bench_test::options::durations::DefaultUnit;
-use bench_test::options::settings_args::positive;
 use bench_test::options::usage::UsageError;
 use clap::Args;
 

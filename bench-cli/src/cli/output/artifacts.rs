@@ -39,26 +39,28 @@ pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 const OTHERS: [&str; 9] =
     [REPORT, JSON, SUMMARY, SUMMARY_CSV, FITS_CSV, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
 
-/// Returns whether `name` is the file name of an artifact.
-fn is_artifact(name: &str) -> bool {
+/// Returns whether `name` is the file name of one of a sweep's own plots.
+fn is_plot(name: &str) -> bool {
     let is_picture = |stem: &str| {
         let of_series = stem.strip_prefix(LATENCY_FIT).is_some_and(|rest| rest.starts_with('-'));
         of_series || plot::PLOTS.iter().any(|(picture, ..)| *picture == stem)
     };
-    let parts = name.rsplit_once('.');
-    let is_plot = parts.is_some_and(|(stem, format)| PICTURE_FORMATS.contains(&format) && is_picture(stem));
-    is_plot || OTHERS.contains(&name)
+    name.rsplit_once('.').is_some_and(|(stem, format)| PICTURE_FORMATS.contains(&format) && is_picture(stem))
 }
 
-/// Lists the artifacts in `folder`, sorted by name. A missing folder has none.
-fn found(folder: &Path) -> io::Result<Vec<PathBuf>> {
+fn is_artifact(name: &str) -> bool {
+    is_plot(name) || OTHERS.contains(&name)
+}
+
+/// Lists the files in `folder` whose names match, sorted by name. A missing folder has none.
+fn found(folder: &Path, matches: fn(&str) -> bool) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     if !folder.is_dir() {
         return Ok(found);
     }
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        if entry.file_name().to_str().is_some_and(is_artifact) && !entry.file_type()?.is_dir() {
+        if entry.file_name().to_str().is_some_and(matches) && !entry.file_type()?.is_dir() {
             found.push(entry.path());
         }
     }
@@ -71,7 +73,9 @@ pub(crate) fn ensure_no_foreign_files(folder: &Path) -> anyhow::Result<()> {
     if [CSV_FILE, SPEC_FILE].iter().any(|name| folder.join(name).exists()) {
         return Ok(());
     }
-    if let Some(file) = found(folder).with_context(|| format!("cannot read {}", folder.display()))?.first() {
+    if let Some(file) =
+        found(folder, is_artifact).with_context(|| format!("cannot read {}", folder.display()))?.first()
+    {
         bail!(
             "{} exists, but there is no {CSV_FILE} next to it, so no sweep wrote it; move it, or give another folder",
             file.display()
@@ -94,7 +98,15 @@ pub(crate) fn write<'a>(
 
 /// Removes all artifacts from `folder`. Call this when the sweep's records are replaced.
 pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
-    for file in found(folder).with_context(|| format!("cannot read {}", folder.display()))? {
+    remove_matching(folder, is_artifact)
+}
+
+pub(crate) fn remove_plots(folder: &Path) -> anyhow::Result<()> {
+    remove_matching(folder, is_plot)
+}
+
+fn remove_matching(folder: &Path, matches: fn(&str) -> bool) -> anyhow::Result<()> {
+    for file in found(folder, matches).with_context(|| format!("cannot read {}", folder.display()))? {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
     }
     Ok(())

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bench_harness::results::Plots;
 use bench_report;
 use bench_report::advice::Answer;
 use bench_report::plot::{Content, Recommended};
@@ -21,7 +22,7 @@ use bench_test::{out, outln};
 use super::artifacts::{
     FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
 };
-use super::{absolute, width};
+use super::{absolute, artifacts, width};
 use crate::cli::flags::display::FormatArgs;
 
 /// The location of the files derived from a CSV.
@@ -75,9 +76,18 @@ fn folder_name(folder: &Path) -> String {
 
 /// Writes the plots, the report and the requested `formats`, and prints the file names. An existing
 /// `sweep.json` is rewritten even if it was not requested, so that it does not go stale.
-pub fn write_all(sweep: Sweep<'_>, outputs: &Outputs, formats: &FormatArgs) -> anyhow::Result<()> {
+pub fn write_all(
+    sweep: Sweep<'_>,
+    outputs: &Outputs,
+    formats: &FormatArgs,
+    plots: Plots,
+) -> anyhow::Result<()> {
     let records = sweep.records;
-    let pictures = if records.iter().any(RunRecord::is_ok) {
+    let pictures = if plots == Plots::Skipped {
+        // Plots from before the sweep was resumed would not show its new runs.
+        artifacts::remove_plots(&outputs.folder)?;
+        Vec::new()
+    } else if records.iter().any(RunRecord::is_ok) {
         draw_all(&Series::group_on(sweep.axis, records), sweep.limits, outputs)?
     } else {
         Vec::new()

@@ -8,6 +8,7 @@ pub mod progress;
 
 use std::path::{Component, Path};
 
+use bench_harness::results::Plots;
 use bench_report::advice::{Answer, Described};
 use bench_report::{Sweep, advice, brief, summary};
 use bench_sweep::analysis::Series;
@@ -33,6 +34,7 @@ pub fn write_reports(
     extent: Extent,
     limits: &LimitArgs,
     formats: &FormatArgs,
+    plots: Plots,
 ) -> anyhow::Result<()> {
     signals::mark_runs_finished();
     let SweepResult { records, spec, .. } = ended;
@@ -42,7 +44,7 @@ pub fn write_reports(
     let limits = limits.for_series(&Series::group(records), Some(spec));
     let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
     print(sweep, directory, extent);
-    write_all(sweep, &Outputs::next_to(&directory.join(CSV_FILE)), formats)
+    write_all(sweep, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)
 }
 
 /// Prints the tables of a sweep, and which configurations meet the limits.

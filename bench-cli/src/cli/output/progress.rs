@@ -226,7 +226,7 @@ fn run_style() -> ProgressStyle {
         .expect("the template is well-formed")
 }
 
-/// Formats a finished run, leaving out the least important figures until the line fits `width`.
+/// Formats a finished run, leaving out the least important metrics until the line fits `width`.
 fn result_line(start: &str, record: &RunRecord, timing: &str, width: usize) -> String {
     let line = |metrics: &[Metric], timing: &str| format!("{start}: {}{timing}", describe(record, metrics));
     let shortest = line(&[Metric::MsgsPerOp, Metric::Max], "");
@@ -239,11 +239,11 @@ fn describe(record: &RunRecord, metrics: &[Metric]) -> String {
     if !record.is_ok() {
         return format!("{}: {}", record.measured.status, record.measured.reason);
     }
-    let figures = metrics.iter().filter_map(|figure| {
-        let value = figure.of(record)?;
-        Some(format!(", {} {}", figure.label(), figure.show(value)))
+    let shown = metrics.iter().filter_map(|metric| {
+        let value = metric.of(record)?;
+        Some(format!(", {} {}", metric.label(), metric.show(value)))
     });
-    format!("ok{}", figures.collect::<String>())
+    format!("ok{}", shown.collect::<String>())
 }
 
 /// Describes the parallelism of a sweep with `runs` runs, as in "4 at a time".

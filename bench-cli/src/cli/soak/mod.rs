@@ -11,7 +11,7 @@ use bench_sweep::campaign::bundled_soak;
 use bench_sweep::campaign::bundled_soak::{Case, CaseFailure, Passed};
 use bench_sweep::spec::parameter::strategy;
 use bench_sweep::stats::median::Spread;
-use bench_test::options::search_args::SearchArgs;
+use bench_test::flags::search_args::SearchArgs;
 use bench_test::outln;
 use bench_test::output::sheet::Sheet;
 #[doc(hidden)]

@@ -6,13 +6,15 @@ use std::time::{Duration, Instant};
 
 use bench_harness::plural::count;
 use bench_harness::settings::{Latency, Settings};
-use bench_test::options::search_args::SearchArgs;
+use bench_test::config::TestConfig;
+use bench_test::error::RunError;
+use bench_test::flags::search_args::SearchArgs;
 use bench_test::options::setting_table::SettingDef;
 use bench_test::options::usage::UsageError;
-use bench_test::plan::{Observer, RunReport};
-use bench_test::process::program::Unrunnable;
-use bench_test::runner::{ExecutedRun, RunError, TestConfig};
+use bench_test::program::Unrunnable;
+use bench_test::runner::ExecutedRun;
 use bench_test::search::{Exploration, Explorer, FailedTrial, Progress, SearchResult, SearchStage};
+use bench_test::suite::{Observer, RunReport};
 use bench_test::{errln, out, outln};
 use indicatif::{ProgressBar, ProgressStyle};
 
@@ -102,7 +104,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         );
     }
     let mut printer = FailurePrinter { spinner: ProgressBar::hidden() };
-    let report = search.plan(&found.smallest, Path::new(".")).run(&mut printer);
+    let report = search.suite(&found.smallest, Path::new(".")).run(&mut printer);
     if let Some(name) = &args.challenge
         && let Some(latency) = slower(&found.smallest.trial.settings, &search.settings)
     {

@@ -21,10 +21,11 @@ use bench_sweep::engine::Backend;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
+use bench_test::flags::settings_args;
+use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::options::engine::ClockKind;
-use bench_test::options::settings_args::SettingsArgs;
+use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
-use bench_test::options::{settings_args, shell};
 use bench_test::{errln, outln};
 use clap::Args;
 
@@ -32,7 +33,7 @@ use self::fail_if::Condition;
 use self::shard::ShardChoice;
 use self::slurm::ClusterArgs;
 use super::flags::description::DescriptionArgs;
-use super::flags::display::FormatArgs;
+use super::flags::display::{FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::flags::{description, no_effect};
@@ -125,6 +126,8 @@ pub struct SweepArgs {
     fail_if: Vec<Condition>,
     #[command(flatten)]
     pub(super) formats: FormatArgs,
+    #[command(flatten)]
+    pub(super) plots: PlotsArgs,
     // Groups with a help heading come last, because a heading also applies to the flags after it.
     #[command(flatten)]
     pub(super) cluster: ClusterArgs,
@@ -196,7 +199,14 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         // After a second Ctrl-C, skip the plots.
         None if options.stop.current() == Stop::Now => {}
         None => {
-            output::write_reports(&ended, &directory, args.runs.extent(), &args.limits, &args.formats)?;
+            output::write_reports(
+                &ended,
+                &directory,
+                args.runs.extent(),
+                &args.limits,
+                &args.formats,
+                args.plots.plots(),
+            )?;
         }
     }
     if ended.stopped {
@@ -223,7 +233,7 @@ fn end_unrecommended(
     let StoredSweep { csv, records, .. } = StoredSweep::read(directory)?;
     let sweep =
         bench_report::Sweep { records: &records, spec: Some(&spec), axis: spec.axis.as_ref(), limits: &[] };
-    write_all(sweep, &Outputs::next_to(&csv), &args.formats)?;
+    write_all(sweep, &Outputs::next_to(&csv), &args.formats, args.plots.plots())?;
     errln!("warning: {ignored}");
     errln!(
         "stopped after {}, with no recommendation; to measure all runs anyway:\n  {}",

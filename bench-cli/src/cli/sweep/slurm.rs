@@ -117,7 +117,14 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         // Merge here too, in case the merge job failed.
         merge::merge(&directory, &merge::shards_in(&directory)?, false)?.sweep
     };
-    output::write_reports(&ended, &directory, args.runs.extent(), &args.limits, &args.formats)?;
+    output::write_reports(
+        &ended,
+        &directory,
+        args.runs.extent(),
+        &args.limits,
+        &args.formats,
+        args.plots.plots(),
+    )?;
     if ended.stopped {
         errln!(
             "missing: {} of {}; to submit again:\n  {}",
@@ -172,7 +179,7 @@ fn scripts(args: &SweepArgs, options: &Options, shards: u32) -> anyhow::Result<S
         shards,
         options: sbatch,
         sweep_flags,
-        merge_flags: args.formats.words(),
+        merge_flags: args.formats.words().into_iter().chain(args.plots.words()).collect(),
     })
 }
 

@@ -2,10 +2,11 @@
 //! followed only by what the user needs for the next step.
 
 use bench_harness::plural::count;
+use bench_test::config::TestConfig;
 use bench_test::options::engine::ClockKind;
 use bench_test::output::{terminal, wrap};
-use bench_test::plan::{Observer, RunReport, TestCase, TestPlan, Verdict};
-use bench_test::runner::{ExecutedRun, TestConfig};
+use bench_test::runner::ExecutedRun;
+use bench_test::suite::{Observer, RunReport, TestCase, TestSuite, Verdict};
 use bench_test::{out, outln};
 use indicatif::ProgressBar;
 
@@ -17,12 +18,12 @@ use crate::cli::output::invocation;
 /// The maximum number of terminal rows that the output of a passing test should take up.
 const MAX_ROWS: usize = 12;
 
-/// Runs the plan, printing one verdict per challenge. Returns the exit status.
-pub(super) fn run(mut plan: TestPlan, is_quiet: bool) -> u8 {
-    plan.cases.iter_mut().for_each(|case| case.config.verbosity.silent = true);
+/// Runs the suite, printing one verdict per challenge. Returns the exit status.
+pub(super) fn run(mut suite: TestSuite, is_quiet: bool) -> u8 {
+    suite.cases.iter_mut().for_each(|case| case.config.verbosity.silent = true);
     let mut printer = Printer {
         is_quiet,
-        cases: plan.cases.len(),
+        cases: suite.cases.len(),
         cases_left: 0,
         runs_left: 0,
         runs: 0,
@@ -30,7 +31,7 @@ pub(super) fn run(mut plan: TestPlan, is_quiet: bool) -> u8 {
         notes: Vec::new(),
         spinner: ProgressBar::hidden(),
     };
-    plan.run(&mut printer).exit_status()
+    suite.run(&mut printer).exit_status()
 }
 
 struct Printer {

@@ -1,19 +1,20 @@
 //! Prints the results of `bench-cli test` as JSON lines or as a JUnit report.
 
+use bench_test::config::TestConfig;
 use bench_test::options::usage::PROGRAM;
 use bench_test::output::terminal;
-use bench_test::plan::{Observer, RunReport, TestPlan, Verdict};
-use bench_test::runner::{Repetition, TestConfig};
+use bench_test::runner::Repetition;
+use bench_test::suite::{Observer, RunReport, TestSuite, Verdict};
 use bench_test::{errln, out};
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
 use serde_json::{Value as Json, json};
 
 use super::with_address_notice;
 
-/// Runs the plan silently, then prints all runs in one format. Returns the exit status.
-pub(super) fn run(mut plan: TestPlan, format: fn(&[RunReport]) -> String) -> u8 {
-    plan.cases.iter_mut().for_each(|case| case.config.verbosity.silent = true);
-    let report = plan.run(&mut Warnings);
+/// Runs the suite silently, then prints all runs in one format. Returns the exit status.
+pub(super) fn run(mut suite: TestSuite, format: fn(&[RunReport]) -> String) -> u8 {
+    suite.cases.iter_mut().for_each(|case| case.config.verbosity.silent = true);
+    let report = suite.run(&mut Warnings);
     if report.runs.iter().all(|run| run.signal.is_none()) {
         out!("{}", format(&report.runs));
     }
@@ -98,7 +99,7 @@ fn junit_case(run: &RunReport) -> TestCase {
 
 /// Serializes one test suite. Its element is the root, without `<testsuites>`, as users' scripts expect.
 fn junit_document(cases: impl IntoIterator<Item = TestCase>) -> String {
-    let mut suite = TestSuite::new(PROGRAM);
+    let mut suite = quick_junit::TestSuite::new(PROGRAM);
     suite.add_test_cases(cases);
     let mut report = Report::new(PROGRAM);
     report.add_test_suite(suite);

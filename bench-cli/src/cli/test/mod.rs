@@ -1,6 +1,6 @@
 //! `bench-cli test`: runs a node as `maelstrom test` does, with its flags, files and exit statuses.
 //!
-//! [`TestPlan::run`](bench_test::plan::TestPlan::run) does the work. `brief` prints its report for a terminal,
+//! [`TestSuite::run`](bench_test::suite::TestSuite::run) does the work. `brief` prints its report for a terminal,
 //! `text` for a pipe, and `formats` for programs.
 
 mod brief;
@@ -13,7 +13,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Once;
 
-use bench_test::options::test_args::{EarlyExit, Invocation, TestFormat};
+use bench_test::flags::test_args::{EarlyExit, Invocation, TestFormat};
 use bench_test::process::orphans;
 use bench_test::runner::probe;
 #[doc(hidden)]
@@ -34,7 +34,7 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     })
 }
 
-fn run(Invocation { plan, format, is_quiet, warnings }: Invocation) -> u8 {
+fn run(Invocation { suite, format, is_quiet, warnings }: Invocation) -> u8 {
     // Skip this if a sweep started the test: the sweep has already checked the flags and killed any leftover
     // nodes.
     if !orphans::is_marked() {
@@ -42,10 +42,10 @@ fn run(Invocation { plan, format, is_quiet, warnings }: Invocation) -> u8 {
         orphans::end(Path::new(".")).iter().for_each(|message| errln!("{message}"));
     }
     match format {
-        TestFormat::Text if is_quiet || std::io::stdout().is_terminal() => brief::run(plan, is_quiet),
-        TestFormat::Text => text::run(&plan),
-        TestFormat::Json => formats::run(plan, formats::json_lines),
-        TestFormat::Junit => formats::run(plan, formats::junit),
+        TestFormat::Text if is_quiet || std::io::stdout().is_terminal() => brief::run(suite, is_quiet),
+        TestFormat::Text => text::run(&suite),
+        TestFormat::Json => formats::run(suite, formats::json_lines),
+        TestFormat::Junit => formats::run(suite, formats::junit),
     }
 }
 

@@ -10,11 +10,13 @@ use bench_report::plot;
 use bench_sweep::analysis::published;
 use bench_sweep::spec::Limits;
 use bench_test::challenge::ChallengeOutcome;
+use bench_test::config::TestConfig;
+use bench_test::error::RunError;
 use bench_test::options::engine::ClockKind;
 use bench_test::page::Traffic;
-use bench_test::plan::{Observer, RunReport, TestCase, TestPlan, Verdict};
 use bench_test::process::orphans;
-use bench_test::runner::{ExecutedRun, RunError, TestConfig, TestResult};
+use bench_test::runner::{ExecutedRun, TestResult};
+use bench_test::suite::{Observer, RunReport, TestCase, TestSuite, Verdict};
 use bench_test::{out, outln};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
@@ -25,9 +27,10 @@ use crate::cli::usage;
 
 pub(in crate::cli) const CHECKING_REPETITION: &str = "Checking that the seed repeats this run";
 
-/// Runs the plan, printing each run as it ends. Returns the exit status.
-pub(super) fn run(plan: &TestPlan) -> u8 {
-    plan.run(&mut Printer { cases: plan.cases.len(), runs_left: 0, spinner: ProgressBar::hidden() })
+/// Runs the suite, printing each run as it ends. Returns the exit status.
+pub(super) fn run(suite: &TestSuite) -> u8 {
+    suite
+        .run(&mut Printer { cases: suite.cases.len(), runs_left: 0, spinner: ProgressBar::hidden() })
         .exit_status()
 }
 

@@ -69,7 +69,7 @@ fn latencies(edn: &Edn<'_>) -> Option<Vec<u64>> {
 #[test]
 fn an_independent_parser_finds_the_same_metrics() {
     for (name, path) in recorded() {
-        let figures = results::read(&path, WorkloadKind::Broadcast).unwrap();
+        let metrics = results::read(&path, WorkloadKind::Broadcast).unwrap();
         let text = std::fs::read_to_string(&path).unwrap();
         let edn = read_string(&text).unwrap();
         let validity = match get(&edn, &["valid?"]) {
@@ -78,24 +78,24 @@ fn an_independent_parser_finds_the_same_metrics() {
             Some(Edn::Key(key)) if key == "unknown" => Validity::Unknown,
             other => panic!("{name}: {other:?}"),
         };
-        let stable = figures
+        let stable = metrics
             .stable
             .map(|s| [s.p0, s.p50, s.p95, s.p99, s.max].map(|latency| latency.as_millis() as u64).to_vec());
-        assert_eq!(figures.validity, validity, "{name}");
+        assert_eq!(metrics.validity, validity, "{name}");
         assert_eq!(stable, latencies(&edn), "{name}");
-        assert_eq!(figures.msgs_per_op, float(&edn, &["net", "servers", "msgs-per-op"]), "{name}");
-        assert_eq!(figures.msgs_per_op_all, float(&edn, &["net", "all", "msgs-per-op"]), "{name}");
-        assert_eq!(figures.ok_fraction, float(&edn, &["availability", "ok-fraction"]), "{name}");
-        for (figure, path) in [
-            (figures.operations, ["stats", "count"]),
-            (figures.fail_count, ["stats", "fail-count"]),
-            (figures.info_count, ["stats", "info-count"]),
-            (figures.attempt_count, ["workload", "attempt-count"]),
-            (figures.stable_count, ["workload", "stable-count"]),
-            (figures.lost_count, ["workload", "lost-count"]),
-            (figures.never_read_count, ["workload", "never-read-count"]),
+        assert_eq!(metrics.msgs_per_op, float(&edn, &["net", "servers", "msgs-per-op"]), "{name}");
+        assert_eq!(metrics.msgs_per_op_all, float(&edn, &["net", "all", "msgs-per-op"]), "{name}");
+        assert_eq!(metrics.ok_fraction, float(&edn, &["availability", "ok-fraction"]), "{name}");
+        for (metric, path) in [
+            (metrics.operations, ["stats", "count"]),
+            (metrics.fail_count, ["stats", "fail-count"]),
+            (metrics.info_count, ["stats", "info-count"]),
+            (metrics.attempt_count, ["workload", "attempt-count"]),
+            (metrics.stable_count, ["workload", "stable-count"]),
+            (metrics.lost_count, ["workload", "lost-count"]),
+            (metrics.never_read_count, ["workload", "never-read-count"]),
         ] {
-            assert_eq!(figure, count(&edn, &path), "{name} {path:?}");
+            assert_eq!(metric, count(&edn, &path), "{name} {path:?}");
         }
     }
 }
@@ -127,11 +127,11 @@ fn recorded_runs_have_the_status_with_which_they_ended() {
 #[test]
 fn values_that_only_final_reads_miss_are_lost() {
     let path = recorded().into_iter().find(|run| run.0 == "article-T800").unwrap().1;
-    let figures = results::read(&path, WorkloadKind::Broadcast).unwrap();
-    let stable = figures.stable.unwrap();
+    let metrics = results::read(&path, WorkloadKind::Broadcast).unwrap();
+    let stable = metrics.stable.unwrap();
     let at = |max| Metrics {
         stable: Some(bench_sweep::record::StableLatencies { max, ..stable }),
-        ..figures.clone()
+        ..metrics.clone()
     };
     assert_eq!(Outcome::of(at(TEN), TEN, || None).status(), Status::LostValues);
     assert_eq!(Outcome::of(at(TEN), TEN, || Some(3)).status(), Status::LostValues);

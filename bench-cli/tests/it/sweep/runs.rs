@@ -23,15 +23,15 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
     assert_eq!(rows.len(), 12);
     let row =
         rows.iter().find(|row| (row.batch_timeout_ms().unwrap(), row.run.repetition) == (200, 2)).unwrap();
-    let figures = row.figures().unwrap();
+    let metrics = row.metrics().unwrap();
     assert_eq!(
-        (row.measured.status, figures.validity, figures.operations),
+        (row.measured.status, metrics.validity, metrics.operations),
         (Status::Ok, Validity::Valid, 1967)
     );
-    assert_eq!((figures.msgs_per_op, figures.msgs_per_op_all), (Some(3.4560244), Some(5.506863)));
+    assert_eq!((metrics.msgs_per_op, metrics.msgs_per_op_all), (Some(3.4560244), Some(5.506863)));
     let ms = Duration::from_millis;
     let latencies = StableLatencies { p0: ms(0), p50: ms(812), p95: ms(988), p99: ms(1026), max: ms(1110) };
-    assert_eq!(figures.stable, Some(latencies));
+    assert_eq!(metrics.stable, Some(latencies));
     assert_eq!(row.run.args_shown(), "--flush 200 'two words'");
     let variable = |name: &str, value: &str| (name.to_owned(), value.to_owned());
     assert_eq!(row.run.env, [variable("FLUSH", "0.2"), variable("A", "b c")]);

@@ -78,7 +78,7 @@ pub struct ValueRow {
 impl Counterexample {
     /// Creates a counterexample from the template `name` in `data/anomaly-texts.txt`. `details` maps the
     /// template's placeholders to their values.
-    pub fn new(name: &str, details: &[(&str, &dyn Display)], moments: Vec<WitnessOp>) -> Counterexample {
+    pub fn new(name: &str, details: &[(&str, &dyn Display)], witnesses: Vec<WitnessOp>) -> Counterexample {
         let template =
             TEMPLATES.split("\n\n").find_map(|template| template.strip_prefix(name)?.strip_prefix('\n'));
         let filled = details.iter().fold(template.unwrap_or(name).to_owned(), |template, (name, detail)| {
@@ -89,7 +89,7 @@ impl Counterexample {
             kind: name.to_owned(),
             headline: headline.to_owned(),
             advice: advice.to_owned(),
-            moments,
+            moments: witnesses,
             ..Counterexample::default()
         }
     }
@@ -114,12 +114,12 @@ impl Counterexample {
 }
 
 /// Keeps the first counterexample with each title, and counts the later ones in its `others` field.
-pub fn merged(stories: impl IntoIterator<Item = Counterexample>) -> Vec<Counterexample> {
+pub fn merged(counterexamples: impl IntoIterator<Item = Counterexample>) -> Vec<Counterexample> {
     let mut merged: Vec<Counterexample> = Vec::new();
-    for story in stories {
-        match merged.iter_mut().find(|other| other.name() == story.name()) {
-            Some(other) => other.others += 1 + story.others,
-            None => merged.push(story),
+    for counterexample in counterexamples {
+        match merged.iter_mut().find(|other| other.name() == counterexample.name()) {
+            Some(other) => other.others += 1 + counterexample.others,
+            None => merged.push(counterexample),
         }
     }
     merged
@@ -185,19 +185,19 @@ pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample>
     let never = stats.by_function.iter().filter(|(of, outcomes)| *of != Function::Crash && outcomes.ok == 0);
     never
         .map(|(function, _)| {
-            let mut moments: Vec<WitnessOp> = Vec::new();
+            let mut witnesses: Vec<WitnessOp> = Vec::new();
             for (index, event) in (0..).zip(history.events()) {
                 let is_end = event.function == *function && event.kind != OpType::Invoke;
-                if is_end && moments.iter().all(|moment| moment.answer != truncated(problem(event))) {
+                if is_end && witnesses.iter().all(|witness| witness.answer != truncated(problem(event))) {
                     let value = json::from_edn(&history::file::value(history, &event.value, SHOWN));
                     let value = if value.is_null() { String::new() } else { format!(" {value}") };
-                    moments.push(WitnessOp::new(history, index, format!("{}{value}", function.name()), ""));
-                    if moments.len() == SHOWN {
+                    witnesses.push(WitnessOp::new(history, index, format!("{}{value}", function.name()), ""));
+                    if witnesses.len() == SHOWN {
                         break;
                     }
                 }
             }
-            Counterexample::new("never-successful", &[("function", &function.name())], moments)
+            Counterexample::new("never-successful", &[("function", &function.name())], witnesses)
         })
         .collect()
 }
@@ -217,11 +217,11 @@ pub(crate) fn number_as_text(history: &History) -> Option<Counterexample> {
     let events = (0..).zip(history.events()).skip(history.events().len().saturating_sub(SCANNED_EVENTS));
     let (index, event, value) =
         events.into_iter().find_map(|(index, event)| Some((index, event, number(event)?)))?;
-    let moments = vec![WitnessOp::new(history, index, "read", format!("\"{value}\""))];
+    let witnesses = vec![WitnessOp::new(history, index, "read", format!("\"{value}\""))];
     Some(Counterexample::new(
         "number-as-text",
         &[("node", &history.node_of(event.process)), ("value", &value)],
-        moments,
+        witnesses,
     ))
 }
 
@@ -246,9 +246,9 @@ mod tests {
     #[test]
     fn long_replies_are_shortened() {
         let long = "é".repeat(100_000);
-        let story =
+        let counterexample =
             Counterexample::new("echo", &[("node", &"n0"), ("sent", &"a"), ("received", &long)], Vec::new());
-        assert!(story.headline.chars().count() + story.advice.chars().count() < 2000);
-        assert!(format!("{}{}", story.headline, story.advice).contains("éé …"));
+        assert!(counterexample.headline.chars().count() + counterexample.advice.chars().count() < 2000);
+        assert!(format!("{}{}", counterexample.headline, counterexample.advice).contains("éé …"));
     }
 }

@@ -75,11 +75,13 @@ impl WorkloadResult {
     }
 
     /// Returns whether the history shows wrong behaviour. Unlike the verdict, this is false for a history that
-    /// is merely too small to check, such as that of a shrunk scenario.
+    /// is merely too small to check, such as that of a shrunk plan.
     pub fn has_anomaly(&self) -> bool {
         match &self.stories[..] {
             [] => self.validity == Validity::Invalid,
-            stories => stories.iter().any(|story| story.kind != "empty-transaction-graph"),
+            counterexamples => {
+                counterexamples.iter().any(|counterexample| counterexample.kind != "empty-transaction-graph")
+            }
         }
     }
 
@@ -87,19 +89,23 @@ impl WorkloadResult {
     #[must_use]
     pub fn with(
         self,
-        stories: impl IntoIterator<Item = Counterexample>,
+        counterexamples: impl IntoIterator<Item = Counterexample>,
         notes: impl IntoIterator<Item = String>,
     ) -> WorkloadResult {
-        WorkloadResult { stories: stories.into_iter().collect(), notes: notes.into_iter().collect(), ..self }
+        WorkloadResult {
+            stories: counterexamples.into_iter().collect(),
+            notes: notes.into_iter().collect(),
+            ..self
+        }
     }
 
     /// Checks the history of a set workload (`broadcast` or `g-set`).
     pub fn of_set(history: &History) -> WorkloadResult {
         let set = set_full::check(history);
-        let story = set_counterexample::first_lost(history, &set);
-        let is_unread = set.validity == Validity::Unknown && set.attempts > 0 && story.is_none();
+        let counterexample = set_counterexample::first_lost(history, &set);
+        let is_unread = set.validity == Validity::Unknown && set.attempts > 0 && counterexample.is_none();
         let unread = is_unread.then(|| "nobody read the values after they had been added".to_owned());
-        let verdict = WorkloadResult::new(set.validity, []).with(story, unread);
+        let verdict = WorkloadResult::new(set.validity, []).with(counterexample, unread);
         WorkloadResult { set: Some(set), ..verdict }
     }
 }

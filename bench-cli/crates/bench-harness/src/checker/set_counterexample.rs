@@ -64,13 +64,13 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
         [("node", &origin), ("value", &named), ("lacking", &names(&lacking)), ("having", &names(&having))];
     let lacked = lacking.iter().take(2).map(|lacking| read(lacking, "without"));
     let had = having.iter().take(1).map(|having| read(having, "with"));
-    let moments = std::iter::once(add).chain(lacked).chain(had).collect();
+    let witnesses = std::iter::once(add).chain(lacked).chain(had).collect();
     Some(Counterexample {
         others: missing.len() - 1,
         picture: picture(history, &missing, &reads),
         subjects: vec![json::from_edn(&history.edn(value))],
         lacking: lacking.iter().map(|read| read.index).collect(),
-        ..Counterexample::new(name, &details, moments)
+        ..Counterexample::new(name, &details, witnesses)
     })
 }
 

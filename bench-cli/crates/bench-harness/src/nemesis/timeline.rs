@@ -59,7 +59,7 @@ pub fn periods(history: &History) -> Vec<FaultPeriod> {
             periods.push(FaultPeriod { fault, nodes, began: time, ended: u64::MAX });
         } else {
             // End only the faults of the nodes that this event lists. Jepsen lists all nodes, whereas a
-            // scenario restarts or resumes one node at a time.
+            // plan restarts or resumes one node at a time.
             let listed = event.value.edn().entries().unwrap_or_default();
             let is_listed = |period: &FaultPeriod| {
                 listed.is_empty() || listed.iter().any(|(node, _)| period.hits(&name(node)))

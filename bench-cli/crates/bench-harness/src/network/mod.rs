@@ -59,7 +59,7 @@ pub struct Lost<M> {
 /// The reason why a message was not delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
-    /// The network dropped the message at random (see [`MessageFaults::loss`]), or as a scenario planned.
+    /// The network dropped the message at random (see [`MessageFaults::loss`]), or as a plan planned.
     Chance,
     /// A partition separated the receiver from the sender.
     Partition,
@@ -90,7 +90,7 @@ pub struct Network<M> {
     counts: MessageCounts,
     /// The messages dropped since the last call of [`Network::drain_lost`].
     lost: Vec<Lost<M>>,
-    /// `None` unless the run follows a scenario.
+    /// `None` unless the run follows a plan.
     planned: Option<Box<PlannedTraffic<M>>>,
 }
 

@@ -1,4 +1,4 @@
-//! Network features for runs that follow a scenario: faults that affect a single message, and random choices
+//! Network features for runs that follow a plan: faults that affect a single message, and random choices
 //! that do not change when other messages are added or removed.
 
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::{Delivery, InFlight, Loss, Network};
 use crate::address::{Address, NodeId};
 use crate::rng_streams::Purpose;
 
-/// The combined effect of a scenario's faults on one message. By default, the message is unaffected.
+/// The combined effect of a plan's faults on one message. By default, the message is unaffected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fate {
     pub(crate) is_dropped: bool,
@@ -21,7 +21,7 @@ pub(crate) struct Fate {
     pub(crate) delay: Duration,
 }
 
-/// The state that only a run with a scenario needs.
+/// The state that only a run with a plan needs.
 #[derive(Debug)]
 pub(super) struct PlannedTraffic<M> {
     pub(super) streams: StableStreams,

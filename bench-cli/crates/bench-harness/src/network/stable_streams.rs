@@ -51,7 +51,7 @@ impl StableStreams {
 }
 
 /// Mixes `word` into `hash` with SplitMix64's finaliser. Changing this function changes the behaviour of all
-/// saved scenarios.
+/// saved plans.
 fn mix(hash: u64, word: u64) -> u64 {
     let bits = (hash ^ word).wrapping_add(0x9e37_79b9_7f4a_7c15);
     let bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -144,7 +144,7 @@ impl<P: Payload> Run<P> {
     /// Heals all faults one after the other, as Jepsen does. Returns whether healing is complete.
     pub(super) fn end_faults(&mut self, now: Time) -> bool {
         if self.is_following {
-            // A scenario's faults all have a duration, and have already ended by this point.
+            // A plan's faults all have a duration, and have already ended by this point.
             return true;
         }
         let faults = self.settings.nemesis.faults;

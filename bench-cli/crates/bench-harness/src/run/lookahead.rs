@@ -28,7 +28,7 @@ impl<P: Payload> Run<P> {
     }
 
     /// Returns the time, ID, sender and payload of the messages that `node` is certain to receive next. There are
-    /// none if the run follows a scenario, since any message may trigger a fault that changes what is delivered.
+    /// none if the run follows a plan, since any message may trigger a fault that changes what is delivered.
     pub fn next_deliveries(&self, node: NodeId) -> impl Iterator<Item = (Time, u64, Address, &P)> {
         self.network.next_deliveries(node).take(if self.is_following { 0 } else { usize::MAX })
     }

@@ -139,7 +139,7 @@ pub struct Run<P> {
     /// Time zero of the history: when the last node answered `init`.
     origin: Time,
     seed: u64,
-    /// Whether a scenario replaces the generator. If not, `progress` is empty.
+    /// Whether a plan replaces the generator. If not, `progress` is empty.
     is_following: bool,
     progress: Progress,
     /// For each node, the earliest time of its next request. Empty if it must be computed again.
@@ -243,7 +243,7 @@ impl<P: Payload> Run<P> {
     /// also receives the messages already queued for it.
     pub fn handle_started(&mut self, now: Time, node: NodeId) {
         if self.is_following && self.is_dead(node) {
-            // The scenario has killed the node again before the driver could start it.
+            // The plan has killed the node again before the driver could start it.
             return;
         }
         let owner = if matches!(self.phase, RunPhase::Init(_)) {

@@ -115,7 +115,7 @@ pub struct Services<P> {
     /// The services' queues, modelled as a separate network whose nodes are the services. It is never
     /// partitioned.
     network: Network<P>,
-    /// The source of the stores' random choices if the run follows a scenario.
+    /// The source of the stores' random choices if the run follows a plan.
     streams: Option<StableStreams>,
 }
 

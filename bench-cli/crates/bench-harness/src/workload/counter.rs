@@ -193,7 +193,7 @@ fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) ->
         };
         WitnessOp::new(history, index, format!("add {}", added(op)), "ok").remark(remark)
     });
-    let moments = wrong.iter().take(SHOWN).map(|&index| {
+    let witnesses = wrong.iter().take(SHOWN).map(|&index| {
         let value = int(&history.event(index).value).unwrap_or_default();
         let off = possible.iter().map(|sum| value - sum).min_by_key(|off| off.abs()).unwrap_or_default();
         let side = if off > 0 { "above" } else { "below" };
@@ -212,7 +212,7 @@ fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) ->
     Some(Counterexample {
         others,
         picture,
-        ..Counterexample::new(name, &details, additions.chain(moments).collect())
+        ..Counterexample::new(name, &details, additions.chain(witnesses).collect())
     })
 }
 

@@ -39,14 +39,14 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         }
     }
     let validity = Validity::of(errors.is_empty());
-    let story = first.map(|(index, event, sent, reply)| {
+    let counterexample = first.map(|(index, event, sent, reply)| {
         let node = history.node_of(event.process);
         let received = reply.get(":echo").map_or("nothing".to_owned(), ToString::to_string);
-        let moments = vec![WitnessOp::new(history, index, format!("echo {sent}"), &received)];
+        let witnesses = vec![WitnessOp::new(history, index, format!("echo {sent}"), &received)];
         let name = if event.kind == OpType::Ok { "echo" } else { "refused-echo" };
-        let story =
-            Counterexample::new(name, &[("node", &node), ("sent", sent), ("received", &received)], moments);
-        Counterexample { others: errors.len() - 1, subjects: vec![json::from_edn(sent)], ..story }
+        let counterexample =
+            Counterexample::new(name, &[("node", &node), ("sent", sent), ("received", &received)], witnesses);
+        Counterexample { others: errors.len() - 1, subjects: vec![json::from_edn(sent)], ..counterexample }
     });
-    WorkloadResult::new(validity, [("errors", Value::List(errors))]).with(story, None)
+    WorkloadResult::new(validity, [("errors", Value::List(errors))]).with(counterexample, None)
 }

@@ -51,7 +51,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     repeated.sort_by_key(|&(id, times)| (Reverse(times), id.to_string()));
     let count = |count: usize| Value::Int(count as i64);
     let duplicated_count = repeated.len();
-    let story = duplicated_count.checked_sub(1).and_then(|others| counterexample(history, others));
+    let counterexample = duplicated_count.checked_sub(1).and_then(|others| counterexample(history, others));
     // Keep the most frequent duplicates, and list them in ID order.
     repeated.truncate(SHOWN);
     repeated.sort_by(|(one, _), (other, _)| compare(one, other));
@@ -65,7 +65,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         ("duplicated", Value::Map(shown.collect())),
         ("range", Value::Vector(vec![least, greatest])),
     ];
-    WorkloadResult::new(Validity::of(duplicated_count == 0), details).with(story, None)
+    WorkloadResult::new(Validity::of(duplicated_count == 0), details).with(counterexample, None)
 }
 
 /// Explains the first duplicate ID. `others` is the number of further IDs with duplicates.
@@ -78,9 +78,10 @@ fn counterexample(history: &History, others: usize) -> Option<Counterexample> {
     let [node, other] = [first, second].map(|index| history.node_at(index));
     let name = if node == other { "same-id" } else { "same-id-elsewhere" };
     let witness = |index| WitnessOp::new(history, index, "generate", format!("id {id}"));
-    let moments = vec![witness(first), witness(second).remark("the same id")];
-    let story = Counterexample::new(name, &[("node", &node), ("other", &other), ("id", id)], moments);
-    Some(Counterexample { others, subjects: vec![json::from_edn(id)], ..story })
+    let witnesses = vec![witness(first), witness(second).remark("the same id")];
+    let counterexample =
+        Counterexample::new(name, &[("node", &node), ("other", &other), ("id", id)], witnesses);
+    Some(Counterexample { others, subjects: vec![json::from_edn(id)], ..counterexample })
 }
 
 /// Returns whether Clojure's `compare` accepts the two values. It does if they have the same type, if both

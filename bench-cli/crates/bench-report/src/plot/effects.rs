@@ -31,7 +31,7 @@ const MEDIAN_RADIUS: f64 = 2.0;
 pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
     let rows = Effects::all(series);
     let Some(first) = rows.first() else {
-        if series.iter().all(|series| series.figures(Metric::P50).is_empty()) {
+        if series.iter().all(|series| series.values(Metric::P50).is_empty()) {
             bail!(nothing_to_draw(series));
         }
         bail!("fewer than two parameters vary");
@@ -87,8 +87,8 @@ fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
     indices
 }
 
-pub(super) const fn title(figure: Metric) -> &'static str {
-    match figure {
+pub(super) const fn title(metric: Metric) -> &'static str {
+    match metric {
         Metric::MsgsPerOp => "messages per operation",
         Metric::P50 => "median latency (ms)",
         Metric::P95 => "95th percentile (ms)",
@@ -183,11 +183,11 @@ mod tests {
     use bench_test::options::value::Value;
 
     #[test]
-    fn each_parameter_has_a_panel_for_each_figure() {
+    fn each_parameter_has_a_panel_for_each_metric() {
         let run = |nodes: usize, topology: &str| {
             with_nodes(nodes, 100, 1).with(|record| {
                 record.run.parameters = vec![("mode".to_owned(), Value::word(topology))];
-                record.figures_mut().msgs_per_op = Some(nodes as f64);
+                record.metrics_mut().msgs_per_op = Some(nodes as f64);
             })
         };
         let records: Vec<RunRecord> =

@@ -52,7 +52,7 @@ pub fn draw(Content { series, limits, page, .. }: Content<'_>) -> anyhow::Result
         "a heat map needs 2 to {MAX_SIDE} values on the horizontal axis, and as many series; sweep a second \
          parameter with --param, or choose another axis with --x"
     );
-    let has_values = |metric: &Metric| series.iter().any(|series| !series.figures(*metric).is_empty());
+    let has_values = |metric: &Metric| series.iter().any(|series| !series.values(*metric).is_empty());
     let metrics: Vec<Metric> = Metric::LIMITED.into_iter().filter(has_values).collect();
     ensure!(!metrics.is_empty(), nothing_to_draw(series));
     let width = layout::width(page, layout::FOOTER_WIDTH);

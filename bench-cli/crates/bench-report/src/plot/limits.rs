@@ -21,7 +21,7 @@ impl LimitLine {
     pub(super) fn all(limits: &[Limits], metric: Metric, colour: Colour) -> Vec<LimitLine> {
         let line = |limits: &Limits| {
             let (_, value) =
-                limits.figures().into_iter().find(|&(own, value)| own == metric && value > 0.0)?;
+                limits.bounds().into_iter().find(|&(own, value)| own == metric && value > 0.0)?;
             let name = if limits.name.is_empty() { "limit" } else { limits.name };
             let unit = if metric == Metric::MsgsPerOp { "" } else { " ms" };
             Some(LimitLine { value, label: format!("{name}: {} < {value}{unit}", metric.label()), colour })

@@ -21,7 +21,7 @@ const CHART: (i32, i32) = (420, 420);
 /// The height of each chart in a column of a paper, at which all three fit on a page.
 const STACKED_HEIGHT: i32 = 175;
 /// The metric of each chart.
-const FIGURES: [Metric; 3] = [Metric::P50, Metric::Max, Metric::MsgsPerOp];
+const METRICS: [Metric; 3] = [Metric::P50, Metric::Max, Metric::MsgsPerOp];
 
 /// Draws the named sweeps as SVG.
 ///
@@ -50,7 +50,7 @@ pub fn draw_on(
     if curves.iter().all(|curve| curve.charts.iter().all(Vec::is_empty)) {
         bail!("there is nothing to draw: no run of these sweeps is ok");
     }
-    let max_points = runs::points_per_group(curves.len() * FIGURES.len());
+    let max_points = runs::points_per_group(curves.len() * METRICS.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
     let layout = Layout {
         page,
@@ -61,7 +61,7 @@ pub fn draw_on(
     let legend = Legend::column(curves.iter().map(SweepCurve::entry));
     let x_title = all().next().map_or_else(String::new, Series::axis_title);
     // The charts are side by side on a screen, and stacked in a column of a paper.
-    let charts_count = FIGURES.len() as i32;
+    let charts_count = METRICS.len() as i32;
     let columns = if page.width().is_some() { 1 } else { charts_count };
     let total_width = layout::width(page, columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN);
     let width = (total_width + MARGIN) / columns - MARGIN - axes::LEFT;
@@ -85,21 +85,21 @@ pub fn draw_on(
 
 /// Returns the title and axes of each chart. The two latency charts share a y range, so that they can be
 /// compared. The y axes are logarithmic, so that one slow series does not flatten the others.
-fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); FIGURES.len()] {
-    let values = |figures: &[Metric]| -> Vec<(f64, f64)> {
-        let indices = (0..FIGURES.len()).filter(|&index| figures.contains(&FIGURES[index]));
+fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); METRICS.len()] {
+    let values = |metrics: &[Metric]| -> Vec<(f64, f64)> {
+        let indices = (0..METRICS.len()).filter(|&index| metrics.contains(&METRICS[index]));
         indices
             .flat_map(|index| curves.iter().flat_map(move |curve| &curve.charts[index]))
             .map(|run| run.at)
             .collect()
     };
-    let longest = values(&FIGURES).iter().map(|at| at.0).fold(0.0, f64::max);
-    let y = |figures: &[Metric]| Axis::logarithmic(values(figures).into_iter().map(|at| at.1));
+    let longest = values(&METRICS).iter().map(|at| at.0).fold(0.0, f64::max);
+    let y = |metrics: &[Metric]| Axis::logarithmic(values(metrics).into_iter().map(|at| at.1));
     let name = Series::latency_name(std::slice::from_ref(curves[0].series));
     std::array::from_fn(|index| {
-        let (title, y) = match FIGURES[index] {
-            figure @ Metric::MsgsPerOp => {
-                ("messages per operation".to_owned(), y(&[figure]).titled(axes::MESSAGES))
+        let (title, y) = match METRICS[index] {
+            metric @ Metric::MsgsPerOp => {
+                ("messages per operation".to_owned(), y(&[metric]).titled(axes::MESSAGES))
             }
             latency @ (Metric::P50 | Metric::P95 | Metric::Max) => (
                 format!("{} {name}", latency.label()),
@@ -116,12 +116,12 @@ struct SweepCurve<'a> {
     series: &'a Series<'a>,
     look: Look,
     /// The points of each chart.
-    charts: [Vec<RunPoint<'a>>; FIGURES.len()],
+    charts: [Vec<RunPoint<'a>>; METRICS.len()],
 }
 
 impl<'a> SweepCurve<'a> {
     fn new(name: String, series: &'a Series<'_>, look: Look) -> SweepCurve<'a> {
-        let charts = FIGURES.map(|figure| RunPoint::all(series, figure));
+        let charts = METRICS.map(|metric| RunPoint::all(series, metric));
         SweepCurve { name, series, look, charts }
     }
 

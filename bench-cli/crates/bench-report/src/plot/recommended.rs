@@ -124,7 +124,7 @@ mod tests {
     fn swept(timeouts: &[u64]) -> Vec<RunRecord> {
         let run = |timeout, repetition| {
             with_max(timeout, repetition, timeout + 100).with(|record| {
-                record.figures_mut().msgs_per_op = Some(600.0 / timeout as f64);
+                record.metrics_mut().msgs_per_op = Some(600.0 / timeout as f64);
                 record.measured.distribution = Distribution::of(&[timeout]);
             })
         };

@@ -22,9 +22,9 @@ pub struct RunPoint<'a> {
 }
 
 impl<'a> RunPoint<'a> {
-    /// Returns the runs of a series whose `figure` is positive, as a logarithmic axis requires.
-    pub fn all(series: &'a Series<'_>, figure: Metric) -> Vec<RunPoint<'a>> {
-        let runs = series.runs(|record| figure.of(record).filter(|&value| value > 0.0));
+    /// Returns the runs of a series whose `metric` is positive, as a logarithmic axis requires.
+    pub fn all(series: &'a Series<'_>, metric: Metric) -> Vec<RunPoint<'a>> {
+        let runs = series.runs(|record| metric.of(record).filter(|&value| value > 0.0));
         runs.map(|(at, record)| RunPoint { at, record }).collect()
     }
 }

@@ -54,11 +54,10 @@ impl CompareOptions {
     /// Creates options that test the metrics which `limits` constrain, or the default metrics if there are
     /// none.
     pub fn of_limits(limits: &[Limits], threshold: f64) -> CompareOptions {
-        let limited: Vec<Metric> =
-            limits.iter().flat_map(Limits::figures).map(|(figure, _)| figure).collect();
-        let asked: Vec<Metric> = Metric::ALL.into_iter().filter(|figure| limited.contains(figure)).collect();
-        let figures = if asked.is_empty() { CompareOptions::default().figures } else { asked };
-        CompareOptions { figures, threshold }
+        let limited: Vec<Metric> = limits.iter().flat_map(Limits::bounds).map(|(metric, _)| metric).collect();
+        let asked: Vec<Metric> = Metric::ALL.into_iter().filter(|metric| limited.contains(metric)).collect();
+        let metrics = if asked.is_empty() { CompareOptions::default().figures } else { asked };
+        CompareOptions { figures: metrics, threshold }
     }
 }
 
@@ -66,7 +65,7 @@ impl CompareOptions {
 /// separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// A test of a metric in [`CompareOptions::figures`], over all shared timeouts.
+    /// A test of a metric in [`CompareOptions::metrics`], over all shared timeouts.
     Primary,
     /// Any other test, reported for information.
     Exploratory,
@@ -152,7 +151,7 @@ pub fn compare(
     let against = |other: &Vec<Series<'_>>| {
         let pairs = pairs(baseline, other);
         let differences = pairs.into_iter().flat_map(|(before, after)| {
-            Metric::ALL.into_iter().flat_map(move |figure| compare_figure(before, after, figure, options))
+            Metric::ALL.into_iter().flat_map(move |metric| compare_metric(before, after, metric, options))
         });
         differences.collect()
     };
@@ -248,8 +247,8 @@ pub(super) struct Pair {
 
 impl Pair {
     /// Pairs the samples of one metric at each timeout that both series have.
-    pub(super) fn all(before: &Series<'_>, after: &Series<'_>, figure: Metric) -> Vec<Pair> {
-        let [before, after] = [before, after].map(|series| Groups::of(&series.figures(figure)));
+    pub(super) fn all(before: &Series<'_>, after: &Series<'_>, metric: Metric) -> Vec<Pair> {
+        let [before, after] = [before, after].map(|series| Groups::of(&series.values(metric)));
         let pair = |before: &Group| {
             let after = after.as_slice().iter().find(|after| after.x == before.x)?;
             Some(Pair { before: before.clone(), after: after.clone() })
@@ -258,18 +257,18 @@ impl Pair {
     }
 }
 
-fn compare_figure(
+fn compare_metric(
     before: &Series<'_>,
     after: &Series<'_>,
-    figure: Metric,
+    metric: Metric,
     options: &CompareOptions,
 ) -> Vec<Difference> {
-    let pairs = Pair::all(before, after, figure);
+    let pairs = Pair::all(before, after, metric);
     let series = name(before, after);
     let difference = |x, role, of: &[Pair], means, (relative, margin, p)| Difference {
         series: series.clone(),
         x,
-        figure,
+        figure: metric,
         role,
         runs: (
             of.iter().map(|pair| pair.before.ys.len()).sum(),
@@ -281,25 +280,25 @@ fn compare_figure(
         p,
         conclusion: Conclusion::SingleRuns,
     };
-    let asked = if options.figures.contains(&figure) { Role::Primary } else { Role::Exploratory };
+    let asked = if options.figures.contains(&metric) { Role::Primary } else { Role::Exploratory };
     // The primary test is the one over all timeouts or, if there is only one timeout, that timeout's test.
-    let all = (pairs.len() > 1).then(|| overall(&pairs, figure));
+    let all = (pairs.len() > 1).then(|| overall(&pairs, metric));
     let of_each = if all.is_some() { Role::Exploratory } else { asked };
     let mut differences: Vec<Difference> = Vec::new();
     differences
-        .extend(all.map(|test| difference(None, asked, &pairs, Some(geometric_means(&pairs, figure)), test)));
+        .extend(all.map(|test| difference(None, asked, &pairs, Some(geometric_means(&pairs, metric)), test)));
     differences.extend(pairs.iter().map(|pair| {
         let means = (pair.before.mean(), pair.after.mean());
-        let test = welch(pair, figure);
+        let test = welch(pair, metric);
         difference(Some(pair.before.x), of_each, std::slice::from_ref(pair), Some(means), test)
     }));
     differences
 }
 
 /// Returns the geometric means of both sweeps, in which each timeout has the same weight.
-fn geometric_means(pairs: &[Pair], figure: Metric) -> (f64, f64) {
+fn geometric_means(pairs: &[Pair], metric: Metric) -> (f64, f64) {
     let log_mean = |group: &Group| {
-        group.ys.iter().map(|y| figure.above_zero(*y).ln()).sum::<f64>() / group.ys.len() as f64
+        group.ys.iter().map(|y| metric.above_zero(*y).ln()).sum::<f64>() / group.ys.len() as f64
     };
     let mean = |side: fn(&Pair) -> &Group| {
         (pairs.iter().map(side).map(log_mean).sum::<f64>() / pairs.len() as f64).exp()
@@ -312,16 +311,16 @@ type Test = (f64, Option<f64>, Option<f64>);
 
 /// Runs Welch's t test. The variance is taken to be at least that of the rounding error, so that it does not
 /// vanish for a rounded metric whose repetitions are all equal.
-fn welch(pair: &Pair, figure: Metric) -> Test {
+fn welch(pair: &Pair, metric: Metric) -> Test {
     let (before, after) = (pair.before.mean(), pair.after.mean());
     let change = after - before;
-    let before = figure.above_zero(before);
+    let before = metric.above_zero(before);
     let relative = change / before;
     let counts = [&pair.before, &pair.after].map(|group| group.ys.len() as f64);
     if counts.iter().any(|&count| count < 2.0) {
         return (relative, None, None);
     }
-    let rounding = figure.resolution().powi(2) / 12.0;
+    let rounding = metric.resolution().powi(2) / 12.0;
     let variance = |group: &Group, count: f64| (group.squares() / (count - 1.0)).max(rounding) / count;
     let (a, b) = (variance(&pair.before, counts[0]), variance(&pair.after, counts[1]));
     let error = (a + b).sqrt();
@@ -340,8 +339,8 @@ fn t_test(relative: f64, (change, error, degrees_of_freedom): (f64, f64, f64), s
 }
 
 /// Tests the mean of ln(after) − ln(before) over all timeouts, using the pooled variance of the logarithms.
-fn overall(pairs: &[Pair], figure: Metric) -> Test {
-    let log = |y: &f64| figure.above_zero(*y).ln();
+fn overall(pairs: &[Pair], metric: Metric) -> Test {
+    let log = |y: &f64| metric.above_zero(*y).ln();
     let logs = |group: &Group| Group { x: group.x, ys: group.ys.iter().map(log).collect() };
     let pairs: Vec<(Group, Group)> =
         pairs.iter().map(|pair| (logs(&pair.before), logs(&pair.after))).collect();

@@ -115,16 +115,16 @@ struct Design {
 impl Effects {
     /// Analyses each metric in [`Metric::LIMITED`], skipping those for which [`Effects::of`] returns `None`.
     pub fn all(series: &[Series<'_>]) -> Vec<Effects> {
-        Metric::LIMITED.into_iter().filter_map(|figure| Effects::of(series, figure)).collect()
+        Metric::LIMITED.into_iter().filter_map(|metric| Effects::of(series, metric)).collect()
     }
 
-    /// Analyses the effects on `figure`. Returns `None` if fewer than two parameters vary among the ok runs,
+    /// Analyses the effects on `metric`. Returns `None` if fewer than two parameters vary among the ok runs,
     /// a value has no logarithm, or a non-numeric parameter has too many values.
-    pub fn of(series: &[Series<'_>], figure: Metric) -> Option<Effects> {
+    pub fn of(series: &[Series<'_>], metric: Metric) -> Option<Effects> {
         let records = series.iter().flat_map(|series| &series.records);
         let records: Vec<(&RunRecord, f64)> =
-            records.filter_map(|&record| Some((record, figure.of(record)?))).collect();
-        if records.iter().any(|(_, value)| figure.logarithm(*value).is_none()) {
+            records.filter_map(|&record| Some((record, metric.of(record)?))).collect();
+        if records.iter().any(|(_, value)| metric.logarithm(*value).is_none()) {
             return None;
         }
         let runs: Vec<&RunSpec> = records.iter().map(|(record, _)| &record.run).collect();
@@ -173,7 +173,7 @@ impl Effects {
             }
         };
         let mains = parameters.into_iter().zip(levels).enumerate().map(main).collect();
-        Some(design.analysis_of_variance(figure, mains))
+        Some(design.analysis_of_variance(metric, mains))
     }
 
     /// Returns the display name of a term, such as `a × b`.
@@ -234,8 +234,8 @@ fn median(cell: &[f64]) -> f64 {
     Spread::of(cell.iter().copied()).map_or(f64::NAN, |spread| spread.median)
 }
 
-fn logarithms(figure: Metric, cell: &[f64]) -> Group {
-    Group { x: 0.0, ys: cell.iter().filter_map(|value| figure.logarithm(*value)).collect() }
+fn logarithms(metric: Metric, cell: &[f64]) -> Group {
+    Group { x: 0.0, ys: cell.iter().filter_map(|value| metric.logarithm(*value)).collect() }
 }
 
 impl Design {
@@ -288,8 +288,8 @@ impl Design {
         self.cells.len() == self.counts.iter().product::<usize>() && sizes.all(|size| Some(size) == first)
     }
 
-    fn analysis_of_variance(&self, figure: Metric, parameters: Vec<Main>) -> Effects {
-        let logs: Vec<Group> = self.cells.values().map(|cell| logarithms(figure, cell)).collect();
+    fn analysis_of_variance(&self, metric: Metric, parameters: Vec<Main>) -> Effects {
+        let logs: Vec<Group> = self.cells.values().map(|cell| logarithms(metric, cell)).collect();
         let all = Group { x: 0.0, ys: logs.iter().flat_map(|group| group.ys.iter().copied()).collect() };
         let total = all.squares();
         let within: f64 = logs.iter().map(Group::squares).sum();
@@ -298,7 +298,7 @@ impl Design {
         let mut terms = self.mains();
         let mains = terms.len();
         terms.extend((0..mains).flat_map(|a| (a + 1..mains).map(move |b| vec![a, b])));
-        let fits = self.fits(&terms, |cell| (cell.len() as f64, logarithms(figure, cell).mean() - mean));
+        let fits = self.fits(&terms, |cell| (cell.len() as f64, logarithms(metric, cell).mean() - mean));
         let together = fits.fit(0..mains);
         let gains = terms.iter().enumerate().map(|(index, term)| {
             let (less, more) = if index < mains {
@@ -326,7 +326,7 @@ impl Design {
             Term { of, share: share(squares), verdict }
         };
         Effects {
-            figure,
+            figure: metric,
             parameters,
             noise: (degrees_of_freedom > 0).then(|| share(within)),
             others: others.then(|| share((total - within - attributed).max(0.0))),
@@ -368,7 +368,7 @@ mod tests {
             let named = [("a", a), ("b", b), ("c", c)];
             record.run.parameters =
                 named.map(|(name, value)| (name.to_owned(), Value::count(value))).to_vec();
-            record.figures_mut().msgs_per_op = Some(log.exp());
+            record.metrics_mut().msgs_per_op = Some(log.exp());
         })
     }
 

@@ -86,26 +86,26 @@ impl Metric {
 
 impl Limits {
     /// Returns each metric that has a limit, with the limit in the metric's unit.
-    pub fn figures(&self) -> Vec<(Metric, f64)> {
+    pub fn bounds(&self) -> Vec<(Metric, f64)> {
         let ms = |limit: Option<Duration>| limit.map(milliseconds);
         [(Metric::MsgsPerOp, self.msgs_per_op), (Metric::P50, ms(self.median)), (Metric::Max, ms(self.max))]
             .into_iter()
-            .filter_map(|(figure, limit)| Some((figure, limit?)))
+            .filter_map(|(metric, limit)| Some((metric, limit?)))
             .collect()
     }
 
     /// Returns whether `record` is ok and below every limit. Returns `false` if a metric has a limit but was
     /// not measured in the run.
     pub fn are_met_by(&self, record: &RunRecord) -> bool {
-        let below = |(figure, limit): (Metric, f64)| figure.of(record).is_some_and(|value| value < limit);
-        record.is_ok() && self.figures().into_iter().all(below)
+        let below = |(metric, limit): (Metric, f64)| metric.of(record).is_some_and(|value| value < limit);
+        record.is_ok() && self.bounds().into_iter().all(below)
     }
 
     /// Returns whether any metric of `record` is at or above its limit. Metrics that were not measured are
     /// ignored.
     pub fn are_exceeded_by(&self, record: &RunRecord) -> bool {
-        let reached = |(figure, limit): (Metric, f64)| figure.of(record).is_some_and(|value| value >= limit);
-        self.figures().into_iter().any(reached)
+        let reached = |(metric, limit): (Metric, f64)| metric.of(record).is_some_and(|value| value >= limit);
+        self.bounds().into_iter().any(reached)
     }
 }
 
@@ -122,17 +122,17 @@ mod tests {
         let ms = Duration::from_millis;
         let [latency, efficiency] = Limits::CHALLENGES;
         let record = example(100, 1).with(|record| {
-            record.figures_mut().msgs_per_op = Some(19.9);
+            record.metrics_mut().msgs_per_op = Some(19.9);
             (record.stable_mut().p50, record.stable_mut().max) = (ms(399), ms(599));
         });
         assert!(latency.are_met_by(&record) && efficiency.are_met_by(&record));
         let with = |change: fn(&mut RunRecord)| record.clone().with(change);
         let at_3d = [
-            with(|record| record.figures_mut().msgs_per_op = Some(30.0)),
+            with(|record| record.metrics_mut().msgs_per_op = Some(30.0)),
             with(|record| record.stable_mut().p50 = Duration::from_millis(400)),
             with(|record| record.stable_mut().max = Duration::from_millis(600)),
             with(|record| record.measured.status = Status::Unknown),
-            with(|record| record.figures_mut().msgs_per_op = None),
+            with(|record| record.metrics_mut().msgs_per_op = None),
         ];
         assert!(at_3d.iter().all(|record| !latency.are_met_by(record)));
         let slower = record.with(|record| {

@@ -39,7 +39,7 @@ pub enum FrontLatency {
 impl FrontLatency {
     pub const ALL: [FrontLatency; 2] = [FrontLatency::Median, FrontLatency::Max];
 
-    pub const fn figure(self) -> Metric {
+    pub const fn metric(self) -> Metric {
         match self {
             FrontLatency::Median => Metric::P50,
             FrontLatency::Max => Metric::Max,
@@ -122,7 +122,7 @@ fn rank<'a>(series: &[Series<'a>], front: fn([&MetricStats; 2], &[bool]) -> Vec<
     }
     for samples in comparable.into_values() {
         let (indices, samples): (Vec<usize>, Vec<Sample>) = samples.into_iter().unzip();
-        let [messages, median, max] = [0, 1, 2].map(|figure| MetricStats::new(figure, &samples));
+        let [messages, median, max] = [0, 1, 2].map(|metric| MetricStats::new(metric, &samples));
         let [median, max] = [median, max].map(|latency| {
             let behind = behind(&messages, &latency);
             (front([&messages, &latency], &behind), behind)
@@ -152,8 +152,8 @@ type Sample = [Vec<f64>; 3];
 
 /// Collects the metrics of `runs`. Returns `None` if a run is not ok, or a value has no logarithm.
 fn sample(runs: &[&RunRecord]) -> Option<Sample> {
-    let values = |figure: Metric| -> Option<Vec<f64>> {
-        runs.iter().map(|run| figure.of(run).filter(|value| figure.logarithm(*value).is_some())).collect()
+    let values = |metric: Metric| -> Option<Vec<f64>> {
+        runs.iter().map(|run| metric.of(run).filter(|value| metric.logarithm(*value).is_some())).collect()
     };
     let [messages, median, max] = Metric::LIMITED.map(values);
     Some([messages?, median?, max?])
@@ -194,21 +194,21 @@ struct MetricStats {
 }
 
 impl MetricStats {
-    /// Computes the statistics of the metric at index `figure` of [`Metric::LIMITED`].
-    fn new(figure: usize, samples: &[Sample]) -> MetricStats {
+    /// Computes the statistics of the metric at index `metric` of [`Metric::LIMITED`].
+    fn new(metric: usize, samples: &[Sample]) -> MetricStats {
         // Each configuration is tested against every other in two metrics.
         let tests = 2 * samples.len().saturating_sub(1).max(1);
         let error = (1.0 - CONFIDENCE) / tests as f64;
         let points = samples.iter().enumerate();
-        let points = points.flat_map(|(index, of)| of[figure].iter().map(move |y| (index as f64, *y)));
-        let points = points.filter_map(|(index, y)| Some((index, Metric::LIMITED[figure].logarithm(y)?)));
+        let points = points.flat_map(|(index, of)| of[metric].iter().map(move |y| (index as f64, *y)));
+        let points = points.filter_map(|(index, y)| Some((index, Metric::LIMITED[metric].logarithm(y)?)));
         let groups = Groups::of(&points.collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
         let least = || {
             (groups.pure_error() / degrees_of_freedom).sqrt() * t_quantile(1.0 - error, degrees_of_freedom)
         };
         MetricStats {
-            medians: samples.iter().filter_map(|of| Some(Spread::of(of[figure].clone())?.median)).collect(),
+            medians: samples.iter().filter_map(|of| Some(Spread::of(of[metric].clone())?.median)).collect(),
             logs: groups.as_slice().iter().map(|group| (group.mean(), group.ys.len() as f64)).collect(),
             least: (degrees_of_freedom > 0.0).then(least),
         }
@@ -239,7 +239,7 @@ mod tests {
     /// Returns a run with the given metrics. Its maximum latency is twice the median.
     fn run(timeout: u64, repetition: u32, msgs: f64, median: u64) -> RunRecord {
         example(timeout, repetition).with(|record| {
-            record.figures_mut().msgs_per_op = Some(msgs);
+            record.metrics_mut().msgs_per_op = Some(msgs);
             record.stable_mut().p50 = Duration::from_millis(median);
             record.stable_mut().max = Duration::from_millis(2 * median);
         })
@@ -274,7 +274,7 @@ mod tests {
 
     #[test]
     fn other_conditions_and_failed_runs_are_not_compared() {
-        let better = with_nodes(5, 50, 1).with(|record| record.figures_mut().msgs_per_op = Some(0.1));
+        let better = with_nodes(5, 50, 1).with(|record| record.metrics_mut().msgs_per_op = Some(0.1));
         assert_eq!(on_front(&[example(50, 1), better]), [Some("both"), Some("both")]);
         let broken = failed(100, 1, Status::LostValues);
         let worse = of_strategy(StrategyKind::Tree, 900);
@@ -287,7 +287,7 @@ mod tests {
     /// Computes the front directly from its definition, with a two-sample t test for every pair.
     fn brute_force(settings: &[Vec<(f64, u64)>]) -> Vec<bool> {
         let mean = |values: &[f64]| values.iter().sum::<f64>() / values.len() as f64;
-        let figure = |which: usize| -> Vec<Vec<f64>> {
+        let metric = |which: usize| -> Vec<Vec<f64>> {
             let pick = |&(msgs, ms): &(f64, u64)| [msgs, ms as f64][which];
             settings.iter().map(|runs| runs.iter().map(pick).collect()).collect()
         };
@@ -313,10 +313,10 @@ mod tests {
             let p = t_two_sided(t, freedom as f64) / 2.0;
             difference > 0.0 && p * 2.0 * (all.len() as f64 - 1.0) < 0.05
         };
-        let figures = [figure(0), figure(1)];
+        let metrics = [metric(0), metric(1)];
         let beats = |a: usize, b: usize| {
-            figures.iter().all(|all| median(&all[a]) <= median(&all[b]))
-                && (lower(0.0, &figures[0], a, b) || lower(1.0, &figures[1], a, b))
+            metrics.iter().all(|all| median(&all[a]) <= median(&all[b]))
+                && (lower(0.0, &metrics[0], a, b) || lower(1.0, &metrics[1], a, b))
         };
         (0..settings.len())
             .map(|one| !(0..settings.len()).any(|other| other != one && beats(other, one)))

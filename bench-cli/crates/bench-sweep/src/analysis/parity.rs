@@ -88,13 +88,13 @@ impl<'a> Parity<'a> {
         let [recorded, measured] = [recorded, measured].map(|records| Series::group_named(&names, records));
         let mut ratios = Vec::new();
         for (recorded, measured) in pairs(&recorded, &measured) {
-            for figure in Metric::ALL {
-                let limit = if figure == Metric::MsgsPerOp { tolerance.messages } else { tolerance.latency };
-                let positive = |ys: &[f64]| ys.iter().map(|y| figure.above_zero(*y)).collect::<Vec<f64>>();
+            for metric in Metric::ALL {
+                let limit = if metric == Metric::MsgsPerOp { tolerance.messages } else { tolerance.latency };
+                let positive = |ys: &[f64]| ys.iter().map(|y| metric.above_zero(*y)).collect::<Vec<f64>>();
                 let ratio = |Pair { before, after }: Pair| {
                     Some(MedianRatio {
                         configuration: recorded.at(before.x).next()?,
-                        figure,
+                        figure: metric,
                         recorded: Spread::of(before.ys.iter().copied())?,
                         measured: Spread::of(after.ys.iter().copied())?,
                         runs: (before.ys.len(), after.ys.len()),
@@ -102,7 +102,7 @@ impl<'a> Parity<'a> {
                         limit,
                     })
                 };
-                ratios.extend(Pair::all(recorded, measured, figure).into_iter().filter_map(ratio));
+                ratios.extend(Pair::all(recorded, measured, metric).into_iter().filter_map(ratio));
             }
         }
         // Keep the metrics of each configuration together.
@@ -129,7 +129,7 @@ mod tests {
     fn sample(timeout_ms: u64, msgs_per_op: f64, ms: f64) -> RunRecord {
         example(timeout_ms, 1).with(|record| {
             record.run.strategy = Some(StrategyKind::Tree);
-            record.figures_mut().msgs_per_op = Some(msgs_per_op);
+            record.metrics_mut().msgs_per_op = Some(msgs_per_op);
             let [p50, p95, max] = [0.0, 100.0, 200.0].map(|more| Duration::from_secs_f64((ms + more) / 1e3));
             *record.stable_mut() = StableLatencies { p50, p95, max, ..*record.stable_mut() };
         })
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn each_figure_and_each_kind_of_engine_has_its_own_limit() {
+    fn each_metric_and_each_kind_of_engine_has_its_own_limit() {
         let within = |measured: RunRecord, engine| {
             let (recorded, measured) =
                 ([sample(200, 100.0, 1_000.0)], [measured.with(|record| record.run.engine = engine)]);

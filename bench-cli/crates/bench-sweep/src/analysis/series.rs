@@ -115,8 +115,8 @@ impl<'a> Series<'a> {
     }
 
     /// Returns `(x, metric value)` for each ok run.
-    pub fn figures(&self, figure: Metric) -> Vec<(f64, f64)> {
-        self.runs(|record| figure.of(record)).map(|(at, _)| at).collect()
+    pub fn values(&self, metric: Metric) -> Vec<(f64, f64)> {
+        self.runs(|record| metric.of(record)).map(|(at, _)| at).collect()
     }
 
     /// Returns `(x, latency in milliseconds)` for each ok run.

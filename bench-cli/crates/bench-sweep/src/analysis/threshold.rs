@@ -177,8 +177,8 @@ mod tests {
     /// Returns a run with the given messages per operation.
     fn run(timeout: u64, repetition: u32, msgs_per_op: f64) -> RunRecord {
         example(timeout, repetition).with(|record| {
-            if let Some(figures) = &mut record.measured.figures {
-                figures.msgs_per_op = Some(msgs_per_op);
+            if let Some(metrics) = &mut record.measured.figures {
+                metrics.msgs_per_op = Some(msgs_per_op);
             }
         })
     }

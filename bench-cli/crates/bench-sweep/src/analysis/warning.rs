@@ -278,10 +278,10 @@ fn lost_nearly_all(record: &RunRecord) -> bool {
     if record.is_ok() || record.msgs_per_op().is_some_and(|messages| messages > MAX_MSGS_PER_OP) {
         return false;
     }
-    record.figures().is_some_and(|figures| {
-        let lost = figures.lost_count + figures.never_read_count;
-        let slow = figures.stable.is_some_and(|stable| stable.p50 >= record.settings().recovery);
-        slow || lost as f64 >= MIN_LOST_FRACTION * figures.attempt_count as f64
+    record.metrics().is_some_and(|metrics| {
+        let lost = metrics.lost_count + metrics.never_read_count;
+        let slow = metrics.stable.is_some_and(|stable| stable.p50 >= record.settings().recovery);
+        slow || lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count as f64
     })
 }
 
@@ -390,8 +390,8 @@ mod tests {
         let lost = |timeout, count| {
             of_program("node.py", timeout).with(|record| {
                 record.measured.status = Status::Invalid;
-                record.figures_mut().lost_count = count;
-                record.figures_mut().msgs_per_op = Some(0.1);
+                record.metrics_mut().lost_count = count;
+                record.metrics_mut().msgs_per_op = Some(0.1);
             })
         };
         let warning = "node: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
@@ -409,7 +409,7 @@ mod tests {
         }
         // No warning for partial losses, a timeout that is short even in seconds, a node that does send
         // messages, the bundled node, or a node that is given seconds.
-        let to_some = lost(50, 1000).with(|record| record.figures_mut().msgs_per_op = Some(2.0));
+        let to_some = lost(50, 1000).with(|record| record.metrics_mut().msgs_per_op = Some(2.0));
         let none = [lost(50, 500), lost(10, 1000)];
         let own = lost(50, 1000).with(|record| record.run.node = Node::Bundled);
         let seconds = lost(50, 1000).with(|record| record.run.args = vec!["--flush=0.05".to_owned()]);
@@ -455,8 +455,8 @@ mod tests {
             let run = |(timeout, messages): (u64, f64)| {
                 of_program("counter.py", timeout).with(|record| {
                     record.run.settings.workload = "pn-counter".parse().unwrap();
-                    record.figures_mut().msgs_per_op = Some(messages);
-                    record.figures_mut().operation_latencies = example(100, 1).figures().unwrap().stable;
+                    record.metrics_mut().msgs_per_op = Some(messages);
+                    record.metrics_mut().operation_latencies = example(100, 1).metrics().unwrap().stable;
                 })
             };
             let records: Vec<RunRecord> = [100, 200, 400].into_iter().zip(messages).map(run).collect();

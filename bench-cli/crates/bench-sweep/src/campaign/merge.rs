@@ -23,7 +23,7 @@ use crate::spec::{Names, Node, RunSpec, SweepSpec};
 /// The result of merging shards.
 #[derive(Clone, Debug)]
 pub struct Merged {
-    /// The merged sweep, with its records in plan order.
+    /// The merged sweep, with its records in grid order.
     pub sweep: SweepResult,
     /// The number of records dropped as duplicates of the same run.
     pub doubled: usize,
@@ -88,10 +88,10 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     }
     parts.iter().try_for_each(|other| widest.ensure_compatible(other))?;
     let spec = widest.spec.clone();
-    let plan = spec.runs()?;
+    let grid = spec.runs()?;
 
     fs::create_dir_all(out).with_context(|| format!("cannot make the folder {}", out.display()))?;
-    let parameters = ParameterColumns::of(&plan);
+    let parameters = ParameterColumns::of(&grid);
     let (mut csv, Rows { records, .. }) =
         CsvFile::open(&out.join(CSV_FILE), parameters.clone(), replace, true)?;
     let shard_records: Vec<RunRecord> = parts.iter().flat_map(|part| part.records.clone()).collect();
@@ -104,7 +104,7 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
             .context("cannot merge into the existing rows (--force replaces them)")?;
         earlier = stored.records;
     }
-    let records = deduplicate(shard_records, earlier, &plan);
+    let records = deduplicate(shard_records, earlier, &grid);
     write_spec(out, &spec, true)?;
     let origins: Vec<&Origin> = parts.iter().filter_map(|part| part.origin.as_ref()).collect();
     // Prefer an `origin.toml` that includes a hash of the node. Earlier versions of bench-cli wrote none.
@@ -115,10 +115,10 @@ pub fn merge(out: &Path, shards: &[PathBuf], replace: bool) -> anyhow::Result<Me
     LatencyFile::open(out, parameters, true)
         .and_then(|mut latencies| latencies.append(&records))
         .with_context(|| format!("cannot write {}", out.join(LATENCIES_FILE).display()))?;
-    let missing = missing(&spec, &plan, &records, shard_count(&parts))?;
+    let missing = missing(&spec, &grid, &records, shard_count(&parts))?;
     let builds = origins.iter().map(|origin| &origin.build).collect::<HashSet<_>>().len();
     let torn = parts.iter().filter_map(|part| Some((part.folder.join(CSV_FILE), part.torn_line?))).collect();
-    let sweep = SweepResult { spec, records, planned: plan.len(), stopped: !missing.is_empty() };
+    let sweep = SweepResult { spec, records, planned: grid.len(), stopped: !missing.is_empty() };
     Ok(Merged { sweep, doubled, torn, missing, builds })
 }
 
@@ -239,9 +239,9 @@ fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
 }
 
 /// Removes duplicate records of the same run. A successful record is preferred to a failed one, then a
-/// shard's record to one from an earlier merge, and then the earliest. The result is in the order of `plan`,
-/// followed by any records that are no longer in the plan.
-fn deduplicate(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, plan: &[RunSpec]) -> Vec<RunRecord> {
+/// shard's record to one from an earlier merge, and then the earliest. The result is in the order of `grid`,
+/// followed by any records that are no longer in the grid.
+fn deduplicate(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, grid: &[RunSpec]) -> Vec<RunRecord> {
     let shards = shards.into_iter().map(|record| (false, record));
     let mut all: Vec<_> = shards.chain(earlier.into_iter().map(|record| (true, record))).collect();
     all.sort_by_key(|(is_earlier, record)| (!record.is_ok(), *is_earlier, record.measured.started_at));
@@ -249,27 +249,27 @@ fn deduplicate(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, plan: &[RunSpec]
     for (_, record) in all {
         best.entry(record.run.identity()).or_insert(record);
     }
-    let mut records: Vec<RunRecord> = plan.iter().filter_map(|run| best.remove(&run.identity())).collect();
+    let mut records: Vec<RunRecord> = grid.iter().filter_map(|run| best.remove(&run.identity())).collect();
     let mut others: Vec<RunRecord> = best.into_values().collect();
     others.sort_by_key(|record| (record.measured.started_at, record.run.repetition, record.run.seed));
     records.extend(others);
     records
 }
 
-/// Lists the runs of `plan` that have no record, grouped by shard if the shard `count` is known.
+/// Lists the runs of `grid` that have no record, grouped by shard if the shard `count` is known.
 fn missing(
     spec: &SweepSpec,
-    plan: &[RunSpec],
+    grid: &[RunSpec],
     records: &[RunRecord],
     count: Option<u32>,
 ) -> anyhow::Result<Vec<Missing>> {
     let stored = recorded(records);
-    let names = Names::among(plan);
+    let names = Names::among(grid);
     let name = |runs: &[RunSpec]| -> Vec<String> {
         runs.iter().filter(|run| !stored.contains_key(&run.identity())).map(|run| names.run(run)).collect()
     };
     let mut missing = match count {
-        None => vec![Missing { shard: None, runs: name(plan) }],
+        None => vec![Missing { shard: None, runs: name(grid) }],
         Some(count) => spec
             .shards(count)?
             .into_iter()

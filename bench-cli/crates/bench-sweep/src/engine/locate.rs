@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::{env, io};
 
 use anyhow::{Context as _, bail, ensure};
-use bench_test::process::program::is_executable;
+use bench_test::program::is_executable;
 use zip::ZipArchive;
 use zip::result::ZipError;
 

@@ -2,10 +2,11 @@
 
 use bench_harness::run::SetupError;
 use bench_harness::settings::{NodeCommand, WorkloadKind, node_names};
+use bench_test::error::RunError;
 use bench_test::options::shell;
-use bench_test::process::program::Unrunnable;
+use bench_test::program::Unrunnable;
+use bench_test::runner::probe;
 use bench_test::runner::probe::Refusal;
-use bench_test::runner::{RunError, probe};
 use bench_test::store::abort::on_one_line;
 
 use super::Finding;

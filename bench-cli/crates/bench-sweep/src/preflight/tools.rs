@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use bench_test::process::program::on_path;
+use bench_test::program::on_path;
 use bench_test::system::IS_LINUX;
 
 use super::Finding;

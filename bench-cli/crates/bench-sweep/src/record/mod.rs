@@ -122,20 +122,20 @@ impl RunRecord {
     }
 
     /// Returns the metrics, even if the run failed.
-    pub fn figures(&self) -> Option<&Metrics> {
+    pub fn metrics(&self) -> Option<&Metrics> {
         self.measured.figures.as_ref()
     }
 
     /// Returns the messages between nodes per operation, even if the run failed.
     pub fn msgs_per_op(&self) -> Option<f64> {
-        self.figures()?.msgs_per_op
+        self.metrics()?.msgs_per_op
     }
 
     /// Returns the stable latencies if the workload has them, and the operation latencies otherwise.
     pub fn latencies(&self) -> Option<&StableLatencies> {
-        let figures = self.figures()?;
+        let metrics = self.metrics()?;
         let has_stable_latencies = self.settings().workload.has_stable_latencies();
-        if has_stable_latencies { figures.stable.as_ref() } else { figures.operation_latencies.as_ref() }
+        if has_stable_latencies { metrics.stable.as_ref() } else { metrics.operation_latencies.as_ref() }
     }
 
     /// Returns a quantile of [`RunRecord::latencies`], or `None` if the run failed or has no latencies.
@@ -242,7 +242,7 @@ named!(Status, "status",
 pub struct Outcome {
     status: Status,
     reason: String,
-    figures: Option<Metrics>,
+    metrics: Option<Metrics>,
     transient: bool,
 }
 
@@ -253,11 +253,11 @@ impl Outcome {
     /// stable latency of at least `recovery`. But a value that a partition merely delayed can have such a
     /// latency too. To tell the two apart, `missed` is called to count the values that are missing from final
     /// reads. If it returns `None`, values are assumed to be lost.
-    pub fn of(figures: Metrics, recovery: Duration, missed: impl FnOnce() -> Option<usize>) -> Outcome {
-        let (status, reason) = match figures.validity {
-            Validity::Invalid => (Status::Invalid, figures.complaint()),
-            Validity::Unknown => (Status::Unknown, figures.complaint()),
-            Validity::Valid => match figures.stable {
+    pub fn of(metrics: Metrics, recovery: Duration, missed: impl FnOnce() -> Option<usize>) -> Outcome {
+        let (status, reason) = match metrics.validity {
+            Validity::Invalid => (Status::Invalid, metrics.complaint()),
+            Validity::Unknown => (Status::Unknown, metrics.complaint()),
+            Validity::Valid => match metrics.stable {
                 Some(stable) if stable.max >= recovery => match missed() {
                     Some(0) => (Status::Ok, String::new()),
                     missed => (Status::LostValues, lost_values(stable.max, missed)),
@@ -265,13 +265,13 @@ impl Outcome {
                 _ => (Status::Ok, String::new()),
             },
         };
-        Outcome { status, reason, figures: Some(figures), transient: false }
+        Outcome { status, reason, metrics: Some(metrics), transient: false }
     }
 
     /// Creates the outcome of a run that failed without metrics.
     pub fn failed(status: Status, reason: impl Into<String>) -> Outcome {
         debug_assert_ne!(status, Status::Ok, "a run without figures cannot be ok");
-        Outcome { status, reason: reason.into(), figures: None, transient: false }
+        Outcome { status, reason: reason.into(), metrics: None, transient: false }
     }
 
     /// Marks the failure as [`Status::RunnerFailed`] and worth retrying.
@@ -308,8 +308,8 @@ impl Outcome {
     }
 
     /// Returns the metrics, if the run produced any. Fits may use them only if the status is [`Status::Ok`].
-    pub fn figures(&self) -> Option<&Metrics> {
-        self.figures.as_ref()
+    pub fn metrics(&self) -> Option<&Metrics> {
+        self.metrics.as_ref()
     }
 }
 

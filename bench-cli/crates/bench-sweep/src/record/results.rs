@@ -1,4 +1,4 @@
-//! Extracts a run's figures from its `results.edn`.
+//! Extracts a run's metrics from its `results.edn`.
 //!
 //! A required key that is missing, has the wrong type or is out of range is an error that names the key; it never
 //! defaults to zero. Other keys are ignored.
@@ -19,7 +19,7 @@ use bench_test::text;
 /// The limit on the file size. The results of a challenge run take about 30 kB.
 const MAX_BYTES: u64 = 64 << 20;
 
-/// The figures of one run, as its checkers computed them. Value counts and stable latencies exist only for
+/// The metrics of one run, as its checkers computed them. Value counts and stable latencies exist only for
 /// the broadcast workload.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metrics {
@@ -72,7 +72,7 @@ impl Metrics {
     }
 }
 
-/// Reads the figures from the file at `path`.
+/// Reads the metrics from the file at `path`.
 ///
 /// # Errors
 /// If the file cannot be read, or is anything but the complete results of a run of this workload.
@@ -90,15 +90,18 @@ pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
         .map_err(|error| anyhow!("{shown} is not a results.edn: {}", text::explain(&error)))?;
     let results =
         results_edn::parse(&text).map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
-    figures(&results, workload)
+    metrics(&results, workload)
         .map_err(|problem| anyhow!("{shown} does not hold the results of a {workload} run: {problem}"))
 }
 
-/// Extracts the figures from parsed results.
+#[doc(hidden)]
+pub use self::metrics as figures;
+
+/// Extracts the metrics from parsed results.
 ///
 /// # Errors
 /// If `results` are not the complete results of a run of this workload.
-pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Metrics, String> {
+pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, String> {
     let Value::Map(_) = results else { return Err("it is not a map".to_owned()) };
     let validity = ResultField::new(results, &[":valid?"]).validity()?;
     if results.get(":workload").is_none()
@@ -118,7 +121,7 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
     let ratio = |path: &[&str]| ResultField::new(results, path).optional(ResultField::ratio);
     // Require the workload checker's verdict, to reject files that are not a run's results.
     ResultField::new(results, &[":workload", ":valid?"]).validity()?;
-    let mut figures = Metrics {
+    let mut metrics = Metrics {
         validity,
         operations: count(&[":stats", ":count"])?,
         fail_count: count(&[":stats", ":fail-count"])?,
@@ -129,21 +132,21 @@ pub fn figures(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         ..Metrics::default()
     };
     if workload.has_stable_latencies() {
-        figures.attempt_count = count(&[":workload", ":attempt-count"])?;
-        figures.stable_count = count(&[":workload", ":stable-count"])?;
-        figures.lost_count = count(&[":workload", ":lost-count"])?;
-        figures.never_read_count = count(&[":workload", ":never-read-count"])?;
-        figures.stable = ResultField::new(results, &[":workload", ":stable-latencies"])
+        metrics.attempt_count = count(&[":workload", ":attempt-count"])?;
+        metrics.stable_count = count(&[":workload", ":stable-count"])?;
+        metrics.lost_count = count(&[":workload", ":lost-count"])?;
+        metrics.never_read_count = count(&[":workload", ":never-read-count"])?;
+        metrics.stable = ResultField::new(results, &[":workload", ":stable-latencies"])
             .optional(ResultField::latencies)?;
-        if figures.stable.is_some() != (figures.stable_count > 0) {
+        if metrics.stable.is_some() != (metrics.stable_count > 0) {
             return Err(":stable-latencies and :stable-count in :workload contradict each other".to_owned());
         }
     }
-    if figures.operations > 0 && figures.msgs_per_op.is_none() {
+    if metrics.operations > 0 && metrics.msgs_per_op.is_none() {
         return Err(":net :servers has no :msgs-per-op although there were operations".to_owned());
     }
-    figures.complaints = complaints(results, figures.lost_count > 0);
-    Ok(figures)
+    metrics.complaints = complaints(results, metrics.lost_count > 0);
+    Ok(metrics)
 }
 
 /// A possibly missing value, with its key path for error messages.
@@ -266,7 +269,7 @@ mod tests {
     use super::*;
 
     fn parse(text: &str) -> Result<Metrics, String> {
-        figures(&results_edn::parse(text).unwrap(), WorkloadKind::Broadcast)
+        metrics(&results_edn::parse(text).unwrap(), WorkloadKind::Broadcast)
     }
 
     const COMPLETE: &str = "{:stats {:count 10 :fail-count 1 :info-count 0} :availability {:ok-fraction 0.9}
@@ -276,16 +279,16 @@ mod tests {
         :valid? true}";
 
     #[test]
-    fn complete_results_give_every_figure() {
-        let figures = parse(COMPLETE).unwrap();
-        assert_eq!(figures.validity, Validity::Valid);
-        assert_eq!((figures.operations, figures.fail_count), (10, 1));
-        assert_eq!((figures.msgs_per_op, figures.msgs_per_op_all), (Some(1.0), Some(3.5)));
-        assert_eq!(figures.stable.unwrap().p95, Duration::from_millis(20));
+    fn complete_results_give_every_metric() {
+        let metrics = parse(COMPLETE).unwrap();
+        assert_eq!(metrics.validity, Validity::Valid);
+        assert_eq!((metrics.operations, metrics.fail_count), (10, 1));
+        assert_eq!((metrics.msgs_per_op, metrics.msgs_per_op_all), (Some(1.0), Some(3.5)));
+        assert_eq!(metrics.stable.unwrap().p95, Duration::from_millis(20));
     }
 
     #[test]
-    fn a_missing_or_wrong_figure_is_named() {
+    fn a_missing_or_wrong_metric_is_named() {
         for (from, to, problem) in [
             ("        :valid? true}", "}", ":valid? is missing"),
             (":valid? true}", ":valid? :maybe}", ":valid? should be true, false or :unknown, not :maybe"),
@@ -316,15 +319,15 @@ mod tests {
     /// Maelstrom writes these results if transaction keys have mixed types.
     #[test]
     fn results_of_a_checker_that_stopped_are_unknown_with_its_reason() {
-        let figures = parse(
+        let metrics = parse(
             "{:valid? :unknown, :error {:via [{:type java.util.concurrent.ExecutionException, :message \"x\"}], \
              :trace [[elle.txn$assert_type_sanity invokeStatic \"txn.clj\" 87]], \
              :cause \"Assert failed: History includes a mix of different types for transaction keys\n(<= 2 1)\"}}",
         );
-        let figures = figures.unwrap();
-        assert_eq!(figures.validity, Validity::Unknown);
+        let metrics = metrics.unwrap();
+        assert_eq!(metrics.validity, Validity::Unknown);
         let reason =
             "Maelstrom cannot check this run: History includes a mix of different types for transaction keys";
-        assert_eq!(figures.complaint(), reason);
+        assert_eq!(metrics.complaint(), reason);
     }
 }

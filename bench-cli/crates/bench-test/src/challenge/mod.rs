@@ -10,8 +10,8 @@ use bench_harness::settings::{
 };
 
 pub use self::verdict::{ChallengeOutcome, ChallengeVerdict};
+
 use crate::options::usage::{UsageError, differing_flags};
-use crate::runner::TestConfig;
 
 /// A challenge. A node passes it by passing every stage.
 #[derive(Debug, PartialEq)]
@@ -207,11 +207,11 @@ impl Stage {
     }
 
     /// Returns the flags of this stage that a run overrode. A different time limit does not count.
-    fn deviations(&self, config: &TestConfig) -> String {
+    fn deviations(&self, settings: &Settings, max_operations: Option<u64>) -> String {
         let official = self.settings();
-        let actual = Settings { time_limit: official.time_limit, ..config.settings.clone() };
+        let actual = Settings { time_limit: official.time_limit, ..settings.clone() };
         let mut flags = differing_flags(&official, &actual);
-        flags.extend(config.max_operations.map(|_| "no --max-operations".to_owned()));
+        flags.extend(max_operations.map(|_| "no --max-operations".to_owned()));
         flags.join(" ")
     }
 }
@@ -236,24 +236,28 @@ pub fn nothing_to_test() -> UsageError {
     ))
 }
 
+/// Returns the settings that a search of `workload` starts from: the faults and the consistency models of its
+/// challenges.
+pub(crate) fn workload_settings(workload: WorkloadKind) -> Settings {
+    let similar = match workload {
+        WorkloadKind::GSet => WorkloadKind::Broadcast,
+        WorkloadKind::PnCounter => WorkloadKind::GCounter,
+        workload => workload,
+    };
+    let mut settings = maelstrom_defaults();
+    let stages = Challenge::ALL.iter().flat_map(|challenge| challenge.stages).map(|stage| stage.settings());
+    for stage in stages.filter(|stage| stage.workload == similar) {
+        settings.nemesis.faults =
+            Faults::of(settings.nemesis.faults.kinds().chain(stage.nemesis.faults.kinds()));
+        settings.consistency_models = stage.consistency_models;
+    }
+    settings
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::options::test_args::tests::parsed;
-
-    #[test]
-    fn the_listed_flags_of_each_stage_give_its_settings() {
-        for stage in Challenge::ALL.iter().flat_map(|challenge| challenge.stages) {
-            let config = parsed(&format!("--bin x {}", stage.flags())).expect("valid flags");
-            assert_eq!(config.settings, stage.settings());
-        }
-        let list = Challenge::list();
-        assert!(list.starts_with("1   -w echo --node-count 1 --time-limit 10\n"), "{list}");
-        assert!(list.ends_with(
-            "6c  -w txn-rw-register --node-count 2 --concurrency 2n --time-limit 20 --rate 1000 \
-             --availability total --consistency-models read-committed --nemesis partition\n"
-        ));
-    }
+    use crate::options::setting_table::SettingDef;
 
     #[test]
     fn names_ignore_case_and_an_unknown_name_lists_all() {
@@ -264,11 +268,17 @@ mod tests {
     #[test]
     fn overridden_flags_are_deviations_except_the_time_limit() {
         let stage = Challenge::from_name("3c").expect("a challenge").last_stage();
-        let deviations =
-            |line: &str| stage.deviations(&parsed(&format!("--bin x --challenge 3c {line}")).expect("a run"));
-        assert_eq!(deviations("--time-limit 2"), "");
-        assert_eq!(deviations("--max-operations 20"), "no --max-operations");
-        assert_eq!(deviations("--nemesis none --rate 1"), "--rate 10 --nemesis partition");
-        assert_eq!(deviations("--recovery 1s"), "--recovery 10s");
+        let deviations = |changes: &[(&str, &str)], max_operations| {
+            let mut settings = stage.settings();
+            for (name, text) in changes {
+                let setting = SettingDef::named(name).unwrap();
+                setting.apply(&mut settings, &setting.parse_list(text).unwrap()[0]).unwrap();
+            }
+            stage.deviations(&settings, max_operations)
+        };
+        assert_eq!(deviations(&[("time_limit", "2")], None), "");
+        assert_eq!(deviations(&[], Some(20)), "no --max-operations");
+        assert_eq!(deviations(&[("nemesis", "none"), ("rate", "1")], None), "--rate 10 --nemesis partition");
+        assert_eq!(deviations(&[("recovery", "1s")], None), "--recovery 10s");
     }
 }

@@ -9,7 +9,8 @@ use bench_harness::history::{History, OpType};
 use bench_harness::settings::WorkloadKind;
 
 use super::{Challenge, EfficiencyLimits, Stage};
-use crate::runner::{Measurements, TestConfig, TestResult};
+use crate::config::TestConfig;
+use crate::runner::{Measurements, TestResult};
 
 /// The verdict on a valid run of one stage. Displays as a sentence.
 #[derive(Clone, Debug, PartialEq)]
@@ -57,7 +58,7 @@ impl ChallengeVerdict {
             None if challenge.name == "5c" => log_cost(result, measured),
             None => ChallengeOutcome::Passed,
         };
-        let deviations = stage.deviations(config);
+        let deviations = stage.deviations(&config.settings, config.max_operations);
         let outcome = match outcome {
             failed if !failed.is_passed() => failed,
             _ if !deviations.is_empty() => ChallengeOutcome::Deviates(deviations),

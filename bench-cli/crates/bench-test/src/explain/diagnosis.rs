@@ -12,8 +12,8 @@ use serde_json::Value as Json;
 
 use super::failures::{Failures, failures};
 use super::silence;
-use super::stack_trace::ErrorReport;
-use crate::process::output_tail::OutputTail;
+use crate::output_tail::OutputTail;
+use crate::stack_trace::ErrorReport;
 use crate::wire::protocol_error::ProtocolError;
 
 /// The number of lines quoted from the end of a node's stdout and stderr.

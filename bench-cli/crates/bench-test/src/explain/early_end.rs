@@ -14,33 +14,35 @@ pub const TOO_SHORT: &str = "run-too-short";
 
 /// Relabels a counterexample as [`TOO_SHORT`] if its value was still propagating when the run ended. Returns
 /// any other counterexample unchanged.
-pub fn explain(history: &History, journal: &Journal, story: Counterexample) -> Counterexample {
-    if !is_propagating(history, journal, &story) {
-        return story;
+pub fn explain(history: &History, journal: &Journal, counterexample: Counterexample) -> Counterexample {
+    if !is_propagating(history, journal, &counterexample) {
+        return counterexample;
     }
     let name = |event: u32| history.node_at(event);
-    let lacking = list(story.lacking.iter().map(|&read| name(read)));
-    let (node, value) = (name(story.moments[0].operation), &story.subjects[0]);
+    let lacking = list(counterexample.lacking.iter().map(|&read| name(read)));
+    let (node, value) = (name(counterexample.moments[0].operation), &counterexample.subjects[0]);
     let words = Counterexample::new(
         TOO_SHORT,
         &[("node", &node), ("value", value), ("lacking", &lacking)],
         Vec::new(),
     );
-    Counterexample { kind: words.kind, headline: words.headline, advice: words.advice, ..story }
+    Counterexample { kind: words.kind, headline: words.headline, advice: words.advice, ..counterexample }
 }
 
 /// Returns whether a set's value was still propagating at the final reads of the nodes that lack it.
-fn is_propagating(history: &History, journal: &Journal, story: &Counterexample) -> bool {
-    let last_reads: BTreeMap<NodeId, u64> = story.lacking_nodes(history).collect();
-    if story.lacking.iter().any(|&read| !history.event(read).is_final) {
+fn is_propagating(history: &History, journal: &Journal, counterexample: &Counterexample) -> bool {
+    let last_reads: BTreeMap<NodeId, u64> = counterexample.lacking_nodes(history).collect();
+    if counterexample.lacking.iter().any(|&read| !history.event(read).is_final) {
         // One of these nodes answered no final read, so more time would not have helped.
         return false;
     }
-    let (Some(&end), Some(added)) = (last_reads.values().min(), story.moments.first()) else { return false };
+    let (Some(&end), Some(added)) = (last_reads.values().min(), counterexample.moments.first()) else {
+        return false;
+    };
     let added = history.began(added.operation);
     // The time at which the value first reached each node.
     let mut arrivals: BTreeMap<NodeId, u64> = BTreeMap::new();
-    for message in journal.about(&story.subjects) {
+    for message in journal.about(&counterexample.subjects) {
         let in_flight = message.lost.filter(|(_, why)| *why == Loss::Ended).map(|(at, _)| at);
         if let (Address::Node(dest), Some(at)) = (message.dest, message.delivered.or(in_flight)) {
             let first = arrivals.entry(dest).or_insert(at);
@@ -106,8 +108,8 @@ mod tests {
                 );
             }
         }
-        let mut stories = verdict::check(&history, &Settings::default()).workload.stories;
-        explain(&history, &journal, stories.remove(0)).name().to_owned()
+        let mut counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        explain(&history, &journal, counterexamples.remove(0)).name().to_owned()
     }
 
     #[test]

@@ -169,8 +169,11 @@ mod tests {
     #[test]
     fn a_node_that_answers_nothing_more_is_found() {
         let events = [(1, ASKED), (2, ANSWERED), (3, ASKED), (8, SILENT), (9, ASKED), (14, SILENT)];
-        let story = counterexample(&history(&events)).expect("a silent node");
-        assert_eq!(story.headline, "Node stuck: n0 stopped answering; no client got a reply after 2.000 s.");
+        let counterexample = counterexample(&history(&events)).expect("a silent node");
+        assert_eq!(
+            counterexample.headline,
+            "Node stuck: n0 stopped answering; no client got a reply after 2.000 s."
+        );
         assert_eq!(silenced(&history(&events[..4])), [], "one answer may be lost");
         assert_eq!(silenced(&history(&events[2..])), [], "it never answered");
         let recovered = [&events[..], &[(15, ASKED), (16, ANSWERED)]].concat();

@@ -11,7 +11,7 @@ use bench_harness::settings::WorkloadKind;
 use serde_json::Value as Json;
 
 use super::silence::STOPPED;
-use super::{StoryLine, performer, spread};
+use super::{TimelineRow, performer, spread};
 use crate::explain::early_end;
 use crate::store::journal::{Journal, Message, plain};
 
@@ -19,26 +19,28 @@ use crate::store::journal::{Journal, Message, plain};
 const MAX_EXCERPT_CHARS: usize = 100;
 
 /// Returns advice on a counterexample, including what the journal reveals about its cause.
-pub fn advice(history: &History, story: &Counterexample, journal: Option<&Journal>) -> String {
-    let Some(journal) = journal.filter(|_| story.kind != STOPPED) else { return story.advice.clone() };
+pub fn advice(history: &History, counterexample: &Counterexample, journal: Option<&Journal>) -> String {
+    let Some(journal) = journal.filter(|_| counterexample.kind != STOPPED) else {
+        return counterexample.advice.clone();
+    };
     let cause = match history.workload() {
         _ if !journal.is_complete() => None,
-        WorkloadKind::Broadcast | WorkloadKind::GSet => spread::in_words(history, story, journal),
-        WorkloadKind::LinKv => performer::in_words(history, story, journal),
-        _ => performer::of_duplicate(history, story, journal),
+        WorkloadKind::Broadcast | WorkloadKind::GSet => spread::in_words(history, counterexample, journal),
+        WorkloadKind::LinKv => performer::in_words(history, counterexample, journal),
+        _ => performer::of_duplicate(history, counterexample, journal),
     };
     cause.unwrap_or_else(|| {
-        let sent = in_words(history, story, journal).unwrap_or_default();
-        format!("{sent} {}", story.advice).trim().to_owned()
+        let sent = in_words(history, counterexample, journal).unwrap_or_default();
+        format!("{sent} {}", counterexample.advice).trim().to_owned()
     })
 }
 
 /// Describes which nodes received the counterexample's value, and from whom. Claims that a message was never
 /// sent only if the journal is complete.
-fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
+fn in_words(history: &History, counterexample: &Counterexample, journal: &Journal) -> Option<String> {
     let names = history.nodes();
-    let what = match (history.workload(), &*story.subjects) {
-        _ if names.len() < 2 || story.kind == early_end::TOO_SHORT => return None,
+    let what = match (history.workload(), &*counterexample.subjects) {
+        _ if names.len() < 2 || counterexample.kind == early_end::TOO_SHORT => return None,
         // These workloads need no messages between nodes.
         (WorkloadKind::Echo | WorkloadKind::UniqueIds, _) => return None,
         (WorkloadKind::Kafka, [log, value, ..]) => format!("message {value} of log {log}"),
@@ -67,13 +69,13 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
     // contained the value but was not delivered.
     let mut first: BTreeMap<NodeId, &Message> = BTreeMap::new();
     let time = |message: &Message| message.delivered.unwrap_or(u64::MAX);
-    for message in journal.of_story(history, story).filter(is_between_nodes) {
+    for message in journal.of_counterexample(history, counterexample).filter(is_between_nodes) {
         let Address::Node(dest) = message.dest else { continue };
         let earliest = first.entry(dest).or_insert(message);
         *earliest = std::cmp::min_by_key(*earliest, message, |message| time(message));
     }
     if first.is_empty() {
-        let is_known = journal.is_complete() && !journal.mentions(&story.subjects);
+        let is_known = journal.is_complete() && !journal.mentions(&counterexample.subjects);
         return is_known.then(|| format!("No message has {what} in it."));
     }
     let name = |node: NodeId| names[node.index()].as_str();
@@ -84,7 +86,7 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
         match message.delivered {
             Some(at) => arrived.push((at, format!("{dest} at {:.3} s from {src}", at as f64 / 1e9))),
             None if journal
-                .about(&story.subjects)
+                .about(&counterexample.subjects)
                 .any(|it| it.dest == message.dest && it.delivered.is_some()) => {}
             None => lost.push(format!("from {src} to {dest}")),
         }
@@ -93,7 +95,7 @@ fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Opt
     let never = (0..names.len() as u32).map(NodeId);
     // To say that a node never saw the value, check the whole run, including the messages that were sent
     // after the counterexample.
-    let all: Vec<&Message> = journal.about(&story.subjects).collect();
+    let all: Vec<&Message> = journal.about(&counterexample.subjects).collect();
     let is_involved = |node: NodeId| all.iter().any(|it| it.src == node || it.dest == Address::Node(node));
     let never = never.filter(|node| !is_involved(*node));
     let never: Vec<&str> = never.filter(|_| journal.is_complete()).map(name).collect();
@@ -131,14 +133,22 @@ fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
 
 /// Returns rows that show where a value was lost: the last message to each of up to two nodes that lack it,
 /// and the service write that overwrote it, if any.
-pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Journal) -> Vec<StoryLine> {
+pub(crate) fn last_ones(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: &Journal,
+) -> Vec<TimelineRow> {
     /// The maximum number of nodes to show. A counterexample has at most this many reads that lack the value.
     const MAX_NODES: usize = 2;
-    let last = spread::last_messages(history, story, journal).into_iter().take(MAX_NODES).map(|last| {
-        StoryLine { remark: last.remark(story), ..row(history.nodes(), &story.subjects, last.message) }
-    });
-    let (subjects, overwritten) = match (history.workload(), &*story.subjects) {
-        _ if story.kind == STOPPED => return Vec::new(),
+    let last =
+        spread::last_messages(history, counterexample, journal).into_iter().take(MAX_NODES).map(|last| {
+            TimelineRow {
+                remark: last.remark(counterexample),
+                ..row(history.nodes(), &counterexample.subjects, last.message)
+            }
+        });
+    let (subjects, overwritten) = match (history.workload(), &*counterexample.subjects) {
+        _ if counterexample.kind == STOPPED => return Vec::new(),
         // These workloads only append, so a write that removes a value is a bug.
         (WorkloadKind::Broadcast | WorkloadKind::GSet, all @ [_])
         | (WorkloadKind::Kafka | WorkloadKind::TxnListAppend, all @ [_, _]) => {
@@ -151,7 +161,7 @@ pub(crate) fn last_ones(history: &History, story: &Counterexample, journal: &Jou
     let key = &subjects[..subjects.len().saturating_sub(1)];
     let parts = [(subjects, ""), (key, "overwrote it: use cas instead")];
     let overwritten = overwritten.into_iter().flatten().zip(parts);
-    let overwritten = overwritten.map(|(message, (values, remark))| StoryLine {
+    let overwritten = overwritten.map(|(message, (values, remark))| TimelineRow {
         answer: String::new(),
         remark: remark.to_owned(),
         ..row(history.nodes(), values, message)
@@ -177,9 +187,9 @@ fn excerpt(body: &str, values: &[Json]) -> String {
     format!("{}{shown}{rest}", if start > 0 { "…" } else { "" })
 }
 
-fn row(names: &[String], values: &[Json], message: &Message) -> StoryLine {
+fn row(names: &[String], values: &[Json], message: &Message) -> TimelineRow {
     let excerpt = |body: &Arc<str>| excerpt(body, values);
-    StoryLine {
+    TimelineRow {
         began: message.sent,
         ended: message.delivered,
         link: Some((message.src, message.dest)),

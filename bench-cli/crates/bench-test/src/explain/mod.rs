@@ -2,23 +2,20 @@
 //!
 //! - [`text`] shows a checker's counterexample as a timeline. `messages`, `spread` and `performer` add what
 //!   the journal reveals, and `page` and `picture` render HTML.
-//! - [`diagnosis`], [`failures`] and [`stack_trace`] describe failed operations and the nodes' own errors.
+//! - [`diagnosis`] and [`failures`] describe failed operations and the nodes' own errors.
 //! - `silence` finds nodes that stopped answering, and where their threads wait.
 //! - [`early_end`] and [`retries`] recognise runs that were too short, and premature retransmissions.
 
 pub mod diagnosis;
 pub mod early_end;
 pub mod failures;
-pub mod injections;
 mod messages;
 mod page;
-mod performer;
+pub(crate) mod performer;
 mod picture;
-pub mod problems;
 pub mod retries;
 pub(crate) mod silence;
 mod spread;
-pub mod stack_trace;
 
 use std::fmt::Write as _;
 
@@ -48,7 +45,7 @@ const MAX_LINES: usize = 15;
 
 /// A row in a counterexample's timeline: an operation, a message or a nemesis event.
 #[derive(Default)]
-struct StoryLine {
+struct TimelineRow {
     /// The start time, in nanoseconds since the run's operations began.
     began: u64,
     /// The end time. `None` for an operation that never completed, an undelivered message, or a nemesis
@@ -62,22 +59,22 @@ struct StoryLine {
     link: Option<(NodeId, Address)>,
 }
 
-impl StoryLine {
-    fn from_operation(history: &History, moment: &WitnessOp) -> StoryLine {
-        let event = history.event(moment.operation);
+impl TimelineRow {
+    fn from_operation(history: &History, witness: &WitnessOp) -> TimelineRow {
+        let event = history.event(witness.operation);
         let node = history.nodes().first().map(|_| format!(" → {}", history.node_of(event.process)));
-        StoryLine {
-            began: history.began(moment.operation),
+        TimelineRow {
+            began: history.began(witness.operation),
             ended: (event.kind != OpType::Invoke).then_some(event.time),
             who: format!("client {}{}", event.process, node.unwrap_or_default()),
-            what: moment.request.clone(),
-            answer: moment.answer.clone(),
-            remark: moment.remark.clone(),
+            what: witness.request.clone(),
+            answer: witness.answer.clone(),
+            remark: witness.remark.clone(),
             link: None,
         }
     }
 
-    fn from_fault(change: &FaultChange) -> StoryLine {
+    fn from_fault(change: &FaultChange) -> TimelineRow {
         /// The nodes on one side of a partition are listed by name only if there are at most this many.
         const MAX_NAMED_NODES: usize = 4;
         let nodes = list(change.nodes.iter());
@@ -93,7 +90,7 @@ impl StoryLine {
             (Fault::Partition, true, many) => format!("the network is cut: {many} nodes from the others"),
             (Fault::Partition, false, _) => "the network is whole again".to_owned(),
         };
-        StoryLine { began: change.time, who: "fault".to_owned(), what, ..StoryLine::default() }
+        TimelineRow { began: change.time, who: "fault".to_owned(), what, ..TimelineRow::default() }
     }
 
     fn time(&self) -> String {
@@ -106,11 +103,11 @@ impl StoryLine {
 /// event is a message, also returns its sender and receiver.
 pub(crate) fn decisive(
     history: &History,
-    story: &Counterexample,
+    counterexample: &Counterexample,
     journal: Option<&Journal>,
 ) -> (u64, Option<(NodeId, Address)>) {
-    let rows = proofs(history, story, journal);
-    let (operations, messages) = rows.split_at(story.moments.len());
+    let rows = proofs(history, counterexample, journal);
+    let (operations, messages) = rows.split_at(counterexample.moments.len());
     let decisive = messages.iter().chain(operations).find(|row| !row.remark.is_empty());
     decisive
         .or_else(|| rows.iter().min_by_key(|row| row.began))
@@ -118,16 +115,18 @@ pub(crate) fn decisive(
 }
 
 /// Returns rows for a counterexample's operations, and for the messages that show where a value was lost.
-fn proofs(history: &History, story: &Counterexample, journal: Option<&Journal>) -> Vec<StoryLine> {
-    let operations = story.moments.iter().map(|moment| StoryLine::from_operation(history, moment));
-    let messages = journal.into_iter().flat_map(|journal| messages::last_ones(history, story, journal));
+fn proofs(history: &History, counterexample: &Counterexample, journal: Option<&Journal>) -> Vec<TimelineRow> {
+    let operations =
+        counterexample.moments.iter().map(|witness| TimelineRow::from_operation(history, witness));
+    let messages =
+        journal.into_iter().flat_map(|journal| messages::last_ones(history, counterexample, journal));
     operations.chain(messages).collect()
 }
 
 /// Returns a counterexample's operations and messages, interleaved with the relevant nemesis events.
-fn rows(history: &History, story: &Counterexample, journal: Option<&Journal>) -> Vec<StoryLine> {
-    let mut rows = proofs(history, story, journal);
-    if story.picture != Diagram::Cycle {
+fn rows(history: &History, counterexample: &Counterexample, journal: Option<&Journal>) -> Vec<TimelineRow> {
+    let mut rows = proofs(history, counterexample, journal);
+    if counterexample.picture != Diagram::Cycle {
         rows.sort_by_key(|row| row.began);
     }
     let times = || rows.iter().map(|row| row.began);
@@ -151,7 +150,7 @@ fn rows(history: &History, story: &Counterexample, journal: Option<&Journal>) ->
     let counts = |&index: &usize| {
         changes[index].begins && (changes[index].fault == Fault::Kill || is_sum || index + 1 == before)
     };
-    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(StoryLine::from_fault) {
+    for fault in changes[(0..before).rfind(counts).unwrap_or(before)..].iter().map(TimelineRow::from_fault) {
         let index = rows.iter().position(|row| row.began > fault.began).unwrap_or(rows.len());
         rows.insert(index, fault);
     }
@@ -160,23 +159,23 @@ fn rows(history: &History, story: &Counterexample, journal: Option<&Journal>) ->
 
 /// Formats the first counterexample for the terminal in at most 15 lines, with advice and the names of the
 /// other anomalies. Returns an empty string if there is no counterexample.
-pub fn text(history: &History, stories: &[Counterexample], journal: Option<&Journal>) -> String {
+pub fn text(history: &History, counterexamples: &[Counterexample], journal: Option<&Journal>) -> String {
     let width = width();
-    let Some((story, others)) = stories.split_first() else { return String::new() };
+    let Some((counterexample, others)) = counterexamples.split_first() else { return String::new() };
     let wrapped = |text: &str, indent: &str| -> Vec<String> {
         wrap::to_width(text, width.saturating_sub(indent.len()))
             .into_iter()
             .map(|line| format!("{indent}{line}"))
             .collect()
     };
-    let mut lines = wrapped(&story.headline, "");
-    let mut end = wrapped(&messages::advice(history, story, journal), "");
+    let mut lines = wrapped(&counterexample.headline, "");
+    let mut end = wrapped(&messages::advice(history, counterexample, journal), "");
     let also = list(others.iter().map(|other| other.name().to_lowercase()));
     let also = if also.is_empty() { also } else { format!("Also found: {also}.") };
-    let more = format!("{} {also}", story.more());
+    let more = format!("{} {also}", counterexample.more());
     end.extend(wrapped(more.trim(), "").into_iter().filter(|line| !line.is_empty()));
-    let rows = rows(history, story, journal);
-    let widest = |text: fn(&StoryLine) -> &str, most: usize| {
+    let rows = rows(history, counterexample, journal);
+    let widest = |text: fn(&TimelineRow) -> &str, most: usize| {
         // Rows without an answer, such as nemesis events, may overflow their columns.
         let operations = rows.iter().filter(|row| !row.answer.is_empty());
         operations.map(|row| text(row).chars().count()).filter(|width| *width <= most).max().unwrap_or(0)

@@ -4,7 +4,7 @@ use bench_harness::checker::counterexample::{Counterexample, Diagram};
 use bench_harness::history::History;
 use maud::{Markup, html};
 
-use super::{StoryLine, advice, picture, rows};
+use super::{TimelineRow, advice, picture, rows};
 use crate::output::html;
 use crate::output::html::prose;
 use crate::store::journal::Journal;
@@ -38,7 +38,7 @@ pub fn section(
 
 /// Renders the operations of a counterexample as a table. Each row has its time, in microseconds, in the
 /// attribute `data-at`. When the row is clicked, `view.js` scrolls the message diagram to that time.
-fn table(rows: &[StoryLine]) -> Markup {
+fn table(rows: &[TimelineRow]) -> Markup {
     let header =
         ["time", "took", "who", "what", "answer", ""].map(|name| (name, !["time", "took"].contains(&name)));
     let rows = html! {

@@ -21,9 +21,9 @@ struct Performed<'a> {
 }
 
 /// Follows the replies backwards from the client's node to the node that performed the operation.
-fn performed<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) -> Option<Performed<'a>> {
+fn performed<'a>(history: &'a History, journal: &Journal, witness: &WitnessOp) -> Option<Performed<'a>> {
     let names = history.nodes();
-    let end = history.event(moment.operation);
+    let end = history.event(witness.operation);
     let asked = names.iter().position(|name| **name == *history.node_of(end.process))?;
     let (begin, function) = (history.event(end.invocation).time, end.function.name());
     // Match only the end of the message type, so that types such as `forwarded_read_ok` are found too.
@@ -50,8 +50,8 @@ fn performed<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) ->
 }
 
 /// Returns the name of the node that performed an operation.
-pub(super) fn node<'a>(history: &'a History, journal: &Journal, moment: &WitnessOp) -> Option<&'a str> {
-    performed(history, journal, moment).map(|performed| performed.node)
+pub(crate) fn node<'a>(history: &'a History, journal: &Journal, witness: &WitnessOp) -> Option<&'a str> {
+    performed(history, journal, witness).map(|performed| performed.node)
 }
 
 /// Describes which of the two operations were forwarded, and to which nodes.
@@ -66,13 +66,17 @@ fn forwarding(operations: [&Performed<'_>; 2]) -> String {
 
 /// Explains which nodes assigned the same offset or id twice. Returns `None` if neither request was
 /// forwarded.
-pub(super) fn of_duplicate(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
-    let what = match story.kind.as_str() {
+pub(super) fn of_duplicate(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: &Journal,
+) -> Option<String> {
+    let what = match counterexample.kind.as_str() {
         "inconsistent-offsets" => "offset",
         "same-id" | "same-id-elsewhere" => "id",
         _ => return None,
     };
-    let [one, other] = &story.moments[..] else { return None };
+    let [one, other] = &counterexample.moments[..] else { return None };
     let overlap = history.began(other.operation) <= history.event(one.operation).time;
     let (one, other) = (performed(history, journal, one)?, performed(history, journal, other)?);
     if [&one, &other].iter().any(|it| it.function == "poll") || one.asked.or(other.asked).is_none() {
@@ -92,13 +96,17 @@ pub(super) fn of_duplicate(history: &History, story: &Counterexample, journal: &
 }
 
 /// Explains which node used a stale register value or lost a write, with advice.
-pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
-    let [.., before, last] = &story.moments[..] else { return None };
-    let performed = |moment| performed(history, journal, moment);
+pub(crate) fn in_words(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: &Journal,
+) -> Option<String> {
+    let [.., before, last] = &counterexample.moments[..] else { return None };
+    let performed = |witness| performed(history, journal, witness);
     let (before, last) = (performed(before)?, performed(last)?);
-    let is_old = story.kind.starts_with("old-value");
+    let is_old = counterexample.kind.starts_with("old-value");
     let kind = match before.node == last.node {
-        _ if !is_old => &story.kind,
+        _ if !is_old => &counterexample.kind,
         true => "old-value",
         false => "old-value-elsewhere",
     };
@@ -134,9 +142,9 @@ mod tests {
                 (6, 0, "ok", "send", r#"[[:send "1" [0 7]]]"#),
             ],
         );
-        let stories = verdict::check(&history, &Settings::default()).workload.stories;
+        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
         let journal = journal(&[(1, 0, 4, r#"{"type":"send_ok","in_reply_to":1}"#.to_owned())]);
-        let told = text(&history, &stories, Some(&journal));
+        let told = text(&history, &counterexamples, Some(&journal));
         assert!(
             told.contains("n0 forwarded the send to n1. n1 assigned this offset twice, to two"),
             "{told}"
@@ -157,7 +165,7 @@ mod tests {
                 (24, 1, "ok", "read", "[0 1]"),
             ],
         );
-        let stories = verdict::check(&history, &Settings::default()).workload.stories;
+        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
         let passed_on = |of: u32, at, function: &str| {
             let answer = format!(r#"{{"type":"{function}_ok","in_reply_to":1}}"#);
             [(of, 2, at, format!(r#"{{"type":"{function}","key":0}}"#)), (2, of, at + 1, answer)]
@@ -181,7 +189,7 @@ mod tests {
                 "n1 used a copy that was behind n0.",
             ),
         ] {
-            let told = text(&history, &stories, Some(&journal(&messages))).replace('\n', " ");
+            let told = text(&history, &counterexamples, Some(&journal(&messages))).replace('\n', " ");
             assert!(told.contains(expected), "{told}");
         }
     }

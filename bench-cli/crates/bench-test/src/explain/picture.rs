@@ -3,7 +3,7 @@
 use bench_harness::checker::counterexample::ValueRow;
 use maud::{Markup, html};
 
-use super::StoryLine;
+use super::TimelineRow;
 
 /// The width of a diagram, in pixels.
 const WIDTH: usize = 860;
@@ -18,7 +18,7 @@ fn truncate(text: &str) -> String {
 }
 
 /// Draws a dependency cycle as a column of transactions, with an arrow from each to the one it must precede.
-pub(crate) fn cycle(rows: &[StoryLine]) -> Markup {
+pub(crate) fn cycle(rows: &[TimelineRow]) -> Markup {
     const LEFT: usize = 60;
     const STEP: usize = 92;
     let height = 10 + STEP * rows.len();

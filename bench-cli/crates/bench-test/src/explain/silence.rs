@@ -11,8 +11,8 @@ use bench_harness::nemesis::timeline;
 use bench_harness::plural::count;
 
 use super::failures::fault_during;
-use super::stack_trace::own_location;
-use crate::process::output_tail::OutputTail;
+use crate::output_tail::OutputTail;
+use crate::stack_trace::own_location;
 
 /// The kind of counterexample for nodes that stopped answering.
 pub(crate) const STOPPED: &str = "stopped-answering";
@@ -65,11 +65,11 @@ pub(crate) fn counterexample(history: &History) -> Option<Counterexample> {
     let since = super::seconds(silent.iter().map(|one| history.event(one.last_reply).time).max()?);
     silent.sort_by_key(|one| one.last_reply);
     let witness = |index| WitnessOp::new(history, index, history.event(index).function.name(), "ok");
-    let moments = silent
+    let witnesses = silent
         .iter()
         .take(SHOWN)
         .flat_map(|one| [witness(one.last_reply).remark("its last reply"), witness(one.first_timeout)]);
-    Some(Counterexample::new(STOPPED, &[("nodes", &nodes), ("since", &since)], moments.collect()))
+    Some(Counterexample::new(STOPPED, &[("nodes", &nodes), ("since", &since)], witnesses.collect()))
 }
 
 /// Describes where the threads of a node are blocked, for the first few nodes that printed a thread dump.

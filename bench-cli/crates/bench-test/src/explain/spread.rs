@@ -8,8 +8,8 @@ use bench_harness::network::Loss;
 use bench_harness::settings::Fault;
 
 use super::seconds;
+use crate::config::DATA_VARIABLE;
 use crate::explain::early_end;
-use crate::runner::DATA_VARIABLE;
 use crate::store::journal::{Journal, Message};
 
 /// The last message that could have brought a missing value to a node.
@@ -29,18 +29,19 @@ pub(crate) struct LastMessage<'a> {
 /// value come first.
 pub(crate) fn last_messages<'a>(
     history: &'a History,
-    story: &'a Counterexample,
+    counterexample: &'a Counterexample,
     journal: &'a Journal,
 ) -> Vec<LastMessage<'a>> {
-    if !journal.is_complete() || story.lacking.is_empty() {
+    if !journal.is_complete() || counterexample.lacking.is_empty() {
         return Vec::new();
     }
-    let lacking: Vec<(NodeId, u64)> = story.lacking_nodes(history).collect();
-    let add = story.moments[0].operation;
+    let lacking: Vec<(NodeId, u64)> = counterexample.lacking_nodes(history).collect();
+    let add = counterexample.moments[0].operation;
     let added = history.began(add);
     // A node's last successful read may be long before the run ends, so search all messages that were sent
     // after the value was added, not only those before that read.
-    let carriers: Vec<&Message> = journal.about(&story.subjects).filter(|it| it.sent >= added).collect();
+    let carriers: Vec<&Message> =
+        journal.about(&counterexample.subjects).filter(|it| it.sent >= added).collect();
     let lacks = |node: NodeId| lacking.iter().any(|(other, _)| *other == node);
     let has_arrived = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
     let last = |&(node, read): &(NodeId, u64)| {
@@ -87,8 +88,8 @@ fn is_answered_after(journal: &Journal, request: &Message, time: u64) -> bool {
 
 impl LastMessage<'_> {
     /// Returns the note shown beside the message in the timeline.
-    pub(crate) fn remark(&self, story: &Counterexample) -> String {
-        let (LastMessage { node, message, .. }, value) = (self, &story.subjects[0]);
+    pub(crate) fn remark(&self, counterexample: &Counterexample) -> String {
+        let (LastMessage { node, message, .. }, value) = (self, &counterexample.subjects[0]);
         match message.delivered {
             _ if !self.has_value && message.sent > self.since => {
                 format!("next message to {node}, without {value}")
@@ -96,18 +97,22 @@ impl LastMessage<'_> {
             _ if !self.has_value => format!("last message to {node} before {value}"),
             Some(_) if self.has_arrived => format!("arrived, so {node} lost it"),
             Some(_) => "arrived after the last read".to_owned(),
-            None if story.kind == early_end::TOO_SHORT => "still on its way at the end".to_owned(),
+            None if counterexample.kind == early_end::TOO_SHORT => "still on its way at the end".to_owned(),
             None => "not delivered, and not sent again".to_owned(),
         }
     }
 }
 
 /// Explains how the value was lost, with advice. Returns `None` if the messages are inconclusive.
-pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Journal) -> Option<String> {
-    if story.kind == early_end::TOO_SHORT {
+pub(crate) fn in_words(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: &Journal,
+) -> Option<String> {
+    if counterexample.kind == early_end::TOO_SHORT {
         return None;
     }
-    let (add, value) = (story.moments[0].operation, &story.subjects[0]);
+    let (add, value) = (counterexample.moments[0].operation, &counterexample.subjects[0]);
     let (origin, added) = (history.node_at(add), history.began(add));
     let faults = timeline::periods(history);
     let forgotten = |node: &str, since: u64| {
@@ -120,10 +125,10 @@ pub(crate) fn in_words(history: &History, story: &Counterexample, journal: &Jour
             )
         })
     };
-    if story.kind == "lost-at-its-origin" {
+    if counterexample.kind == "lost-at-its-origin" {
         return forgotten(&origin, added);
     }
-    let all = last_messages(history, story, journal);
+    let all = last_messages(history, counterexample, journal);
     let LastMessage { message, node, has_value, has_arrived, since } = all.first()?;
     let src = &history.nodes()[message.src.index()];
     let sent = seconds(message.sent);
@@ -183,7 +188,7 @@ mod tests {
                 (90, 1, "ok", "read", "[6]"),
             ],
         );
-        let stories = verdict::check(&history, &Settings::default()).workload.stories;
+        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
         for (sent, value, expected) in [
             (20, 7, "← arrived, so n1 lost it"),
             (20, 7, "n1 got 7 from n0, and did not keep it."),
@@ -198,7 +203,7 @@ mod tests {
             // A much later message is no evidence.
             messages.extend((sent > 5).then(|| (0, 1, 80, r#"{"type":"merge","value":[9]}"#.to_owned())));
             let journal = journal(&messages);
-            let told = text(&history, &stories, Some(&journal)).replace('\n', " ");
+            let told = text(&history, &counterexamples, Some(&journal)).replace('\n', " ");
             let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
             assert!(told.contains(expected), "{expected}: {told}");
             assert!(!told.contains("0.080 s"), "{told}");

@@ -77,8 +77,8 @@ fn no_line_is_longer_than_a_terminal_even_if_a_message_is() {
     let link = [0, 1].map(|node| Address::Node(NodeId(node))).into();
     let body = format!("{{\"type\": \"merge\", \"elements\": [{}7]}}", "1000, ".repeat(20));
     journal.deliver(link, (Time::from_nanos(1000), Time::from_nanos(1500)), body.into(), None);
-    let stories = verdict::check(&history, &Settings::default()).workload.stories;
-    let told = text(&history, &stories, Some(&journal));
+    let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+    let told = text(&history, &counterexamples, Some(&journal));
     assert!(told.contains(" 1000, 7]}\n") && told.contains("← arrived, so n1 lost it\n"), "{told}");
     assert!(told.lines().all(|line| line.chars().count() <= 80), "{told}");
 }
@@ -102,8 +102,8 @@ fn recorded_faults_are_shown() {
              {{:index 3, :time 9, :type :ok, :process 0, :f :read, :value 3, :final? true}}"
         );
         let history = history::file::read_edn_of(&lines, WorkloadKind::GCounter).expect("a history");
-        let stories = verdict::check(&history, &Settings::default()).workload.stories;
-        let told = text(&history, &stories, None);
+        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        let told = text(&history, &counterexamples, None);
         let shown = told.lines().find_map(|line| line.split_once("fault  ")).map(|(_, fault)| fault.trim());
         assert_eq!(shown, expected, "{told}");
     }
@@ -163,10 +163,10 @@ fn a_wrong_sum_begins_with_the_addition_that_explains_it() {
             (90, 1, "ok", "read", sum),
         ];
         let history = history(WorkloadKind::PnCounter, &events);
-        let stories = verdict::check(&history, &Settings::default()).workload.stories;
-        let told = text(&history, &stories, None);
+        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        let told = text(&history, &counterexamples, None);
         assert!(told.contains(&format!("add 5             ok  ← {remark}\n")), "{told}");
-        assert_eq!(decisive(&history, &stories[0], None).0, 10_000_000);
+        assert_eq!(decisive(&history, &counterexamples[0], None).0, 10_000_000);
     }
 }
 

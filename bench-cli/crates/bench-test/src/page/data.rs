@@ -116,19 +116,19 @@ pub(super) struct Scene<'a> {
 impl<'a> Scene<'a> {
     pub(super) fn new(
         history: &History,
-        stories: &[Counterexample],
+        counterexamples: &[Counterexample],
         journal: Option<&'a Journal>,
     ) -> Scene<'a> {
         let lanes = Lanes::new(history, journal);
         let mut messages = journal
             .map_or_else(|| history_messages(history, &lanes), |journal| journal_messages(journal, &lanes));
         messages.sort_by_key(|message| message.sent);
-        let Some(story) = stories.first() else {
+        let Some(counterexample) = counterexamples.first() else {
             let (follow, at) = slowest_value(history).unzip();
             let (follow, at) = (follow.into_iter().collect(), at.unwrap_or_default());
             return Scene { lanes, messages, follow, at, decisive: None, stalls: &[] };
         };
-        let (at, link) = explain::decisive(history, story, journal);
+        let (at, link) = explain::decisive(history, counterexample, journal);
         let decisive = messages.iter().position(|message| match link {
             Some((src, dest)) => {
                 (message.sent, message.from, Some(message.to)) == (at, src.index(), lanes.address_lane(dest))
@@ -138,7 +138,7 @@ impl<'a> Scene<'a> {
         Scene {
             lanes,
             messages,
-            follow: story.subjects.iter().map(plain).collect(),
+            follow: counterexample.subjects.iter().map(plain).collect(),
             at,
             decisive,
             stalls: &[],
@@ -170,7 +170,7 @@ fn around<T>(items: &[T], max: usize, is_before: impl Fn(&T) -> bool) -> Range<u
 pub(super) fn scripts(
     scene: &Scene<'_>,
     history: &History,
-    stories: &[Counterexample],
+    counterexamples: &[Counterexample],
     journal: Option<&Journal>,
 ) -> Markup {
     let Scene { lanes, messages, at, .. } = scene;
@@ -191,7 +191,7 @@ pub(super) fn scripts(
         end: end / 1000,
         messages: columns,
         operations: operations[around(&operations, MAX_OPERATIONS, |op| op[1] < at / 1000)].to_vec(),
-        marks: marks(history, stories, lanes),
+        marks: marks(history, counterexamples, lanes),
         areas: timeline::periods(history)
             .iter()
             .map(|period| area(history, period, end))
@@ -421,15 +421,15 @@ fn operations(history: &History, lanes: &Lanes, end: u64) -> Vec<[u64; 4]> {
 }
 
 /// Encodes each operation of the counterexamples as lane, invocation time and label.
-fn marks(history: &History, stories: &[Counterexample], lanes: &Lanes) -> Vec<(usize, u64, String)> {
-    let moments = stories.iter().flat_map(|story| &story.moments);
-    let mark = |moment: &bench_harness::checker::counterexample::WitnessOp| {
-        let (event, begun) = (history.event(moment.operation), history.began(moment.operation));
-        let words = [&*moment.request, &moment.answer, &moment.remark];
+fn marks(history: &History, counterexamples: &[Counterexample], lanes: &Lanes) -> Vec<(usize, u64, String)> {
+    let witnesses = counterexamples.iter().flat_map(|counterexample| &counterexample.moments);
+    let mark = |witness: &bench_harness::checker::counterexample::WitnessOp| {
+        let (event, begun) = (history.event(witness.operation), history.began(witness.operation));
+        let words = [&*witness.request, &witness.answer, &witness.remark];
         let words: Vec<&str> = words.into_iter().filter(|words| !words.is_empty()).collect();
         Some((lanes.process_lane(event.process)?, begun / 1000, words.join(" → ")))
     };
-    moments.filter_map(mark).collect()
+    witnesses.filter_map(mark).collect()
 }
 
 /// Returns the value that took longest to reach all nodes, and when it was added, in nanoseconds.

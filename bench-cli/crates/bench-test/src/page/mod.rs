@@ -92,13 +92,13 @@ impl RunPage<'_> {
     }
 
     fn render(&self, scene: &Scene<'_>, heading: &str) -> String {
-        let RunPage { title, history, stories, sent, problems, .. } = *self;
+        let RunPage { title, history, stories: counterexamples, sent, problems, .. } = *self;
         let journal = sent.map(|sent| sent.journal);
         let body = html! {
             style { (PreEscaped(include_str!("run.css"))) }
             header {
                 h1 { (heading) }
-                @if let Some(first) = stories.first() {
+                @if let Some(first) = counterexamples.first() {
                     @let advice = explain::advice(history, first, journal);
                     p { (prose(format!("{advice} {}", first.more()).trim())) }
                 }
@@ -107,7 +107,7 @@ impl RunPage<'_> {
             }
             main {
                 (view::section())
-                @for (index, counterexample) in stories.iter().enumerate() {
+                @for (index, counterexample) in counterexamples.iter().enumerate() {
                     (explain::section(history, counterexample, journal, index > 0))
                 }
                 @if !problems.trim().is_empty() {
@@ -126,7 +126,7 @@ impl RunPage<'_> {
             }
         };
         let scripts = html! {
-            (data::scripts(scene, history, stories, journal))
+            (data::scripts(scene, history, counterexamples, journal))
             script { (PreEscaped(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("view.js")))) }
         };
         html::document(title, None, body, scripts)
@@ -137,7 +137,7 @@ impl RunPage<'_> {
             ([], Validity::Valid) => "Everything looks good",
             ([], Validity::Unknown) => "The checker cannot decide whether this run is valid",
             ([], Validity::Invalid) => "This run is not valid",
-            ([story, ..], _) => &story.headline,
+            ([counterexample, ..], _) => &counterexample.headline,
         }
     }
 }

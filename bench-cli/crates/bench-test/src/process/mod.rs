@@ -1,21 +1,17 @@
 //! Node processes: starting them, exchanging lines with them, and making sure that none is left behind.
 //!
 //! - `real` and [`traced`] execute a program in real and in simulated time; `startup` models its boot time.
-//! - [`program`] explains why a program does not start, and [`executable`] reads its header.
-//! - [`lines`], [`node_log`] and [`output_tail`] handle a node's output.
+//! - [`lines`] and [`node_log`] handle a node's output.
 //! - [`group`], [`guard`], [`orphans`] and [`init`] clean up processes.
 //! - [`capabilities`] keeps nodes from setting the machine's clock.
 
 pub mod capabilities;
-pub mod executable;
 pub mod group;
 pub mod guard;
 pub mod init;
 pub mod lines;
 pub mod node_log;
 pub mod orphans;
-pub mod output_tail;
-pub mod program;
 mod real;
 mod startup;
 pub mod traced;
@@ -33,11 +29,11 @@ use simtime::Stream;
 
 use self::lines::LineSplitter;
 use self::node_log::{LogWrite, NodeLog};
-use self::output_tail::{KEPT_BYTES, LastLines, OutputTail};
-use self::program::Unrunnable;
 use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
-use crate::runner::error::RunError;
+use crate::error::RunError;
+use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail};
+use crate::program::{self, Unrunnable};
 use crate::wire::protocol_error::ProtocolError;
 
 /// The maximum length of a message line, in bytes. It is enough for a reply that lists ten million values.

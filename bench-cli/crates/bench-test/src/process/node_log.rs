@@ -5,7 +5,7 @@ use std::io;
 use std::io::{BufWriter, Write as _};
 use std::path::PathBuf;
 
-use crate::store::explain;
+use crate::error::with_path;
 
 /// The maximum size of a node's log, in bytes. The beginning is kept, since it shows how a failure started.
 pub const MAX_LOG_BYTES: u64 = 64 << 20;
@@ -50,7 +50,7 @@ impl NodeLog {
             return Ok(LogWrite::Skipped);
         }
         let fitting = usize::try_from(self.room).unwrap_or(usize::MAX).min(bytes.len());
-        self.file.write_all(&bytes[..fitting]).map_err(|error| explain("write", &self.path, &error))?;
+        self.file.write_all(&bytes[..fitting]).map_err(|error| with_path("write", &self.path, &error))?;
         self.room -= fitting as u64;
         if fitting == bytes.len() {
             return Ok(LogWrite::Complete);
@@ -58,7 +58,7 @@ impl NodeLog {
         self.is_truncated = true;
         self.file
             .write_all(TRUNCATION_NOTE.as_bytes())
-            .map_err(|error| explain("write", &self.path, &error))?;
+            .map_err(|error| with_path("write", &self.path, &error))?;
         Ok(LogWrite::Truncated)
     }
 }

@@ -1,20 +1,20 @@
-//! Options of a run that are not in its [`TestConfig`](super::TestConfig): a scenario to follow, and the
+//! Options of a run that are not in its [`TestConfig`](crate::config::TestConfig): a plan to follow, and the
 //! collection of line coverage.
 
 use std::sync::Arc;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::History;
-use bench_harness::scenario::{FaultAction, FiredFault, Scenario};
+use bench_harness::plan::{FaultAction, FiredFault, Plan};
 use simtime::{Coverage, StallEvent};
 
-/// The name of the file in a run's directory that holds its scenario. `test --replay` reads this file.
+/// The name of the file in a run's directory that holds its plan. `test --replay` reads this file.
 pub const PLAN_FILE: &str = "plan.txt";
 
 #[derive(Clone, Default)]
 pub struct RunControl {
     /// A fixed schedule of operations and faults to use instead of randomly generated ones.
-    pub scenario: Option<Arc<Scenario>>,
+    pub plan: Option<Arc<Plan>>,
     /// Records which lines of the node's source code are executed.
     pub coverage: Option<Coverage>,
     /// Whether the run fails instead of falling back to real time.
@@ -23,12 +23,12 @@ pub struct RunControl {
 
 impl RunControl {
     pub(super) fn kills_nodes(&self) -> bool {
-        let mut faults = self.scenario.iter().flat_map(|scenario| &scenario.faults);
+        let mut faults = self.plan.iter().flat_map(|plan| &plan.faults);
         faults.any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
     }
 }
 
-/// The entries of a scenario that took effect.
+/// The entries of a plan that took effect.
 #[derive(Clone, Debug, Default)]
 pub struct Injections {
     pub faults: Vec<FiredFault>,

@@ -6,12 +6,10 @@
 use bench_harness::address::{Address, NodeId};
 use bench_harness::run::Run;
 
-use super::error::RunError;
+use crate::error::RunError;
+use crate::store::journal::OVERHEAD;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
-
-/// The estimated memory overhead of a stored message or line, in bytes.
-pub const OVERHEAD: usize = 128;
 
 /// The maximum size of one node's undelivered messages, in bytes.
 const MAX_BACKLOG: usize = 128 << 20;

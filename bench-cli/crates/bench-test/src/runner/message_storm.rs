@@ -1,6 +1,6 @@
 //! Detects message storms: nodes that keep sending each other messages without end.
 
-use super::RunError;
+use crate::error::RunError;
 
 /// Returns a generous upper bound on the messages per operation that a sensible algorithm needs in a cluster
 /// of `nodes` nodes.

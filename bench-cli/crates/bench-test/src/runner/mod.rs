@@ -17,17 +17,15 @@
 
 mod clock;
 mod control;
-mod crash_point;
 mod driver;
-pub mod error;
 pub mod flood;
 pub mod lateness;
 mod measurements;
 pub mod message_storm;
 mod nodes;
 pub mod probe;
+mod refusal;
 mod repetition;
-pub mod signals;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -36,68 +34,37 @@ use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::history::History;
-use bench_harness::results::Plots;
-use bench_harness::settings::{Fault, NodeCommand, Settings};
+use bench_harness::settings::Fault;
 use bench_harness::{history, results, verdict};
 use simtime::Machine;
 
 use self::control::Recording;
 pub use self::control::{Injections, PLAN_FILE, RunControl};
-pub use self::crash_point::CrashPoint;
-pub use self::error::RunError;
 pub use self::lateness::Lateness;
 pub use self::measurements::Measurements;
 pub use self::repetition::Repetition;
-pub use self::signals::CaughtSignals;
+use crate::config::{DATA_VARIABLE, TestConfig};
+use crate::error::RunError;
 use crate::explain::{diagnosis, early_end};
 use crate::options::engine::ClockKind;
-use crate::process::output_tail::OutputTail;
+use crate::output_tail::OutputTail;
 use crate::process::{orphans, traced};
+use crate::signals::CaughtSignals;
+use crate::store::METRICS_FILE;
 use crate::store::Store;
 use crate::store::abort::AbortReason;
 use crate::store::journal::Journal;
-use crate::store::log::{Log, Verbosity};
+use crate::store::log::Log;
 use crate::system;
 
 /// The exit status of `bench-cli test` when the runner itself, not a node, prevented the run from finishing
 /// ([`RunError::is_runners`]). Maelstrom has no such status.
 pub const FAILED_STATUS: u8 = 253;
 
-/// The file in a run's directory that holds the runner's own metrics, or the reason why the run was aborted.
-pub const METRICS_FILE: &str = "embedded.edn";
-
 /// The file in a run's directory that says why the run fell back from simulated to real time.
 pub const FALLBACK_FILE: &str = "fallback.txt";
 
 const HISTORY_FILE: &str = "history.edn";
-
-/// The environment variable that names a directory whose files survive when a node is killed.
-pub const DATA_VARIABLE: &str = "DATA_DIR";
-
-/// The specification of one run.
-#[derive(Clone, Debug)]
-pub struct TestConfig {
-    /// Network, workload and faults.
-    pub settings: Settings,
-    /// The nodes' names. Their count overrides the node count in `settings`.
-    pub names: Vec<String>,
-    /// The program that runs as a node.
-    pub node: NodeCommand,
-    /// The seed of all random numbers.
-    pub seed: u64,
-    /// The clock of the nodes and the network.
-    pub clock: ClockKind,
-    /// The maximum number of client operations, excluding the final ones after recovery.
-    pub max_operations: Option<u64>,
-    /// The point at which to kill a node. Requires simulated time.
-    pub output_kill: Option<CrashPoint>,
-    /// The directory that holds `store/`.
-    pub directory: PathBuf,
-    /// How much output is printed to the terminal.
-    pub verbosity: Verbosity,
-    /// Whether the caller will draw plots of the run afterwards. This is recorded in `results.edn`.
-    pub plots: Plots,
-}
 
 /// The result of a run that completed and was checked.
 #[derive(Clone, Debug)]
@@ -159,7 +126,7 @@ pub fn execute(
     on_clock: &mut dyn FnMut(Option<&str>),
 ) -> ExecutedRun {
     let (mut spec, mut fallback, mut output) = (spec.clone(), None, RunOutput::default());
-    let needs_tracer = spec.output_kill.is_some() || control.scenario.is_some();
+    let needs_tracer = spec.output_kill.is_some() || control.plan.is_some();
     let attempt = if needs_tracer || control.keeps_clock { Attempt::Only } else { Attempt::First };
     let mut result = traced::on_machine(|machine| {
         run_once(&spec, control, attempt, machine, &mut || on_clock(None), &mut output)
@@ -300,14 +267,15 @@ fn run_once(
     let (stopped, cause) = diagnosis::cause(&history, &report, &nodes, log.refused());
     let diagnosis = diagnosis::diagnose(&history, &report, &nodes);
     log.quiet_line(&format!("{cause}\n{diagnosis}"))?;
-    let explain = |story: Counterexample| match log.refused() {
-        [] => early_end::explain(&history, &stats.journal, story),
+    let explain = |counterexample: Counterexample| match log.refused() {
+        [] => early_end::explain(&history, &stats.journal, counterexample),
         _ => Counterexample {
             advice: "This may follow from the messages that were not read.".to_owned(),
-            ..story
+            ..counterexample
         },
     };
-    let stories = stopped.into_iter().chain(report.workload.stories.iter().cloned().map(explain)).collect();
+    let counterexamples =
+        stopped.into_iter().chain(report.workload.stories.iter().cloned().map(explain)).collect();
     Ok(TestResult {
         validity: report.validity(),
         results,
@@ -315,7 +283,7 @@ fn run_once(
         directory: store.path().to_owned(),
         journal: stats.journal,
         lateness: stats.lateness,
-        stories,
+        stories: counterexamples,
         overlooked: report.workload.overlooked,
         cause,
         diagnosis,

@@ -9,9 +9,9 @@ use rustix::event::PollFd;
 use rustix::process::Signal;
 
 use super::clock::Clock;
-use super::error::RunError;
+use crate::error::RunError;
+use crate::output_tail::OutputTail;
 use crate::process::NodeProcess;
-use crate::process::output_tail::OutputTail;
 use crate::process::traced::{SimulatedProcess, Workers};
 use crate::system;
 use crate::wire::names::AddressBook;

@@ -14,14 +14,17 @@ use bench_harness::settings::{
 };
 use simtime::Machine;
 
-pub use super::error::Refusal;
-use super::{RunError, TestConfig, driver};
+use super::driver;
+pub use super::refusal::Refusal;
+use crate::config::TestConfig;
+use crate::config::Verbosity;
+use crate::error::RunError;
 use crate::explain::failures::unanswered;
 use crate::options::engine::ClockKind;
 use crate::process::orphans;
 use crate::process::traced::on_machine;
 use crate::store::Store;
-use crate::store::log::{Log, Verbosity};
+use crate::store::log::Log;
 use crate::wire::message;
 use crate::wire::message::Body;
 

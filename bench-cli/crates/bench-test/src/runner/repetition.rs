@@ -10,12 +10,16 @@ use bench_harness::history;
 use rustix::process::Signal;
 use simtime::Machine;
 
-use super::{CaughtSignals, ExecutedRun, HISTORY_FILE, RunError, TestConfig, driver, with_data_folder};
+use super::{ExecutedRun, HISTORY_FILE, driver, with_data_folder};
+use crate::config::TestConfig;
+use crate::config::Verbosity;
+use crate::error::RunError;
 use crate::options::engine::ClockKind;
 use crate::process::orphans;
 use crate::process::traced::on_machine;
+use crate::signals::CaughtSignals;
 use crate::store::Store;
-use crate::store::log::{Log, Verbosity};
+use crate::store::log::Log;
 
 /// The time limit of the second run. If it is reached, only the history so far is compared.
 const MAX_DURATION: Duration = Duration::from_secs(20);

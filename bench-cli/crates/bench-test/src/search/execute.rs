@@ -10,10 +10,11 @@ use super::FailedTrial;
 use super::explorer::{Candidate, Session};
 use super::failure::{self, Failure};
 use super::knowledge::Observation;
+use crate::error::RunError;
 use crate::options::engine::ClockKind;
 use crate::parallel::in_parallel;
-use crate::plan::{RunReport, TestCase};
-use crate::runner::{self, RunControl, RunError};
+use crate::runner::{self, RunControl};
+use crate::suite::{RunReport, TestCase};
 
 /// The outcome of one candidate.
 pub(super) struct Checked {
@@ -72,11 +73,8 @@ impl Session<'_> {
         if self.is_real_time {
             config.clock = ClockKind::Real;
         }
-        let control = RunControl {
-            scenario: candidate.scenario.clone(),
-            coverage: self.coverage.clone(),
-            keeps_clock: true,
-        };
+        let control =
+            RunControl { plan: candidate.plan.clone(), coverage: self.coverage.clone(), keeps_clock: true };
         let run = runner::execute(&config, &control, &mut |_| ());
         let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
         let mut failure = Failure::from_candidate(candidate, &case, &run);

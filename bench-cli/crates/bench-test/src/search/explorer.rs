@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bench_harness::plan::Plan;
 use bench_harness::rng_streams::{Purpose, RngStream};
-use bench_harness::scenario::Scenario;
 use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings};
 use simtime::Coverage;
 
@@ -14,7 +14,8 @@ use super::knowledge::Knowledge;
 use super::trial::choose_weighted;
 use super::{FailedTrial, Failure, Search, SearchResult, SearchStage, ShrunkFailure, Trial};
 use crate::challenge::{Challenge, Stage};
-use crate::runner::{CaughtSignals, RunError};
+use crate::error::RunError;
+use crate::signals::CaughtSignals;
 
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(60);
 /// Shrinking may take the search's time limit divided by this number, even if the search has used up its own
@@ -72,7 +73,7 @@ pub enum Progress<'a> {
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub(super) trial: Trial,
-    pub(super) scenario: Option<Arc<Scenario>>,
+    pub(super) plan: Option<Arc<Plan>>,
     /// Whether the run is long and mild enough to be judged as `bench-cli test` would judge it. Other runs
     /// are checked only for incorrect behaviour, such as anomalies and crashes.
     pub(super) is_full_test: bool,
@@ -102,20 +103,20 @@ impl Strategy {
 
 impl Candidate {
     pub(super) fn strategy(&self) -> Strategy {
-        match &self.scenario {
-            Some(scenario) if scenario.stalls.is_empty() => Strategy::AimedFaults,
+        match &self.plan {
+            Some(plan) if plan.stalls.is_empty() => Strategy::AimedFaults,
             Some(_) => Strategy::Stalls,
             None => Strategy::Random,
         }
     }
 
     pub(super) fn seeded(trial: Trial) -> Candidate {
-        Candidate { trial, scenario: None, is_full_test: false, challenge: None }
+        Candidate { trial, plan: None, is_full_test: false, challenge: None }
     }
 
-    pub(super) fn planned(trial: Trial, scenario: Scenario) -> Candidate {
+    pub(super) fn planned(trial: Trial, plan: Plan) -> Candidate {
         let trial = Trial { operations: None, output_kill: None, ..trial };
-        Candidate { scenario: Some(Arc::new(scenario)), ..Candidate::seeded(trial) }
+        Candidate { plan: Some(Arc::new(plan)), ..Candidate::seeded(trial) }
     }
 }
 

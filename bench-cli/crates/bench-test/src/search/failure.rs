@@ -7,15 +7,16 @@ use bench_harness::edn::Value;
 use bench_harness::history::{Op, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
-use bench_harness::scenario::Scenario;
+use bench_harness::plan::Plan;
 use bench_harness::settings::Settings;
 
 use super::explorer::Candidate;
 use super::recorded;
 use crate::challenge::{Challenge, Stage};
-use crate::plan::{RunReport, TestCase};
-use crate::runner::{ExecutedRun, RunError, TestResult};
+use crate::error::RunError;
+use crate::runner::{ExecutedRun, TestResult};
 use crate::store::journal::Message;
+use crate::suite::{RunReport, TestCase};
 
 /// How a run failed.
 #[derive(Clone, Debug)]
@@ -26,9 +27,9 @@ pub struct Failure {
     /// The number of partitions, kills and pauses that the nemesis injected.
     pub faults: usize,
     /// The plan that the run followed, if any.
-    pub(super) scenario: Option<Arc<Scenario>>,
+    pub(super) plan: Option<Arc<Plan>>,
     /// A plan made of the operations, faults and stalls that actually took effect in the run.
-    pub(super) recorded: Option<Arc<Scenario>>,
+    pub(super) recorded: Option<Arc<Plan>>,
     /// The challenge and stage, if the run had no anomaly but still failed the challenge.
     pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
     /// The run's report, which is kept only for real-time runs because they cannot be reproduced.
@@ -74,15 +75,7 @@ fn never_succeeds(result: &TestResult) -> bool {
 
 impl Failure {
     pub(super) fn new(kind: FailureKind) -> Failure {
-        Failure {
-            kind,
-            operations: 0,
-            faults: 0,
-            scenario: None,
-            recorded: None,
-            challenge: None,
-            report: None,
-        }
+        Failure { kind, operations: 0, faults: 0, plan: None, recorded: None, challenge: None, report: None }
     }
 
     /// Returns how a run of a search failed, if it did.
@@ -102,20 +95,19 @@ impl Failure {
             };
             return (is_failed && (case.challenge.is_some() || never_succeeds(result))).then_some(failure);
         };
-        let recorded = match &candidate.scenario {
-            Some(scenario) => {
-                (failure.operations, failure.faults) =
-                    (scenario.operations.len(), run.injections.faults.len());
-                Some(recorded::effective(scenario, &run.injections))
+        let recorded = match &candidate.plan {
+            Some(plan) => {
+                (failure.operations, failure.faults) = (plan.operations.len(), run.injections.faults.len());
+                Some(recorded::effective(plan, &run.injections))
             }
             None => run.result.as_ref().ok().map(|result| recorded::from_history(&result.history, &run.spec)),
         };
-        Some(Failure { scenario: candidate.scenario.clone(), recorded: recorded.map(Arc::new), ..failure })
+        Some(Failure { plan: candidate.plan.clone(), recorded: recorded.map(Arc::new), ..failure })
     }
 
     /// Returns the number of stalls in the run's plan.
     pub fn stalls(&self) -> usize {
-        self.scenario.as_ref().map_or(0, |scenario| scenario.stalls.len())
+        self.plan.as_ref().map_or(0, |plan| plan.stalls.len())
     }
 
     /// Returns the run's report if it ran in real time. To get the report of a simulated run, repeat the run.
@@ -150,7 +142,8 @@ impl Failure {
         let operations = finished.history.events().iter().filter(is_operation).count();
         let faults = timeline::periods(&finished.history).len();
         let is_invalid = |part| finished.results.at(&[part, ":valid?"]) == Some(&Value::Bool(false));
-        let anomalies: Vec<String> = finished.stories.iter().map(|story| story.kind.clone()).collect();
+        let anomalies: Vec<String> =
+            finished.stories.iter().map(|counterexample| counterexample.kind.clone()).collect();
         let kind = match () {
             // The run had too few transactions for the checker to analyse, which is not the node's fault.
             () if anomalies == ["empty-transaction-graph"] => return None,

@@ -10,7 +10,7 @@ use simtime::Coverage;
 
 use super::explorer::{Candidate, Strategy};
 use super::message_types::MessageTypes;
-use crate::process::program;
+use crate::program;
 use crate::runner::TestResult;
 
 /// The assumed cost of a process start and of a stall, in messages.
@@ -38,8 +38,8 @@ impl Observation {
             .find(|event| event.kind == OpType::Ok && event.process != Process::Nemesis);
         let starts =
             history.nodes().len() + faults.iter().filter(|period| period.fault == Fault::Kill).count();
-        let stalls = candidate.scenario.as_ref().map_or(0, |scenario| scenario.stalls.len());
-        let is_calm = candidate.scenario.is_none() && faults.is_empty();
+        let stalls = candidate.plan.as_ref().map_or(0, |plan| plan.stalls.len());
+        let is_calm = candidate.plan.is_none() && faults.is_empty();
         Observation {
             strategy: candidate.strategy(),
             messages: MessageTypes::from_journal(journal),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bench_harness::scenario::Scenario;
+use bench_harness::plan::Plan;
 use bench_harness::settings::{LatencyDistribution, Noise, Settings};
 
 use super::explorer::{Candidate, Session};
@@ -27,7 +27,7 @@ impl Session<'_> {
         let mut smallest = first.clone();
         self.convert_to_plan(&mut smallest, watch);
         for seeds in SEEDS_PER_PASS {
-            if smallest.failure.scenario.is_none() {
+            if smallest.failure.plan.is_none() {
                 smallest = self.shrink_settings(smallest, seeds, watch);
                 self.convert_to_plan(&mut smallest, watch);
             }
@@ -41,11 +41,11 @@ impl Session<'_> {
     fn convert_to_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
         let failure = &smallest.failure;
         let is_large = failure.operations > MAX_SEEDED_OPERATIONS || failure.faults > MAX_SEEDED_FAULTS;
-        if let Some(recorded) = failure.recorded.clone().filter(|_| is_large && failure.scenario.is_none()) {
+        if let Some(recorded) = failure.recorded.clone().filter(|_| is_large && failure.plan.is_none()) {
             let trials = smallest.trial.clone().variants(SEEDS_PER_RECORDING);
             self.improve(
                 smallest,
-                trials.map(|trial| Candidate::planned(trial, Scenario::clone(&recorded))),
+                trials.map(|trial| Candidate::planned(trial, Plan::clone(&recorded))),
                 watch,
             );
         }
@@ -81,26 +81,26 @@ impl Session<'_> {
     /// Tries once to delete or simplify each entry of the failing run's plan. Returns whether the plan
     /// changed.
     fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
-        let Some(before) = smallest.failure.scenario.clone() else { return false };
+        let Some(before) = smallest.failure.plan.clone() else { return false };
         if let Some(effective) = smallest.failure.recorded.clone().filter(|effective| *effective != before) {
             self.improve(
                 smallest,
-                [Candidate::planned(smallest.trial.clone(), Scenario::clone(&effective))],
+                [Candidate::planned(smallest.trial.clone(), Plan::clone(&effective))],
                 watch,
             );
         }
-        self.delete_entries(smallest, |scenario| &mut scenario.stalls, watch);
-        while let Some(scenario) = smallest.failure.scenario.clone() {
+        self.delete_entries(smallest, |plan| &mut plan.stalls, watch);
+        while let Some(plan) = smallest.failure.plan.clone() {
             let trial = smallest.trial.clone();
-            let plans = simplify::by_key(&scenario).into_iter();
+            let plans = simplify::by_key(&plan).into_iter();
             if !self.improve(smallest, plans.map(|plan| Candidate::planned(trial.clone(), plan)), watch) {
                 break;
             }
         }
-        self.delete_entries(smallest, |scenario| &mut scenario.faults, watch);
-        self.delete_entries(smallest, |scenario| &mut scenario.operations, watch);
+        self.delete_entries(smallest, |plan| &mut plan.faults, watch);
+        self.delete_entries(smallest, |plan| &mut plan.operations, watch);
         while self.improve(smallest, self.simplifications(smallest), watch) {}
-        smallest.failure.scenario != Some(before)
+        smallest.failure.plan != Some(before)
     }
 
     /// Deletes the entries of one of the plan's lists that are not needed for the failure, in ever smaller
@@ -108,19 +108,19 @@ impl Session<'_> {
     fn delete_entries<T>(
         &self,
         smallest: &mut FailedTrial,
-        list: fn(&mut Scenario) -> &mut Vec<T>,
+        list: fn(&mut Plan) -> &mut Vec<T>,
         watch: Watch<'_>,
     ) {
-        let current = |failed: &FailedTrial| failed.failure.scenario.as_deref().cloned().unwrap_or_default();
+        let current = |failed: &FailedTrial| failed.failure.plan.as_deref().cloned().unwrap_or_default();
         let mut size = list(&mut current(smallest)).len();
         while size > 0 && self.may_continue() {
             let mut end = list(&mut current(smallest)).len();
             while end > 0 {
-                let (scenario, trial, mut tried) = (current(smallest), smallest.trial.clone(), 0);
+                let (plan, trial, mut tried) = (current(smallest), smallest.trial.clone(), 0);
                 let candidates = (1..=end).rev().step_by(size).map(|end| {
-                    let mut scenario = scenario.clone();
-                    list(&mut scenario).drain(end.saturating_sub(size)..end);
-                    Candidate::planned(trial.clone(), scenario)
+                    let mut plan = plan.clone();
+                    list(&mut plan).drain(end.saturating_sub(size)..end);
+                    Candidate::planned(trial.clone(), plan)
                 });
                 let mut count = |_: &_| {
                     tried += 1;
@@ -138,14 +138,14 @@ impl Session<'_> {
 
     /// Returns variants of the failing run, each with one simplification to its plan or settings.
     fn simplifications(&self, failed: &FailedTrial) -> Vec<Candidate> {
-        let scenario = failed.failure.scenario.as_deref().cloned().unwrap_or_default();
-        let changed = |change: &dyn Fn(&mut Settings), scenario: Scenario| {
+        let plan = failed.failure.plan.as_deref().cloned().unwrap_or_default();
+        let changed = |change: &dyn Fn(&mut Settings), plan: Plan| {
             let mut trial = failed.trial.clone();
             change(&mut trial.settings);
             let trial = self.search.normalise(trial);
-            (trial != failed.trial && trial.is_valid()).then(|| Candidate::planned(trial, scenario))
+            (trial != failed.trial && trial.is_valid()).then(|| Candidate::planned(trial, plan))
         };
-        let plans = simplify::single_stalls(&scenario).chain(simplify::without_idle_start(&scenario));
+        let plans = simplify::single_stalls(&plan).chain(simplify::without_idle_start(&plan));
         let mut candidates: Vec<_> =
             plans.map(|plan| Candidate::planned(failed.trial.clone(), plan)).collect();
         let calmer: [fn(&mut Settings); 3] = [
@@ -153,11 +153,11 @@ impl Session<'_> {
             |settings| settings.latency.distribution = LatencyDistribution::Constant,
             |settings| settings.noise = Noise::Idle,
         ];
-        candidates.extend(calmer.iter().filter_map(|change| changed(change, scenario.clone())));
+        candidates.extend(calmer.iter().filter_map(|change| changed(change, plan.clone())));
         // A node that needs the full cluster may crash in a smaller one for an unrelated reason.
         let nodes = failed.trial.settings.node_count;
         if nodes > 1 && !failed.failure.is_crash() && !self.search.fixed.contains("node_count") {
-            let smaller = (0..nodes).filter_map(|node| simplify::without_node(&scenario, node, nodes));
+            let smaller = (0..nodes).filter_map(|node| simplify::without_node(&plan, node, nodes));
             candidates.extend(smaller.filter_map(|plan| changed(&|settings| settings.node_count -= 1, plan)));
         }
         candidates

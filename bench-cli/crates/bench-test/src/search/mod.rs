@@ -35,10 +35,12 @@ pub use self::coverage::LineCoverage;
 pub use self::explorer::{Exploration, Explorer, Progress};
 pub use self::failure::Failure;
 pub use self::trial::Trial;
+use crate::config::TestConfig;
+use crate::config::Verbosity;
+use crate::error::RunError;
 use crate::options::engine::ClockKind;
-use crate::plan::{Keep, TestCase, TestPlan};
-use crate::runner::{RunError, TestConfig, TestResult};
-use crate::store::log::Verbosity;
+use crate::runner::TestResult;
+use crate::suite::{Keep, TestCase, TestSuite};
 
 /// The configuration of a search for a failing run.
 #[derive(Clone, Debug)]
@@ -113,16 +115,16 @@ impl Search {
         exploration.map(|exploration| exploration.result)
     }
 
-    /// Returns a test plan that repeats a failing trial and keeps the run's files in `directory`.
-    pub fn plan(&self, failed: &FailedTrial, directory: &Path) -> TestPlan {
+    /// Returns a test suite that repeats a failing trial and keeps the run's files in `directory`.
+    pub fn suite(&self, failed: &FailedTrial, directory: &Path) -> TestSuite {
         let failure = &failed.failure;
         let case = TestCase {
             strict: failure.is_overlooked(),
             challenge: failure.challenge,
-            scenario: failure.scenario.clone(),
+            plan: failure.plan.clone(),
             ..TestCase::new(self.spec(&failed.trial, directory))
         };
-        TestPlan { cases: vec![case], pages_for_passing_runs: false, keep: Keep::All }
+        TestSuite { cases: vec![case], pages_for_passing_runs: false, keep: Keep::All }
     }
 
     /// Returns the runner's configuration for a trial whose store is in `directory`.

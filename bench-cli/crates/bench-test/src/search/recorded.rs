@@ -1,34 +1,35 @@
-//! Turns what happened in a run into a scenario, whose entries can then be deleted one by one.
+//! Turns what happened in a run into a plan, whose entries can then be deleted one by one.
 
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::{History, OpType, Process};
 use bench_harness::nemesis::timeline;
-use bench_harness::scenario::{FaultAction, PlannedFault, PlannedOperation, Scenario, Target, Trigger};
+use bench_harness::plan::{FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger};
 use bench_harness::settings::Fault;
 
-use crate::runner::{Injections, TestConfig};
+use crate::config::TestConfig;
+use crate::runner::Injections;
 
 /// How long a node stays down after `--kill-after-output` has killed it.
 const CRASH_DOWNTIME: Duration = Duration::from_millis(100);
 
-/// Returns `scenario` without the faults and stalls that never took effect.
-pub(super) fn effective(scenario: &Scenario, injections: &Injections) -> Scenario {
-    let faults = scenario.faults.iter().enumerate();
+/// Returns `plan` without the faults and stalls that never took effect.
+pub(super) fn effective(plan: &Plan, injections: &Injections) -> Plan {
+    let faults = plan.faults.iter().enumerate();
     let faults = faults.filter(|(index, _)| injections.faults.iter().any(|fired| fired.index == *index));
-    let stalls = scenario.stalls.iter().enumerate();
+    let stalls = plan.stalls.iter().enumerate();
     let stalls = stalls.filter(|(index, _)| injections.stalls.iter().any(|(_, stall)| stall.index == *index));
-    Scenario {
-        operations: scenario.operations.clone(),
+    Plan {
+        operations: plan.operations.clone(),
         faults: faults.map(|(_, fault)| fault.clone()).collect(),
         stalls: stalls.map(|(_, stall)| stall.clone()).collect(),
     }
 }
 
-/// Builds a scenario from the history of a randomly generated run. It is only an approximation: message
+/// Builds a plan from the history of a randomly generated run. It is only an approximation: message
 /// latencies are not recorded, and every partition becomes a split of the cluster into two groups.
-pub(super) fn from_history(history: &History, config: &TestConfig) -> Scenario {
+pub(super) fn from_history(history: &History, config: &TestConfig) -> Plan {
     let clients = config.settings.client_count();
     let invocations = history.events().iter().filter(|event| event.kind == OpType::Invoke && !event.is_final);
     let operations = invocations.filter_map(|event| {
@@ -59,7 +60,7 @@ pub(super) fn from_history(history: &History, config: &TestConfig) -> Scenario {
         let action = FaultAction::Kill { node: Target::Node(node), duration: CRASH_DOWNTIME };
         Some(PlannedFault::new(Trigger::Output { node, start: 0, outputs: kill.outputs }, action))
     }));
-    let mut scenario = Scenario { operations: operations.collect(), faults, stalls: Vec::new() };
-    scenario.sort();
-    scenario
+    let mut plan = Plan { operations: operations.collect(), faults, stalls: Vec::new() };
+    plan.sort();
+    plan
 }

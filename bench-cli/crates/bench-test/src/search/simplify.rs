@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::OpValue;
-use bench_harness::scenario::{FaultAction, PlannedOperation, PlannedStall, Scenario, Target, Trigger};
+use bench_harness::plan::{FaultAction, Plan, PlannedOperation, PlannedStall, Target, Trigger};
 
 /// How many lines before and after a stall are tried in its place.
 const NEARBY_LINES: u32 = 4;
@@ -16,15 +16,14 @@ const MAX_REPLACED_STALLS: usize = 4;
 ///
 /// Several stalls often steer two threads into a race indirectly, from inside a critical section. A single
 /// stall at a nearby line then has the same effect, and shows where the race is.
-pub(super) fn single_stalls(scenario: &Scenario) -> impl Iterator<Item = Scenario> {
-    let duration = scenario.stalls.iter().map(|stall| stall.duration).sum();
-    let stalls =
-        scenario.stalls.iter().filter(|_| (2..=MAX_REPLACED_STALLS).contains(&scenario.stalls.len()));
+pub(super) fn single_stalls(plan: &Plan) -> impl Iterator<Item = Plan> {
+    let duration = plan.stalls.iter().map(|stall| stall.duration).sum();
+    let stalls = plan.stalls.iter().filter(|_| (2..=MAX_REPLACED_STALLS).contains(&plan.stalls.len()));
     stalls.flat_map(move |stall| {
         nearby(&stall.location).into_iter().flat_map(move |location| {
             [Duration::ZERO, stall.from].map(|from| {
                 let single = PlannedStall { node: stall.node, from, location: location.clone(), duration };
-                Scenario { stalls: vec![single], ..scenario.clone() }
+                Plan { stalls: vec![single], ..plan.clone() }
             })
         })
     })
@@ -43,49 +42,48 @@ fn nearby(location: &str) -> Vec<String> {
 
 /// Shifts all entries earlier, so that the first operation is at time 0. Returns `None` if it is already at
 /// time 0.
-pub(super) fn without_idle_start(scenario: &Scenario) -> Option<Scenario> {
-    let idle = scenario.operations.first().map(|operation| operation.at).filter(|at| !at.is_zero())?;
-    let mut scenario = scenario.clone();
-    let triggers = scenario.faults.iter_mut().flat_map(|fault| match &mut fault.trigger {
+pub(super) fn without_idle_start(plan: &Plan) -> Option<Plan> {
+    let idle = plan.operations.first().map(|operation| operation.at).filter(|at| !at.is_zero())?;
+    let mut plan = plan.clone();
+    let triggers = plan.faults.iter_mut().flat_map(|fault| match &mut fault.trigger {
         Trigger::At(time) => [Some(time), None],
         Trigger::Message { from, until, .. } => [Some(from), until.as_mut()],
         Trigger::Output { .. } => [None, None],
     });
-    let operations = scenario.operations.iter_mut().map(|operation| &mut operation.at);
-    let stalls = scenario.stalls.iter_mut().map(|stall| &mut stall.from);
+    let operations = plan.operations.iter_mut().map(|operation| &mut operation.at);
+    let stalls = plan.stalls.iter_mut().map(|stall| &mut stall.from);
     triggers.flatten().chain(operations).chain(stalls).for_each(|time| *time = time.saturating_sub(idle));
-    scenario
-        .faults
+    plan.faults
         .retain(|fault| !matches!(fault.trigger, Trigger::Message { until: Some(Duration::ZERO), .. }));
-    Some(scenario)
+    Some(plan)
 }
 
 /// Returns plans without the `lin-kv` operations on one key, or with only those. The operations on a key are
 /// spread over the plan, so deleting consecutive entries rarely removes them all.
-pub(super) fn by_key(scenario: &Scenario) -> Vec<Scenario> {
+pub(super) fn by_key(plan: &Plan) -> Vec<Plan> {
     let key = |operation: &PlannedOperation| match &operation.value {
         OpValue::Edn(value) => value.items()?.first()?.as_int(),
         _ => None,
     };
-    let keys: BTreeSet<i64> = scenario.operations.iter().filter_map(key).collect();
+    let keys: BTreeSet<i64> = plan.operations.iter().filter_map(key).collect();
     let filtered = |(chosen, is_kept): (i64, bool)| {
-        let mut scenario = scenario.clone();
-        scenario.operations.retain(|operation| (key(operation) == Some(chosen)) == is_kept);
-        scenario
+        let mut plan = plan.clone();
+        plan.operations.retain(|operation| (key(operation) == Some(chosen)) == is_kept);
+        plan
     };
     let choices = [true, false].into_iter().flat_map(|is_kept| keys.iter().map(move |key| (*key, is_kept)));
     if keys.len() > 1 { choices.map(filtered).collect() } else { Vec::new() }
 }
 
 /// Renumbers a plan for a cluster of `nodes` without node `removed`. Returns `None` if an entry needs that node.
-pub(super) fn without_node(scenario: &Scenario, removed: usize, nodes: usize) -> Option<Scenario> {
+pub(super) fn without_node(plan: &Plan, removed: usize, nodes: usize) -> Option<Plan> {
     let renumbered = |index: usize| (index != removed).then(|| index - usize::from(index > removed));
-    let mut scenario = scenario.clone();
-    for operation in &mut scenario.operations {
+    let mut plan = plan.clone();
+    for operation in &mut plan.operations {
         operation.client = operation.client / nodes * (nodes - 1) + renumbered(operation.client % nodes)?;
     }
-    let mut named: Vec<&mut NodeId> = scenario.stalls.iter_mut().map(|stall| &mut stall.node).collect();
-    for fault in &mut scenario.faults {
+    let mut named: Vec<&mut NodeId> = plan.stalls.iter_mut().map(|stall| &mut stall.node).collect();
+    for fault in &mut plan.faults {
         match &mut fault.trigger {
             Trigger::At(_) => {}
             Trigger::Message { node, .. } => named.extend(node),
@@ -113,7 +111,7 @@ pub(super) fn without_node(scenario: &Scenario, removed: usize, nodes: usize) ->
     for node in named {
         *node = NodeId(renumbered(node.index())? as u32);
     }
-    Some(scenario)
+    Some(plan)
 }
 
 #[cfg(test)]
@@ -122,11 +120,11 @@ mod tests {
 
     use super::*;
 
-    fn plan(text: &str, node_count: usize) -> Scenario {
+    fn plan(text: &str, node_count: usize) -> Plan {
         let concurrency = Concurrency::PerNode(2);
         let settings =
             Settings { workload: WorkloadKind::UniqueIds, node_count, concurrency, ..Settings::default() };
-        Scenario::from_text(text, &node_names(node_count), &settings).expect("a plan")
+        Plan::from_text(text, &node_names(node_count), &settings).expect("a plan")
     }
 
     #[test]

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
+use bench_harness::plan::{Plan, PlannedStall};
 use bench_harness::rng_streams::{Purpose, RngStream};
-use bench_harness::scenario::{PlannedStall, Scenario};
 use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings};
 
 use super::aimed::Scale;
@@ -54,7 +54,7 @@ impl Explorer {
         (trial.settings, trial.output_kill) = (settings, None);
         let trial = search.normalise(trial);
 
-        let mut operations = Scenario::generate_operations(&trial.settings, trial.seed);
+        let mut operations = Plan::generate_operations(&trial.settings, trial.seed);
         operations.truncate(OPERATIONS);
         let start = match known.time_to_first_success().filter(|time| *time >= SLOW_START) {
             _ if rng.chance(0.2) => choose(rng, &[Duration::ZERO, WARM_UP]),
@@ -81,12 +81,12 @@ impl Explorer {
                 ),
             }
         });
-        let mut scenario = Scenario { stalls: stalls.collect(), operations, faults: Vec::new() };
+        let mut plan = Plan { stalls: stalls.collect(), operations, faults: Vec::new() };
         // Some races are in retries, or only spoil what is on disk.
-        if let Some(last) = scenario.operations.last().filter(|_| rng.chance(0.3)) {
-            scenario.faults = self.draw_faults(known, Scale::new(&trial.settings, PACE, start..last.at), rng);
+        if let Some(last) = plan.operations.last().filter(|_| rng.chance(0.3)) {
+            plan.faults = self.draw_faults(known, Scale::new(&trial.settings, PACE, start..last.at), rng);
         }
-        scenario.sort();
-        Candidate::planned(trial, scenario)
+        plan.sort();
+        Candidate::planned(trial, plan)
     }
 }

@@ -9,8 +9,8 @@ use bench_harness::settings::{
 };
 
 use super::{FailedTrial, Search};
+use crate::config::CrashPoint;
 use crate::options::setting_table::SettingDef;
-use crate::runner::CrashPoint;
 
 /// The maximum number of nodes, unless the user sets the count. Larger clusters are slower to run, and rarely
 /// reveal more bugs.

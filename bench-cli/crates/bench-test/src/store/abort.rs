@@ -2,7 +2,7 @@
 
 use bench_harness::edn::Value;
 
-use crate::runner::RunError;
+use crate::error::RunError;
 
 /// Why a run has no results.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ impl From<&RunError> for AbortReason {
 }
 
 impl AbortReason {
-    /// Converts the reason to the content of [`METRICS_FILE`](crate::runner::METRICS_FILE).
+    /// Converts the reason to the content of [`METRICS_FILE`](crate::store::METRICS_FILE).
     pub fn to_edn(&self) -> Value {
         let fields =
             [("reason", Value::Str(self.reason.clone())), ("slow-start", Value::Bool(self.is_slow_start))];

@@ -12,7 +12,8 @@ use node::Time;
 use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 
-use crate::runner::flood::OVERHEAD;
+/// The estimated memory overhead of a stored message or line, in bytes.
+pub const OVERHEAD: usize = 128;
 
 /// The journal's memory limit. A run of a Gossip Glomers challenge needs about a fifth of this.
 const MAX_BYTES: usize = 256 << 20;
@@ -192,15 +193,15 @@ impl Journal {
 
     /// Iterates over the messages that contain a counterexample's values and were sent during its operations.
     /// Other messages are excluded because the same values may mean something else at other times.
-    pub fn of_story<'a>(
+    pub fn of_counterexample<'a>(
         &'a self,
         history: &History,
-        story: &'a Counterexample,
+        counterexample: &'a Counterexample,
     ) -> impl Iterator<Item = &'a Message> {
-        let operations = || story.moments.iter().map(|moment| moment.operation);
+        let operations = || counterexample.moments.iter().map(|witness| witness.operation);
         let begin = operations().map(|index| history.began(index)).min().unwrap_or_default();
         let end = operations().map(|index| history.event(index).time).max().unwrap_or(u64::MAX);
-        self.about(&story.subjects).filter(move |message| (begin..=end).contains(&message.sent))
+        self.about(&counterexample.subjects).filter(move |message| (begin..=end).contains(&message.sent))
     }
 
     /// Iterates over the messages whose text contains all `values`, and for which `matches` accepts the

@@ -9,29 +9,9 @@ use bench_harness::history;
 use bench_harness::history::{History, Op};
 use jiff::ZonedDateTime;
 
+use crate::config::Verbosity;
 use crate::wire::protocol_error::ProtocolError;
 use crate::{errln, outln};
-
-/// Selects what the terminal shows in addition to the run's phases and warnings.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Verbosity {
-    /// Whether to keep the log off stdout, so that the caller can use it. If one of the other fields is set,
-    /// the log is printed to stderr instead.
-    pub silent: bool,
-    /// Whether to show the lines that nodes write to stderr.
-    pub stderr: bool,
-    /// Whether to show messages as they are sent.
-    pub sends: bool,
-    /// Whether to show messages as they are received.
-    pub receives: bool,
-}
-
-impl Verbosity {
-    /// Returns whether the terminal shows the nodes' messages or stderr.
-    pub fn shows_traffic(self) -> bool {
-        self.stderr || self.sends || self.receives
-    }
-}
 
 /// The log line that starts the main phase. Sweeps watch for it.
 pub const OPERATIONS_BEGIN: &str = "All nodes are set up; operations begin";

@@ -18,6 +18,11 @@ use std::{fs, io};
 use bench_harness::settings::WorkloadKind;
 use jiff::ZonedDateTime;
 
+use crate::error::with_path;
+
+/// The file in a run's directory that holds the runner's own metrics, or the reason why the run was aborted.
+pub const METRICS_FILE: &str = "embedded.edn";
+
 /// One run's directory.
 #[derive(Debug)]
 pub(crate) struct Store {
@@ -40,7 +45,7 @@ impl Store {
     pub(crate) fn create_unlinked(directory: &Path, workload: WorkloadKind) -> io::Result<Store> {
         let root = std::path::absolute(directory.join("store"))?;
         let runs = root.join(workload.name());
-        fs::create_dir_all(&runs).map_err(|error| explain("create", &runs, &error))?;
+        fs::create_dir_all(&runs).map_err(|error| with_path("create", &runs, &error))?;
         // The directory is named after the current millisecond. If another run has taken that name, try
         // again.
         let path = loop {
@@ -50,7 +55,7 @@ impl Store {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
                     std::thread::sleep(std::time::Duration::from_millis(1));
                 }
-                Err(error) => return Err(explain("create", &path, &error)),
+                Err(error) => return Err(with_path("create", &path, &error)),
             }
         };
         let store = Store { root, path };
@@ -78,7 +83,7 @@ impl Store {
         let fresh = link.with_extension(format!("{}.new", std::process::id()));
         std::os::unix::fs::symlink(target, &fresh)
             .and_then(|()| fs::rename(&fresh, &link))
-            .map_err(|error| explain("link", &link, &error))
+            .map_err(|error| with_path("link", &link, &error))
     }
 
     /// Writes `text` and a newline to the file `name` in the run's directory.
@@ -100,21 +105,16 @@ impl Store {
         });
         result
             .and_then(|()| fs::rename(&partial, self.file(name)))
-            .map_err(|error| explain("write", &self.file(name), &error))
+            .map_err(|error| with_path("write", &self.file(name), &error))
     }
 }
 
 /// Removes a run's directory, and the links that pointed at it.
 pub(crate) fn remove_run(run: &Path) -> io::Result<()> {
-    fs::remove_dir_all(run).map_err(|error| explain("remove", run, &error))?;
+    fs::remove_dir_all(run).map_err(|error| with_path("remove", run, &error))?;
     let folders = run.ancestors().skip(1).take(2);
     let links = folders.flat_map(|folder| ["latest", "current"].map(|name| folder.join(name)));
     links.filter(|link| link.is_symlink() && !link.exists()).try_for_each(fs::remove_file)
-}
-
-/// Adds context to an I/O error: "could not `action` `path`: `error`".
-pub(crate) fn explain(action: &str, path: &Path, error: &io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("could not {action} {}: {error}", path.display()))
 }
 
 #[cfg(test)]

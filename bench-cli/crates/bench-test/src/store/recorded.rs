@@ -11,7 +11,7 @@ use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
 use bench_harness::{edn, history};
 
-use crate::runner::METRICS_FILE;
+use crate::store::METRICS_FILE;
 use crate::store::abort::AbortReason;
 use crate::store::maelstrom_log::reported_crash;
 use crate::store::settings;

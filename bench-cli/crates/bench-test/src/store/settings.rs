@@ -7,8 +7,8 @@ use std::{fs, io};
 use bench_harness::edn::{self, Value};
 
 use super::Store;
+use crate::config::TestConfig;
 use crate::options::setting_table::SettingDef;
-use crate::runner::TestConfig;
 
 const FILE: &str = "settings.edn";
 

@@ -1,4 +1,4 @@
-//! Performs the scenario's faults on links and processes, and records them as nemesis operations.
+//! Performs the plan's faults on links and processes, and records them as nemesis operations.
 //!
 //! Each nemesis operation is recorded as completing instantly. The nemesis thus performs one operation at a
 //! time in the history, even when faults overlap.

@@ -1,4 +1,4 @@
-//! Follows a [`Scenario`]: its operations and faults replace those of the generator.
+//! Follows a [`Plan`]: its operations and faults replace those of the generator.
 //!
 //! [`triggers`] decides when a fault fires, and [`actions`] performs it.
 
@@ -16,22 +16,22 @@ use super::{Run, RunPhase};
 use crate::address::NodeId;
 use crate::history::Invocation;
 use crate::payload::Payload;
-use crate::scenario::{FiredFault, PlannedFault, PlannedOperation, Scenario, Trigger};
+use crate::plan::{FiredFault, Plan, PlannedFault, PlannedOperation, Trigger};
 
 /// How long the main phase keeps waiting for faults whose triggering message or output has not occurred, once
-/// the rest of the scenario has finished.
+/// the rest of the plan has finished.
 const TRIGGER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The progress of a run through its scenario.
+/// The progress of a run through its plan.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     /// Each thread's remaining operations. Each operation is paired with its position in the time-ordered
     /// list of all operations.
     operations: Vec<VecDeque<(usize, PlannedOperation)>>,
-    /// The pending faults that fire at a fixed time, earliest first, with their indices in the scenario.
+    /// The pending faults that fire at a fixed time, earliest first, with their indices in the plan.
     timed: VecDeque<(Duration, usize, PlannedFault)>,
     /// The pending faults that are triggered by a message or by a node's output count, with their indices in
-    /// the scenario.
+    /// the plan.
     aimed: Vec<(usize, PlannedFault)>,
     fired: Vec<FiredFault>,
     /// The pending effects of fired faults, by time and then in the order in which they were scheduled.
@@ -58,15 +58,15 @@ impl Progress {
 }
 
 impl<P: Payload> Run<P> {
-    /// Replaces the generator's operations and faults with those of `scenario`. Call this before any node
+    /// Replaces the generator's operations and faults with those of `plan`. Call this before any node
     /// starts.
     ///
     /// The time limit is ignored: the main phase ends when all operations have completed and all faults have
     /// ended. If some faults have not been triggered by then, it waits two more seconds for them. A fault
     /// that names a node outside the cluster never fires. Client numbers are taken modulo the number of
     /// clients.
-    pub fn follow(&mut self, scenario: Scenario) {
-        let Scenario { mut operations, faults, .. } = scenario;
+    pub fn follow(&mut self, plan: Plan) {
+        let Plan { mut operations, faults, .. } = plan;
         let mut progress = Progress {
             operations: vec![VecDeque::new(); self.threads.len()],
             nodes: vec![NodeState::default(); self.names.len()],
@@ -89,7 +89,7 @@ impl<P: Payload> Run<P> {
         self.services.stabilise(self.seed);
     }
 
-    /// Returns the scenario's faults that have fired, in the order in which they fired.
+    /// Returns the plan's faults that have fired, in the order in which they fired.
     pub fn fired_faults(&self) -> &[FiredFault] {
         &self.progress.fired
     }
@@ -116,7 +116,7 @@ impl<P: Payload> Run<P> {
         self.services.release(now);
     }
 
-    /// Fires the timed faults and invokes the operations that are due. Returns whether the scenario is over.
+    /// Fires the timed faults and invokes the operations that are due. Returns whether the plan is over.
     pub(super) fn operate_planned(&mut self, now: Time) -> bool {
         self.apply_effects(now);
         while self.next_timed_fault() <= now

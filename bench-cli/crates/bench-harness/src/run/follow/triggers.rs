@@ -1,4 +1,4 @@
-//! Decides when a scenario's faults fire, by matching their triggers against messages, output counts and
+//! Decides when a plan's faults fire, by matching their triggers against messages, output counts and
 //! times.
 
 use std::time::Duration;
@@ -11,9 +11,9 @@ use crate::address::{Address, NodeId};
 use crate::network::Delivery;
 use crate::network::planned::Fate;
 use crate::payload::Payload;
+use crate::plan::{Direction, FaultAction, FiredFault, PlannedFault, Target, Trigger};
 use crate::run::faults::RESTART_DELAY;
 use crate::run::{Run, Undeliverable};
-use crate::scenario::{Direction, FaultAction, FiredFault, PlannedFault, Target, Trigger};
 
 /// How long a node may keep running after receiving a message that triggers a kill or a pause. This gives it
 /// time to handle the message.

@@ -5,7 +5,7 @@ mod faults;
 mod lookahead;
 mod messages;
 mod phases;
-mod scenarios;
+mod plans;
 
 use std::time::Duration;
 

@@ -22,7 +22,7 @@ pub(super) fn counterexamples(
     let mut reported: BTreeSet<(usize, i64)> = BTreeSet::new();
     let about = |kind: &str| {
         let explainer = |key| Explainer::new(history, operations, key);
-        let (story, count) = if kind == "unseen" {
+        let (counterexample, count) = if kind == "unseen" {
             let all =
                 analysis.unseen.iter().flat_map(|(key, values)| values.iter().map(|value| (*key, *value)));
             let unseen: Vec<(usize, i64)> = all.filter(|message| !reported.contains(message)).collect();
@@ -42,7 +42,7 @@ pub(super) fn counterexamples(
             let (key, first) = causes.iter().min_by_key(|(_, anomaly)| sort_key(anomaly))?;
             (explainer(*key).explain(first)?, causes.len())
         };
-        Some(Counterexample { kind: kind.to_owned(), others: count - 1, ..story })
+        Some(Counterexample { kind: kind.to_owned(), others: count - 1, ..counterexample })
     };
     merged(CAUSES_FIRST.lines().filter_map(about))
 }
@@ -64,13 +64,13 @@ pub(super) fn invented_message(
             vec![poll],
         );
     }
-    let moments = vec![explainer.witness(reader, value).remark("nobody sent it")];
+    let witnesses = vec![explainer.witness(reader, value).remark("nobody sent it")];
     let polled = explainer.seen.iter().find(|seen| seen.index == reader && seen.value == value);
     let offset = polled.and_then(|seen| seen.offset).unwrap_or_default();
     let name = if explainer.send_of(offset).is_some() { "swapped-pair" } else { "invented-message" };
     let details: [(&str, &dyn Display); 3] =
         [("value", &value), ("node", &history.node_at(reader)), ("offset", &offset)];
-    explainer.counterexample(name, &details, moments, &[value])
+    explainer.counterexample(name, &details, witnesses, &[value])
 }
 
 /// Returns a sort key that orders anomalies of one type from earliest to latest.
@@ -147,11 +147,11 @@ impl Explainer<'_> {
     /// Builds a counterexample from two operations on the same message. The text names the node that handled
     /// the first operation.
     fn pair(&self, name: &str, value: i64, [first, second]: [u32; 2], remark: &str) -> Counterexample {
-        let moments = vec![self.witness(first, value), self.witness(second, value).remark(remark)];
+        let witnesses = vec![self.witness(first, value), self.witness(second, value).remark(remark)];
         self.counterexample(
             name,
             &[("node", &self.history.node_at(first)), ("value", &value)],
-            moments,
+            witnesses,
             &[value],
         )
     }
@@ -180,8 +180,8 @@ impl Explainer<'_> {
             ("node", &node),
             ("other", &other_node),
         ];
-        let moments = vec![self.witness(one, first), self.witness(other, second).remark("the same offset")];
-        Some(self.counterexample(name, &details, moments, &[first, second]))
+        let witnesses = vec![self.witness(one, first), self.witness(other, second).remark("the same offset")];
+        Some(self.counterexample(name, &details, witnesses, &[first, second]))
     }
 
     /// Explains an acknowledged message that was never polled, although a later message was.
@@ -212,14 +212,14 @@ impl Explainer<'_> {
             (_, &[one, other, ..]) => ("stored-twice", one, other, "a second time"),
             _ => return None,
         };
-        let mut moments = vec![self.witness(first, value), self.witness(second, value).remark(remark)];
+        let mut witnesses = vec![self.witness(first, value), self.witness(second, value).remark(remark)];
         if first == second {
-            moments.remove(0);
+            witnesses.remove(0);
         }
         let node = self.history.node_at(first);
         let details: [(&str, &dyn Display); 4] =
             [("node", &node), ("value", &value), ("offset", &offset), ("other", &other)];
-        Some(self.counterexample(name, &details, moments, &[value]))
+        Some(self.counterexample(name, &details, witnesses, &[value]))
     }
 
     /// Explains a client that skipped, repeated or reordered messages.
@@ -239,14 +239,14 @@ impl Explainer<'_> {
             None if first == second => ("returned-again", "again"),
             None => ("read-backwards", "an earlier message"),
         };
-        let mut moments: Vec<WitnessOp> = operations
+        let mut witnesses: Vec<WitnessOp> = operations
             .iter()
             .map(|&index| self.witness(index, if index == last { second } else { first }))
             .collect();
-        let last_moment = moments.pop().map(|last| last.remark(remark));
-        moments.extend(last_moment);
-        moments.extend(send.map(|send| self.witness(send, affected.unwrap_or_default()).remark("skipped")));
-        moments.sort_by_key(|witness| witness.operation);
+        let last_moment = witnesses.pop().map(|last| last.remark(remark));
+        witnesses.extend(last_moment);
+        witnesses.extend(send.map(|send| self.witness(send, affected.unwrap_or_default()).remark("skipped")));
+        witnesses.sort_by_key(|witness| witness.operation);
         let value = affected.unwrap_or(first);
         // `skipped` holds only the first skipped messages. Padding it is safe, because `list` prints fewer
         // messages than it holds and only counts the rest.
@@ -260,7 +260,7 @@ impl Explainer<'_> {
             ("second", &second),
             ("value", &value),
         ];
-        Some(self.counterexample(name, &details, moments, &[&[value, first, second], skipped].concat()))
+        Some(self.counterexample(name, &details, witnesses, &[&[value, first, second], skipped].concat()))
     }
 
     /// Explains an acknowledged message at the end of a log that no poll returned.
@@ -269,25 +269,25 @@ impl Explainer<'_> {
         let last = self.seen.iter().rfind(|seen| !seen.is_sent);
         let last = last.map(|seen| self.witness(seen.index, seen.value));
         let last = last.map(|witness| witness.remark("the last poll of this log with messages"));
-        let moments = std::iter::once(self.witness(send, value)).chain(last).collect();
+        let witnesses = std::iter::once(self.witness(send, value)).chain(last).collect();
         let details: [(&str, &dyn Display); 3] =
             [("node", &self.history.node_at(send)), ("value", &value), ("offset", &self.sent(send)?)];
-        Some(self.counterexample("unseen-message", &details, moments, &[value]))
+        Some(self.counterexample("unseen-message", &details, witnesses, &[value]))
     }
 
     fn counterexample(
         &self,
         name: &str,
         details: &[(&str, &dyn Display)],
-        moments: Vec<WitnessOp>,
+        witnesses: Vec<WitnessOp>,
         values: &[i64],
     ) -> Counterexample {
         let log: (&str, &dyn Display) = ("log", &format!("log {:?}", self.name));
-        let story = Counterexample::new(name, &[details, &[log]].concat(), moments);
+        let counterexample = Counterexample::new(name, &[details, &[log]].concat(), witnesses);
         Counterexample {
             picture: self.picture(values),
             subjects: vec![json!(self.name), json!(values[0])],
-            ..story
+            ..counterexample
         }
     }
 

@@ -265,8 +265,8 @@ pub(super) fn check(history: &History) -> WorkloadResult {
             let InventedMessage { reader, value, .. } = invented;
             let value = operations::written(history.event(reader), value).unwrap_or(&Value::Nil);
             let reason = format!("the poll at index {reader} saw a message that nobody sent: {value}");
-            let story = explain::invented_message(history, &operations, invented, value);
-            return WorkloadResult::unknown(&reason).with([story], None);
+            let counterexample = explain::invented_message(history, &operations, invented, value);
+            return WorkloadResult::unknown(&reason).with([counterexample], None);
         }
     };
     let is_incomplete = history::file::lacks_messages(history);
@@ -280,7 +280,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
             );
         }
     }
-    let stories = explain::counterexamples(history, &operations, &analysis);
+    let counterexamples = explain::counterexamples(history, &operations, &analysis);
     let Analysis { anomalies, unseen } = analysis;
     let mut types: Vec<&'static str> = anomalies.keys().copied().collect();
     if !unseen.is_empty() {
@@ -306,7 +306,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     let unseen = (!unseen.is_empty()).then(|| ("unseen", unseen_messages(history, &operations, &unseen)));
     let details = summary.into_iter().chain(anomalies).chain(unseen);
     WorkloadResult::new(Validity::of(types.is_empty()), details)
-        .with(stories, huge_offsets_warning(&operations))
+        .with(counterexamples, huge_offsets_warning(&operations))
 }
 
 /// Returns a warning if the offsets are so large that real Maelstrom would run out of memory.

@@ -54,7 +54,7 @@ pub(super) fn counterexample(
         Some((written, before.iter().filter(is_between).max_by_key(|done| done.end)?))
     });
     let mut other = node.clone();
-    let (name, moments) = match (written, replaced) {
+    let (name, witnesses) = match (written, replaced) {
         (None, _) => {
             let held = before
                 .iter()
@@ -102,7 +102,7 @@ pub(super) fn counterexample(
     let details: [(&str, &dyn Display); 5] =
         [("what", &what), ("key", &key), ("old", &old), ("node", &node), ("other", &other)];
     let subjects = vec![json!(key), subject];
-    Some(Counterexample { subjects, ..Counterexample::new(name, &details, moments) })
+    Some(Counterexample { subjects, ..Counterexample::new(name, &details, witnesses) })
 }
 
 fn in_words(held: RegisterValue) -> String {

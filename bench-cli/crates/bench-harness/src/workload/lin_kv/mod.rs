@@ -142,7 +142,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     };
     let mut budget = Budget::new();
     let (mut by_key, mut failures, mut worst) = (Vec::new(), Vec::new(), Validity::Valid);
-    let mut stories = Vec::new();
+    let mut counterexamples = Vec::new();
     for (key, operations) in keys {
         let (validity, details) = match register::check(&operations, &mut budget) {
             Ok(()) => (Validity::Valid, Vec::new()),
@@ -155,7 +155,7 @@ pub(super) fn check(history: &History) -> WorkloadResult {
                 failures.push(Value::Int(key));
                 let mut values: Vec<RegisterValue> = states.iter().map(|(value, _)| *value).collect();
                 values.dedup();
-                stories.extend(explain::counterexample(history, key, &operations, number, &values));
+                counterexamples.extend(explain::counterexample(history, key, &operations, number, &values));
                 (Validity::Invalid, proof(history, key, number, states))
             }
         };
@@ -169,11 +169,13 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         ]);
         by_key.push((Value::Int(key), of_key));
     }
-    stories.sort_by_key(|story| (story.moments.len(), story.moments.last().map(|last| last.operation)));
+    counterexamples.sort_by_key(|counterexample| {
+        (counterexample.moments.len(), counterexample.moments.last().map(|last| last.operation))
+    });
     let details = [("results", Value::Map(by_key)), ("failures", Value::Vector(failures))];
     WorkloadResult {
         overlooked: vanished_key(history),
-        ..WorkloadResult::new(worst, details).with(merged(stories), None)
+        ..WorkloadResult::new(worst, details).with(merged(counterexamples), None)
     }
 }
 

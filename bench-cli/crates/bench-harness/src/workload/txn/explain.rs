@@ -25,7 +25,7 @@ pub(super) fn counterexamples(
     // Skip likely consequences: further anomalies of the same transactions, and long cycles once any anomaly
     // has been reported.
     let mut reported: BTreeSet<BTreeSet<u64>> = BTreeSet::new();
-    let stories = kinds.into_iter().filter_map(|(_, found)| {
+    let counterexamples = kinds.into_iter().filter_map(|(_, found)| {
         let max_steps = if reported.is_empty() { usize::MAX } else { 2 };
         let is_cause = |anomaly: &&adya::Anomaly| {
             anomaly.detail["steps"].as_array().map_or(0, Vec::len) <= max_steps
@@ -35,7 +35,7 @@ pub(super) fn counterexamples(
         let first = causes.iter().copied().min_by_key(size)?;
         Some(Counterexample { others: causes.len() - 1, ..counterexample(history, first, base_kind(first)) })
     });
-    merged(stories)
+    merged(counterexamples)
 }
 
 /// Returns the anomaly's type as [`CAUSES_FIRST`] names it, without a `-process` or `-realtime` suffix.
@@ -80,7 +80,7 @@ fn counterexample(history: &History, anomaly: &adya::Anomaly, name: &str) -> Cou
         let step = steps.iter().find(|step| step.from == index);
         witness(history, index, number, operations.len()).remark(step.map(reason).unwrap_or_default())
     };
-    let moments: Vec<WitnessOp> = (1..).zip(&operations).map(witness).collect();
+    let witnesses: Vec<WitnessOp> = (1..).zip(&operations).map(witness).collect();
     let step_of = |relation: &str| steps.iter().find(|step| step.rel == relation);
     let (in_time, missed) = (step_of("realtime"), step_of("rw"));
     let missed_key = missed.and_then(key_of);
@@ -103,7 +103,7 @@ fn counterexample(history: &History, anomaly: &adya::Anomaly, name: &str) -> Cou
             format!("{names} read the same state of key {}, and each then changed it", anomaly.detail["key"])
         }
         (_, [], ..) => without_notes(&renamed(&anomaly.explanation)),
-        (_, [_], ..) => moments[0].remark.clone(),
+        (_, [_], ..) => witnesses[0].remark.clone(),
         (_, [_, _], Some(CycleStep { from, to, .. }), Some(_)) => renamed(&format!(
             "{} answered T{to} without what T{from} had written, although T{from} had ended before T{to} began",
             history.node_at(*to)
@@ -131,7 +131,7 @@ fn counterexample(history: &History, anomaly: &adya::Anomaly, name: &str) -> Cou
         kind: anomaly.kind.clone(),
         picture: if steps.is_empty() { Diagram::Timeline } else { Diagram::Cycle },
         subjects: key.into_iter().chain(detail("element").or(gone)).collect(),
-        ..Counterexample::new(name, &[("what", &sentence)], moments)
+        ..Counterexample::new(name, &[("what", &sentence)], witnesses)
     }
 }
 

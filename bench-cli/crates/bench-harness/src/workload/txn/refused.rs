@@ -41,9 +41,9 @@ pub(super) fn verdict(
     };
     let node = history.node_at(index);
     let details: [(&str, &dyn Display); 3] = [("node", &node), ("key", show(key)), ("found", show(found))];
-    let story = Counterexample::new(name, &details, vec![explain::witness(history, index, 1, 1)]);
+    let counterexample = Counterexample::new(name, &details, vec![explain::witness(history, index, 1, 1)]);
     let reason = reason + "; Maelstrom does not check such transactions";
-    Some(WorkloadResult::unknown(&reason).with([story], [reason]))
+    Some(WorkloadResult::unknown(&reason).with([counterexample], [reason]))
 }
 
 /// Finds the first key whose type differs from that of the earlier keys.

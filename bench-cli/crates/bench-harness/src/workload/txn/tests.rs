@@ -168,7 +168,7 @@ fn each_bug_is_found() {
     for bug in [Bug::StaleRead, Bug::LostUpdate, Bug::DirtyRead] {
         for (store, seed) in stores_and_seeds(20) {
             let verdict = verdict(store, &history(store, seed, Some(bug)));
-            let found = verdict.stories.iter().find(|story| story.kind == bug.anomaly());
+            let found = verdict.stories.iter().find(|counterexample| counterexample.kind == bug.anomaly());
             assert_eq!(verdict.validity, Validity::Invalid, "{bug:?}, {store:?}, seed {seed}");
             assert!(found.is_some(), "{bug:?}, {store:?}, seed {seed}: {:#?}", verdict.stories);
         }

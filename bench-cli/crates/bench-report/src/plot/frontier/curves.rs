@@ -35,7 +35,7 @@ pub(super) struct FrontierCurve<'a> {
 impl<'a> FrontierCurve<'a> {
     pub(super) fn new(series: &'a Series<'_>, look: Look, standings: &[Standing<'_>]) -> FrontierCurve<'a> {
         let is_drawn = |record: &&RunRecord| {
-            let has_latencies = FrontLatency::ALL.iter().all(|latency| latency.figure().of(record).is_some());
+            let has_latencies = FrontLatency::ALL.iter().all(|latency| latency.metric().of(record).is_some());
             // A logarithmic axis cannot show 0 messages.
             let has_messages = Metric::MsgsPerOp.of(record).is_some_and(|messages| messages > 0.0);
             has_latencies && has_messages && series.x(record).is_some()
@@ -49,7 +49,7 @@ impl<'a> FrontierCurve<'a> {
     /// Returns whether any run has a latency below 1 ms.
     pub(super) fn has_zero(&self) -> bool {
         let is_zero =
-            |latency: FrontLatency| self.runs.iter().any(|run| latency.figure().of(run) < Some(1.0));
+            |latency: FrontLatency| self.runs.iter().any(|run| latency.metric().of(run) < Some(1.0));
         FrontLatency::ALL.into_iter().any(is_zero)
     }
 
@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn large_points_are_the_medians_of_the_tables() {
         let run =
-            |msgs, max| with_max(100, 1, max).with(|record| record.figures_mut().msgs_per_op = Some(msgs));
+            |msgs, max| with_max(100, 1, max).with(|record| record.metrics_mut().msgs_per_op = Some(msgs));
         let records = [run(1.0, 300), run(2.0, 310), run(9.0, 900)];
         let series = Series::group(&records);
         let look = style::of_series(&series)[0];

@@ -93,8 +93,8 @@ trait PanelLatency {
 impl PanelLatency for FrontLatency {
     /// Returns a run's `(latency, messages)`. A latency of 0 becomes 1 ms, because the axis is logarithmic.
     fn at(self, run: &RunRecord) -> (f64, f64) {
-        let value = |figure: Metric| figure.of(run).unwrap_or_default();
-        (value(self.figure()).max(1.0), value(Metric::MsgsPerOp))
+        let value = |metric: Metric| metric.of(run).unwrap_or_default();
+        (value(self.metric()).max(1.0), value(Metric::MsgsPerOp))
     }
 
     fn published(self, one: &Published) -> f64 {
@@ -105,7 +105,7 @@ impl PanelLatency for FrontLatency {
     }
 
     fn limit(self, limits: &Limits) -> Option<f64> {
-        limits.figures().into_iter().find(|(figure, _)| *figure == self.figure()).map(|(_, limit)| limit)
+        limits.bounds().into_iter().find(|(metric, _)| *metric == self.metric()).map(|(_, limit)| limit)
     }
 
     fn title(self) -> &'static str {
@@ -391,7 +391,7 @@ mod tests {
         let run = |(timeout, repetition, max)| bench_sweep::examples::with_max(timeout, repetition, max);
         let mut records = [(50, 1, 500), (50, 2, 900), (100, 1, 600), (100, 2, 1000)].map(run);
         for record in &mut records {
-            record.figures_mut().msgs_per_op = Some(3.0);
+            record.metrics_mut().msgs_per_op = Some(3.0);
             record.stable_mut().p50 = record.stable_mut().max / 2;
         }
         let series = Series::group(&records);

@@ -64,16 +64,17 @@ impl Advice {
     /// Returns two passing configurations: the one with the fewest messages and the one with the lowest
     /// maximum latency. Empty if none passes.
     pub fn recommended(&self) -> Vec<BestConfiguration> {
-        let best = |(figure, aim)| {
-            Some(BestConfiguration { limits: self.limits, aim, assessed: self.best(figure)?.clone() })
+        let best = |(metric, aim)| {
+            Some(BestConfiguration { limits: self.limits, aim, assessed: self.best(metric)?.clone() })
         };
         AIMS.into_iter().filter_map(best).collect()
     }
 
-    /// Returns the passing configuration with the lowest mean of `figure`.
-    pub fn best(&self, figure: Metric) -> Option<&Assessed> {
-        let value =
-            |assessed: &&Assessed| assessed.figure(figure).map_or(f64::INFINITY, |predicted| predicted.mean);
+    /// Returns the passing configuration with the lowest mean of `metric`.
+    pub fn best(&self, metric: Metric) -> Option<&Assessed> {
+        let value = |assessed: &&Assessed| {
+            assessed.predicted(metric).map_or(f64::INFINITY, |predicted| predicted.mean)
+        };
         self.meeting().min_by(|a, b| value(a).total_cmp(&value(b)))
     }
 }
@@ -112,7 +113,7 @@ mod tests {
             verdicts(&advice),
             [(100, Verdict::Pass), (300, Verdict::Pass), (380, Verdict::Unclear), (800, Verdict::Fail)]
         );
-        let max = advice.assessed[1].figure(Metric::Max).unwrap();
+        let max = advice.assessed[1].predicted(Metric::Max).unwrap();
         // R: 500 * qt(1 - 0.05/3, 6) * 0.02 * sqrt(1 + 1/3), less the rounding to whole milliseconds
         assert!((max.margin.unwrap() - 31.72).abs() < 0.15, "{max:?}");
         assert_eq!(advice.best(Metric::Max).unwrap().timeout_ms(), 100);
@@ -247,7 +248,7 @@ mod tests {
             .map(|(timeout, repetition)| with_max(timeout, repetition, max(timeout, repetition)))
             .collect();
         let margin =
-            |index: usize| advice(&records).assessed[index].figure(Metric::Max).unwrap().margin.unwrap();
+            |index: usize| advice(&records).assessed[index].predicted(Metric::Max).unwrap().margin.unwrap();
         // R: sd(c(380, 420, 420)) * qt(1 - 0.05/3, 6) * sqrt(1 + 1/3)
         assert!((margin(1) - 73.26).abs() < 0.05, "{}", margin(1));
         assert!(margin(0) < margin(1));
@@ -257,7 +258,7 @@ mod tests {
     fn equal_repetitions_still_scatter_by_their_rounding() {
         let records: Vec<RunRecord> = (1..=4).map(|repetition| example(100, repetition)).collect();
         let advice = advice(&records);
-        let max = advice.assessed[0].figure(Metric::Max).unwrap();
+        let max = advice.assessed[0].predicted(Metric::Max).unwrap();
         // R: sqrt(1/12) * qt(1 - 0.05/3, 3) * sqrt(1 + 1/4)
         assert!((max.margin.unwrap() - 1.199).abs() < 0.01, "{max:?}");
     }
@@ -266,7 +267,7 @@ mod tests {
     fn fewest_messages_and_lowest_latency_differ() {
         let mut records = records(&[100, 200, 300]);
         for record in &mut records {
-            record.figures_mut().msgs_per_op = Some(300.0 / record.batch_timeout_ms().unwrap() as f64);
+            record.metrics_mut().msgs_per_op = Some(300.0 / record.batch_timeout_ms().unwrap() as f64);
         }
         let advice = advice(&records);
         assert_eq!(advice.best(Metric::MsgsPerOp).unwrap().timeout_ms(), 300);

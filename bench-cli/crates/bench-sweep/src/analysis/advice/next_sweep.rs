@@ -55,9 +55,9 @@ fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u
         return None;
     }
     let (low, high) = (passing.timeout_ms() as f64, failing.timeout_ms() as f64);
-    let latencies = limits.figures().into_iter().filter(|(metric, _)| *metric != Metric::MsgsPerOp);
+    let latencies = limits.bounds().into_iter().filter(|(metric, _)| *metric != Metric::MsgsPerOp);
     let crossings = latencies.filter_map(|(metric, limit)| {
-        let (below, above) = (passing.figure(metric)?.mean, failing.figure(metric)?.mean);
+        let (below, above) = (passing.predicted(metric)?.mean, failing.predicted(metric)?.mean);
         (below < limit && limit < above)
             .then(|| (low + (high - low) * (limit - below) / (above - below)) as u64)
     });
@@ -80,9 +80,10 @@ fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
 /// Suggests shorter timeouts if even the shortest measured one misses a latency limit.
 fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     let is_slow = |shortest: &&Assessed| {
-        let mut latencies = limits.figures().into_iter().filter(|(figure, _)| *figure != Metric::MsgsPerOp);
-        latencies
-            .any(|(figure, limit)| shortest.figure(figure).is_some_and(|predicted| predicted.mean >= limit))
+        let mut latencies = limits.bounds().into_iter().filter(|(metric, _)| *metric != Metric::MsgsPerOp);
+        latencies.any(|(metric, limit)| {
+            shortest.predicted(metric).is_some_and(|predicted| predicted.mean >= limit)
+        })
     };
     let shortest = assessed.first().filter(is_slow).map_or(0, Assessed::timeout_ms);
     between(0, shortest.min(limits.timeout_bound_ms().unwrap_or(shortest)))

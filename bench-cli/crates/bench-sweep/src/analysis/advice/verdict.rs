@@ -89,8 +89,8 @@ impl Assessed {
     }
 
     /// Returns the prediction for one metric.
-    pub fn figure(&self, figure: Metric) -> Option<Predicted> {
-        self.figures[figure as usize]
+    pub fn predicted(&self, metric: Metric) -> Option<Predicted> {
+        self.figures[metric as usize]
     }
 }
 
@@ -129,20 +129,20 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
         here.iter().copied().filter(move |record| all || is_evidence(record))
     });
     let evidence = Series { records: evidence.collect(), ..series.clone() };
-    let samples = Metric::ALL.map(|figure| Groups::of(&evidence.figures(figure)));
-    let tails = limits.figures().len().max(1) as f64;
+    let samples = Metric::ALL.map(|metric| Groups::of(&evidence.values(metric)));
+    let tails = limits.bounds().len().max(1) as f64;
     series
         .by_x()
         .into_iter()
         .map(|point| {
             let timeout = point.x;
-            let figures = Metric::ALL.map(|figure| {
-                let nearby = samples[figure as usize].around(timeout);
-                predict(&nearby, timeout, (1.0 - CONFIDENCE) / tails, figure.resolution())
+            let metrics = Metric::ALL.map(|metric| {
+                let nearby = samples[metric as usize].around(timeout);
+                predict(&nearby, timeout, (1.0 - CONFIDENCE) / tails, metric.resolution())
             });
             let here: Vec<&RunRecord> = evidence.at(timeout).collect();
             let exceeding = here.iter().filter(|record| limits.are_exceeded_by(record)).count();
-            let verdict = match verdict(&figures, limits) {
+            let verdict = match verdict(&metrics, limits) {
                 _ if here.is_empty() => Verdict::Unclear,
                 _ if here.iter().any(|record| !record.is_ok()) || exceeding == here.len() => Verdict::Fail,
                 _ if here.len() >= PROOF && here.iter().all(|record| limits.are_met_by(record)) => {
@@ -152,7 +152,7 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
                 from_bounds => from_bounds,
             };
             let Point { x, label, runs, .. } = point;
-            Assessed { series: series.name.clone(), x, label, runs, verdict, figures }
+            Assessed { series: series.name.clone(), x, label, runs, verdict, figures: metrics }
         })
         .collect()
 }
@@ -173,8 +173,8 @@ fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<
     Some(Predicted { mean, margin })
 }
 
-fn verdict(figures: &[Option<Predicted>], limits: &Limits) -> Verdict {
-    let limit_verdict = |(figure, limit): (Metric, f64)| match figures[figure as usize] {
+fn verdict(metrics: &[Option<Predicted>], limits: &Limits) -> Verdict {
+    let limit_verdict = |(metric, limit): (Metric, f64)| match metrics[metric as usize] {
         None => Verdict::Unclear,
         Some(Predicted { mean, margin: None }) if mean >= limit => Verdict::Fail,
         Some(Predicted { margin: None, .. }) => Verdict::Unclear,
@@ -182,5 +182,5 @@ fn verdict(figures: &[Option<Predicted>], limits: &Limits) -> Verdict {
         Some(Predicted { mean, margin: Some(margin) }) if mean - margin >= limit => Verdict::Fail,
         Some(_) => Verdict::Unclear,
     };
-    limits.figures().into_iter().map(limit_verdict).max().unwrap_or(Verdict::Pass)
+    limits.bounds().into_iter().map(limit_verdict).max().unwrap_or(Verdict::Pass)
 }

@@ -61,8 +61,8 @@ fn sweep(scale: f64, seed: u64) -> Vec<RunRecord> {
                 let ms = latency.as_millis() as f64 * scale * noise();
                 *latency = Duration::from_millis(ms.round() as u64);
             }
-            let figures = record.figures_mut();
-            figures.msgs_per_op = figures.msgs_per_op.map(|msgs| msgs * noise());
+            let metrics = record.metrics_mut();
+            metrics.msgs_per_op = metrics.msgs_per_op.map(|msgs| msgs * noise());
             records.push(record);
         }
     }
@@ -88,8 +88,8 @@ fn identical_sweeps_rarely_differ() {
 fn a_slowdown_of_a_tenth_is_found_in_every_latency() {
     for seed in 0..200 {
         let found = regressions(&sweep(1.0, 2 * seed), &sweep(1.1, 2 * seed + 1));
-        for figure in [Metric::P50, Metric::P95, Metric::Max] {
-            let overall = |one: &&Difference| (one.x, one.figure) == (None, figure);
+        for metric in [Metric::P50, Metric::P95, Metric::Max] {
+            let overall = |one: &&Difference| (one.x, one.figure) == (None, metric);
             let change = found.iter().find(overall).map(|one| (one.relative, one.margin));
             let Some((relative, Some(margin))) = change else { panic!("seed {seed}: {found:?}") };
             // A 95 % interval sometimes misses the true value, so allow twice the margin.
@@ -105,7 +105,7 @@ fn exploratory_tests_do_not_weaken_primary_ones() {
     let found = differences(&before, &after);
     let primary: Vec<&Difference> = found.iter().filter(|one| one.is_primary()).collect();
     let asked: Vec<(Option<f64>, Metric)> = primary.iter().map(|one| (one.x, one.figure)).collect();
-    let all = [Metric::MsgsPerOp, Metric::P50, Metric::Max].map(|figure| (None, figure));
+    let all = [Metric::MsgsPerOp, Metric::P50, Metric::Max].map(|metric| (None, metric));
     assert_eq!((asked, found.len()), (all.to_vec(), 4 * 7));
     let latency = &primary[1];
     assert_eq!((latency.conclusion, latency.runs), (Conclusion::Worse, (18, 18)));
@@ -145,7 +145,7 @@ fn an_improvement_is_no_regression() {
 #[test]
 fn single_runs_are_compared_without_a_verdict() {
     let (before, after) =
-        ([example(100, 1)], [example(100, 1).with(|record| record.figures_mut().msgs_per_op = Some(3.0))]);
+        ([example(100, 1)], [example(100, 1).with(|record| record.metrics_mut().msgs_per_op = Some(3.0))]);
     let differences = differences(&before, &after);
     assert_eq!((differences[0].relative, differences[0].p), (1.0, None));
     assert!(!differences[0].is_significant());

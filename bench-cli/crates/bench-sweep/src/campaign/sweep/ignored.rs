@@ -260,5 +260,5 @@ fn are_similar(a: &RunRecord, b: &RunRecord) -> bool {
 }
 
 fn are_identical(a: &RunRecord, b: &RunRecord) -> bool {
-    a.figures() == b.figures() && a.measured.distribution == b.measured.distribution
+    a.metrics() == b.metrics() && a.measured.distribution == b.measured.distribution
 }

@@ -14,7 +14,7 @@ use std::{fs, io};
 
 use anyhow::bail;
 use bench_harness::settings::NodeCommand;
-use bench_test::process::program::on_path;
+use bench_test::program::on_path;
 
 use super::folder::COPY_FOLDER;
 use super::origin::digest;

@@ -112,7 +112,7 @@ impl Work {
                 }
             };
             let (is_whole, mut extension) = (chosen.is_none(), None);
-            let mut plan = chosen.map_or_else(|| spec.runs_of(options.shard), Ok)?;
+            let mut grid = chosen.map_or_else(|| spec.runs_of(options.shard), Ok)?;
             // Add the stored spec's values to the grid, but only for an unsharded sweep. Changing a shard's
             // grid would change which runs belong to that shard.
             if let Some(before) = before.filter(|_| options.shard.is_none()) {
@@ -121,13 +121,13 @@ impl Work {
                 if is_whole {
                     extension = extension::after(directory, (wanted, &spec), records)?;
                 }
-                plan.iter_mut().for_each(|run| run.label = spec.label_of(run.strategy));
+                grid.iter_mut().for_each(|run| run.label = spec.label_of(run.strategy));
             }
             let retry = *existing == Existing::RetryFailed;
             // Extending a sweep reassigns runs to shards, so another shard may already have executed some.
             let of_siblings = recorded_by_siblings(&spec, options);
             let elsewhere = resume::ended_runs(&of_siblings, retry);
-            plan.retain(|run| !elsewhere.contains_key(&run.identity()));
+            grid.retain(|run| !elsewhere.contains_key(&run.identity()));
             let node = options.programs.node_command(&spec.first_run()?)?;
             // If the node was rebuilt during a `tune` search, use the saved copy of the original build.
             let program = options.kept_node.current(&node.bin, None)?.program;
@@ -147,7 +147,7 @@ impl Work {
             }
             let node = spec.backend().spawns_process().then_some(program.as_path());
             let origin = origin(options, (node, users), there, records.is_empty())?;
-            let (planned, remaining) = (plan.len(), resume::remaining(plan, records, retry));
+            let (planned, remaining) = (grid.len(), resume::remaining(grid, records, retry));
             anyhow::Ok(Work { spec, extension, remaining, planned, origin, upgraded })
         };
         work().with_context(|| CannotResume(directory.join(CSV_FILE)))

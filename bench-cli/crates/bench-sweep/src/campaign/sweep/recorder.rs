@@ -62,7 +62,7 @@ impl<O: Observer> Events for Recorder<'_, O> {
             measured.log = log.join(LOG_FILE).display().to_string();
         }
         let record = RunRecord { run: job.run.clone(), measured };
-        if kept && !record.is_ok() && record.figures().is_some() {
+        if kept && !record.is_ok() && record.metrics().is_some() {
             explain(&job.directory, &job.name, &record)
                 .unwrap_or_else(|error| log::warn!("run {} has no explanation: {error:#}", job.name));
         }
@@ -120,7 +120,7 @@ impl<O: Observer> Recorder<'_, O> {
         Measured {
             status: outcome.status(),
             reason: Outcome::reason(outcome).to_owned(),
-            figures: outcome.figures().cloned(),
+            figures: outcome.metrics().cloned(),
             distribution: distribution.clone(),
             timer_p99: *timer_p99,
             late: timer_p99.map(|_| completed.is_late),
@@ -150,8 +150,15 @@ fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<(
     history.set_nodes(&node_names(settings.node_count), settings.client_count());
     let report = verdict::check(&history, settings);
     let title = format!("{name}: {}", record.measured.reason);
-    let (validity, stories) = (report.validity(), &report.workload.stories);
-    let shown = RunPage { title: &title, validity, history: &history, stories, sent: None, problems: "" };
+    let (validity, counterexamples) = (report.validity(), &report.workload.stories);
+    let shown = RunPage {
+        title: &title,
+        validity,
+        history: &history,
+        stories: counterexamples,
+        sent: None,
+        problems: "",
+    };
     fs::write(&page, shown.html()).with_context(|| format!("cannot write {}", page.display()))
 }
 

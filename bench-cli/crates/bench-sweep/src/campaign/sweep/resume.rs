@@ -22,7 +22,7 @@ const INCOMPATIBLE_ADVICE: &str = "Give the same settings to resume it, another 
 /// The pending runs of a sweep.
 #[derive(Debug)]
 pub(super) struct Remaining {
-    /// The runs to execute, in plan order.
+    /// The runs to execute, in grid order.
     pub runs: Vec<RunSpec>,
     /// The number of earlier attempts at each of `runs`.
     pub tried: Vec<u32>,

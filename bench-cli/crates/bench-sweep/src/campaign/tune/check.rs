@@ -85,11 +85,11 @@ impl Tuner<'_> {
     /// failed.
     fn missed_by(&self, records: &[RunRecord]) -> f64 {
         let over = |record: &RunRecord| {
-            let ratio = |(figure, limit): (Metric, f64)| {
-                figure.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0)
+            let ratio = |(metric, limit): (Metric, f64)| {
+                metric.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0)
             };
             let failed = if record.is_ok() { 0.0 } else { f64::INFINITY };
-            self.spec.limits.figures().into_iter().map(ratio).fold(failed, f64::max)
+            self.spec.limits.bounds().into_iter().map(ratio).fold(failed, f64::max)
         };
         records.iter().filter(|record| is_evidence(record)).map(over).fold(0.0, f64::max)
     }

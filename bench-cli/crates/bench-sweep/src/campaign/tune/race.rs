@@ -89,7 +89,7 @@ pub(super) enum Cost {
 pub(super) struct Race {
     pub space: Space,
     limits: Limits,
-    figure: Metric,
+    metric: Metric,
     /// The maximum number of runs per candidate. A candidate that has no verdict after that many runs is too
     /// close to a limit to be recommended.
     most: u32,
@@ -111,13 +111,13 @@ struct RunScatter {
 }
 
 impl Race {
-    pub(super) fn new(space: Space, limits: Limits, figure: Metric, cost: Cost) -> Race {
+    pub(super) fn new(space: Space, limits: Limits, metric: Metric, cost: Cost) -> Race {
         let most = match cost {
             Cost::Milliseconds => 20,
             Cost::Seconds => 6,
         };
         let (candidates, indices) = (Vec::new(), HashMap::new());
-        Race { space, limits, figure, most, candidates, indices, noise: None, cost, reused: 0, checked: 0 }
+        Race { space, limits, metric, most, candidates, indices, noise: None, cost, reused: 0, checked: 0 }
     }
 
     /// Adds each configuration in `points` as a candidate, unless it already is one. Returns the indices of
@@ -154,8 +154,8 @@ impl Race {
             self.candidates[index].assessed = Some(assessed);
         }
         let value = |(index, one): (usize, &Candidate)| {
-            let figures = one.evidence().filter_map(|record| self.figure.of(record));
-            figures.map(|figure| (index as f64, figure)).collect::<Vec<_>>()
+            let metrics = one.evidence().filter_map(|record| self.metric.of(record));
+            metrics.map(|metric| (index as f64, metric)).collect::<Vec<_>>()
         };
         let groups = Groups::of(&self.candidates.iter().enumerate().flat_map(value).collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
@@ -185,7 +185,7 @@ impl Race {
 
     /// Returns a candidate's mean value of the metric that the search minimises.
     fn mean(&self, index: usize) -> Option<f64> {
-        Some(self.candidates[index].assessed.as_ref()?.figure(self.figure)?.mean)
+        Some(self.candidates[index].assessed.as_ref()?.predicted(self.metric)?.mean)
     }
 
     /// Returns a candidate's mean value of the metric to minimise, or infinity if there is no measurement.

@@ -15,7 +15,8 @@ use bench_harness::history::History;
 use bench_harness::settings::Settings;
 use bench_harness::{checker, edn, history, verdict};
 use bench_test::explain::failures::unanswered;
-use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE, METRICS_FILE};
+use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE};
+use bench_test::store::METRICS_FILE;
 use bench_test::store::abort::{AbortReason, on_one_line};
 
 use crate::engine::locate::java_complaint;
@@ -125,25 +126,25 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
             explained(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
         }
         Err(error) => Outcome::failed(Status::Unreadable, error.to_string()),
-        Ok(figures) if figures.validity != expected => Outcome::failed(
+        Ok(metrics) if metrics.validity != expected => Outcome::failed(
             Status::Unreadable,
             format!(
                 "exit status and results.edn contradict each other: {expected:?}, {:?}",
-                figures.validity
+                metrics.validity
             ),
         ),
-        Ok(mut figures) => {
-            figures.operation_latencies = files.history().and_then(StableLatencies::of_operations);
-            if let Some(history) = files.history().filter(|_| figures.operations == 0) {
+        Ok(mut metrics) => {
+            metrics.operation_latencies = files.history().and_then(StableLatencies::of_operations);
+            if let Some(history) = files.history().filter(|_| metrics.operations == 0) {
                 // Maelstrom's checker aborted before counting the operations, so count them here.
                 let stats = Stats::of(history);
                 let Outcomes { ok, fail, info } = stats.all();
-                (figures.operations, figures.fail_count, figures.info_count) =
+                (metrics.operations, metrics.fail_count, metrics.info_count) =
                     (stats.invocations, fail, info);
-                figures.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
+                metrics.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
             }
             let missed = || Some(checker::missed_by_final_reads(files.history()?));
-            explained(Outcome::of(figures, settings.recovery, missed), files, settings)
+            explained(Outcome::of(metrics, settings.recovery, missed), files, settings)
         }
     }
 }
@@ -159,7 +160,7 @@ fn explained(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome
     let found = || {
         let report = verdict::check(history, settings).workload;
         let undecided = report.notes.into_iter().next().filter(|_| outcome.status() == Status::Unknown);
-        undecided.or_else(|| report.stories.into_iter().next().map(|story| story.headline))
+        undecided.or_else(|| report.stories.into_iter().next().map(|counterexample| counterexample.headline))
     };
     let detail = missing.or_else(found).unwrap_or_else(|| unanswered(history).join("; "));
     if detail.is_empty() { outcome } else { outcome.explained(&detail) }
@@ -231,7 +232,7 @@ mod tests {
         let outcome = classify(ExitStatus::from_raw(2 << 8), &RunFiles::new(store), "", &settings);
         assert_eq!(outcome.status(), Status::Unknown);
         assert!(outcome.reason().contains("the key \"1\" has another type"), "{}", outcome.reason());
-        assert_eq!(outcome.figures().map(|figures| figures.operations), Some(1));
+        assert_eq!(outcome.metrics().map(|metrics| metrics.operations), Some(1));
     }
 
     #[test]

@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use arguments::{node_arguments, test_arguments};
 use bench_harness::settings::{Fault, NodeCommand, Settings};
+use bench_test::config::DATA_VARIABLE;
 use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
 use bench_test::process::orphans;
-use bench_test::process::program::PATH_WITHOUT_PYENV;
-use bench_test::runner::DATA_VARIABLE;
+use bench_test::program::PATH_WITHOUT_PYENV;
 use exit_outcome::RunFiles;
 use phases::PhaseReader;
 use tokio::process::Command;
@@ -140,7 +140,7 @@ impl Engine {
         Ok(Ok(EngineResult {
             distribution: exit_outcome::distribution(&outcome, &files),
             timer_p99: files.timer_p99(),
-            is_slow_start: outcome.figures().is_none() && files.is_slow_start(&output),
+            is_slow_start: outcome.metrics().is_none() && files.is_slow_start(&output),
             outcome,
             fallback,
         }))
@@ -150,7 +150,7 @@ impl Engine {
     fn blame_maelstrom(&self, outcome: Outcome, files: &RunFiles, run: &RunSpec) -> Outcome {
         if self.backend(run) != Backend::Maelstrom
             || outcome.status() == Status::Ok
-            || outcome.figures().is_none()
+            || outcome.metrics().is_none()
         {
             return outcome;
         }

@@ -60,7 +60,7 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     };
     let SimulatedRun { history, report, .. } = &finished;
     let missed = || Some(checker::missed_by_final_reads(history));
-    let outcome = Outcome::of(finished.figures(), settings.recovery, missed);
+    let outcome = Outcome::of(finished.metrics(), settings.recovery, missed);
     if outcome.status() == Status::Ok {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn the_figures_are_those_that_results_edn_would_give() {
+    fn the_metrics_are_those_that_results_edn_would_give() {
         let short = Settings { node_count: 5, time_limit: Duration::from_secs(4), ..Settings::default() };
         let cases = [
             short.clone(),
@@ -149,7 +149,7 @@ mod tests {
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(file.path(), printed).unwrap();
             let read = crate::record::results::read(file.path(), settings.workload).unwrap();
-            assert_eq!(Metrics { operation_latencies: None, ..finished.figures() }, read);
+            assert_eq!(Metrics { operation_latencies: None, ..finished.metrics() }, read);
         }
     }
 }

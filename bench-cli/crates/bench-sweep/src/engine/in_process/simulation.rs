@@ -39,12 +39,12 @@ pub struct SimulatedRun {
 
 impl SimulatedRun {
     /// Computes the metrics from the run's EDN results, exactly as for a run in a child process.
-    pub fn figures(&self) -> Metrics {
+    pub fn metrics(&self) -> Metrics {
         let SimulatedRun { history, counts, report, .. } = self;
         let results = results::results(history, *counts, report, Plots::Skipped);
-        let figures = record::results::figures(&results, history.workload());
-        let figures = figures.expect("results have the figures that are read from them");
-        Metrics { operation_latencies: StableLatencies::of_operations(history), ..figures }
+        let metrics = record::results::metrics(&results, history.workload());
+        let metrics = metrics.expect("results have the figures that are read from them");
+        Metrics { operation_latencies: StableLatencies::of_operations(history), ..metrics }
     }
 }
 

@@ -43,8 +43,8 @@ macro_rules! metric {
             stringify!($field),
             $unit,
             |record| {
-                let figures = record.figures()$(.filter(|_| record.settings().workload.$has()))?;
-                figures.map_or(Cell::Empty, |figures| figures.$field.cell())
+                let metrics = record.metrics()$(.filter(|_| record.settings().workload.$has()))?;
+                metrics.map_or(Cell::Empty, |metrics| metrics.$field.cell())
             },
             |record, text| optional(text, |value| metrics_mut(record).$field = value),
         )
@@ -58,7 +58,7 @@ macro_rules! quantile {
             $name,
             "ms",
             |record| {
-                let latencies = record.figures().and_then(|figures| figures.$latencies);
+                let latencies = record.metrics().and_then(|metrics| metrics.$latencies);
                 latencies.map(|latencies| milliseconds(latencies.$quantile) as $number).cell()
             },
             |record, text| {
@@ -100,7 +100,7 @@ pub(super) fn outcome() -> Vec<Column> {
             "valid",
             "text",
             |record| {
-                let own = record.figures().map(|figures| figures.validity);
+                let own = record.metrics().map(|metrics| metrics.validity);
                 let named = VALIDITIES.iter().find(|(_, validity)| Some(*validity) == own);
                 named.map_or("", |(name, _)| name).into()
             },

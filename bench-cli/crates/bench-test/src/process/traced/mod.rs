@@ -25,12 +25,12 @@ pub use self::workers::Workers;
 /// Calls `attempt` with a machine that executes nodes in parallel. If the nodes turn out to share a file,
 /// calls it again with a machine that executes them one at a time.
 pub fn on_machine<T>(mut attempt: impl FnMut(&Machine) -> T) -> T {
-    let parallel = Machine::new(Schedule::Parallel, crate::runner::signals::has_arrived);
+    let parallel = Machine::new(Schedule::Parallel, crate::signals::has_arrived);
     let outcome = attempt(&parallel);
     if !parallel.needs_lockstep() {
         return outcome;
     }
-    attempt(&Machine::new(Schedule::Lockstep, crate::runner::signals::has_arrived))
+    attempt(&Machine::new(Schedule::Lockstep, crate::signals::has_arrived))
 }
 
 /// The driver's handle to a program that a worker thread executes in simulated time.
@@ -204,7 +204,7 @@ impl SimulatedProcess {
         self.collect()
     }
 
-    /// Queues stalls, each with its index in the scenario.
+    /// Queues stalls, each with its index in the plan.
     pub(crate) fn add_stalls(&mut self, stalls: Vec<(usize, Stall)>) -> Result<(), Error> {
         self.act(self.next_wake, move |program| {
             program.add_stalls(stalls);

@@ -6,7 +6,7 @@ use bench_harness::services::Served;
 use node::Time;
 
 use super::Driver;
-use crate::runner::error::RunError;
+use crate::error::RunError;
 use crate::wire::message;
 use crate::wire::names::AddressBook;
 use crate::wire::protocol_error::shortened;

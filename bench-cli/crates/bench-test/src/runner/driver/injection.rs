@@ -5,9 +5,9 @@ use bench_harness::run::RunPhase;
 use simtime::Stall;
 
 use super::Driver;
+use crate::error::RunError;
 use crate::process::traced::SimulatedProcess;
 use crate::runner::control::Injections;
-use crate::runner::error::RunError;
 
 impl Driver<'_> {
     /// Returns the node's crash point: the number of outputs after which its current process will be killed.
@@ -21,7 +21,7 @@ impl Driver<'_> {
         self.names.nodes().try_for_each(|node| self.arm(node, self.crash_point(node)))
     }
 
-    /// Sets the crash point, stalls and wall clock offset of a restarted process. Only a scenario can specify
+    /// Sets the crash point, stalls and wall clock offset of a restarted process. Only a plan can specify
     /// a crash point after a restart; the command-line flag applies to the first process.
     pub(super) fn arm_restarted(&mut self, node: NodeId) -> Result<(), RunError> {
         let is_main = matches!(self.run.phase(), RunPhase::Main);
@@ -33,10 +33,10 @@ impl Driver<'_> {
         if crash_point.is_some() {
             self.with_simulated(node, |process| process.kill_after(crash_point))?;
         }
-        let Some(scenario) = self.control.scenario.clone() else { return Ok(()) };
+        let Some(plan) = self.control.plan.clone() else { return Ok(()) };
         let (origin, is_restart) = (self.origin(), self.restarts[node.index()] > 0);
         let mut stalls = Vec::new();
-        for (index, planned) in scenario.stalls.iter().enumerate().filter(|(_, stall)| stall.node == node) {
+        for (index, planned) in plan.stalls.iter().enumerate().filter(|(_, stall)| stall.node == node) {
             let from = origin + planned.from.as_nanos() as u64;
             // After a restart, skip stalls whose start time has passed: they were meant for the previous
             // process.

@@ -8,10 +8,10 @@ use node::Time;
 use rustix::process::Signal;
 
 use super::Driver;
+use crate::error::RunError;
 use crate::process::traced::Start;
 use crate::process::{Host, NodeProcess};
 use crate::runner::clock::Clock;
-use crate::runner::error::RunError;
 
 impl Driver<'_> {
     /// Starts a node's process, which begins to run at `at` in simulated time.
@@ -34,11 +34,7 @@ impl Driver<'_> {
                     seed,
                     noise,
                     counts_outputs,
-                    has_stalls: self
-                        .control
-                        .scenario
-                        .as_ref()
-                        .is_some_and(|scenario| !scenario.stalls.is_empty()),
+                    has_stalls: self.control.plan.as_ref().is_some_and(|plan| !plan.stalls.is_empty()),
                     stall_log: self.stall_log.clone(),
                     coverage: self.control.coverage.clone(),
                 };

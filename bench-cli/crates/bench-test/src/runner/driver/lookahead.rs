@@ -56,7 +56,7 @@ impl Driver<'_> {
         let faults = self.spec.settings.nemesis.faults;
         let may_be_stopped =
             faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
-        !may_be_stopped && self.control.scenario.is_none() && self.is_parallel()
+        !may_be_stopped && self.control.plan.is_none() && self.is_parallel()
     }
 
     /// Returns the time of an idle node's next timer or message.

@@ -18,8 +18,8 @@ use bench_harness::address::NodeId;
 use bench_harness::history::History;
 use bench_harness::launch;
 use bench_harness::network::counts::MessageCounts;
+use bench_harness::plan::Plan;
 use bench_harness::run::{Run, RunPhase};
-use bench_harness::scenario::Scenario;
 use node::Time;
 use rustix::event::Timespec;
 use rustix::time::{ClockId, clock_gettime};
@@ -27,14 +27,16 @@ use simtime::{Machine, Schedule};
 
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
-use super::error::{Refusal, RunError};
 use super::flood::FloodGuard;
 use super::lateness::Lateness;
+use super::message_storm;
 use super::nodes::Nodes;
-use super::signals::CaughtSignals;
-use super::{TestConfig, message_storm};
-use crate::process::output_tail::OutputTail;
+use super::refusal::Refusal;
+use crate::config::TestConfig;
+use crate::error::RunError;
+use crate::output_tail::OutputTail;
 use crate::process::traced::{SimulatedProcess, StallLog};
+use crate::signals::CaughtSignals;
 use crate::store::Store;
 use crate::store::journal::Journal;
 use crate::store::log::{Log, OPERATIONS_BEGIN, RECOVERY_BEGINS};
@@ -69,8 +71,8 @@ pub(super) fn drive(
 ) -> Result<DriverStats, RunError> {
     let mut driver = Driver::new(spec, store, log, machine, Some(CaughtSignals::catch()?))?;
     (driver.deadline, driver.control) = (deadline, control.clone());
-    if let Some(scenario) = &control.scenario {
-        driver.run.follow(Scenario::clone(scenario));
+    if let Some(plan) = &control.plan {
+        driver.run.follow(Plan::clone(plan));
     }
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);

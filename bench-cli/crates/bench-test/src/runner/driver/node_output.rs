@@ -5,10 +5,10 @@ use bench_harness::run::Undeliverable;
 use node::Time;
 
 use super::Driver;
+use crate::error::RunError;
 use crate::explain::failures::was_stopped;
 use crate::process::MAX_LINE_BYTES;
 use crate::process::node_log::{LogWrite, MAX_LOG_BYTES};
-use crate::runner::error::RunError;
 use crate::wire::message;
 use crate::wire::protocol_error::{ProtocolError, shortened};
 

@@ -7,7 +7,7 @@ use rustix::process::Signal;
 
 use super::Driver;
 use crate::explain::silence::silenced;
-use crate::process::output_tail::OutputTail;
+use crate::output_tail::OutputTail;
 
 /// The maximum number of nodes to request a thread dump from. All nodes run the same program, so further
 /// dumps would repeat the same stacks.

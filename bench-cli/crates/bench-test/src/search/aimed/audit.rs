@@ -9,8 +9,8 @@ use std::time::Duration;
 use bench_harness::address::NodeId;
 use bench_harness::edn::Value;
 use bench_harness::function::Function;
+use bench_harness::plan::{FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger};
 use bench_harness::rng_streams::RngStream;
-use bench_harness::scenario::{FaultAction, PlannedFault, PlannedOperation, Scenario, Target, Trigger};
 use bench_harness::settings::{Fault, Settings};
 
 use super::Scale;
@@ -19,11 +19,11 @@ use crate::search::trial::choose;
 /// The most nodes that are taken away in turn.
 const MAX_ROUNDS: usize = 3;
 
-/// Replaces the functions and values of a scenario's operations, and appends the rounds of reads.
-pub(super) fn rewrite(scenario: &mut Scenario, settings: &Settings, scale: Scale, rng: &mut RngStream) {
+/// Replaces the functions and values of a plan's operations, and appends the rounds of reads.
+pub(super) fn rewrite(plan: &mut Plan, settings: &Settings, scale: Scale, rng: &mut RngStream) {
     let (keys, reads) = (choose(rng, &[1, 2, 6, 12, 16]), choose(rng, &[0.1, 0.1, 0.4]));
     let mut latest: Vec<Option<i64>> = vec![None; keys];
-    for (index, operation) in scenario.operations.iter_mut().enumerate() {
+    for (index, operation) in plan.operations.iter_mut().enumerate() {
         let (key, new) = (rng.index(keys), index as i64);
         let (function, value) = match latest[key] {
             Some(_) if rng.chance(reads) => (Function::Read, Value::Nil),
@@ -43,11 +43,11 @@ pub(super) fn rewrite(scenario: &mut Scenario, settings: &Settings, scale: Scale
     for (number, away) in (0..).zip(std::iter::once(None).chain(away)) {
         let start = scale.length + round * number;
         let action = away.and_then(|node| removal(settings, Target::Node(NodeId(node as u32)), round));
-        scenario.faults.extend(action.map(|action| PlannedFault::new(Trigger::At(start), action)));
+        plan.faults.extend(action.map(|action| PlannedFault::new(Trigger::At(start), action)));
         // Ask every node that is there, since not all nodes forward requests to their leader.
         for node in (0..scale.nodes).filter(|node| Some(*node) != away).take(2) {
             let read = |key| on_key(start + 2 * scale.pace, node, Function::Read, key, Value::Nil);
-            scenario.operations.extend((0..keys).filter(|key| latest[*key].is_some()).map(read));
+            plan.operations.extend((0..keys).filter(|key| latest[*key].is_some()).map(read));
         }
     }
 }

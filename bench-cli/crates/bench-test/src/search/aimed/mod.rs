@@ -13,8 +13,8 @@ mod tests;
 use std::ops::Range;
 use std::time::Duration;
 
+use bench_harness::plan::{FaultAction, Plan, PlannedFault};
 use bench_harness::rng_streams::{Purpose, RngStream};
-use bench_harness::scenario::{FaultAction, PlannedFault, Scenario};
 use bench_harness::settings::{Concurrency, Fault, MessageFaults, Nemesis, Settings, WorkloadKind};
 
 use self::rule::Rule;
@@ -89,17 +89,17 @@ impl Explorer {
         if faults.iter().any(is_on_messages) && !search.fixed.contains("availability") {
             settings.availability = None;
         }
-        let mut operations = Scenario::generate_operations(settings, trial.seed);
+        let mut operations = Plan::generate_operations(settings, trial.seed);
         // A replica that has missed a write cannot be elected, so pauses in the load make elections closer.
         if rng.chance(0.25) {
             operations.retain(|operation| operation.at.as_millis() / pace.as_millis() % 2 == 1);
         }
-        let mut scenario = Scenario { operations, faults, stalls: Vec::new() };
+        let mut plan = Plan { operations, faults, stalls: Vec::new() };
         if settings.workload == WorkloadKind::LinKv && rng.chance(0.7) {
-            audit::rewrite(&mut scenario, settings, scale, rng);
+            audit::rewrite(&mut plan, settings, scale, rng);
         }
-        scenario.sort();
-        Candidate::planned(trial, scenario)
+        plan.sort();
+        Candidate::planned(trial, plan)
     }
 
     /// Draws the faults of one rule, or none if no fault is allowed.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
+use bench_harness::plan::{Direction, FaultAction, PlannedFault, Target, Trigger};
 use bench_harness::rng_streams::RngStream;
-use bench_harness::scenario::{Direction, FaultAction, PlannedFault, Target, Trigger};
 
 use super::Scale;
 use super::tactic::Tactic;

@@ -12,10 +12,10 @@ fn plans(workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
     let mut known = Knowledge::default();
     known.messages = MessageTypes::example();
     let text = |number| {
-        let Candidate { trial, scenario, .. } = explorer.draw_aimed_faults(number, &known);
-        let (scenario, names) = (scenario.expect("a plan"), node_names(trial.settings.node_count));
-        let text = scenario.to_text(&names);
-        assert_eq!(Scenario::from_text(&text, &names, &trial.settings).as_ref(), Ok(&*scenario), "{text}");
+        let Candidate { trial, plan, .. } = explorer.draw_aimed_faults(number, &known);
+        let (plan, names) = (plan.expect("a plan"), node_names(trial.settings.node_count));
+        let text = plan.to_text(&names);
+        assert_eq!(Plan::from_text(&text, &names, &trial.settings).as_ref(), Ok(&*plan), "{text}");
         text
     };
     (0..200).map(text).collect()

@@ -83,11 +83,11 @@ impl Race {
     /// as its mean plus `deviations` standard deviations.
     fn load(&self, index: usize, deviations: f64) -> f64 {
         let Some(assessed) = &self.candidates[index].assessed else { return f64::INFINITY };
-        let ratio = |(figure, limit): (Metric, f64)| {
-            let Some(predicted) = assessed.figure(figure) else { return f64::INFINITY };
-            predicted.mean * (1.0 + deviations * self.noise_near(figure, predicted.mean)) / limit
+        let ratio = |(metric, limit): (Metric, f64)| {
+            let Some(predicted) = assessed.predicted(metric) else { return f64::INFINITY };
+            predicted.mean * (1.0 + deviations * self.noise_near(metric, predicted.mean)) / limit
         };
-        self.limits.figures().into_iter().map(ratio).fold(0.0, f64::max)
+        self.limits.bounds().into_iter().map(ratio).fold(0.0, f64::max)
     }
 
     /// Adds the current safety margin to each of the candidate's metrics, divides by that metric's limit, and
@@ -96,13 +96,13 @@ impl Race {
         self.load(index, HEADROOM + self.overrun() as f64 / RUNS_PER_DEVIATION)
     }
 
-    /// Pools the relative standard deviation of `figure` over the candidates whose mean is similar to `mean`.
-    fn noise_near(&self, figure: Metric, mean: f64) -> f64 {
+    /// Pools the relative standard deviation of `metric` over the candidates whose mean is similar to `mean`.
+    fn noise_near(&self, metric: Metric, mean: f64) -> f64 {
         let mut points = Vec::new();
         for (index, one) in self.candidates.iter().enumerate() {
-            let own = one.assessed.as_ref().and_then(|assessed| assessed.figure(figure));
+            let own = one.assessed.as_ref().and_then(|assessed| assessed.predicted(metric));
             if own.is_some_and(|own| (mean / 1.5..=mean * 1.5).contains(&own.mean)) {
-                points.extend(one.evidence().filter_map(|record| Some((index as f64, figure.of(record)?))));
+                points.extend(one.evidence().filter_map(|record| Some((index as f64, metric.of(record)?))));
             }
         }
         let groups = Groups::of(&points);

@@ -100,10 +100,10 @@ impl Race {
     /// that metric's limit. Returns infinity if a metric is missing.
     fn excess(&self, index: usize) -> f64 {
         let Some(assessed) = &self.candidates[index].assessed else { return f64::INFINITY };
-        let ratio = |(figure, limit): (Metric, f64)| {
-            assessed.figure(figure).map_or(f64::INFINITY, |predicted| predicted.mean / limit)
+        let ratio = |(metric, limit): (Metric, f64)| {
+            assessed.predicted(metric).map_or(f64::INFINITY, |predicted| predicted.mean / limit)
         };
-        self.limits.figures().into_iter().map(ratio).fold(0.0, f64::max)
+        self.limits.bounds().into_iter().map(ratio).fold(0.0, f64::max)
     }
 
     pub(super) fn new_points(&self, points: Vec<Configuration>) -> Vec<Configuration> {

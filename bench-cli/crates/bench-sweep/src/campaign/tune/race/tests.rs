@@ -11,7 +11,7 @@ use crate::spec::SweepSpec;
 
 /// Runs a race on synthetic `(messages, max latency)` metrics with 2 % noise. Returns the race and its
 /// run count.
-fn race(limits: Limits, figures: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
+fn race(limits: Limits, metrics: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
     let timeouts = [0, 100, 200, 400, 800, 1600].map(Duration::from_millis);
     let sweep = SweepSpec::bundled(EngineKind::Simulated, &StrategyKind::ALL, &timeouts);
     let mut race = Race::new(Space::new(&sweep), limits, Metric::MsgsPerOp, Cost::Milliseconds);
@@ -30,10 +30,10 @@ fn race(limits: Limits, figures: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, 
             let measure = |repetition| {
                 let run = race.space.run(&one.point, repetition).unwrap();
                 let timeout = run.batch_timeout_ms().unwrap() as f64;
-                let (messages, max) = figures(run.strategy.unwrap(), timeout);
+                let (messages, max) = metrics(run.strategy.unwrap(), timeout);
                 let noise = 0.98 + (run.seed.unwrap() % 41) as f64 / 1000.0;
                 RunRecord { run, ..example(100, 1) }.with(|record| {
-                    record.figures_mut().msgs_per_op = Some(messages * noise);
+                    record.metrics_mut().msgs_per_op = Some(messages * noise);
                     record.stable_mut().max = Duration::from_millis((max * noise) as u64);
                 })
             };

@@ -63,9 +63,9 @@ impl Race {
             return false;
         };
         let runs = |index: usize| self.candidates[index].records.len() as f64;
-        let [own, best] = [own, best].map(|mean| self.figure.above_zero(mean));
+        let [own, best] = [own, best].map(|mean| self.metric.above_zero(mean));
         // The noise is at least the rounding error, even if all repetitions are equal.
-        let resolution = self.figure.resolution() / best / 12_f64.sqrt();
+        let resolution = self.metric.resolution() / best / 12_f64.sqrt();
         let error = noise.relative.max(resolution) * (1.0 / runs(index) + 1.0 / runs(leader)).sqrt();
         let tail = (1.0 - CONFIDENCE) / self.candidates.len() as f64;
         (own - best) / best > t_quantile(1.0 - tail, noise.degrees_of_freedom) * error

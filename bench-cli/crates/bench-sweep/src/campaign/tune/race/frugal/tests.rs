@@ -40,7 +40,7 @@ fn measure(run: RunSpec, model: Model, noise: f64) -> RunRecord {
     let seed = run.seed.unwrap() % (1 << 40);
     let median = Duration::from_millis((median * (1.0 + noise * normal(2 * seed))) as u64);
     RunRecord { run, ..example(100, 1) }.with(|record| {
-        record.figures_mut().msgs_per_op = Some(messages * (1.0 + 0.01 * normal(2 * seed + 1)));
+        record.metrics_mut().msgs_per_op = Some(messages * (1.0 + 0.01 * normal(2 * seed + 1)));
         record.stable_mut().p50 = median;
         record.stable_mut().max = median.mul_f64(1.45);
     })

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::{History, OpType, Process};
+use bench_harness::plan::{FaultAction, Plan, Trigger};
 use bench_harness::plural::count;
-use bench_harness::scenario::{FaultAction, Scenario, Trigger};
 use simtime::StallEvent;
 
 use crate::runner::Injections;
@@ -16,15 +16,10 @@ const MAX_ENTRIES: usize = 4;
 
 /// Describes the injected stalls, message faults and clock offsets that took effect during a run. Returns an
 /// empty string if there were none.
-pub fn describe(
-    scenario: &Scenario,
-    injections: &Injections,
-    names: &[String],
-    history: Option<&History>,
-) -> String {
+pub fn describe(plan: &Plan, injections: &Injections, names: &[String], history: Option<&History>) -> String {
     let stalls = injections.stalls.iter().map(|(node, stall)| describe_stall(*node, stall, names, history));
     let faults = injections.faults.iter().filter_map(|fired| {
-        let planned = &scenario.faults[fired.index];
+        let planned = &plan.faults[fired.index];
         let nodes: Vec<&str> = fired.nodes.iter().map(|node| names[node.index()].as_str()).collect();
         let kind = if let Trigger::Message { kind, .. } = &planned.trigger { kind.as_str() } else { "" };
         let message = format!("A {kind} message of {}", nodes.join(" to "));

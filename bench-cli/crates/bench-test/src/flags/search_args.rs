@@ -4,19 +4,19 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bench_harness::settings::{Faults, Settings, WorkloadKind};
+use bench_harness::settings::Settings;
 use clap::{Arg, Args};
 
-use super::durations::DefaultUnit;
 use super::no_effect;
 use super::node_args::NodeArgs;
-use super::setting_table::SettingDef;
 use super::settings_args::{SettingsArgs, positive};
-use super::usage::UsageError;
-use super::value_list::ValueList;
-use crate::challenge::{self, Challenge};
+use crate::challenge::{self, Challenge, workload_settings};
+use crate::config::DATA_VARIABLE;
+use crate::options::durations::DefaultUnit;
+use crate::options::setting_table::SettingDef;
+use crate::options::usage::UsageError;
+use crate::options::value_list::ValueList;
 use crate::parallel::cores;
-use crate::runner::DATA_VARIABLE;
 use crate::search::{Explorer, Search};
 
 /// How long a search runs if neither `--for` nor `--runs` is given.
@@ -143,32 +143,15 @@ impl SearchArgs {
     }
 }
 
-/// Returns the settings that a search of `workload` starts from: the faults and the consistency models of its
-/// challenges.
-pub(crate) fn workload_settings(workload: WorkloadKind) -> Settings {
-    let similar = match workload {
-        WorkloadKind::GSet => WorkloadKind::Broadcast,
-        WorkloadKind::PnCounter => WorkloadKind::GCounter,
-        workload => workload,
-    };
-    let mut settings = challenge::maelstrom_defaults();
-    let stages = Challenge::ALL.iter().flat_map(|challenge| challenge.stages).map(|stage| stage.settings());
-    for stage in stages.filter(|stage| stage.workload == similar) {
-        settings.nemesis.faults =
-            Faults::of(settings.nemesis.faults.kinds().chain(stage.nemesis.faults.kinds()));
-        settings.consistency_models = stage.consistency_models;
-    }
-    settings
-}
-
 #[cfg(test)]
 mod tests {
+    use bench_harness::settings::Faults;
     use clap::FromArgMatches as _;
 
     use super::*;
-    use crate::options::test_args::Invocation;
-    use crate::plan::TestCase;
+    use crate::flags::test_args::Invocation;
     use crate::search::Trial;
+    use crate::suite::TestCase;
 
     fn searched(flags: &str) -> Search {
         let command = SearchArgs::augment_args(clap::Command::new("soak"));
@@ -190,7 +173,7 @@ mod tests {
                 let command = TestCase::new(search.spec(&trial, Path::new("."))).command("bench-cli");
                 let words = shlex::split(&command).expect("a command");
                 let words: Vec<_> = words[2..].iter().map(Into::into).collect();
-                let config = Invocation::parse(&words).expect("flags").plan.cases.remove(0).config;
+                let config = Invocation::parse(&words).expect("flags").suite.cases.remove(0).config;
                 let again = Trial {
                     settings: config.settings,
                     operations: config.max_operations,

@@ -16,8 +16,8 @@ fn settings(workload: WorkloadKind) -> Settings {
     }
 }
 
-fn parse(workload: WorkloadKind, text: &str) -> Result<Scenario, ScenarioError> {
-    Scenario::from_text(text, &node_names(3), &settings(workload))
+fn parse(workload: WorkloadKind, text: &str) -> Result<Plan, PlanError> {
+    Plan::from_text(text, &node_names(3), &settings(workload))
 }
 
 #[test]
@@ -25,8 +25,8 @@ fn the_documented_example_prints_as_written() {
     let doc = include_str!("mod.rs").lines().filter_map(|line| line.strip_prefix("//! "));
     let lines: Vec<&str> =
         doc.skip_while(|line| *line != "```text").skip(1).take_while(|line| *line != "```").collect();
-    let scenario = parse(WorkloadKind::LinKv, &lines.join("\n")).unwrap();
-    assert_eq!(scenario.to_text(&node_names(3)), lines[1..].join("\n") + "\n");
+    let plan = parse(WorkloadKind::LinKv, &lines.join("\n")).unwrap();
+    assert_eq!(plan.to_text(&node_names(3)), lines[1..].join("\n") + "\n");
 }
 
 #[test]
@@ -74,12 +74,12 @@ fn errors_name_the_line_and_the_fix() {
 #[test]
 fn operations_come_at_the_rate_from_all_clients() {
     let settings = Settings { time_limit: Duration::from_secs(10), ..settings(WorkloadKind::LinKv) };
-    let operations = Scenario::generate_operations(&settings, 1);
+    let operations = Plan::generate_operations(&settings, 1);
     assert!((900..1050).contains(&operations.len()), "{}", operations.len());
     assert!((0..6).all(|client| operations.iter().any(|operation| operation.client == client)));
     let key = |operation: &PlannedOperation| operation.value.edn().items().unwrap()[0].as_int();
     assert_eq!([operations.first(), operations.last()].map(|one| key(one.unwrap())), [Some(0), Some(1)]);
-    assert_eq!(Scenario::generate_operations(&Settings { rate: 0.0, ..settings }, 1), []);
+    assert_eq!(Plan::generate_operations(&Settings { rate: 0.0, ..settings }, 1), []);
 }
 
 fn duration() -> impl Strategy<Value = Duration> {
@@ -156,17 +156,17 @@ proptest! {
     #![proptest_config(crate::props::config(256))]
 
     #[test]
-    fn a_scenario_reads_back(
+    fn a_plan_reads_back(
         workload in prop::sample::select(WorkloadKind::ALL),
         seed in any::<u64>(),
         faults in prop::collection::vec(fault(), 0..6),
         stalls in prop::collection::vec(stall(), 0..3),
     ) {
         let (settings, names) = (settings(workload), ["n0", "N0", "it", "my node"].map(str::to_owned));
-        let mut scenario = Scenario { operations: Scenario::generate_operations(&settings, seed), faults, stalls };
-        let text = scenario.to_text(&names);
-        scenario.sort();
-        prop_assert_eq!(Scenario::from_text(&text, &names, &settings), Ok(scenario));
+        let mut plan = Plan { operations: Plan::generate_operations(&settings, seed), faults, stalls };
+        let text = plan.to_text(&names);
+        plan.sort();
+        prop_assert_eq!(Plan::from_text(&text, &names, &settings), Ok(plan));
     }
 
     #[test]

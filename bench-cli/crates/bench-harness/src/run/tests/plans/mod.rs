@@ -1,4 +1,4 @@
-//! Tests of runs that follow a scenario.
+//! Tests of runs that follow a plan.
 
 mod cluster;
 
@@ -8,9 +8,9 @@ use crate::address::NodeId;
 use crate::checker::Validity;
 use crate::history::{OpType, Process};
 use crate::nemesis::timeline;
+use crate::plan::Plan;
 use crate::rng_streams::{Purpose, RngStream};
 use crate::run::ProcessAction::{Kill, Pause, Resume, Start};
-use crate::scenario::Scenario;
 use crate::settings::{
     Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Settings, WorkloadKind,
     node_names,
@@ -18,7 +18,7 @@ use crate::settings::{
 use crate::verdict;
 
 /// Returns settings for three nodes with a latency of 10 ms. They enable random faults, which a run must not
-/// inject while it follows a scenario.
+/// inject while it follows a plan.
 fn settings() -> Settings {
     Settings {
         latency: Latency { mean: ms(10), distribution: LatencyDistribution::Constant },
@@ -28,8 +28,8 @@ fn settings() -> Settings {
 }
 
 /// Parses entries that are separated by semicolons.
-fn parse(settings: &Settings, text: &str) -> Scenario {
-    Scenario::from_text(&text.replace(';', "\n"), &node_names(3), settings).unwrap()
+fn parse(settings: &Settings, text: &str) -> Plan {
+    Plan::from_text(&text.replace(';', "\n"), &node_names(3), settings).unwrap()
 }
 
 fn follow(text: &str) -> Cluster {
@@ -254,19 +254,19 @@ fn a_correct_node_has_no_anomaly_in_any_subset() {
         let concurrency = Concurrency::PerNode(2);
         let settings = Settings { workload, concurrency, rate: 100.0, time_limit: ms(1_500), ..settings() };
         for (seed, share) in (0..).zip([1.0, 0.7, 0.5, 0.3, 0.1, 0.03, 0.0]) {
-            let operations = Scenario::generate_operations(&settings, seed);
-            let mut scenario = Scenario { operations, ..parse(&settings, faults) };
-            scenario.operations.retain(|_| rng.chance(share));
-            scenario.faults.retain(|_| rng.chance(0.7));
-            let cluster = Cluster::follow(&settings, scenario.clone());
+            let operations = Plan::generate_operations(&settings, seed);
+            let mut plan = Plan { operations, ..parse(&settings, faults) };
+            plan.operations.retain(|_| rng.chance(share));
+            plan.faults.retain(|_| rng.chance(0.7));
+            let cluster = Cluster::follow(&settings, plan.clone());
             let history = cluster.run.history();
             let result = verdict::check(history, &settings).workload;
-            let text = scenario.to_text(&node_names(3));
-            // A small subset of the scenario may have too few operations for the checker to call it valid.
+            let text = plan.to_text(&node_names(3));
+            // A small subset of the plan may have too few operations for the checker to call it valid.
             let is_valid = result.validity == Validity::Valid || share < 0.2;
             assert!(is_valid && !result.has_anomaly(), "{workload}: {result:?}\n{text}");
             let invoked = history.events().iter().filter(|event| event.kind == OpType::Invoke).count();
-            assert!(invoked >= scenario.operations.len());
+            assert!(invoked >= plan.operations.len());
         }
     }
 }

@@ -10,18 +10,18 @@ fn parse(line: &str) -> Result<Invocation, EarlyExit> {
     Invocation::parse(&line.split_whitespace().map(OsString::from).collect::<Vec<_>>())
 }
 
-pub(crate) fn parsed(line: &str) -> Result<TestConfig, String> {
-    Ok(parse(line).map_err(|exit| exit.text)?.plan.cases.remove(0).config)
+fn parsed(line: &str) -> Result<TestConfig, String> {
+    Ok(parse(line).map_err(|exit| exit.text)?.suite.cases.remove(0).config)
 }
 
 #[test]
 fn the_last_challenge_before_the_arguments_of_the_node_counts() {
     let case =
-        parse("--challenge 1 --bin x --challenge=2 -- --challenge 4").expect("a plan").plan.cases.remove(0);
+        parse("--challenge 1 --bin x --challenge=2 -- --challenge 4").expect("a plan").suite.cases.remove(0);
     assert_eq!(case.challenge.expect("a challenge").0.name, "2");
     assert_eq!(case.config.node.args, ["--challenge", "4"]);
     assert_eq!(parse("--challenges 1 --bin x").unwrap_err().status, BAD_ARGUMENTS_STATUS);
-    assert_eq!(parse("--challenge 6b --bin x").expect("a plan").plan.cases.len(), 2);
+    assert_eq!(parse("--challenge 6b --bin x").expect("a plan").suite.cases.len(), 2);
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn errors_name_the_flag_and_the_fix() {
 
 #[test]
 fn a_list_of_challenges_has_the_stages_of_each() {
-    let cases = parse("--challenge 3b,6B,3b --bin x").expect("a plan").plan.cases;
+    let cases = parse("--challenge 3b,6B,3b --bin x").expect("a plan").suite.cases;
     let names: Vec<_> = cases.iter().filter_map(TestCase::challenge_name).collect();
     assert_eq!(names, ["3b", "6b", "6b"]);
     assert!(parsed("--challenge 3b,9 --bin x").unwrap_err().contains("no challenge \"9\""));
@@ -114,4 +114,41 @@ fn a_flag_without_effect_gets_a_warning() {
         assert!(warnings.len() == 1 && warnings[0].contains(warning), "{flags}: {warnings:?}");
     }
     assert!(parse("--challenge 3b,3c --bin x --nemesis-interval 2").expect("a plan").warnings.is_empty());
+}
+
+#[test]
+fn the_soak_command_demands_no_more_than_the_test() {
+    let config =
+        parsed("-w broadcast --bin ./a --node-count 1 --rate 7 --node-env A=b -- -v").expect("a run");
+    let command = TestCase::new(config).soak_command("bench-cli");
+    let flags = "soak --bin ./a -w broadcast --node-count 1 --nemesis none --node-env A=b -- -v";
+    assert!(command.ends_with(flags), "{command}");
+}
+
+#[test]
+fn the_command_of_a_run_parses_to_the_same_run() {
+    for line in [
+        "-w echo --bin ./a -n a -n b --rate 5 --rate=7 --seed 3 --real-time -- --fast",
+        "-w echo --bin ./a --node-args -v --node-env A=b=c --node-env B= --seed 3 -- last",
+        "-w kafka --bin ./a --node-count 2 --max-operations 7 --kill-after-output n1:57 --seed 3",
+    ] {
+        let config = parsed(line).expect("a run");
+        let command = TestCase::new(config.clone()).command("bench-cli");
+        let flags = command.split_once(" test ").expect("a command").1;
+        assert_eq!(format!("{:?}", parsed(flags).expect("a run")), format!("{config:?}"), "{command}");
+    }
+}
+
+#[test]
+fn the_listed_flags_of_each_stage_give_its_settings() {
+    for stage in Challenge::ALL.iter().flat_map(|challenge| challenge.stages) {
+        let config = parsed(&format!("--bin x {}", stage.flags())).expect("valid flags");
+        assert_eq!(config.settings, stage.settings());
+    }
+    let list = Challenge::list();
+    assert!(list.starts_with("1   -w echo --node-count 1 --time-limit 10\n"), "{list}");
+    assert!(list.ends_with(
+        "6c  -w txn-rw-register --node-count 2 --concurrency 2n --time-limit 20 --rate 1000 \
+             --availability total --consistency-models read-committed --nemesis partition\n"
+    ));
 }

@@ -1,42 +1,42 @@
-//! Parses the text format of a scenario.
+//! Parses the text format of a plan.
 
 use std::time::Duration;
 
 use super::operations::OperationReader;
 use super::words::{Words, parse_duration, unquote};
 use super::{
-    Direction, FaultAction, Flag, PlannedFault, PlannedOperation, PlannedStall, Scenario, Target, Trigger,
+    Direction, FaultAction, Flag, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger,
 };
 use crate::address::NodeId;
 use crate::settings::Settings;
 
-/// An invalid line of a scenario.
+/// An invalid line of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {problem}")]
-pub struct ScenarioError {
+pub struct PlanError {
     /// The line number, starting at 1.
     pub line: usize,
     /// A message that says what is wrong and how to fix it.
     pub problem: String,
 }
 
-impl Scenario {
-    /// Parses a scenario for the nodes in `names`. Entries keep the order of their lines.
+impl Plan {
+    /// Parses a plan for the nodes in `names`. Entries keep the order of their lines.
     ///
     /// # Errors
     /// If a line is malformed, names a node, client or operation that the run does not have, or repeats a
     /// write that the workload's checker expects to be unique.
-    pub fn from_text(text: &str, names: &[String], settings: &Settings) -> Result<Scenario, ScenarioError> {
+    pub fn from_text(text: &str, names: &[String], settings: &Settings) -> Result<Plan, PlanError> {
         let mut reader = Reader {
             names,
             clients: settings.concurrency.among(names.len()),
             operations: OperationReader::new(settings.workload),
-            scenario: Scenario::default(),
+            plan: Plan::default(),
         };
         for (line, text) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
-            reader.entry(line, Words::new(text)).map_err(|problem| ScenarioError { line, problem })?;
+            reader.entry(line, Words::new(text)).map_err(|problem| PlanError { line, problem })?;
         }
-        Ok(reader.scenario)
+        Ok(reader.plan)
     }
 }
 
@@ -44,7 +44,7 @@ struct Reader<'a> {
     names: &'a [String],
     clients: usize,
     operations: OperationReader,
-    scenario: Scenario,
+    plan: Plan,
 }
 
 impl Reader<'_> {
@@ -71,7 +71,7 @@ impl Reader<'_> {
         }
         let name = words.name("an operation")?;
         let (function, value) = self.operations.read(line, &name, words.take_rest())?;
-        self.scenario.operations.push(PlannedOperation { at, client, function, value });
+        self.plan.operations.push(PlannedOperation { at, client, function, value });
         Ok(())
     }
 
@@ -79,7 +79,7 @@ impl Reader<'_> {
         let node = self.node(words)?;
         words.require("at")?;
         let location = words.name("a location such as main.go:30")?;
-        self.scenario.stalls.push(PlannedStall { node, from, location, duration: length(words)? });
+        self.plan.stalls.push(PlannedStall { node, from, location, duration: length(words)? });
         Ok(())
     }
 
@@ -96,7 +96,7 @@ impl Reader<'_> {
                         `after 1s when any node sends gossip`"
                 .to_owned());
         }
-        self.scenario.faults.push(PlannedFault { trigger, lag, action });
+        self.plan.faults.push(PlannedFault { trigger, lag, action });
         Ok(())
     }
 

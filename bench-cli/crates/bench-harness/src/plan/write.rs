@@ -1,16 +1,14 @@
-//! Prints a scenario in the text format.
+//! Prints a plan in the text format.
 
 use std::time::Duration;
 
 use super::words::{duration, word};
-use super::{
-    Direction, FaultAction, PlannedFault, PlannedOperation, PlannedStall, Scenario, Target, Trigger,
-};
+use super::{Direction, FaultAction, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger};
 use crate::address::{Address, NodeId};
 use crate::history::OpValue;
 
-impl Scenario {
-    /// Formats the scenario with one entry per line, sorted by time. `names` lists the nodes.
+impl Plan {
+    /// Formats the plan with one entry per line, sorted by time. `names` lists the nodes.
     pub fn to_text(&self, names: &[String]) -> String {
         let faults = self.faults.iter().map(|fault| (fault.trigger.sort_key(), fault.to_text(names)));
         let stalls = self.stalls.iter().map(|stall| (stall.from, stall.to_text(names)));

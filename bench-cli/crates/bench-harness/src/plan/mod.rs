@@ -1,8 +1,8 @@
 //! A run as an explicit plan: its operations, faults and stalls. [`Run::follow`](crate::run::Run::follow)
 //! executes it.
 //!
-//! Entries do not depend on each other, so any subset of a scenario is also a valid scenario. A correct node
-//! shows no anomaly in any scenario, but a very small one may still fail Maelstrom's checks for lack of
+//! Entries do not depend on each other, so any subset of a plan is also a valid plan. A correct node
+//! shows no anomaly in any plan, but a very small one may still fail Maelstrom's checks for lack of
 //! evidence. For example, a lone `cas` never succeeds, which `:stats` rejects. The checkers also reject a set
 //! history without additions, and transactions that are all independent of each other. Judge such a run with
 //! [`WorkloadResult::has_anomaly`](crate::checker::WorkloadResult::has_anomaly).
@@ -61,7 +61,7 @@ mod write;
 
 use std::time::Duration;
 
-pub use self::read::ScenarioError;
+pub use self::read::PlanError;
 use crate::address::NodeId;
 use crate::function::Function;
 use crate::history::OpValue;
@@ -69,13 +69,13 @@ use crate::history::OpValue;
 /// Everything that clients and the nemesis do in a run's main phase. Times count from the moment at which all
 /// nodes have answered `init`.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Scenario {
+pub struct Plan {
     pub operations: Vec<PlannedOperation>,
     pub faults: Vec<PlannedFault>,
     pub stalls: Vec<PlannedStall>,
 }
 
-impl Scenario {
+impl Plan {
     /// Sorts each list by time, which is the order of the text format. Simultaneous entries keep their order.
     pub fn sort(&mut self) {
         self.operations.sort_by_key(|operation| operation.at);
@@ -244,7 +244,7 @@ pub struct PlannedStall {
 /// A planned fault whose trigger has occurred.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FiredFault {
-    /// The index in [`Scenario::faults`].
+    /// The index in [`Plan::faults`].
     pub index: usize,
     /// The time of the trigger.
     pub at: Duration,

@@ -13,17 +13,17 @@ use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, ValueEnum};
 
-use super::engine::ClockKind;
 use super::no_effect;
 use super::node_args::NodeArgs;
-use super::replay::PlanFile;
-use super::setting_table::SettingDef;
 use super::settings_args::{self, SettingsArgs};
-use super::usage::random_seed;
 use crate::challenge::{self, Challenge, Stage, maelstrom_defaults};
-use crate::plan::{CRASHED_STATUS, Keep, TestCase, TestPlan};
-use crate::runner::{CrashPoint, TestConfig};
-use crate::store::log::Verbosity;
+use crate::config::Verbosity;
+use crate::config::{CrashPoint, TestConfig};
+use crate::options::engine::ClockKind;
+use crate::options::setting_table::SettingDef;
+use crate::options::usage::random_seed;
+use crate::suite::plan_file::PlanFile;
+use crate::suite::{CRASHED_STATUS, Keep, TestCase, TestSuite};
 use crate::text;
 
 /// The maximum width of help texts, in columns.
@@ -35,7 +35,7 @@ pub const BAD_ARGUMENTS_STATUS: u8 = 254;
 /// A parsed `test` command line: the tests to run, and how to report their results.
 #[derive(Debug)]
 pub struct Invocation {
-    pub plan: TestPlan,
+    pub suite: TestSuite,
     pub format: TestFormat,
     /// Whether a passing test prints only its verdict and warnings.
     pub is_quiet: bool,
@@ -97,13 +97,13 @@ impl Invocation {
             ensure_supported_latency(&config.settings)?;
             let typed = arguments.iter().map(|word| word.to_string_lossy().into_owned());
             let name = stage.map(Stage::flags).into_iter().chain(typed).collect::<Vec<_>>().join(" ");
-            let scenario = replay.as_ref().map(|file| file.scenario(&config)).transpose()?.map(Arc::new);
-            Ok(TestCase { name, challenge, config, count: args.test_count, strict: args.strict, scenario })
+            let plan = replay.as_ref().map(|file| file.plan(&config)).transpose()?.map(Arc::new);
+            Ok(TestCase { name, challenge, config, count: args.test_count, strict: args.strict, plan })
         };
         let cases: Vec<_> = stages.into_iter().map(case).collect::<Result<_, EarlyExit>>()?;
         let warnings = args.warnings(&matches, &cases);
-        let plan = TestPlan { cases, pages_for_passing_runs: true, keep: args.keep };
-        Ok(Invocation { plan, format: args.format, is_quiet: args.quiet, warnings })
+        let suite = TestSuite { cases, pages_for_passing_runs: true, keep: args.keep };
+        Ok(Invocation { suite, format: args.format, is_quiet: args.quiet, warnings })
     }
 }
 
@@ -352,4 +352,4 @@ impl TestArgs {
 }
 
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;

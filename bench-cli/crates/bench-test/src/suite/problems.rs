@@ -11,11 +11,12 @@ use bench_harness::nemesis::timeline;
 use bench_harness::settings::{Fault, Settings, WorkloadKind};
 use simtime::StallEvent;
 
-use super::performer;
-use super::silence::STOPPED;
+use crate::config::TestConfig;
+use crate::explain::silence::STOPPED;
+use crate::explain::{self, performer};
 use crate::output::wrap;
 use crate::page::{self, RunPage, Traffic};
-use crate::runner::{Measurements, TestConfig, TestResult, message_storm};
+use crate::runner::{Measurements, TestResult, message_storm};
 
 /// Words that mark a line of a node's stderr as a likely error.
 const ERROR_WORDS: [&str; 12] = [
@@ -37,8 +38,8 @@ const ERROR_WORDS: [&str; 12] = [
 /// paragraphs if nothing went wrong.
 pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
     let traffic = excess_traffic_warning(&config.settings, result, measured).unwrap_or_default();
-    let wrapped = |text: &str| wrap::message(text, super::width());
-    let anomalies = super::text(&result.history, &result.stories, Some(&result.journal));
+    let wrapped = |text: &str| wrap::message(text, explain::width());
+    let anomalies = explain::text(&result.history, &result.stories, Some(&result.journal));
     let causes = match result.stories.first() {
         // If nodes stopped answering, `result.cause` holds their stack traces. These are evidence for the
         // anomaly, so they are printed after it.

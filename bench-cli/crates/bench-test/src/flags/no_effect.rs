@@ -2,8 +2,8 @@
 
 use bench_harness::settings::{NodeCommand, Settings};
 
-use super::setting_table::SettingDef;
 use super::settings_args::SettingsArgs;
+use crate::options::setting_table::SettingDef;
 
 /// Warns of each given setting that affects none of the `runs`.
 pub(super) fn settings(args: &SettingsArgs, runs: &[&Settings]) -> Vec<String> {

@@ -1,5 +1,7 @@
 //! Starting a node's program as Maelstrom starts it, and explaining why it does not start.
 
+pub mod executable;
+
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
@@ -12,7 +14,6 @@ use std::sync::LazyLock;
 
 use rustix::io::Errno;
 
-use super::executable;
 use crate::options::shell;
 
 /// The number of bytes read from the start of a program to detect its format.

@@ -164,7 +164,7 @@ fn top_location<'a>(stack: impl Iterator<Item = &'a &'a str> + Clone) -> Option<
 }
 
 /// Returns the `file:line` of a stack frame in the node's own code.
-pub(super) fn own_location(line: &str) -> Option<String> {
+pub(crate) fn own_location(line: &str) -> Option<String> {
     location(line).filter(|_| !LIBRARIES.iter().any(|part| line.contains(part)))
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::explain::stack_trace::{ErrorReport, ReportStart, is_fatal_in_go};
+use crate::stack_trace::{ErrorReport, ReportStart, is_fatal_in_go};
 use crate::wire::protocol_error::ProtocolError;
 
 /// How many of the last lines of each stream are kept, as in Maelstrom.

@@ -9,8 +9,8 @@ use crate::address::{Address, NodeId, Service};
 use crate::json::Object;
 use crate::network::Delivery;
 use crate::payload::{Call, Payload, Reply};
+use crate::plan::Plan;
 use crate::run::{ProcessAction, Run};
-use crate::scenario::Scenario;
 use crate::settings::{Settings, WorkloadKind, node_names};
 
 impl Payload for Json {
@@ -133,8 +133,8 @@ struct Process {
 }
 
 impl Cluster {
-    /// Follows a scenario. For each `broadcast`, a node sends `gossip` to the others and `ts` to `lin-tso`.
-    pub(super) fn follow(settings: &Settings, scenario: Scenario) -> Cluster {
+    /// Follows a plan. For each `broadcast`, a node sends `gossip` to the others and `ts` to `lin-tso`.
+    pub(super) fn follow(settings: &Settings, plan: Plan) -> Cluster {
         let nodes = settings.node_count;
         let mut cluster = Cluster {
             run: Run::new(settings.clone(), node_names(nodes), 17),
@@ -147,7 +147,7 @@ impl Cluster {
             workload: settings.workload,
             processes: vec![Process::default(); nodes],
         };
-        cluster.run.follow(scenario);
+        cluster.run.follow(plan);
         (0..nodes as u32).for_each(|node| cluster.run.handle_started(Time::ZERO, NodeId(node)));
         let mut now = Time::ZERO;
         while !cluster.run.is_over() {

@@ -7,8 +7,8 @@ use bench_harness::run::SetupError;
 use rustix::io::Errno;
 use rustix::process::Signal;
 
-use crate::process::output_tail::OutputTail;
-use crate::process::program::Unrunnable;
+use crate::output_tail::OutputTail;
+use crate::program::Unrunnable;
 
 /// An error that ends a run without a result.
 #[derive(Debug, thiserror::Error)]
@@ -121,19 +121,7 @@ impl From<io::Error> for RunError {
     }
 }
 
-/// Why a node did not answer `init`.
-#[derive(Debug)]
-pub struct Refusal {
-    pub error: RunError,
-    /// The last warning about the node's output.
-    pub warning: Option<String>,
-    /// Whether the node sent messages to other nodes. A probe launches only one node, so that node may be
-    /// waiting for replies that will never come.
-    pub may_await_others: bool,
-}
-
-impl From<RunError> for Box<Refusal> {
-    fn from(error: RunError) -> Box<Refusal> {
-        Box::new(Refusal { error, warning: None, may_await_others: false })
-    }
+/// Adds context to an I/O error: "could not `action` `path`: `error`".
+pub(crate) fn with_path(action: &str, path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("could not {action} {}: {error}", path.display()))
 }

@@ -1,16 +1,16 @@
-//! Decides which runs of a test plan keep their files, and warns if those files will not fit on the disk.
+//! Decides which runs of a test suite keep their files, and warns if those files will not fit on the disk.
 
 use std::fs;
 use std::path::Path;
 
 use bench_harness::plural::count;
+use bench_harness::settings::Settings;
 use clap::ValueEnum;
 use indicatif::DecimalBytes;
 use rustix::fs::statvfs;
 
-use super::{TestPlan, Verdict};
+use super::{TestSuite, Verdict};
 use crate::errln;
-use crate::runner::TestConfig;
 
 /// The runs whose folders stay in the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -38,23 +38,26 @@ pub(super) struct DiskWatch {
 }
 
 impl DiskWatch {
-    /// Checks whether the remaining runs of `plan` will fit on the disk. `index` is the current case, and
+    /// Checks whether the remaining runs of `suite` will fit on the disk. `index` is the current case, and
     /// `done` is the number of its finished runs. `last` is the folder of the latest run. If given, its
     /// actual size is used instead of the estimate, which does not include the nodes' logs.
-    pub(super) fn check(&mut self, plan: &TestPlan, index: usize, done: u64, last: Option<&Path>) {
+    pub(super) fn check(&mut self, suite: &TestSuite, index: usize, done: u64, last: Option<&Path>) {
         if self.has_warned {
             return;
         }
-        let (case, later) = (&plan.cases[index], &plan.cases[index + 1..]);
+        let (case, later) = (&suite.cases[index], &suite.cases[index + 1..]);
         let Ok(disk) =
             statvfs(case.config.directory.join("store")).or_else(|_| statvfs(&case.config.directory))
         else {
             return;
         };
-        let size = last.map_or_else(|| estimated_size(&case.config), folder_size);
-        let later = later.iter().map(|case| (case.count, estimated_size(&case.config)));
+        let size = last
+            .map_or_else(|| estimated_size(&case.config.settings, case.config.max_operations), folder_size);
+        let later = later
+            .iter()
+            .map(|case| (case.count, estimated_size(&case.config.settings, case.config.max_operations)));
         let runs: Vec<_> = std::iter::once((case.count - done, size)).chain(later).collect();
-        if let Some(warning) = shortage(&runs, plan.keep, disk.f_bavail.saturating_mul(disk.f_frsize)) {
+        if let Some(warning) = shortage(&runs, suite.keep, disk.f_bavail.saturating_mul(disk.f_frsize)) {
             errln!("warning: {warning}");
             self.has_warned = true;
         }
@@ -85,12 +88,12 @@ fn shortage(runs: &[(u64, u64)], keep: Keep, free: u64) -> Option<String> {
 
 /// Estimates the size of a run's folder in bytes. The constants were measured on the echo, broadcast and
 /// kafka workloads.
-fn estimated_size(config: &TestConfig) -> u64 {
+fn estimated_size(settings: &Settings, max_operations: Option<u64>) -> u64 {
     const BYTES_PER_RUN: f64 = 150e3;
     const BYTES_PER_OPERATION: f64 = 600.0;
-    let settings = &config.settings;
+
     let operations = settings.rate * settings.time_limit.as_secs_f64();
-    let operations = config.max_operations.map_or(operations, |max| operations.min(max as f64));
+    let operations = max_operations.map_or(operations, |max| operations.min(max as f64));
     // In a set workload, half of the operations are reads. On average, a read lists half of all values, and
     // it is written to two history files.
     let values = if settings.workload.is_set() { operations / 2.0 } else { 0.0 };
@@ -109,7 +112,7 @@ fn folder_size(folder: &Path) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::options::test_args::tests::parsed;
+    use crate::challenge::maelstrom_defaults;
 
     #[test]
     fn only_runs_that_are_kept_add_up() {
@@ -125,8 +128,9 @@ mod tests {
     #[test]
     fn estimates_are_near_measured_sizes() {
         for (workload, measured) in [("echo", 600e3), ("broadcast", 1410e3), ("kafka", 970e3)] {
-            let config = parsed(&format!("-w {workload} --bin x --rate 200 --time-limit 5")).expect("a run");
-            assert!((0.7..1.4).contains(&(estimated_size(&config) as f64 / measured)), "{workload}");
+            let (workload, time_limit) = (workload.parse().unwrap(), std::time::Duration::from_secs(5));
+            let settings = Settings { workload, rate: 200.0, time_limit, ..maelstrom_defaults() };
+            assert!((0.7..1.4).contains(&(estimated_size(&settings, None) as f64 / measured)), "{workload}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The outcome of a test plan: one verdict per run, and the details that the output formats need.
+//! The outcome of a test suite: one verdict per run, and the details that the output formats need.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -6,21 +6,22 @@ use std::time::Duration;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
-use bench_harness::scenario::Scenario;
+use bench_harness::plan::Plan;
 use rustix::process::Signal;
 use serde::Serialize;
 
-use super::TestCase;
+use super::{TestCase, injections, problems};
 use crate::challenge::ChallengeVerdict;
-use crate::explain::{injections, problems};
+
+use crate::error::RunError;
 use crate::options::usage::PROGRAM;
 use crate::page;
-use crate::runner::{ExecutedRun, FAILED_STATUS, PLAN_FILE, Repetition, RunError, TestResult};
+use crate::runner::{ExecutedRun, FAILED_STATUS, PLAN_FILE, Repetition, TestResult};
 
 /// Maelstrom's exit status for a run that ended without results.
 pub const CRASHED_STATUS: u8 = 255;
 
-/// The reports of the runs that a plan executed. A challenge stops at its first failure, so only its last run
+/// The reports of the runs that a suite executed. A challenge stops at its first failure, so only its last run
 /// can have failed.
 #[derive(Debug)]
 pub struct TestReport {
@@ -88,7 +89,7 @@ pub struct RunReport {
     /// A description of the thread stalls and message faults that took effect.
     injections: String,
     /// The file with the run's plan, if it followed one.
-    plan: Option<PathBuf>,
+    plan_file: Option<PathBuf>,
     /// For a failed run, whether a second run with the same seed reproduced it.
     pub repetition: Option<Repetition>,
     /// The signal that interrupted either the run or the second run that tried to reproduce it.
@@ -133,7 +134,7 @@ impl RunReport {
             page: None,
             fallback: run.fallback.clone(),
             injections: String::new(),
-            plan: None,
+            plan_file: None,
             repetition: None,
             signal: None,
             elapsed: Duration::ZERO,
@@ -142,8 +143,8 @@ impl RunReport {
             Ok(result) => report.judge(run, result),
             Err(error) => report.abort(error),
         }
-        if let Some(scenario) = &case.scenario {
-            report.describe_injections(scenario, run);
+        if let Some(plan) = &case.plan {
+            report.describe_injections(plan, run);
         }
         report
     }
@@ -176,27 +177,27 @@ impl RunReport {
         }
     }
 
-    fn describe_injections(&mut self, scenario: &Scenario, run: &ExecutedRun) {
+    fn describe_injections(&mut self, plan: &Plan, run: &ExecutedRun) {
         let history = run.result.as_ref().ok().map(|result| &result.history);
-        self.injections = injections::describe(scenario, &run.injections, &run.spec.names, history);
+        self.injections = injections::describe(plan, &run.injections, &run.spec.names, history);
         if self.verdict != Verdict::Passed && !self.injections.is_empty() {
             self.explanation = format!("{}\n\n{}", self.explanation, self.injections);
         }
         let has_begun = |index: &usize| run.injections.stalls.iter().any(|(_, stall)| stall.index == *index);
-        if let Some(index) = (0..scenario.stalls.len()).find(|index| !has_begun(index)) {
-            let location = &scenario.stalls[index].location;
+        if let Some(index) = (0..plan.stalls.len()).find(|index| !has_begun(index)) {
+            let location = &plan.stalls[index].location;
             self.warnings.push(format!(
                 "WARN No thread reached the stall at {location}. If the code has moved, correct the line in the plan."
             ));
         }
     }
 
-    /// Saves the run's scenario as a plan file in its folder, so that `--replay` can repeat the run.
+    /// Saves the run's plan as a plan file in its folder, so that `--replay` can repeat the run.
     pub(super) fn write_plan(&mut self) {
         let (Some(text), Some(directory)) = (self.case.plan_text(), &self.directory) else { return };
         let file = directory.join(PLAN_FILE);
         match std::fs::write(&file, text) {
-            Ok(()) => self.plan = Some(file),
+            Ok(()) => self.plan_file = Some(file),
             Err(error) => self.warnings.push(format!("WARN {} cannot be written: {error}", file.display())),
         }
     }
@@ -271,7 +272,7 @@ impl RunReport {
     /// Returns the command that repeats this run. If its challenge has several stages, the command lists this
     /// stage's flags explicitly, since `--challenge` would run all stages.
     pub fn command(&self, program: &str) -> String {
-        if let Some(plan) = &self.plan {
+        if let Some(plan) = &self.plan_file {
             return self.case.replay_command(program, plan);
         }
         let challenge = self.case.challenge.filter(|_| self.case.stage_number().is_none());

@@ -3,16 +3,17 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use bench_harness::scenario::Scenario;
+use bench_harness::plan::Plan;
 use bench_harness::settings::{NodeCommand, Settings, node_names};
 
-use crate::challenge::{Challenge, Stage, maelstrom_defaults};
+use crate::challenge::{Challenge, Stage, maelstrom_defaults, workload_settings};
 use crate::options::engine::ClockKind;
-use crate::options::search_args::workload_settings;
+
+use super::plan_file;
+use crate::config::{DATA_VARIABLE, TestConfig};
 use crate::options::setting_table::SettingDef;
+use crate::options::shell;
 use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags};
-use crate::options::{replay, shell};
-use crate::runner::{DATA_VARIABLE, TestConfig};
 
 /// One or more runs that differ only in their seeds.
 #[derive(Clone, Debug)]
@@ -26,13 +27,13 @@ pub struct TestCase {
     /// Whether an anomaly that Maelstrom's checker overlooks fails the run.
     pub strict: bool,
     /// A fixed schedule of operations and faults to use instead of randomly generated ones.
-    pub scenario: Option<Arc<Scenario>>,
+    pub plan: Option<Arc<Plan>>,
 }
 
 impl TestCase {
     /// Returns a single run without a challenge.
     pub fn new(config: TestConfig) -> TestCase {
-        TestCase { name: String::new(), challenge: None, config, count: 1, strict: false, scenario: None }
+        TestCase { name: String::new(), challenge: None, config, count: 1, strict: false, plan: None }
     }
 
     pub fn challenge_name(&self) -> Option<&'static str> {
@@ -69,9 +70,9 @@ impl TestCase {
         command_line(program, words.into_iter().chain(flags).collect(), node)
     }
 
-    /// Returns the content of the plan file, if this case has a scenario.
+    /// Returns the content of the plan file, if this case has a plan.
     pub(super) fn plan_text(&self) -> Option<String> {
-        Some(replay::plan_text(&shell::join(&self.flags()), self.scenario.as_ref()?, &self.config.names))
+        Some(plan_file::plan_text(&shell::join(&self.flags()), self.plan.as_ref()?, &self.config.names))
     }
 
     /// Returns the `bench-cli test` flags that describe the runs, excluding those that specify the node
@@ -154,33 +155,4 @@ fn command_line(program: &str, mut words: Vec<String>, node: &NodeCommand) -> St
     let variable = std::env::var(BATCH_TIMEOUT_VARIABLE)
         .map(|value| format!("{BATCH_TIMEOUT_VARIABLE}={} ", shell::quote(&value)));
     format!("{}{program} {}", variable.unwrap_or_default(), shell::join(&words))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::options::test_args::tests::parsed;
-
-    #[test]
-    fn the_soak_command_demands_no_more_than_the_test() {
-        let config =
-            parsed("-w broadcast --bin ./a --node-count 1 --rate 7 --node-env A=b -- -v").expect("a run");
-        let command = TestCase::new(config).soak_command("bench-cli");
-        let flags = "soak --bin ./a -w broadcast --node-count 1 --nemesis none --node-env A=b -- -v";
-        assert!(command.ends_with(flags), "{command}");
-    }
-
-    #[test]
-    fn the_command_of_a_run_parses_to_the_same_run() {
-        for line in [
-            "-w echo --bin ./a -n a -n b --rate 5 --rate=7 --seed 3 --real-time -- --fast",
-            "-w echo --bin ./a --node-args -v --node-env A=b=c --node-env B= --seed 3 -- last",
-            "-w kafka --bin ./a --node-count 2 --max-operations 7 --kill-after-output n1:57 --seed 3",
-        ] {
-            let config = parsed(line).expect("a run");
-            let command = TestCase::new(config.clone()).command("bench-cli");
-            let flags = command.split_once(" test ").expect("a command").1;
-            assert_eq!(format!("{:?}", parsed(flags).expect("a run")), format!("{config:?}"), "{command}");
-        }
-    }
 }

@@ -1,11 +1,11 @@
-//! Generates a scenario's operations, and validates those that were written by hand.
+//! Generates a plan's operations, and validates those that were written by hand.
 
 use std::time::Duration;
 
 use node::Time;
 use rustc_hash::FxHashMap;
 
-use super::{PlannedOperation, Scenario};
+use super::{Plan, PlannedOperation};
 use crate::edn::{self, Value};
 use crate::function::Function;
 use crate::generator::{Due, Generator};
@@ -13,7 +13,7 @@ use crate::history::{Element, Invocation, OpValue};
 use crate::settings::{Nemesis, Settings, WorkloadKind};
 use crate::workload::{Threads, Turn};
 
-impl Scenario {
+impl Plan {
     /// Draws operations from the workload's generator, at `settings.rate` until `settings.time_limit`. Their
     /// times are whole milliseconds.
     pub fn generate_operations(settings: &Settings, seed: u64) -> Vec<PlannedOperation> {
@@ -27,7 +27,7 @@ impl Scenario {
                 Due::Operate => {
                     let at = Duration::from_millis(now.as_nanos() / 1_000_000);
                     // The `lin-kv` workload switches to a new key after a number of client crashes, to limit
-                    // its checker's work. A scenario is generated before any crash is known, so estimate
+                    // its checker's work. A plan is generated before any crash is known, so estimate
                     // their number by assuming that half of the clients always time out.
                     let crashes = (at.as_millis() / (2 * workload.timeout()).as_millis()) as usize;
                     let threads = FreeThreads { count: settings.client_count(), crashes };
@@ -86,7 +86,7 @@ fn examples(workload: WorkloadKind) -> &'static [(Function, &'static str)] {
     }
 }
 
-/// Parses the operations of one scenario. Rejects operations that could make the checker fail a correct node,
+/// Parses the operations of one plan. Rejects operations that could make the checker fail a correct node,
 /// such as writing the same value twice.
 #[derive(Debug)]
 pub(super) struct OperationReader {

@@ -3,6 +3,9 @@
 
 mod case;
 mod disk;
+mod injections;
+pub(crate) mod plan_file;
+mod problems;
 mod report;
 
 use std::time::Instant;
@@ -11,19 +14,20 @@ pub use self::case::TestCase;
 use self::disk::DiskWatch;
 pub use self::disk::Keep;
 pub use self::report::{CRASHED_STATUS, RunReport, TestReport, Verdict};
-use crate::runner::{self, ExecutedRun, Repetition, RunControl, TestConfig};
+use crate::config::TestConfig;
+use crate::runner::{self, ExecutedRun, Repetition, RunControl};
 use crate::store;
 
 /// The runs of one test command.
 #[derive(Clone, Debug)]
-pub struct TestPlan {
+pub struct TestSuite {
     pub cases: Vec<TestCase>,
     /// Whether runs that pass get a `run.html`, too.
     pub pages_for_passing_runs: bool,
     pub keep: Keep,
 }
 
-/// Receives progress callbacks while a plan runs. The methods are listed in the order in which they are
+/// Receives progress callbacks while a suite runs. The methods are listed in the order in which they are
 /// called.
 pub trait Observer {
     fn case_started(&mut self, _index: usize, _case: &TestCase) {}
@@ -43,7 +47,7 @@ pub trait Observer {
 
 impl Observer for () {}
 
-impl TestPlan {
+impl TestSuite {
     /// Executes the runs in order. A failure skips the remaining runs of its challenge, but not other
     /// challenges.
     pub fn run(&self, observer: &mut dyn Observer) -> TestReport {
@@ -74,7 +78,7 @@ impl TestPlan {
     fn run_one(&self, case: &TestCase, config: &TestConfig, observer: &mut dyn Observer) -> RunReport {
         observer.run_started(config);
         let started = Instant::now();
-        let control = RunControl { scenario: case.scenario.clone(), ..RunControl::default() };
+        let control = RunControl { plan: case.plan.clone(), ..RunControl::default() };
         let run = runner::execute(config, &control, &mut |fallback| observer.clock_decided(config, fallback));
         let mut report = RunReport::new(case, &run);
         let discarded = report.directory.take_if(|_| !self.keep.keeps(report.verdict));
