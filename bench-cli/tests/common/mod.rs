@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use bench_harness::results::Plots;
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{RunRecord, columns, csv_file};
 use tempfile::TempDir;
@@ -62,6 +63,15 @@ pub fn bench_cli() -> Command {
     Command::new(assert_cmd::cargo::cargo_bin!("bench-cli"))
 }
 
+/// Like [`bench_cli`] with `args`, but draws no plots, which would take longer than all else in a small run.
+pub fn without_plots<'a>(args: impl IntoIterator<Item = &'a str>) -> Command {
+    let mut args = args.into_iter().peekable();
+    let draws = args.peek().is_some_and(|name| ["sweep", "tune", "merge", "test"].contains(name));
+    let mut command = bench_cli();
+    command.args(args.next()).args(draws.then_some("--no-plots")).args(args);
+    command
+}
+
 /// Like [`bench_cli`], with the assertions of `assert_cmd`.
 pub fn assert_cli() -> assert_cmd::Command {
     bench_cli().into()
@@ -98,15 +108,20 @@ pub fn built_node() -> PathBuf {
 
 /// Runs bench-cli in `folder` and waits for it. `args` is split at white space.
 pub fn bench(folder: &Path, args: &str) -> Output {
-    bench_cli().args(args.split_whitespace()).current_dir(folder).output().unwrap()
+    without_plots(args.split_whitespace()).current_dir(folder).output().unwrap()
 }
 
 /// A temporary working directory for bench-cli.
-pub struct Place(pub TempDir);
+pub struct Place(pub TempDir, Plots);
 
 impl Place {
+    /// Creates a place whose commands draw no plots.
     pub fn new() -> Place {
-        Place(tempfile::tempdir().unwrap())
+        Place(tempfile::tempdir().unwrap(), Plots::Skipped)
+    }
+
+    pub fn with_plots() -> Place {
+        Place(tempfile::tempdir().unwrap(), Plots::Drawn)
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -114,8 +129,12 @@ impl Place {
     }
 
     pub fn bench(&self, args: &[&str]) -> Command {
-        let mut command = bench_cli();
-        command.current_dir(self.0.path()).env_remove("MAELSTROM").args(args);
+        let mut command =
+            if self.1 == Plots::Skipped { without_plots(args.iter().copied()) } else { bench_cli() };
+        if self.1 == Plots::Drawn {
+            command.args(args);
+        }
+        command.current_dir(self.0.path()).env_remove("MAELSTROM");
         command
     }
 
@@ -218,8 +237,7 @@ pub struct Started {
 
 pub fn start(args: &[&str]) -> Started {
     let folder = tempfile::tempdir().expect("a folder");
-    let child = bench_cli()
-        .args(args)
+    let child = without_plots(args.iter().copied())
         .current_dir(folder.path())
         .env_remove("MAELSTROM")
         .stdin(Stdio::null())
@@ -241,4 +259,32 @@ pub fn start_test(bin: &Path, flags: &[&str]) -> Started {
     let common: Vec<&str> =
         "test -w broadcast --rate 10 --latency 5 --recovery 1 --seed 1 --bin".split(' ').collect();
     start(&[&common[..], &[&bin], flags].concat())
+}
+
+/// Builds a search over two parameters of `relay.py`, with short runs.
+pub fn tune_relay(place: &Path, engine: &str, args: &[&str]) -> Command {
+    let mut tune = bench_cli();
+    tune.current_dir(place).args([
+        "tune",
+        "-w",
+        "echo",
+        "--no-plots",
+        "--engine",
+        engine,
+        "--out",
+        "out",
+        "--bin",
+    ]);
+    tune.arg(fixtures().join("nodes/workloads/relay.py"));
+    tune.args([
+        "--param",
+        "hops=1..=3",
+        "--param",
+        "pause=20ms,100ms,300ms",
+        "--node-args",
+        "{hops} {pause_ms}",
+    ]);
+    tune.args("--node-count 2 --rate 10 --time-limit 1s --latency 10ms --seed 1".split_whitespace());
+    tune.args(["--max-latency", "2s", "--repetitions", "2", "--keep", "failed"]).args(args);
+    tune
 }

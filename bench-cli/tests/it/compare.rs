@@ -48,7 +48,16 @@ fn each_sweep_is_compared_with_the_first() {
 fn swept(folder: &Path, name: &str, seed: u64, latency: &str) -> std::path::PathBuf {
     let out = folder.join(name);
     assert_cli()
-        .args(["sweep", "--engine", "simulated", "--strategy", "direct", "--batch-timeouts", "100,200,400"])
+        .args([
+            "sweep",
+            "--no-plots",
+            "--engine",
+            "simulated",
+            "--strategy",
+            "direct",
+            "--batch-timeouts",
+            "100,200,400",
+        ])
         .args(["--repetitions", "5", "--time-limit", "5s", "--latency", latency])
         .args(["--seed", &seed.to_string(), "--out"])
         .arg(&out)

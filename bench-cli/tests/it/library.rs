@@ -12,7 +12,7 @@ use bench_test::options::engine::EngineKind;
 use node::StrategyKind;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, example_node, fixture_node, fixtures, program, stderr, stdout};
+use crate::common::{Place, fixture_node, fixtures, program, stderr, stdout};
 
 #[test]
 fn a_project_that_only_tests_its_node_builds_few_crates_and_keeps_its_allocator() {
@@ -89,7 +89,7 @@ fn search_node_gives_the_command_that_fails() {
     if !has(Tool::Python) {
         return;
     }
-    let node = example_node("log.py");
+    let node = fixture_node("workloads/logs.py");
     bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --runs 3 -- cas").unwrap();
     let failure =
         bench_cli::search_node(&node, "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --runs 200")

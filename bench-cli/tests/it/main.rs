@@ -30,3 +30,4 @@ mod statistical;
 mod sweep;
 mod test;
 mod tune;
+mod tune_node;

@@ -15,6 +15,7 @@ fn parity_compares_every_strategy_of_two_sweeps() {
         assert_cli()
             .args([
                 "sweep",
+                "--no-plots",
                 "--engine",
                 "simulated",
                 "--strategy",

@@ -9,8 +9,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{self, Place, stderr, stdout};
 
 /// Settings under which a run takes a fraction of a second.
-const SMALL: &str =
-    "--engine simulated --node-count 2 --rate 20 --time-limit 2s --recovery 1s --latency 10ms --seed 1";
+const SMALL: &str = "--engine simulated --node-count 2 --rate 20 --time-limit 2s --recovery 1s --latency 10ms --seed 1 --no-plots";
 
 /// Creates `my node`, a broadcast node whose batch timeout is the shell expression `timeout`. It appends each
 /// timeout that it gets to `seen`.

@@ -72,7 +72,7 @@ fn status(answer: &str) -> u16 {
 
 /// Creates a folder with two sweeps: a simulated one, and one by the fake Maelstrom, whose runs have logs.
 fn served() -> Place {
-    let place = Place::new();
+    let place = Place::with_plots();
     let simulated =
         ["sweep", "--engine", "simulated", "--out", "all/virtual", "--batch-timeouts", "50,100,200"];
     let output =
@@ -137,7 +137,7 @@ fn sweeps_are_served_read_only_and_nothing_else_is() {
 
 #[test]
 fn a_running_sweep_shows_its_progress() {
-    let place = Place::new();
+    let place = Place::with_plots();
     fs::create_dir(place.path("all")).unwrap();
     let server = Server::start(&place.path("all"));
     assert!(server.get("/").contains("There is no sweep here yet"));
@@ -161,7 +161,7 @@ fn a_running_sweep_shows_its_progress() {
 
 #[test]
 fn an_address_or_folder_that_cannot_be_served_is_named() {
-    let place = Place::new();
+    let place = Place::with_plots();
     let serve = |args: &[&str]| {
         let output = place.bench(&[&["serve"], args].concat()).output().unwrap();
         (output.status.code(), stderr(&output))

@@ -13,7 +13,7 @@ use crate::common::{self, bench, bench_cli, stdout};
 fn tune(directory: &Path, args: &[&str]) -> Output {
     bench_cli()
         .current_dir(directory)
-        .args(["tune", "--engine", "simulated", "--strategy", "hub", "--out", "out"])
+        .args(["tune", "--no-plots", "--engine", "simulated", "--strategy", "hub", "--out", "out"])
         .args(["--node-count", "5", "--rate", "50", "--time-limit", "5s", "--latency", "20ms"])
         .args(args)
         .output()

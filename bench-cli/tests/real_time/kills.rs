@@ -16,7 +16,7 @@ fn start(directory: &TempDir, bin: &Path, faults: &str, args: &[&str]) -> Child 
     let flags =
         "--node-count 5 --time-limit 8 --recovery 3 --rate 50 --latency 10 --nemesis-interval 1 --seed 11";
     bench_cli()
-        .args(["test", "--real-time", "-w", "broadcast"])
+        .args(["test", "--no-plots", "--real-time", "-w", "broadcast"])
         .args(flags.split(' '))
         .args(["--nemesis", faults, "--bin"])
         .arg(bin)

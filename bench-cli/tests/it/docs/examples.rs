@@ -12,7 +12,7 @@ fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_
     }
     let place = Place::new();
     let mut go = Command::new("go");
-    go.args(["build", "-o", "node"]).arg(example_node("broadcast.go")).env("GOCACHE", place.path("cache"));
+    go.args(["build", "-o", "node"]).arg(example_node("broadcast.go"));
     let built = go.current_dir(&place.0).output().unwrap();
     assert!(built.status.success(), "{}", stderr(&built));
 
@@ -29,7 +29,7 @@ fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_
         if cfg!(not(simulated)) && flags.contains("--time-limit") {
             continue;
         }
-        let mut test = place.bench(&["test", "--bin", "./node", "--seed", "1", "--no-plots"]);
+        let mut test = place.bench(&["test", "--bin", "./node", "--seed", "1"]);
         test.args(flags.split(' ')).env_remove("BATCH_TIMEOUT_MS");
         let output = test.envs(variable.map(|ms| ("BATCH_TIMEOUT_MS", ms))).output().unwrap();
         let printed = stdout(&output);

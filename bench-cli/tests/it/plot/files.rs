@@ -7,7 +7,7 @@ use crate::common::{Place, stderr, stdout};
 
 #[test]
 fn plotting_another_csv_keeps_the_files_of_the_sweep() {
-    let place = Place::new();
+    let place = Place::with_plots();
     assert!(place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"]).status().unwrap().success());
     let text = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
     let files = || {
@@ -40,7 +40,7 @@ fn plotting_another_csv_keeps_the_files_of_the_sweep() {
 
 #[test]
 fn a_plot_overwrites_only_plots_and_checks_that_first() {
-    let place = Place::new();
+    let place = Place::with_plots();
     assert!(place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"]).status().unwrap().success());
     fs::write(place.path("notes.svg"), "remember the milk\n").unwrap();
     fs::create_dir(place.path("folder.png")).unwrap();
@@ -66,7 +66,7 @@ fn a_plot_overwrites_only_plots_and_checks_that_first() {
 
 #[test]
 fn plot_reproduces_the_plots_of_the_sweep() {
-    let place = Place::new();
+    let place = Place::with_plots();
     assert!(
         place.sweep(&["--batch-timeouts", "50,200,800", "--repetitions", "2"]).status().unwrap().success()
     );
@@ -84,7 +84,7 @@ fn plot_reproduces_the_plots_of_the_sweep() {
 
 #[test]
 fn figures_for_a_paper_have_their_width_and_legible_text() {
-    let place = Place::new();
+    let place = Place::with_plots();
     assert!(
         place.sweep(&["--batch-timeouts", "50,200,800", "--repetitions", "2"]).status().unwrap().success()
     );
@@ -127,7 +127,7 @@ fn figures_for_a_paper_have_their_width_and_legible_text() {
 
 #[test]
 fn plot_draws_a_single_named_plot_and_refuses_flags_that_do_not_apply() {
-    let place = Place::new();
+    let place = Place::with_plots();
     assert!(place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "2"]).status().unwrap().success());
     for name in ["latency-fit", "msgs-per-op", "frontier"] {
         // --picture is the former name of --plot.
@@ -152,7 +152,7 @@ fn plot_draws_a_single_named_plot_and_refuses_flags_that_do_not_apply() {
 
 #[test]
 fn a_torn_last_row_is_left_out_with_a_warning() {
-    let place = Place::new();
+    let place = Place::with_plots();
     assert!(
         place.sweep(&["--batch-timeouts", "50,200,800", "--repetitions", "2"]).status().unwrap().success()
     );

@@ -16,13 +16,7 @@ fn go_node(folder: &Path) -> Option<PathBuf> {
     has(Tool::Go).then(|| {
         let mut build = Command::new("go");
         build.args(["build", "-o", "ids"]).arg(fixture_node("workloads/ids.go")).current_dir(folder);
-        assert!(
-            build
-                .env("GOCACHE", Path::new(env!("CARGO_TARGET_TMPDIR")).join("go"))
-                .status()
-                .unwrap()
-                .success()
-        );
+        assert!(build.status().unwrap().success());
         folder.join("ids")
     })
 }

@@ -4,11 +4,11 @@
 use std::path::Path;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, example_node, fixture_node};
+use crate::common::{example_node, fixture_node, without_plots};
 
 /// Runs bench-cli in `folder`. Returns its stdout and stderr together, and its exit status.
 pub(super) fn run(words: &[&str], folder: &Path) -> (String, i32) {
-    let output = bench_cli().args(words).current_dir(folder).output().unwrap();
+    let output = without_plots(words.iter().copied()).current_dir(folder).output().unwrap();
     let text = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
     (text.concat(), output.status.code().unwrap())
 }
@@ -41,7 +41,7 @@ fn an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
     let folder = tempfile::tempdir().unwrap();
     let (text, status) = soak(
         &example_node("log.py"),
-        "-w kafka --node-count 2 --rate 20 --time-limit 1 --runs 200",
+        "-w kafka --node-count 2 --rate 20 --time-limit 1 --seed 6 --runs 200",
         folder.path(),
     );
     assert_eq!(status, 1, "{text}");
@@ -83,8 +83,11 @@ fn a_search_without_a_failure_says_what_was_tried() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let (text, status) =
-        soak(&example_node("log.py"), "-w kafka --rate 20 --time-limit 1 --runs 12 -- cas", folder.path());
+    let (text, status) = soak(
+        &fixture_node("workloads/logs.py"),
+        "-w kafka --rate 20 --time-limit 1 --runs 12 -- cas",
+        folder.path(),
+    );
     assert_eq!(status, 0, "{text}");
     assert!(text.contains("12 runs passed in ") && text.contains("with no faults (add"), "{text}");
     assert!(!folder.path().join("store").exists());

@@ -20,7 +20,7 @@ fn alone() -> (TempDir, PathBuf) {
 fn sweeps(engine: &[&str]) {
     let (folder, copy) = alone();
     let mut command = Command::new(&copy);
-    command.args(["sweep", "--out", "out", "--batch-timeouts", "50", "--repetitions", "1"]);
+    command.args(["sweep", "--no-plots", "--out", "out", "--batch-timeouts", "50", "--repetitions", "1"]);
     command
         .args("--node-count 3 --time-limit 1s --recovery 1s --strategy tree --engine".split(' '))
         .args(engine);

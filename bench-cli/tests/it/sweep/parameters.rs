@@ -26,7 +26,8 @@ fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     }
     let place = Place::new();
     let sweep = |fanout: &str, period: &str| {
-        let mut sweep = gossip(&place, &["--repetitions", "2", "--jobs", "8"]);
+        // The runs are too short to show that each parameter has an effect.
+        let mut sweep = gossip(&place, &["--repetitions", "2", "--jobs", "8", "--skip-preflight"]);
         sweep.args(["--param", fanout, "--param", period, "--node-args", "{fanout} {period_ms} 500"]);
         sweep
     };

@@ -44,7 +44,7 @@ fn a_sweep_without_sweep_toml_opens_and_resumes() {
     // The last two runs are missing.
     let resume = |more: &[&str]| {
         bench_cli()
-            .args(["sweep", "--engine", "simulated", "--out", "out", "--repetitions", "1"])
+            .args(["sweep", "--no-plots", "--engine", "simulated", "--out", "out", "--repetitions", "1"])
             .args(["--strategy", "tree", "--batch-timeouts", TIMEOUTS])
             .args(more)
             .current_dir(place.0.path())
@@ -81,7 +81,16 @@ fn a_sweep_with_an_older_sweep_toml_opens_and_resumes() {
     let confirm = "confirm out --max-latency 5s --repetitions 1 --engine simulated";
     assert!(done(&bench(place.0.path(), confirm)).contains("confirmed"));
     let resumed = bench_cli()
-        .args(["sweep", "--spec", "out", "--out", "out", "--batch-timeouts", "100,200,300,400,800"])
+        .args([
+            "sweep",
+            "--no-plots",
+            "--spec",
+            "out",
+            "--out",
+            "out",
+            "--batch-timeouts",
+            "100,200,300,400,800",
+        ])
         .current_dir(place.0.path())
         .output()
         .unwrap();
@@ -194,7 +203,7 @@ fn a_sweep_saved_by_a_spreadsheet_is_resumed() {
     let saved = text.replace(',', ";").replace(";true;", ";TRUE;");
     fs::write(&csv, saved.trim_end()).unwrap();
     let output = bench_cli()
-        .args(["sweep", "--spec", "out", "--out", "out", "--repetitions", "3"])
+        .args(["sweep", "--no-plots", "--spec", "out", "--out", "out", "--repetitions", "3"])
         .current_dir(place.0.path())
         .output()
         .unwrap();

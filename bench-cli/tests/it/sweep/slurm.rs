@@ -20,7 +20,7 @@ use crate::common::{bench_cli, fixtures, program, records, stderr, stdout};
 /// Returns the arguments of a sweep of four runs. It uses `echo`, which has no 10 s recovery period.
 fn sweep(flags: &str) -> Vec<String> {
     let node = fixtures().join("nodes/workloads/relay.py").display().to_string();
-    let line = "sweep --engine embedded -w echo --batch-timeouts 50,100 --repetitions 2 --node-count 3 \
+    let line = "sweep --no-plots --engine embedded -w echo --batch-timeouts 50,100 --repetitions 2 --node-count 3 \
                 --time-limit 4s --latency 20 --jobs 1 --out out --on slurm --shards 2 --bin";
     let line = line.split_whitespace().map(str::to_owned);
     line.chain([node]).chain(flags.split_whitespace().map(str::to_owned)).collect()

@@ -62,7 +62,7 @@ fn start(case: &str) -> (Child, TempDir) {
     let child = bench_cli()
         .args(arguments(case, directory.path()))
         // These runs have few operations, so not every seed triggers the misbehaviour.
-        .args(["--seed", "2"])
+        .args(["--seed", "2", "--no-plots"])
         .current_dir(directory.path())
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
