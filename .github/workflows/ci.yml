@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup update --no-self-update stable
       # The tests need root for their private Slurm, and for mount and PID namespaces.
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run
@@ -30,7 +30,7 @@ jobs:
     runs-on: macos-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup update --no-self-update stable
       - run: >-
           cargo test --locked --workspace --lib --bins --test it --
