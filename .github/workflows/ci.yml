@@ -13,7 +13,18 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # Lints, documentation and all tests.
+  # The toolchain is pinned, since each new clippy or rustdoc has new warnings.
+  lint:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    env:
+      RUSTUP_TOOLCHAIN: 1.95.0
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal --component clippy,rustfmt
+      - run: make lint doc
+
+  # All tests, with the latest Rust.
   linux:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -21,7 +32,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup update --no-self-update stable
       # The tests need root for their private Slurm, and for mount and PID namespaces.
-      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" SKIP_LINTS=1 .ci/run
 
   # Tests that need Linux (/proc, Slurm) are left out by cfg(linux). The tests in real_time measure
   # timers, for which shared macOS machines are too busy. They are also too busy for the skipped modules, which start
