@@ -60,11 +60,10 @@ fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
     if !has(Tool::Python) {
         return;
     }
-    let folder = fs::read_dir(fixtures().join("nodes")).expect("the nodes");
-    let mut there: Vec<String> = folder
-        .map(|entry| entry.expect("an entry"))
-        .filter(|entry| entry.path().is_file())
-        .map(|entry| entry.file_name().into_string().expect("UTF-8"))
+    let mut there: Vec<String> = bench_test::listing::paths(&fixtures().join("nodes"))
+        .iter()
+        .filter(|path| path.is_file())
+        .map(|path| path.file_name().expect("a name").to_string_lossy().into_owned())
         .collect();
     there.sort();
     assert_eq!(there, NODES.map(|(name, ..)| name));

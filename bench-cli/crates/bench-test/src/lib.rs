@@ -34,6 +34,8 @@ pub mod challenge;
 mod compat;
 pub mod explain;
 mod library;
+#[doc(hidden)]
+pub mod listing;
 pub mod options;
 pub mod output;
 pub mod page;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use bench_report::index;
+use bench_test::listing::is_file_manager_metadata;
 use bench_test::page::FILE;
 
 /// The content type of HTML pages.
@@ -65,7 +66,7 @@ pub(super) fn listing(root: &Path, folder: &Path, url_path: &str) -> io::Result<
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if !name.starts_with('.') {
+        if !name.starts_with('.') && !is_file_manager_metadata(&entry.file_name()) {
             names.push(if entry.path().is_dir() { name + "/" } else { name });
         }
     }

@@ -19,8 +19,9 @@ const WORKLOADS: [&str; 2] = ["txn-list-append", "txn-rw-register"];
 const IMPLIED_TYPES: [&str; 2] = ["txn-list-append/late", "txn-list-append/uncommitted"];
 
 fn recorded() -> Vec<PathBuf> {
-    let folders = WORKLOADS.map(|workload| fs::read_dir(common::recorded().join(workload)).expect("runs"));
-    folders.into_iter().flatten().map(|run| run.expect("a run").path()).collect()
+    let runs = WORKLOADS.map(|workload| bench_test::listing::paths(&common::recorded().join(workload)));
+    assert!(runs.iter().all(|runs| !runs.is_empty()), "a workload has no recorded runs");
+    runs.concat()
 }
 
 /// Parses the settings from the recorded command line.

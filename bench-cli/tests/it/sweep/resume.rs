@@ -33,6 +33,18 @@ fn an_earlier_sweep_is_replaced_only_by_force() {
 }
 
 #[test]
+fn files_of_file_managers_do_not_keep_a_sweep_from_being_replaced() {
+    let place = Place::new();
+    fs::create_dir_all(place.path("out/runs/empty")).unwrap();
+    for name in [".DS_Store", "runs/.DS_Store", "runs/._empty", "runs/empty/Thumbs.db"] {
+        fs::write(place.path("out").join(name), "").unwrap();
+    }
+    let flags = "--engine simulated --batch-timeouts 50 --repetitions 1 --node-count 3 --time-limit 1s";
+    let output = bench(place.0.path(), &format!("sweep {flags} --out out --force"));
+    assert!(output.status.success(), "{}", stderr(&output));
+}
+
+#[test]
 fn a_stopped_sweep_is_resumed() {
     let place = Place::new();
     let args = ["--batch-timeouts", "50,200", "--repetitions", "2"];

@@ -11,6 +11,7 @@ use bench_harness::history::History;
 use bench_harness::settings::WorkloadKind;
 use bench_harness::{edn, history};
 
+use crate::listing;
 use crate::runner::METRICS_FILE;
 use crate::store::abort::AbortReason;
 use crate::store::maelstrom_log::reported_crash;
@@ -118,10 +119,7 @@ fn folder_of_run(folder: &Path) -> PathBuf {
         return run;
     }
     // A store that was copied may have lost its `latest` links, so search its folders for the newest run.
-    let folders = |folder: &Path| {
-        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-        entries.map(|entry| entry.path()).filter(|path| path.is_dir()).collect::<Vec<_>>()
-    };
+    let folders = |folder: &Path| listing::paths(folder).into_iter().filter(|path| path.is_dir());
     let workloads = [folder.join("store"), folder.to_owned()].into_iter().flat_map(|store| folders(&store));
     let runs = workloads.flat_map(|workload| folders(&workload)).filter(has_history);
     // Folders are named by their start time.
@@ -155,10 +153,24 @@ fn crash(folder: &Path) -> Option<String> {
 
 /// Derives the node names from the file names in the log folder, if it exists.
 fn nodes(logs: &Path) -> Vec<String> {
-    let files = fs::read_dir(logs).into_iter().flatten().flatten();
+    let files = listing::paths(logs).into_iter();
     let mut names: Vec<String> =
-        files.filter_map(|file| Some(file.path().file_stem()?.to_str()?.to_owned())).collect();
+        files.filter_map(|file| Some(file.file_stem()?.to_str()?.to_owned())).collect();
     // Sort by length first, so that n10 comes after n9.
     names.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
     names
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_of_finder_is_not_the_log_of_a_node() {
+        let logs = tempfile::tempdir().unwrap();
+        for name in ["n10.log", "n9.log", "._n9.log", ".DS_Store"] {
+            fs::write(logs.path().join(name), "").unwrap();
+        }
+        assert_eq!(nodes(logs.path()), ["n9", "n10"]);
+    }
 }

@@ -8,7 +8,7 @@ use std::{fs, io};
 use anyhow::{Context as _, ensure};
 use bench_harness::plural::count;
 use bench_test::options::engine::EngineKind;
-use bench_test::text;
+use bench_test::{listing, text};
 use serde::de::DeserializeOwned;
 
 use super::extension::{self, EXTENSION_FILE};
@@ -159,9 +159,9 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
     Ok(())
 }
 
-/// Lists the entries of a folder. Empty if the folder is missing or unreadable.
+/// Lists the entries of a folder, except `.DS_Store` and the like. Empty if the folder is missing or unreadable.
 pub fn files_in(folder: &Path) -> Vec<PathBuf> {
-    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+    listing::paths(folder)
 }
 
 /// Lists the files that replacing the sweep in `folder` would destroy, but that no sweep wrote.
