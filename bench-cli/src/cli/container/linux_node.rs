@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use bench_test::options::shell;
 use bench_test::process::executable;
 
-use super::{go, relative};
+use super::cargo::CargoBuild;
+use super::go::GoBuild;
+use super::relative;
 
 /// The interpreters in the image, all in `/usr/bin`. Keep this in step with `dist/Containerfile`.
 const INTERPRETERS: [&str; 4] = ["python3", "python", "node", "ruby"];
@@ -26,8 +28,7 @@ pub(super) struct LinuxNode {
 #[derive(Debug, PartialEq)]
 pub(super) enum Build {
     None,
-    /// A shell command for the host.
-    Command(String),
+    Go(GoBuild),
     /// `cargo build` in a container, since the host has no linker for Linux.
     Cargo {
         root: PathBuf,
@@ -52,7 +53,7 @@ impl LinuxNode {
         let is_installed =
             !path.starts_with(here) && bin.parent().is_some_and(|folder| folder.ends_with("bin"));
         let rebuilt = here.join(format!("{name}-linux"));
-        let go_build = go::build_command(&content, &rebuilt, here);
+        let go_build = GoBuild::new(&content, &path, &rebuilt, here);
         if let Some(interpreter) = interpreter(&name).filter(|_| is_installed && go_build.is_none()) {
             return in_image(format!("/usr/bin/{interpreter}"));
         }
@@ -65,35 +66,14 @@ impl LinuxNode {
             };
         }
         let bin = relative(&rebuilt, here);
-        match go_build {
-            Some(command) => LinuxNode { bin, folder: None, build: Build::Command(command) },
-            None => LinuxNode::from_cargo(&path, here).unwrap_or_else(|| {
-                let step = format!("build the node for Linux, as {}", shell::path(&bin));
-                LinuxNode { bin, folder: None, build: Build::ByHand(step) }
-            }),
+        if let Some(build) = go_build {
+            return LinuxNode { bin, folder: None, build: Build::Go(build) };
         }
-    }
-
-    /// Recognises `ROOT/target/PROFILE/NAME` and `ROOT/target/PROFILE/examples/NAME`.
-    fn from_cargo(path: &Path, here: &Path) -> Option<LinuxNode> {
-        let target = path.ancestors().find(|folder| folder.ends_with("target"))?;
-        let root = target.parent().filter(|root| root.join("Cargo.toml").exists())?;
-        let built = path.strip_prefix(target).ok()?;
-        let (profile, kind, name) = match built.to_str()?.split('/').collect::<Vec<_>>()[..] {
-            [profile, name] => (profile, "--bin", name),
-            [profile, "examples", name] => (profile, "--example", name),
-            _ => return None,
-        };
-        // A folder of its own keeps the build for the host.
-        let linux = relative(&target.join("linux"), here);
-        let arguments = format!(
-            "--manifest-path {} --target-dir {} --workspace {}",
-            shell::path(&relative(&root.join("Cargo.toml"), here)),
-            shell::path(&linux),
-            shell::join(&["--profile", if profile == "debug" { "dev" } else { profile }, kind, name])
-        );
-        let build = Build::Cargo { root: root.to_owned(), arguments };
-        Some(LinuxNode { bin: linux.join(built), folder: Some(root.to_owned()), build })
+        if let Some(CargoBuild { root, arguments, bin }) = CargoBuild::new(&path, here) {
+            return LinuxNode { bin, folder: Some(root.clone()), build: Build::Cargo { root, arguments } };
+        }
+        let step = format!("build the node for Linux, as {}", shell::path(&bin));
+        LinuxNode { bin, folder: None, build: Build::ByHand(step) }
     }
 }
 
@@ -142,7 +122,9 @@ mod tests {
     #[test]
     fn an_executable_is_built_again_or_found_in_the_image() {
         let go = [MACH_O, b"\xff Go buildinf:path\tm\n"].concat();
-        let go_build = || Build::Command("GOOS=linux go build -o ./node-linux m".to_owned());
+        let command = "GOOS=linux go build -o ./node-linux m";
+        let go_build =
+            || Build::Go(GoBuild { command: command.to_owned(), cgo_root: None, checks: Vec::new() });
         let by_hand = Build::ByHand("build the node for Linux, as ./node-linux".to_owned());
         for (bin, content, expected, build) in [
             ("node", &go[..], "./node-linux", go_build()),

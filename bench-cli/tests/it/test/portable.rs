@@ -47,6 +47,39 @@ fn the_container_command_builds_a_go_node_for_linux_and_runs_the_same_test() {
 }
 
 #[test]
+fn the_container_command_builds_the_same_files_with_the_same_flags() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = Place::new();
+    for (name, text) in [
+        ("main.go", "func main() { print(message{}.Src, mode) }"),
+        ("types.go", "type message struct{ Src string }\nvar mode = \"default\""),
+        ("other.go", "func main() {}"),
+        ("main_test.go", "var _ = message{}"),
+    ] {
+        fs::write(place.path(name), format!("package main\n{text}\n")).unwrap();
+    }
+    let shell = |script: &str| {
+        let output = Command::new("sh").args(["-c", script]).current_dir(&place.0).output().unwrap();
+        assert!(output.status.success(), "{script}: {}", stderr(&output));
+        output
+    };
+    shell(
+        "go build -o node -tags raft,b -gcflags '-N -l' -ldflags \"-s -X 'main.mode=a b'\" main.go types.go",
+    );
+    let said = stdout(&bench(place.0.path(), "doctor -w echo --bin ./node"));
+    let command = said.lines().find(|line| line.contains(" run --rm ")).unwrap_or_else(|| panic!("{said}"));
+    shell(&format!("make() {{ :; }}; docker() {{ :; }}; podman() {{ :; }}; {command}"));
+
+    let flags = |name: &str| stdout(&shell(&format!("go version -m {name} | grep 'build.-'")));
+    assert_eq!(flags("node-linux"), flags("node"));
+    if cfg!(target_os = "linux") {
+        assert_eq!(stderr(&shell("./node-linux")), "a b");
+    }
+}
+
+#[test]
 fn real_time_that_was_asked_for_and_quiet_output_get_no_container_command() {
     let place = Place::new();
     for flag in ["--real-time", "-q", "--format json"] {
