@@ -1,5 +1,8 @@
 //! A reimplementation of Maelstrom's test run: network, clients, nemesis, services, workloads and checkers.
 //!
+//! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
+//! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.
+//!
 //! [`run::Run`] is the whole run as one state machine. Its *driver* passes in the time and the nodes'
 //! messages, and polls for deliveries and the next deadline. `bench-test` drives it with child processes, in
 //! real or simulated time. `bench-sweep`'s in-process engine drives it with the bundled node's state

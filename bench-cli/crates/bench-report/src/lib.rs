@@ -1,5 +1,8 @@
 //! Reports and plots of a sweep.
 //!
+//! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
+//! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.
+//!
 //! Run records go in and text comes out. Only [`plot`] reads or writes files.
 //!
 //! | module | output |

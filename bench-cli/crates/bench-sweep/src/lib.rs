@@ -1,5 +1,8 @@
 //! Sweeps: many runs of a node over a grid of parameters, recorded and analysed.
 //!
+//! This crate is internal to bench-cli; depend on `bench-cli` or `bench-test` instead. Its present public items
+//! keep working. New items are private or `#[doc(hidden)]`, and may change in any release.
+//!
 //! - [`spec`] describes a sweep and expands it into runs.
 //! - [`preflight`] checks the node, Maelstrom and the machine before a sweep starts.
 //! - [`engine`] executes one run; [`supervise`] enforces the deadline of its child process.
