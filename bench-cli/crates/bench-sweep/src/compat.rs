@@ -5,6 +5,7 @@ use bench_test::options::shell;
 use crate::analysis::Metric;
 use crate::analysis::advice::Assessed;
 use crate::analysis::parity::Tolerance;
+use crate::record::Outcome;
 use crate::spec::file::SpecFile;
 use crate::spec::template::ArgsTemplate;
 use crate::spec::{Grid, Limits, SweepSpec};
@@ -14,6 +15,14 @@ impl Assessed {
     #[deprecated(note = "use `configuration`")]
     pub fn setting(&self) -> String {
         self.configuration()
+    }
+}
+
+impl Outcome {
+    /// Appends `detail` to the reason.
+    #[doc(hidden)]
+    pub fn explained(self, detail: &str) -> Outcome {
+        self.with_detail(detail)
     }
 }
 

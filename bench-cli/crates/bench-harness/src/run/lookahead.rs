@@ -74,7 +74,8 @@ impl<P: Payload> Run<P> {
             *earliest = at.min(*earliest);
         };
         let (count, mut turn, mut at) = (self.threads.len(), self.next_thread, now);
-        // The forecast serves until the next operation, and is of use for one latency beyond that.
+        // The next operation discards this forecast, and no node runs more than one latency ahead. So stop one
+        // latency after that operation.
         let mut end = Time::NEVER;
         while at <= end {
             match generator.step(at, true, true) {

@@ -280,7 +280,7 @@ impl Outcome {
     }
 
     /// Appends `detail` to the reason.
-    pub fn explained(mut self, detail: &str) -> Outcome {
+    pub(crate) fn with_detail(mut self, detail: &str) -> Outcome {
         if !self.reason.is_empty() {
             self.reason.push_str("; ");
         }

@@ -118,9 +118,9 @@ struct Running {
 struct Register {
     /// The running operations. Each keeps its index, or *slot*, until it completes.
     running: Vec<Option<Running>>,
-    /// The distinct effects of the operations whose outcome is unknown. `unanswered` holds the number of such
-    /// operations for each effect.
+    /// The distinct actions, such as "write 3", of the operations whose outcome is unknown.
     kinds: Vec<RegisterAction>,
+    /// How many operations with an unknown outcome have each action in `kinds`.
     unanswered: Counts,
     states: Vec<RegisterState>,
     /// The states still to explore for the current completion, indexed by how many unanswered operations they

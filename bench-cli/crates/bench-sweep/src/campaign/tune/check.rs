@@ -98,7 +98,7 @@ impl Tuner<'_> {
     fn check_folder(&self, sweep: &SweepSpec) -> anyhow::Result<PathBuf> {
         let mut number = 1;
         loop {
-            let directory = self.numbered_check(number);
+            let directory = self.directory_of_check(number);
             let Some(mut there) = folder::spec_in(&directory)? else { return Ok(directory) };
             (there.grid.repetitions, there.limits) = (sweep.grid.repetitions, sweep.limits.clone());
             there.axis.clone_from(&sweep.axis);
@@ -112,7 +112,7 @@ impl Tuner<'_> {
     /// Lists the existing `check-N` folders.
     pub(super) fn earlier_checks(&self) -> anyhow::Result<Vec<PathBuf>> {
         let mut checks = Vec::new();
-        for directory in (1..).map(|number| self.numbered_check(number)) {
+        for directory in (1..).map(|number| self.directory_of_check(number)) {
             if folder::spec_in(&directory)?.is_none() {
                 break;
             }
@@ -121,7 +121,7 @@ impl Tuner<'_> {
         Ok(checks)
     }
 
-    fn numbered_check(&self, number: u32) -> PathBuf {
+    fn directory_of_check(&self, number: u32) -> PathBuf {
         self.options.directory.join(folder_name(number))
     }
 }

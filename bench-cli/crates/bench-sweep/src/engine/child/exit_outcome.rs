@@ -122,7 +122,7 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
     match results::read(&results, settings.workload) {
         // If a checker throws an exception, Maelstrom may write a results file that is not valid EDN.
         Err(error) if expected == Validity::Unknown && results.exists() => {
-            explained(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
+            add_explanation(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
         }
         Err(error) => Outcome::failed(Status::Unreadable, error.to_string()),
         Ok(figures) if figures.validity != expected => Outcome::failed(
@@ -143,14 +143,14 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
                 figures.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
             }
             let missed = || Some(checker::missed_by_final_reads(files.history()?));
-            explained(Outcome::of(figures, settings.recovery, missed), files, settings)
+            add_explanation(Outcome::of(figures, settings.recovery, missed), files, settings)
         }
     }
 }
 
 /// Adds an explanation from the run's history to a failed outcome. In order of preference, the explanation is
 /// the missing values, the checker's note or first anomaly, or the unanswered requests.
-fn explained(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
+fn add_explanation(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
     if outcome.status() == Status::Ok {
         return outcome;
     }
@@ -162,7 +162,7 @@ fn explained(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome
         undecided.or_else(|| report.stories.into_iter().next().map(|story| story.headline))
     };
     let detail = missing.or_else(found).unwrap_or_else(|| unanswered(history).join("; "));
-    if detail.is_empty() { outcome } else { outcome.explained(&detail) }
+    if detail.is_empty() { outcome } else { outcome.with_detail(&detail) }
 }
 
 /// Computes the distribution of stable latencies, for an ok run of a set workload that has a history.

@@ -67,7 +67,7 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
         return EngineResult { distribution, ..outcome.into() };
     }
     match checker::missing_values(history, settings.client_count(), settings.node_count) {
-        Some(missing) => outcome.explained(&missing).into(),
+        Some(missing) => outcome.with_detail(&missing).into(),
         None => outcome.into(),
     }
 }
