@@ -149,7 +149,7 @@ fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
   1    A test failed
   2    A test had an :unknown validity
   130  Interrupted
-  253  bench-cli could not continue, and no node caused it (not in Maelstrom)
+  253  bench-cli could not continue, or a node flooded its output (not in Maelstrom)
   254  Invalid arguments
   255  A node crashed or could not be started")]
 pub struct TestArgs {
