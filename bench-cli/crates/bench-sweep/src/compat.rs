@@ -20,6 +20,14 @@ impl Assessed {
     }
 }
 
+impl Outcome {
+    /// Appends `detail` to the reason.
+    #[doc(hidden)]
+    pub fn explained(self, detail: &str) -> Outcome {
+        self.with_detail(detail)
+    }
+}
+
 impl Tolerance {
     #[doc(hidden)]
     #[deprecated(note = "use `SIMULATED_TIME`")]

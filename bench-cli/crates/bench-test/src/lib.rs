@@ -17,7 +17,7 @@
 //!
 //! A module imports only from the layers listed before its own.
 //!
-//! 1. [`text`], [`spacing`], [`parallel`], [`signals`], [`system`] (what differs between Linux and macOS),
+//! 1. [`text`], [`listing`], [`spacing`], [`parallel`], [`signals`], [`system`] (what differs between Linux and macOS),
 //!    [`output`] (terminal, tables and HTML), [`wire`] (messages as lines of JSON), [`stack_trace`]
 //! 2. [`options`] (the table of settings), [`output_tail`] (a node's last lines)
 //! 3. [`config`] (what one run is to do), [`program`] (why a file does not start)
@@ -39,6 +39,8 @@ pub mod error;
 pub mod explain;
 pub mod flags;
 mod library;
+#[doc(hidden)]
+pub mod listing;
 pub mod options;
 pub mod output;
 pub mod output_tail;
