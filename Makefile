@@ -107,12 +107,19 @@ tables: ## Interrupt sweeps and run misbehaving nodes, for the two tables in res
 .PHONY: results
 results: reference records parity kills kafka tuned tables ## Measure everything in results again
 
+# A clean build is a fifth faster without incremental compilation. To edit and test in turn, export CARGO_INCREMENTAL=1.
+TEST := CARGO_INCREMENTAL=$(or $(CARGO_INCREMENTAL),0) $(CARGO) test --locked --workspace
+# More flags of cargo for the tests of simtime against the kernel. `.ci/run` makes an ordinary user run them.
+SIMTIME_FLAGS ?=
+
+# Many tests sleep, so each core gets several.
 .PHONY: test
 test: ## Run all tests but the slow statistical ones
-	$(CARGO) test --locked --workspace --no-run
-	$(CARGO) test --locked --workspace --lib --examples --test api --test it -- --test-threads=4
-	$(CARGO) test --locked --workspace --test buffer --test kernel --test stalls --test waits --test real_time
-	$(CARGO) test --locked --workspace --doc
+	$(TEST) --no-run
+	$(TEST) --lib --examples --test api --test it -- --test-threads=6
+	$(TEST) $(SIMTIME_FLAGS) --test buffer --test kernel --test stalls --test waits -- --test-threads=4
+	$(TEST) --test real_time -- --test-threads=4
+	$(TEST) --doc
 
 .PHONY: test-aarch64
 test-aarch64: ## Test simulated time on aarch64, in qemu (needs what bench-cli/tests/aarch64/run.sh lists)

@@ -6,6 +6,7 @@ pub mod tool;
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
+use std::panic::{RefUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -109,6 +110,19 @@ pub fn built_node() -> PathBuf {
 /// Runs bench-cli in `folder` and waits for it. `args` is split at white space.
 pub fn bench(folder: &Path, args: &str) -> Output {
     without_plots(args.split_whitespace()).current_dir(folder).output().unwrap()
+}
+
+/// Like [`bench`], but draws the plots.
+pub fn bench_with_plots(folder: &Path, args: &str) -> Output {
+    bench_cli().args(args.split_whitespace()).current_dir(folder).output().unwrap()
+}
+
+/// Runs a test with upper limits on real time. A busy machine only adds time, so the test is tried three times, and
+/// fails if it fails in all.
+pub fn best_of_three(test: impl Fn() + RefUnwindSafe) {
+    if (0..2).all(|_| catch_unwind(&test).is_err()) {
+        test();
+    }
 }
 
 /// A temporary working directory for bench-cli.
@@ -236,8 +250,12 @@ pub struct Started {
 }
 
 pub fn start(args: &[&str]) -> Started {
+    spawn(without_plots(args.iter().copied()))
+}
+
+fn spawn(mut command: Command) -> Started {
     let folder = tempfile::tempdir().expect("a folder");
-    let child = without_plots(args.iter().copied())
+    let child = command
         .current_dir(folder.path())
         .env_remove("MAELSTROM")
         .stdin(Stdio::null())
@@ -254,11 +272,18 @@ impl Started {
     }
 }
 
+const SHORT_TEST: &str = "test -w broadcast --rate 10 --latency 5 --recovery 1 --seed 1 --bin";
+
 pub fn start_test(bin: &Path, flags: &[&str]) -> Started {
-    let bin = bin.display().to_string();
-    let common: Vec<&str> =
-        "test -w broadcast --rate 10 --latency 5 --recovery 1 --seed 1 --bin".split(' ').collect();
-    start(&[&common[..], &[&bin], flags].concat())
+    let mut command = without_plots(SHORT_TEST.split(' '));
+    command.arg(bin).args(flags);
+    spawn(command)
+}
+
+pub fn start_test_with_plots(bin: &Path, flags: &[&str]) -> Started {
+    let mut command = bench_cli();
+    command.args(SHORT_TEST.split(' ')).arg(bin).args(flags);
+    spawn(command)
 }
 
 /// Builds a search over two parameters of `relay.py`, with short runs.

@@ -11,9 +11,13 @@ use node::StrategyKind;
 use crate::common::{self, bench, bench_cli, stdout};
 
 fn tune(directory: &Path, args: &[&str]) -> Output {
+    tune_with_plots(directory, &[args, &["--no-plots"]].concat())
+}
+
+fn tune_with_plots(directory: &Path, args: &[&str]) -> Output {
     bench_cli()
         .current_dir(directory)
-        .args(["tune", "--no-plots", "--engine", "simulated", "--strategy", "hub", "--out", "out"])
+        .args(["tune", "--engine", "simulated", "--strategy", "hub", "--out", "out"])
         .args(["--node-count", "5", "--rate", "50", "--time-limit", "5s", "--latency", "20ms"])
         .args(args)
         .output()
@@ -117,7 +121,8 @@ fn a_budget_ends_the_search_and_a_larger_one_resumes_it() {
 fn an_earlier_search_is_replaced_only_by_force() {
     let place = tempfile::tempdir().unwrap();
     let within = |limit: &str, args: &[&str]| {
-        let output = tune(place.path(), &[&["--max-latency", limit, "--repetitions", "4"], args].concat());
+        let output =
+            tune_with_plots(place.path(), &[&["--max-latency", limit, "--repetitions", "4"], args].concat());
         assert!(output.status.success(), "{}{}", stdout(&output), common::stderr(&output));
         let out = place.path().join("out");
         (common::timeless(&out), common::timeless(&out.join("check-1")))

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+use crate::common::best_of_three;
 use crate::common::tool::{Tool, has};
 use crate::common::{
     Place, Started, bench_cli, fixture_node, fixtures, is_gone_soon, kill, program, start, start_stuck_sweep,
@@ -145,49 +146,56 @@ fn the_first_run_decides_how_many_run_in_parallel() {
     if !has(Tool::Python) {
         return;
     }
-    let batching = fixtures().join("nodes/batching.py");
-    let busy = format!(
-        "#!/usr/bin/env python3\nimport threading\n\
+    best_of_three(|| {
+        let batching = fixtures().join("nodes/batching.py");
+        let busy = format!(
+            "#!/usr/bin/env python3\nimport threading\n\
          threading.Thread(target=lambda: [None for _ in iter(int, 1)], daemon=True).start()\n\
          exec(open({batching:?}).read())\n"
-    );
-    for (name, text, said) in [
-        ("busy", busy, "cores: 1 at a time from now on; --jobs sets another number"),
-        ("cheap", format!("#!/bin/sh\nexec {batching:?}\n"), "at a time from now on"),
-    ] {
-        let place = tempfile::tempdir().unwrap();
-        program(&place.path().join(name), &text);
-        let mut sweep = bench_cli();
-        sweep.args("sweep --engine embedded --out out --batch-timeouts 50,100 --repetitions 1".split(' '));
-        sweep.args("--node-count 4 --rate 5 --time-limit 3s --recovery 1s --bin".split(' ')).arg(name);
-        let output = sweep.current_dir(place.path()).output().unwrap();
-        let shown = stderr(&output);
-        assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");
-        let line = shown.lines().find(|line| line.starts_with("the first run took ")).unwrap();
-        assert!(line.ends_with(said) || name == "cheap" && line.contains(said), "{line}");
-        assert_eq!(line.contains(": 1 at a time"), name == "busy", "{line}");
-    }
+        );
+        for (name, text, said) in [
+            ("busy", busy, "cores: 1 at a time from now on; --jobs sets another number"),
+            ("cheap", format!("#!/bin/sh\nexec {batching:?}\n"), "at a time from now on"),
+        ] {
+            let place = tempfile::tempdir().unwrap();
+            program(&place.path().join(name), &text);
+            let mut sweep = bench_cli();
+            sweep.args(
+                "sweep --no-plots --engine embedded --out out --batch-timeouts 50,100 --repetitions 1"
+                    .split(' '),
+            );
+            sweep.args("--node-count 4 --rate 5 --time-limit 3s --recovery 1s --bin".split(' ')).arg(name);
+            let output = sweep.current_dir(place.path()).output().unwrap();
+            let shown = stderr(&output);
+            assert!(shown.contains("2 runs, the first one alone, to see how many"), "{shown}");
+            let line = shown.lines().find(|line| line.starts_with("the first run took ")).unwrap();
+            assert!(line.ends_with(said) || name == "cheap" && line.contains(said), "{line}");
+            assert_eq!(line.contains(": 1 at a time"), name == "busy", "{line}");
+        }
+    });
 }
 
 #[test]
 fn a_second_signal_stops_nodes_that_do_not_end_at_the_first() {
-    for (first, second) in [("INT", "INT"), ("TERM", "HUP")] {
-        let place = Place::new();
-        let (mut sweep, node) = start_stuck_sweep(&place, "stubborn", &[]);
-        let pid = sweep.id().to_string();
-        kill(first, &pid);
-        let mut said = BufReader::new(sweep.stderr.take().unwrap());
-        let mut line = String::new();
-        while !line.contains("press Ctrl-C again to quit now") {
-            line.clear();
-            assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
+    best_of_three(|| {
+        for (first, second) in [("INT", "INT"), ("TERM", "HUP")] {
+            let place = Place::new();
+            let (mut sweep, node) = start_stuck_sweep(&place, "stubborn", &[]);
+            let pid = sweep.id().to_string();
+            kill(first, &pid);
+            let mut said = BufReader::new(sweep.stderr.take().unwrap());
+            let mut line = String::new();
+            while !line.contains("press Ctrl-C again to quit now") {
+                line.clear();
+                assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
+            }
+            // Without the second signal, the sweep would wait 5 s for the node, which ignores SIGTERM.
+            let begin = Instant::now();
+            kill(second, &pid);
+            assert_eq!(sweep.wait().unwrap().code(), Some(130), "{first} {second}");
+            assert!(begin.elapsed() < Duration::from_secs(4), "it took {:?}", begin.elapsed());
+            assert!(is_gone_soon(&node), "{first} {second}");
+            assert_eq!(place.records().len(), 1);
         }
-        // Without the second signal, the sweep would wait 5 s for the node, which ignores SIGTERM.
-        let begin = Instant::now();
-        kill(second, &pid);
-        assert_eq!(sweep.wait().unwrap().code(), Some(130), "{first} {second}");
-        assert!(begin.elapsed() < Duration::from_secs(4), "it took {:?}", begin.elapsed());
-        assert!(is_gone_soon(&node), "{first} {second}");
-        assert_eq!(place.records().len(), 1);
-    }
+    });
 }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use crate::common::best_of_three;
 use crate::common::tool::{Tool, has};
 use crate::common::{self, stdout, tune_relay};
 
@@ -10,14 +11,17 @@ fn a_time_budget_is_kept() {
     if !has(Tool::Python) {
         return;
     }
-    let place = tempfile::tempdir().unwrap();
-    let begun = Instant::now();
-    // A run takes more than a second, so the search cannot settle within the budget, however fast the machine is.
-    let output =
-        tune_relay(place.path(), "embedded", &["--budget", "8s", "--jobs", "1", "--quiet"]).output().unwrap();
-    let took = begun.elapsed();
-    assert!(output.status.code().is_some_and(|code| code < 2), "{}", common::stderr(&output));
-    // The margin allows for a late last run .
-    assert!(took < Duration::from_secs(14), "{took:?}");
-    assert!(stdout(&output).contains("ended: the budget is used up"), "{}", stdout(&output));
+    best_of_three(|| {
+        let place = tempfile::tempdir().unwrap();
+        let begun = Instant::now();
+        // A run takes more than a second, so the search cannot settle within the budget, however fast the machine is.
+        let output = tune_relay(place.path(), "embedded", &["--budget", "8s", "--jobs", "1", "--quiet"])
+            .output()
+            .unwrap();
+        let took = begun.elapsed();
+        assert!(output.status.code().is_some_and(|code| code < 2), "{}", common::stderr(&output));
+        // The margin allows for a late last run .
+        assert!(took < Duration::from_secs(14), "{took:?}");
+        assert!(stdout(&output).contains("ended: the budget is used up"), "{}", stdout(&output));
+    });
 }

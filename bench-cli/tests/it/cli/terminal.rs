@@ -153,7 +153,7 @@ fn lines_fit_a_terminal_of_80_columns() {
     }
     let place = Place::new();
     let sweep = |out, strategy| {
-        let sweep = "sweep --engine simulated --seed 1 --batch-timeouts 50,200,400,800 --repetitions 3 --out";
+        let sweep = "sweep --no-plots --engine simulated --seed 1 --batch-timeouts 50,200,400,800 --repetitions 3 --out";
         on_terminal(
             &place,
             80,
@@ -165,7 +165,7 @@ fn lines_fit_a_terminal_of_80_columns() {
         "plot the-strategy-of-the-last-version -v",
         "compare the-strategy-of-the-last-version hub --all",
         "confirm hub --limit 3d --repetitions 2 --out confirm",
-        "tune --engine simulated --limit 3d --seed 2 --time-limit 5s --budget 60 --out tune",
+        "tune --engine simulated --limit 3d --seed 2 --time-limit 5s --budget 60 --no-plots --out tune",
         "parity --from hub --recorded hub",
     ] {
         said.push(on_terminal(&place, 80, &args.split(' ').collect::<Vec<_>>()));

@@ -145,14 +145,14 @@ fn closing_stdout_early_keeps_the_exit_status() {
     let (first, second) = ("one/sweep.csv", "two/sweep.csv");
     for (args, status) in [
         (&[&sweep[..], &["--out", "one"]].concat()[..], 0),
-        (&[&sweep[..], &["--out", "two", "--format", "json,markdown"]].concat(), 0),
+        (&[&sweep[..], &["--out", "two", "--format", "json,markdown", "--no-plots"]].concat(), 0),
         (&[&sweep[..], &["--out", "three", "--dry-run"]].concat(), 0),
         (&["plot", first], 0),
         (&["compare", first, second], 0),
         (&["parity", "--recorded", first, "--from", second], 1),
         (&["simulate", "--time-limit", "1s"], 0),
         (&["soak", "--runs", "2"], 0),
-        (&["tune", "--engine", "simulated", "--out", "tuned", "--time-limit", "1s"], 0),
+        (&["tune", "--engine", "simulated", "--out", "tuned", "--time-limit", "1s", "--no-plots"], 0),
         (&["completions", "bash"], 0),
         (&["man", "sweep"], 0),
         (&["doctor", "--bin", "/bin/false"], 1),

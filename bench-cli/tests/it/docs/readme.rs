@@ -117,7 +117,7 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
         let out = place.path("out").display().to_string();
         let mut make = Command::new("make");
         make.args(["sweep", &format!("CARGO={}", place.path("cargo").display()), &format!("OUT={out}")]);
-        make.arg("SWEEP_FLAGS=--engine embedded --batch-timeouts 100,200 --repetitions 1 --time-limit 3s --recovery 1s");
+        make.arg("SWEEP_FLAGS=--engine simulated --batch-timeouts 100,200 --repetitions 1 --time-limit 3s --recovery 1s");
         let output = make.current_dir(repository()).output().unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
         fs::read_to_string(place.path("out/sweep.csv")).unwrap()

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use crate::common::bench_with_plots;
 use crate::common::{bench, timeless};
 use bench_sweep::analysis::Series;
 
@@ -23,7 +24,7 @@ fn done(folder: &Path, args: &str) -> String {
 fn a_grid_is_named_resumed_and_repeated() {
     let place = tempfile::tempdir().unwrap();
     let place = place.path();
-    done(place, &format!("{GRID} --seed 40 --out whole"));
+    assert!(bench_with_plots(place, &format!("{GRID} --seed 40 --out whole")).status.success());
     let whole = timeless(&place.join("whole"));
     assert_eq!((whole.len(), Series::group(&whole).len()), (RUNS, SERIES));
 

@@ -179,7 +179,7 @@ fn values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
     if !has(Tool::Python) {
         return;
     }
-    let place = Place::new();
+    let place = Place::with_plots();
     let long = "x".repeat(60);
     let mut sweep = place.bench(&["sweep", "--out", "out", "-w", "echo", "--bin"]);
     sweep.arg(fixtures().join("nodes/workloads/echo.py"));

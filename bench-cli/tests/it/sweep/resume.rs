@@ -82,7 +82,7 @@ fn a_stopped_sweep_is_resumed() {
 
 #[test]
 fn a_sweep_is_not_resumed_with_another_build_of_the_node() {
-    let place = Place::new();
+    let place = Place::with_plots();
     let node = place.path("node");
     common::copy_program(cat().as_ref(), &node);
     let sweep = |more: &[&str]| {

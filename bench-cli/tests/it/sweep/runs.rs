@@ -11,7 +11,7 @@ use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
 
 #[test]
 fn a_sweep_writes_rows_plots_and_a_summary() {
-    let place = Place::new();
+    let place = Place::with_plots();
     let output = place
         .sweep(&["--batch-timeouts", "50,100,200..=800:200", "--repetitions", "2", "--jobs", "2"])
         .args(["--node-args", "--flush {batch_timeout_ms} 'two words'", "--latency", "100"])
@@ -58,7 +58,7 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
 
 #[test]
 fn runs_that_fail_are_recorded_and_left_out() {
-    let place = Place::new();
+    let place = Place::with_plots();
     let output = place
         .sweep(&["--batch-timeouts", "25,50,100,200,300,350,400,600,800", "--repetitions", "1"])
         .env("FAKE_25", "crash")
@@ -115,7 +115,7 @@ fn a_sweep_without_any_ok_run_fails_but_keeps_its_rows() {
 
 #[test]
 fn a_plot_without_data_is_left_out_and_the_others_are_drawn() {
-    let place = Place::new();
+    let place = Place::with_plots();
     // A single node sends no messages and has no stable latency, so the frontier is empty.
     let args =
         ["sweep", "--engine", "simulated", "--out", "out", "--node-count", "1", "--batch-timeouts", "50"];
@@ -131,7 +131,7 @@ fn a_plot_without_data_is_left_out_and_the_others_are_drawn() {
 
 #[test]
 fn outdated_plots_and_summaries_are_removed_or_rewritten() {
-    let place = Place::new();
+    let place = Place::with_plots();
     let sweep = |args: &str| {
         let args = format!(
             "sweep --engine simulated --time-limit 1s --repetitions 1 --seed 1 --out out --batch-timeouts {args}"
@@ -287,7 +287,7 @@ fn files_that_no_sweep_wrote_are_never_replaced() {
 
 #[test]
 fn a_label_names_the_series_everywhere() {
-    let place = Place::new();
+    let place = Place::with_plots();
     let args = ["--batch-timeouts", "50,200", "--repetitions", "2", "--label", "my node, v2"];
     let output = place.sweep(&args).output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
@@ -367,4 +367,17 @@ fn a_dry_run_refuses_what_the_sweep_refuses() {
     assert!(stderr(&done).contains("all runs are done already"), "{}", stderr(&done));
     let more = bench(place.0.path(), &format!("{sweep} --out out --batch-timeouts 50,70,90 --dry-run"));
     assert!(stderr(&more).contains("2 runs, 2 at a time, would take"), "{}", stderr(&more));
+}
+
+#[test]
+fn no_plots_leaves_the_tables_and_removes_the_plots_that_would_be_stale() {
+    let place = Place::with_plots();
+    let exists = |name: &str| place.path("out").join(name).exists();
+    assert!(crate::common::small_sweep(&place, "out", &[]).status.success() && exists("latency-fit.png"));
+    assert!(
+        crate::common::small_sweep(&place, "out", &["--repetitions", "3", "--no-plots"]).status.success()
+    );
+    assert!(
+        exists("report.html") && exists("fits.csv") && !exists("latency-fit.png") && !exists("frontier.svg")
+    );
 }

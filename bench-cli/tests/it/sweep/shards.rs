@@ -12,6 +12,7 @@ use bench_sweep::record::csv_file::CsvFile;
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use tempfile::TempDir;
 
+use crate::common::bench_with_plots;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench, bench_cli, called, program, records, stderr, stdout, timeless};
 
@@ -54,8 +55,9 @@ fn shards_merge_to_the_rows_of_the_whole_sweep() {
         sweep.env("JOB_COMPLETION_INDEX", (index - 1).to_string()).env("SLURMD_NODENAME", shard);
         assert!(sweep.current_dir(folder).status().unwrap().success());
     }
-    let said = stdout(&done(folder, "merge out"));
-    assert!(said.contains("merged 4 shards: 6 of 6 runs"), "{said}");
+    let output = bench_with_plots(folder, "merge out");
+    let said = stdout(&output);
+    assert!(output.status.success() && said.contains("merged 4 shards: 6 of 6 runs"), "{said}");
     let mut merged = timeless(&folder.join("out"));
     let mut hosts: Vec<String> =
         merged.iter_mut().map(|record| std::mem::take(&mut record.measured.host)).collect();

@@ -6,6 +6,7 @@ use bench_harness::edn;
 use bench_harness::edn::Value;
 use tempfile::TempDir;
 
+use crate::common::start_test_with_plots;
 use crate::common::tool::{Tool, has};
 use crate::common::{fixture_node, program, start, start_test, stdout};
 
@@ -24,7 +25,7 @@ fn services_answer_real_nodes_also_through_partitions() {
     let polls = start_test(&fixture_node("polls_service.py"), &["--node-count", "1", "--time-limit", "4"]);
     let flags =
         ["--node-count", "3", "--time-limit", "6", "--nemesis", "partition", "--nemesis-interval", "1"];
-    let stores = start_test(&fixture_node("kv_store.py"), &flags);
+    let stores = start_test_with_plots(&fixture_node("kv_store.py"), &flags);
 
     let (output, folder) = polls.finish();
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));

@@ -44,6 +44,12 @@ pub(super) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
     Ok(format!("{:016x}", digest.finish()))
 }
 
+/// Like [`digest`], but much faster. It only tells apart the builds within one release, so it may change.
+fn checksum(program: &Path) -> anyhow::Result<String> {
+    let bytes = fs::read(program).with_context(|| format!("cannot read {}", program.display()))?;
+    Ok(format!("{:08x}", crc32fast::hash(&bytes)))
+}
+
 impl Origin {
     /// Creates the origin of an unsharded sweep of the user's node, by hashing the node and its script.
     pub fn of_node(node: &Path, script: Option<&Path>) -> anyhow::Result<Origin> {
@@ -60,9 +66,10 @@ impl Origin {
         users: Option<Origin>,
         shard: Option<Shard>,
     ) -> anyhow::Result<Origin> {
-        let programs: Vec<&Path> = std::iter::once(bench_cli).chain(node).collect();
+        let programs = std::iter::once(bench_cli).chain(node).map(checksum);
+        let build = programs.collect::<anyhow::Result<String>>()?;
         let (node, script) = users.map_or((None, None), |users| (users.node, users.script));
-        Ok(Origin { build: digest(&programs)?, node, script, shard, is_whole: false })
+        Ok(Origin { build, node, script, shard, is_whole: false })
     }
 
     /// Reads the `origin.toml` in `folder`. Returns `None` if the file does not exist.
