@@ -143,6 +143,9 @@ fn go_collects_garbage_and_answers_despite_many_long_stalls() {
 #[test]
 fn a_stall_at_a_line_shows_a_race_in_rust() {
     check_lines(&Built::new("rust", "rustc -g --crate-name race", "race.rs"), "race.rs", "race::next");
+    // The default mangling scheme is the legacy one before Rust 1.97.
+    let v0 = Built::new("rust-v0", "rustc -g -Csymbol-mangling-version=v0 --crate-name race", "race.rs");
+    check_lines(&v0, "race.rs", "race::next");
     let optimized = Built::new("optimized", "rustc -g -O --crate-name race", "race.rs");
     let stalls = [stall(&line("race.rs", "between the locks"), FIRST_REQUEST, 5 * MS)];
     assert!(run(&optimized.with("racy"), &stalls, None).has_race());

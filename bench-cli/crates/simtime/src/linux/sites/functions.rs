@@ -37,21 +37,12 @@ fn from_unwind_table(elf: &Elf) -> Option<Vec<Function>> {
     Some(functions)
 }
 
-/// Decodes the nested names of C++ and of Rust's legacy scheme. Other symbols stay as they are.
+/// Decodes both of Rust's mangling schemes, and the nested names of C++. Other symbols stay as they are.
 pub(super) fn demangle(symbol: &str) -> String {
-    const ESCAPES: [(&str, &str); 11] = [
-        ("..", "::"),
-        ("_$LT$", "<"),
-        ("$LT$", "<"),
-        ("$GT$", ">"),
-        ("$RF$", "&"),
-        ("$C$", ","),
-        ("$LP$", "("),
-        ("$RP$", ")"),
-        ("$u20$", " "),
-        ("_$u7b$$u7b$", "{"),
-        ("$u7d$$u7d$", "}"),
-    ];
+    if let Ok(name) = rustc_demangle::try_demangle(symbol) {
+        // The alternate format omits hashes.
+        return format!("{name:#}").replace("{{closure}}", "{closure}");
+    }
     let mut rest = symbol.strip_prefix("_Z").unwrap_or_default().trim_start_matches(['N', 'K', 'L']);
     let mut names = Vec::new();
     while let Some(digits) = rest.find(|next: char| !next.is_ascii_digit())
@@ -61,12 +52,7 @@ pub(super) fn demangle(symbol: &str) -> String {
         names.push(name);
         rest = after;
     }
-    let is_hash = |name: &str| name.len() == 17 && name.bytes().skip(1).all(|byte| byte.is_ascii_hexdigit());
-    names.pop_if(|name| is_hash(name));
-    if names.is_empty() {
-        return symbol.to_owned();
-    }
-    ESCAPES.iter().fold(names.join("::"), |name, (escape, text)| name.replace(escape, text))
+    if names.is_empty() { symbol.to_owned() } else { names.join("::") }
 }
 
 #[cfg(test)]
@@ -77,6 +63,10 @@ mod tests {
     fn names_are_demangled() {
         for (symbol, name) in [
             ("_ZN4race4main28_$u7b$$u7b$closure$u7d$$u7d$17h0123456789abcdefE", "race::main::{closure}"),
+            ("_ZN4node7next_id17h0123456789abcdefE.llvm.123", "node::next_id"),
+            ("_RNvCs1234_4node7next_id", "node::next_id"),
+            ("_RNCNvCs1234_4race4main0B3_", "race::main::{closure#0}"),
+            ("_ZN4Node4nextEv", "Node::next"),
             ("_ZNK4Node4nextEv", "Node::next"),
             ("_Z4nextv", "next"),
             ("main.(*server).next", "main.(*server).next"),
