@@ -201,6 +201,12 @@ impl<'a> Pclntab<'a> {
         self.word(end + 4 * (self.word(function.record + PCDATA_COUNT)? + FUNCDATA_INLINE_TREE))
     }
 
+    /// Returns whether a name begins at this offset in the table of function names.
+    pub fn is_function_name(&self, offset: usize) -> bool {
+        let names = self.bytes.get(self.names..self.units).unwrap_or_default();
+        offset < names.len() && (offset == 0 || names[offset - 1] == 0)
+    }
+
     /// Returns the first two words of `moduledata`.
     pub fn module_signature(&self) -> [u64; 2] {
         [self.address, self.address + self.names as u64]
