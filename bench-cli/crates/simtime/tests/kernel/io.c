@@ -2,6 +2,7 @@
 #include "cases.h"
 
 #include <sys/file.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <sys/un.h>
@@ -370,12 +371,112 @@ static void test_f_ofd_setlkw(void) {
     SHOW_WAIT(later(close_fd, second), fcntl(first, F_OFD_SETLKW, RANGE(F_WRLCK, 0, 0)));
 }
 
+static long splice_some(int in, int out, int flags) { return splice(in, NULL, out, NULL, LARGE, flags); }
+static long tee_some(int in, int out, int flags) { return tee(in, out, LARGE, flags); }
+
+static void show_between_pipes(long (*move)(int, int, int)) {
+    struct pipe in = new_pipe(), out = new_pipe();
+    SHOW(move(BAD_FD, out.writer, 0));
+    SHOW(move(in.writer, out.writer, 0));
+    SHOW(move(in.reader, in.writer, 0));
+    SHOW(move(in.reader, out.writer, SPLICE_F_NONBLOCK));
+    MUST(fcntl(out.writer, F_SETFL, O_NONBLOCK));
+    SHOW(move(in.reader, out.writer, 0));
+    MUST(fcntl(out.writer, F_SETFL, 0));
+    SHOW_INTERRUPTED(0, move(in.reader, out.writer, 0));
+    SHOW_INTERRUPTED(SA_RESTART, later(put_word, in.writer), move(in.reader, out.writer, 0));
+    SHOW(read(out.reader, buffer, 10));
+    SHOW(fcntl(in.reader, F_GETFL) | fcntl(out.writer, F_GETFL));
+
+    put_word(in.writer);
+    fill(out.writer);
+    SHOW(move(in.reader, out.writer, SPLICE_F_NONBLOCK));
+    SHOW_INTERRUPTED(0, move(in.reader, out.writer, 0));
+    SHOW_WAIT(later(discard_input, out.reader), move(in.reader, out.writer, 0));
+
+    put_word(in.writer);
+    fill(out.writer);
+    catch_signal(SIGPIPE, 0);
+    SHOW_WAIT(later(close_fd, out.reader), move(in.reader, out.writer, 0));
+    SHOW(caught[SIGPIPE]);
+
+    in = new_pipe(), out = new_pipe();
+    SHOW_WAIT(later(close_fd, in.writer), move(in.reader, out.writer, 0));
+}
+
+static void test_splice_pipes(void) { show_between_pipes(splice_some); }
+static void test_tee(void) { show_between_pipes(tee_some); }
+
+static void test_splice_file(void) {
+    struct pipe pipe = new_pipe();
+    int file = new_file();
+    loff_t offset = 1;
+    SHOW(splice(BAD_FD, NULL, BAD_FD, NULL, 0, 0));
+    SHOW(splice_some(file, new_file(), 0));
+    SHOW(splice(pipe.reader, &offset, file, NULL, 10, 0));
+    SHOW_WAIT(later(put_word, pipe.writer), splice_some(pipe.reader, file, 0));
+    SHOW_WAIT(later(put_word, pipe.writer), splice_some(pipe.reader, MUST(open("/dev/null", O_WRONLY)), 0));
+    fill(pipe.writer);
+    SHOW_WAIT(later(discard_input, pipe.reader), splice(file, &offset, pipe.writer, NULL, 10, 0));
+    SHOW(offset);
+}
+
+static void test_splice_socket(void) {
+    struct pipe pipe = new_pipe(), sockets = new_sockets(SOCK_STREAM);
+    SHOW_INTERRUPTED(0, splice_some(sockets.reader, pipe.writer, 0));
+    SHOW_WAIT(later(put_word, sockets.writer), splice_some(sockets.reader, pipe.writer, 0));
+    set_timeout(sockets.reader, SO_RCVTIMEO, SOCKET_TIMEOUT);
+    SHOW_WAIT(splice_some(sockets.reader, pipe.writer, 0));
+
+    fill(sockets.writer);
+    SHOW_INTERRUPTED(0, splice_some(pipe.reader, sockets.writer, 0));
+    SHOW_WAIT(later(discard_input, sockets.reader), splice_some(pipe.reader, sockets.writer, 0));
+}
+
+// Each splice takes one of the 16 slots of the pipe, so standard output is full after a few bytes.
+static void test_splice_stdout(void) {
+    struct pipe pipe = new_pipe();
+    for (int i = 0; i < 100; i++) put_byte(pipe.writer), MUST(splice_some(pipe.reader, STDOUT_FILENO, 0));
+    SHOW(splice_some(pipe.reader, STDOUT_FILENO, SPLICE_F_NONBLOCK));
+}
+
+static void test_vmsplice(void) {
+    struct pipe pipe = new_pipe();
+    struct iovec from = {pattern, 10}, into = {buffer, 10};
+    SHOW(vmsplice(BAD_FD, &from, 1, 0));
+    SHOW(vmsplice(new_file(), &from, 1, 0));
+    SHOW(vmsplice(pipe.reader, &into, 1, SPLICE_F_NONBLOCK));
+    SHOW_WAIT(later(put_word, pipe.writer), vmsplice(pipe.reader, &into, 1, 0));
+    fill(pipe.writer);
+    SHOW(vmsplice(pipe.writer, &from, 1, SPLICE_F_NONBLOCK));
+    SHOW_INTERRUPTED(0, vmsplice(pipe.writer, &from, 1, 0));
+    SHOW_WAIT(later(discard_input, pipe.reader), vmsplice(pipe.writer, &from, 1, 0));
+}
+
+static void test_sendfile(void) {
+    pthread_t reader;
+    struct pipe pipe = new_pipe(), sockets = new_sockets(SOCK_STREAM);
+    int file = new_file();
+    off_t offset = 0;
+    MUST(write(file, pattern, LARGE));
+    SHOW(sendfile(pipe.writer, BAD_FD, NULL, 10));
+    SHOW(sendfile(pipe.writer, file, NULL, 10));
+    SHOW_WAIT(reader = later(read_all, sockets.reader), sendfile(sockets.writer, file, &offset, 2 * LARGE));
+    CHECK(received_pattern(reader) && offset == LARGE);
+    SHOW_INTERRUPTED(SA_RESTART, is_partial(sendfile(sockets.writer, file, &(off_t){0}, LARGE)));
+    fill(pipe.writer);
+    SHOW_INTERRUPTED(0, sendfile(pipe.writer, file, &(off_t){0}, 10));
+    SHOW_WAIT(later(discard_input, pipe.reader), sendfile(pipe.writer, file, &(off_t){0}, 10));
+    SHOW(sendfile(new_file(), file, &(off_t){0}, LARGE));
+}
+
 int main(int argc, char **argv) {
     static const struct test_case cases[] = {
         CASE(read_pipe), CASE(read_socket), CASE(readv), CASE(write_pipe), CASE(write_socket), CASE(sigpipe),
         CASE(recv), CASE(msg_waitall), CASE(datagrams), CASE(send), CASE(so_rcvtimeo),
         CASE(so_sndtimeo), CASE(accept), CASE(connect), CASE(flock),
-        CASE(f_setlkw), CASE(f_setlkw_deadlock), CASE(f_ofd_setlkw),
+        CASE(f_setlkw), CASE(f_setlkw_deadlock), CASE(f_ofd_setlkw), CASE(splice_pipes), CASE(tee),
+        CASE(splice_file), CASE(splice_socket), CASE(splice_stdout), CASE(vmsplice), CASE(sendfile),
     };
     for (int i = 0; i < LARGE; i++) pattern[i] = i % 251;
     return run_case(argc > 1 ? argv[1] : NULL, cases, COUNT(cases));

@@ -65,6 +65,8 @@ pub struct Kernel {
     /// Whether the program has created a signalfd. If so, threads poll their own file descriptors, since a
     /// signalfd polled by the tracer would show the tracer's signals.
     pub has_signalfd: bool,
+    /// Whether the program has called `splice` or a sibling, which can fill a pipe with a few bytes.
+    pub has_spliced: bool,
     /// How many more stdout writes and file changes the program may make before it is killed.
     pub outputs_left: Option<u64>,
     pub refusal: Option<Refusal>,
@@ -145,6 +147,7 @@ impl Kernel {
             bound_addresses: Vec::new(),
             fifos_with_reader: HashSet::new(),
             has_signalfd: false,
+            has_spliced: false,
             outputs_left: None,
             refusal: None,
             stalls: StallQueue::default(),

@@ -177,9 +177,10 @@ impl Kernel {
             } else {
                 descriptor::poll_into(pipes.into_iter().chain(watches), &mut results);
             }
-            // A pipe that blocks its writer holds at least half its capacity. After draining that much, poll
-            // again, since the writer may now continue.
-            if self.drain([results[0], results[1]])? < PIPE_CAPACITY / 2 {
+            // A pipe that blocks its writer holds at least half its capacity, unless a splice has given each small
+            // write a page of its own. After draining that much, poll again, since the writer may now continue.
+            let min_full = if self.has_spliced { 1 } else { PIPE_CAPACITY / 2 };
+            if self.drain([results[0], results[1]])? < min_full {
                 break;
             }
             self.epoch += 1 + u64::from(self.stdio.flush());

@@ -19,8 +19,8 @@ use crate::platform::memory::Ptr;
 use crate::platform::{procfs, runtimes};
 
 const IOV_MAX: u64 = 1024;
-const READABLE: PollFlags = PollFlags::IN.union(PollFlags::HUP).union(PollFlags::ERR);
-const WRITABLE: PollFlags = PollFlags::OUT.union(PollFlags::HUP).union(PollFlags::ERR);
+pub(super) const READABLE: PollFlags = PollFlags::IN.union(PollFlags::HUP).union(PollFlags::ERR);
+pub(super) const WRITABLE: PollFlags = PollFlags::OUT.union(PollFlags::HUP).union(PollFlags::ERR);
 
 /// The memory that a call reads or fills.
 #[derive(Clone, Copy)]
@@ -52,16 +52,16 @@ fn remainder(buffers: &[Iovec], mut transferred: u64) -> Option<Iovec> {
 }
 
 /// A copy of the descriptor that a call uses.
-struct OpenFile {
-    fd: i32,
+pub(super) struct OpenFile {
+    pub fd: i32,
     copy: Rc<OwnedFd>,
-    stat: Stat,
-    flags: OFlags,
+    pub stat: Stat,
+    pub flags: OFlags,
 }
 
 impl OpenFile {
     /// Returns `None` for a file on disk, which never blocks, and so is not worth a copy.
-    fn new(call: &mut Call, fd: i32) -> Result<Option<OpenFile>, SyscallError> {
+    pub fn new(call: &mut Call, fd: i32) -> Result<Option<OpenFile>, SyscallError> {
         let is_on_disk = |stat: &Stat| {
             let kind = FileType::from_raw_mode(stat.st_mode);
             matches!(kind, FileType::RegularFile | FileType::Directory | FileType::BlockDevice)
@@ -75,16 +75,16 @@ impl OpenFile {
         Ok((!is_on_disk(&stat)).then_some(OpenFile { fd, copy, stat, flags }))
     }
 
-    fn kind(&self) -> FileType {
+    pub fn kind(&self) -> FileType {
         FileType::from_raw_mode(self.stat.st_mode)
     }
 
-    fn is_nonblocking(&self, msg_flags: i32) -> bool {
+    pub fn is_nonblocking(&self, msg_flags: i32) -> bool {
         self.flags.contains(OFlags::NONBLOCK) || msg_flags & libc::MSG_DONTWAIT != 0
     }
 
     /// Sets `O_NONBLOCK` for one attempt. No other thread runs meanwhile.
-    fn without_blocking<T>(&self, attempt: impl FnOnce() -> T) -> T {
+    pub fn without_blocking<T>(&self, attempt: impl FnOnce() -> T) -> T {
         let _ = fcntl_setfl(&self.copy, self.flags | OFlags::NONBLOCK);
         let result = attempt();
         let _ = fcntl_setfl(&self.copy, self.flags);
@@ -269,7 +269,17 @@ fn transfer(
         call.is_poll = true;
         return Err(Errno::EAGAIN.into());
     }
-    let option = if is_write { Timeout::Send } else { Timeout::Recv };
+    wait_for(call, file, events, if is_write { Timeout::Send } else { Timeout::Recv })
+}
+
+/// Blocks until one of `events` occurs. A signal ends the call, and so does the timeout `option` of a socket.
+pub(super) fn wait_for(
+    call: &mut Call,
+    file: &OpenFile,
+    events: PollFlags,
+    option: Timeout,
+) -> SyscallResult {
+    let is_socket = file.kind() == FileType::Socket;
     let timeout = is_socket.then(|| socket_timeout(&file.copy, option).ok()).flatten().flatten();
     let deadline = call.deadline_after(timeout.map(|timeout| timeout.as_nanos() as u64));
     match (call.wait(deadline, |call| call.watch(&[(file.fd, events)]))?, call.pending().transferred) {

@@ -14,6 +14,7 @@ mod process;
 mod random;
 mod signal;
 mod socket;
+mod splice;
 pub mod table;
 mod time;
 mod timer;

@@ -6,7 +6,8 @@ use nix::libc;
 use syscalls::Sysno::{self, *};
 
 use super::{
-    Call, SyscallResult, file, futex, io, poll, process, random, signal, socket, time, timer, unsupported,
+    Call, SyscallResult, file, futex, io, poll, process, random, signal, socket, splice, time, timer,
+    unsupported,
 };
 use crate::platform::memory::Ptr;
 
@@ -154,6 +155,11 @@ impl Table {
         self.emulate_unless(&[writev], io::writev, standard_output);
         self.emulate(&[pwritev2], io::pwritev2);
 
+        self.emulate(&[splice], splice::splice);
+        self.emulate(&[tee], splice::tee);
+        self.emulate(&[vmsplice], splice::vmsplice);
+        self.emulate(&[sendfile], splice::sendfile);
+
         self.emulate(&[bind], socket::bind);
         self.emulate(&[connect], socket::connect);
         self.emulate(&[accept, accept4], socket::accept);
@@ -192,8 +198,8 @@ impl Table {
         // simulation.
         self.pass(&[
             dup, epoll_create1, epoll_ctl, eventfd2, getpeername, getsockname,
-            inotify_add_watch, inotify_init1, inotify_rm_watch, ioctl, listen, lseek, pipe2, sendfile,
-            setsockopt, shutdown, socket, socketpair, splice, tee, vmsplice,
+            inotify_add_watch, inotify_init1, inotify_rm_watch, ioctl, listen, lseek, pipe2,
+            setsockopt, shutdown, socket, socketpair,
         ]);
         // These file system calls run untraced.
         self.pass(&[
