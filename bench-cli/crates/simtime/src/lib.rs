@@ -28,7 +28,7 @@
 //! | `syscall_buffer` | Shared memory from which a Go program gets several inputs without a system call. |
 //! | `obstacle`, `slowdown` | What this system allows, and how slow it is. |
 //! | `arch` | Registers and machine code. |
-//! | `sys` | All unsafe code. |
+//! | `sys`, `inheritance` | All unsafe code. The second closes inherited file descriptors, on macOS too. |
 //!
 //! This needs Linux 4.17 on x86-64 or aarch64, and permission to use ptrace. [`check`] says whether it works here.
 
@@ -39,6 +39,7 @@ use std::time::Duration;
 
 #[cfg_attr(not(simulated), allow(dead_code))]
 mod coverage;
+mod inheritance;
 #[cfg_attr(not(simulated), allow(dead_code))]
 mod machine;
 #[cfg(simulated)]
@@ -50,6 +51,8 @@ mod platform;
 mod stall;
 
 pub use coverage::Coverage;
+#[doc(hidden)]
+pub use inheritance::inherit_only_stdio;
 pub use machine::{Machine, Schedule};
 pub use platform::{Program, check, has_fixed_addresses};
 pub use stall::{Location, ParseLocationError, Site, Stall, StallEvent};

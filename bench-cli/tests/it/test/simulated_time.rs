@@ -298,3 +298,17 @@ fn a_crash_point_that_was_never_reached_is_reported() {
         assert_eq!(said.contains("WARN n0 was not killed"), is_reported, "{said}");
     }
 }
+
+#[test]
+fn nodes_inherit_only_the_standard_streams_under_both_clocks() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = folder.path().join("node");
+    program(&node, &format!("#!/bin/sh\n[ -e /dev/fd/7 ] && exit 7\nexec '{}'\n", built_node().display()));
+    for clock in ["", "--real-time"] {
+        let flags = "-w broadcast --node-count 1 --time-limit 0.2 --recovery 0 --rate 50 --no-plots";
+        let script = format!("exec \"$0\" test {flags} {clock} --bin ./node 7</dev/null");
+        let mut shell = Command::new("/bin/sh");
+        let output = shell.args(["-c", &script, &called()]).current_dir(&folder).output().expect("a test");
+        assert!(output.status.success(), "{clock}: {}", stdout(&output));
+    }
+}

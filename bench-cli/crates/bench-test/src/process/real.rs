@@ -32,6 +32,7 @@ pub(crate) struct RealProcess {
 impl RealProcess {
     /// Spawns `command` with non-blocking pipes. The command must have `process_group(0)` set.
     pub(crate) fn start(mut command: Command) -> io::Result<RealProcess> {
+        simtime::inherit_only_stdio(&mut command);
         let command = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn()?;
         let stdin = child.stdin.take().map(OwnedFd::from);
@@ -123,4 +124,27 @@ fn read_available(from: &OwnedFd, into: &mut Vec<u8>) -> bool {
         }
     }
     true
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::fd::AsRawFd as _;
+    use std::os::unix::process::CommandExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_program_inherits_only_its_standard_streams() {
+        let file = tempfile::tempfile().unwrap();
+        // Unlike `try_clone`, `dup` does not set `FD_CLOEXEC`.
+        let inheritable = rustix::io::dup(&file).unwrap();
+        let command = || {
+            let mut command = Command::new("/bin/sh");
+            let script = format!("test -e /dev/fd/2 && test ! -e /dev/fd/{}", inheritable.as_raw_fd());
+            command.args(["-c", &script]).process_group(0);
+            command
+        };
+        assert!(RealProcess::start(command()).unwrap().child.wait().unwrap().success());
+        assert!(!command().status().unwrap().success(), "other children still inherit it");
+    }
 }

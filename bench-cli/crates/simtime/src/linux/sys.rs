@@ -1,4 +1,4 @@
-//! All unsafe code of this crate.
+//! All unsafe code of the simulation.
 
 #![allow(unsafe_code)]
 

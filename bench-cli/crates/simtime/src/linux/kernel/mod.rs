@@ -119,6 +119,7 @@ impl Kernel {
         let is_go = runtimes::is_go(command.get_program().as_ref());
         let profile = Profile { is_go, counts_outputs: options.counts_outputs };
         runtimes::set_environment(&mut command, options.has_stalls);
+        crate::inherit_only_stdio(&mut command);
         sys::trace(&mut command);
         // Record the real start time from the coarse clock, which Linux also uses for file timestamps.
         let real = clock_gettime(ClockId::RealtimeCoarse);
