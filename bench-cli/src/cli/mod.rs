@@ -38,7 +38,9 @@ use std::process::ExitCode;
 use bench_sweep::engine::programs;
 use bench_sweep::engine::programs::NODE_COMMAND;
 use bench_test::errln;
+use bench_test::options::test_args::BAD_ARGUMENTS_STATUS;
 use bench_test::process::guard::Guard;
+use bench_test::process::traced;
 use bench_test::process::{guard, init};
 use clap::{Parser, Subcommand};
 
@@ -171,6 +173,14 @@ pub fn run_as_child() -> Option<ExitCode> {
     crate::logging::start();
     if let Some(status) = init::run() {
         return Some(status);
+    }
+    if let Err(error) = traced::ensure_valid_environment() {
+        errln!("error: {error}");
+        return Some(ExitCode::from(if command == "test" {
+            BAD_ARGUMENTS_STATUS
+        } else {
+            usage::WRONG_USAGE
+        }));
     }
     // `test` parses its own arguments as Maelstrom does, including `--`, so they must bypass clap.
     if command == "test" {

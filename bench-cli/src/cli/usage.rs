@@ -12,7 +12,7 @@ use bench_test::program::{build_instead, is_executable, on_path};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-const WRONG_USAGE: u8 = 2;
+pub(super) const WRONG_USAGE: u8 = 2;
 
 /// Adds a tip to the error if the unexpected argument may be the rest of an unquoted value with a space.
 pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {

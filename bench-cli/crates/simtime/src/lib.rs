@@ -1,15 +1,23 @@
 //! Runs unmodified programs under a simulated clock: whatever they wait for takes no real time.
 //!
+//! This crate is internal to `bench-cli`. Its present public items keep working; new ones are private or hidden.
+//!
 //! A [`Program`] is a process with all its threads and descendants. The caller sets the time, the program
 //! handles everything that is due, and reports its next deadline. With the same seed, and the same input at
 //! the same times, it writes the same output at the same times.
 //!
 //! # Exact, or not at all
 //!
-//! Every system call is emulated, passed through because it involves neither time nor waiting, or
-//! unsupported. An unsupported call ends the simulation with [`Error::NotSimulated`], which names it. So does
-//! a passed call that blocks after all, and a thread that computes for [`LONGEST_COMPUTATION`] without a
-//! system call. The kernel is the specification: `tests/kernel` compares each emulated call with it.
+//! Every system call is of one of four kinds:
+//!
+//! - *Emulated.* The kernel is the specification: `tests/kernel` compares each emulated call with it.
+//! - *Passed* through, because it involves neither time nor waiting.
+//! - *Refused* with `ENOSYS`, as by an older kernel: `io_uring_setup` and `futex_waitv`. Most programs then use
+//!   another call. If the thread ends instead, the call counts as unsupported.
+//! - *Unsupported.* The simulation ends with [`Error::NotSimulated`], which names the call.
+//!
+//! The simulation also ends if a passed call blocks after all, or if a thread computes for
+//! [`LONGEST_COMPUTATION`] without a system call.
 //!
 //! Computing takes no simulated time. Reading the clock takes 0.1 to 1 µs, and a thread that polls is moved
 //! on in growing steps.
@@ -25,6 +33,8 @@
 //! | `tracee`, `memory`, `descriptor`, `scm_rights`, `procfs` | Access to a traced thread. |
 //! | `sites`, `breakpoints` | The places at which a thread can be stalled, and the breakpoints for stalls and coverage. |
 //! | `runtimes` | Shortcuts for language runtimes. |
+//! | `shortcut` | `SIMTIME_DISABLE`, which switches shortcuts off. |
+//! | `trace_folder`, `kernel::trace` | `SIMTIME_TRACE`, which writes each program's system calls to a file. |
 //! | `syscall_buffer` | Shared memory from which a Go program gets several inputs without a system call. |
 //! | `obstacle`, `slowdown` | What this system allows, and how slow it is. |
 //! | `arch` | Registers and machine code. |
@@ -48,19 +58,34 @@ mod platform;
 #[cfg(not(simulated))]
 #[path = "unsupported.rs"]
 mod platform;
+#[cfg_attr(not(simulated), allow(dead_code))]
+mod shortcut;
 mod stall;
+#[cfg_attr(not(simulated), allow(dead_code))]
+mod trace_folder;
 
 pub use coverage::Coverage;
 #[doc(hidden)]
 pub use inheritance::inherit_only_stdio;
 pub use machine::{Machine, Schedule};
 pub use platform::{Program, check, has_fixed_addresses};
+#[doc(hidden)]
+pub use shortcut::Shortcut;
 pub use stall::{Location, ParseLocationError, Site, Stall, StallEvent};
 
 /// The most real CPU time that a thread may use between traced system calls. Beyond it the simulation ends,
 /// since the thread probably spins on a variable that only another thread can change. A machine as slow as
 /// an emulator gets more.
 pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);
+
+/// Checks the values of `SIMTIME_DISABLE` and `SIMTIME_TRACE`, and creates the folder for traces.
+///
+/// # Errors
+/// Says which value is invalid, and what to use instead. No [`Program`] starts in that case.
+#[doc(hidden)]
+pub fn ensure_valid_environment() -> Result<(), String> {
+    shortcut::DISABLED.clone().and(trace_folder::ROOT.clone()).map(drop)
+}
 
 /// A function that returns how much simulated time an executable takes to start. Its arguments are the
 /// executable's path, and whether the program has already written to its standard output.

@@ -1,8 +1,13 @@
 //! State that the programs of one simulation share.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::fs::File;
+use std::io::{self, Write as _};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use crate::shortcut::{self, Shortcut};
+use crate::trace_folder::TraceFolder;
 
 /// Whether the programs of a machine may run ahead of each other in simulated time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -25,6 +30,9 @@ struct Shared {
     is_interrupted: Option<Box<dyn Fn() -> bool + Send + Sync>>,
     is_cancelled: AtomicBool,
     needs_lockstep: AtomicBool,
+    /// The bits of the shortcuts that [`Machine::disable`] has switched off.
+    disabled: AtomicU8,
+    traces: TraceFolder,
     /// The real time at which the first program started, in nanoseconds since the epoch.
     boot_time: OnceLock<i128>,
     tables: Mutex<Tables>,
@@ -94,6 +102,34 @@ impl Machine {
     /// advanced in large steps, which makes their timers less precise.
     pub fn first_poller(&self) -> Option<usize> {
         self.tables().first_poller
+    }
+
+    /// Switches shortcuts off, in addition to those in `SIMTIME_DISABLE`. Call this before any program starts.
+    #[doc(hidden)]
+    pub fn disable(&self, shortcuts: impl IntoIterator<Item = Shortcut>) {
+        for shortcut in shortcuts {
+            self.0.disabled.fetch_or(shortcut.bit(), Ordering::Relaxed);
+        }
+    }
+
+    /// Returns whether a shortcut is switched on.
+    #[doc(hidden)]
+    pub fn allows(&self, shortcut: Shortcut) -> bool {
+        let by_variable = shortcut::DISABLED.as_ref().copied().unwrap_or_default();
+        (self.0.disabled.load(Ordering::Relaxed) | by_variable) & shortcut.bit() == 0
+    }
+
+    /// Adds a comment line to a program's trace, if `SIMTIME_TRACE` is set.
+    #[doc(hidden)]
+    pub fn annotate_trace(&self, program: usize, comment: impl std::fmt::Display) {
+        // A trace that cannot be written is reported when the program starts.
+        if let Ok(Some(mut file)) = self.open_trace(program) {
+            let _ = writeln!(file, "# {comment}");
+        }
+    }
+
+    pub(crate) fn open_trace(&self, program: usize) -> io::Result<Option<File>> {
+        self.0.traces.open(program)
     }
 
     fn tables(&self) -> MutexGuard<'_, Tables> {

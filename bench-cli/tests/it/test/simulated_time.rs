@@ -305,10 +305,105 @@ fn nodes_inherit_only_the_standard_streams_under_both_clocks() {
     let node = folder.path().join("node");
     program(&node, &format!("#!/bin/sh\n[ -e /dev/fd/7 ] && exit 7\nexec '{}'\n", built_node().display()));
     for clock in ["", "--real-time"] {
-        let flags = "-w broadcast --node-count 1 --time-limit 0.2 --recovery 0 --rate 50 --no-plots";
+        let flags = "-w broadcast --node-count 1 --time-limit 1 --recovery 0 --rate 50 --no-plots";
         let script = format!("exec \"$0\" test {flags} {clock} --bin ./node 7</dev/null");
         let mut shell = Command::new("/bin/sh");
         let output = shell.args(["-c", &script, &called()]).current_dir(&folder).output().expect("a test");
         assert!(output.status.success(), "{clock}: {}", stdout(&output));
+    }
+}
+
+/// Runs a short test of `bin` with these variables, and returns its history.
+fn history_with(folder: &Path, bin: &Path, variables: &[(&str, &str)]) -> String {
+    let flags = "-w broadcast --node-count 3 --rate 20 --latency 100 --time-limit 2 --recovery 2 --seed 1";
+    let mut command = bench_cli();
+    command.args(["test", "--no-plots", "--bin"]).arg(bin).args(flags.split(' '));
+    let output = command.envs(variables.iter().copied()).current_dir(folder).output().expect("a test");
+    let said = stdout(&output);
+    assert!(output.status.success() && said.starts_with("Nodes run in simulated time"), "{said}");
+    history(folder)
+}
+
+#[test]
+fn a_trace_shows_the_system_calls_of_each_node_and_does_not_change_the_run() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (node, traces) = (folder.path().join("node"), folder.path().join("traces"));
+    let script =
+        format!("#!/bin/sh\nenv | grep SIMTIME && exit 1\nsleep 0.25\nexec '{}'\n", built_node().display());
+    program(&node, &script);
+    let traced = history_with(folder.path(), &node, &[("SIMTIME_TRACE", traces.to_str().expect("UTF-8"))]);
+    assert!(traced == history_with(folder.path(), &node, &[("SIMTIME_DISABLE", "lookahead")]));
+    for name in ["n0", "n1", "n2"] {
+        let trace = fs::read_to_string(traces.join(format!("run-1/{name}.trace"))).expect("a trace");
+        assert!(trace.starts_with(&format!("# {name}, with the log /")), "{trace}");
+        let find = |parts: &[&str]| -> f64 {
+            let line = trace.lines().find(|line| parts.iter().all(|part| line.contains(part)));
+            let line = line.unwrap_or_else(|| panic!("no {parts:?} in {trace}"));
+            line.split(' ').next().and_then(|time| time.parse().ok()).expect("a time")
+        };
+        let slept = find(&["nanosleep(", ") = 0"]) - find(&["nanosleep(", "0.250000000", ") ..."]);
+        assert!((0.25..0.26).contains(&slept), "{slept}");
+        assert!(find(&[" read(0, '{", "\"init\""]) <= find(&[" write(1, '{", "\"init_ok\""]));
+        find(&["--- ends with exit status: 1"]);
+    }
+}
+
+#[test]
+fn the_shortcuts_for_go_do_not_change_a_run() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = folder.path().join("node");
+    let source = crate::common::example_node("broadcast.go");
+    assert!(Command::new("go").args(["build", "-o"]).arg(&node).arg(source).status().expect("go").success());
+    let expected = history_with(folder.path(), &node, &[]);
+    for (disabled, is_buffered) in
+        [("", cfg!(target_arch = "x86_64")), ("buffer", false), ("buffer,lookahead", false)]
+    {
+        let traces = tempfile::tempdir().expect("a folder");
+        let variables =
+            [("SIMTIME_DISABLE", disabled), ("SIMTIME_TRACE", traces.path().to_str().expect("UTF-8"))];
+        assert!(history_with(folder.path(), &node, &variables) == expected, "{disabled}");
+        let trace = fs::read_to_string(traces.path().join("run-1/n0.trace")).expect("a trace");
+        assert_eq!(trace.contains("--- buffered write(1, '{"), is_buffered, "{disabled}");
+    }
+    // Without `go-stdin`, the runtime has other threads, and so other times.
+    history_with(folder.path(), &node, &[("SIMTIME_DISABLE", "all")]);
+}
+
+#[test]
+fn each_run_of_a_sweep_has_its_own_traces() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let traces = folder.path().join("traces");
+    let flags = "--node-count 1 --time-limit 1 --recovery 1 --timeouts 50ms --repetitions 2 --out out";
+    let mut command = bench_cli();
+    command.args(["sweep", "--bin"]).arg(built_node()).args(flags.split(' ')).env("SIMTIME_TRACE", &traces);
+    let output = command.current_dir(&folder).output().expect("a sweep");
+    assert!(output.status.success(), "{output:?}");
+    let runs = fs::read_dir(&traces).expect("traces").flatten();
+    let texts = runs.map(|run| fs::read_to_string(run.path().join("n0.trace")).expect("a trace"));
+    assert_eq!(
+        texts.filter(|text| text.lines().next().is_some_and(|line| line.contains("/out/"))).count(),
+        2
+    );
+}
+
+#[test]
+fn an_invalid_debugging_variable_is_a_usage_error() {
+    for (name, value, advice) in [
+        (
+            "SIMTIME_DISABLE",
+            "buffer,look-ahead",
+            "\"look-ahead\" in SIMTIME_DISABLE; use buffer, lookahead, ",
+        ),
+        ("SIMTIME_TRACE", "traces", "use SIMTIME_TRACE=\"$PWD/traces\""),
+    ] {
+        for (command, status) in [("test", 254), ("soak", 2), ("sweep", 2)] {
+            let output =
+                bench_cli().args([command, "--bin", "missing"]).env(name, value).output().expect("a status");
+            let said = crate::common::stderr(&output);
+            assert!(output.status.code() == Some(status) && said.contains(advice), "{command}: {said}");
+        }
     }
 }

@@ -122,6 +122,7 @@ impl NodeProcess {
         capabilities::drop_sys_time()?;
         // The orphan mark identifies the run by a path inside its directory.
         let mark = orphans::mark(&log_path);
+        let shown_log = std::path::absolute(&log_path).unwrap_or_default();
         // In real time, do not buffer the log, since the user may be watching it with `tail -f`.
         let log = NodeLog::open(log_path, if let Host::Real = host { 0 } else { LOG_BUFFER_BYTES })?;
         let mut execute = |mut command: Command| {
@@ -139,6 +140,10 @@ impl NodeProcess {
                     for name in SHELL_STATE {
                         command.env_remove(name);
                     }
+                    start.machine.annotate_trace(
+                        start.node.index(),
+                        format_args!("{name}, with the log {}", shown_log.display()),
+                    );
                     SimulatedProcess::start(workers, command, start.clone())
                         .map(|process| Execution::Simulated(Box::new(process)))
                 }

@@ -46,7 +46,15 @@ pub fn trace(command: &mut Command) {
 /// Resumes a stopped thread, and delivers `signal` unless it is 0. `nix` lacks the real-time signals.
 pub fn resume(tid: Pid, signal: i32) -> nix::Result<()> {
     // SAFETY: this request accesses no memory of this process.
-    Errno::result(unsafe { libc::ptrace(libc::PTRACE_CONT, tid.as_raw(), 0, c_long::from(signal)) }).map(drop)
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_CONT, tid.as_raw(), 0_usize, c_long::from(signal)) })
+        .map(drop)
+}
+
+/// Like [`resume`], but the thread also stops when it next enters or leaves a system call.
+pub fn resume_until_syscall(tid: Pid, signal: i32) -> nix::Result<()> {
+    // SAFETY: this request accesses no memory of this process.
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_SYSCALL, tid.as_raw(), 0_usize, c_long::from(signal)) })
+        .map(drop)
 }
 
 const PTRACE_GETSIGMASK: c_uint = 0x420a;
@@ -89,13 +97,13 @@ const _: () = assert!(size_of::<Siginfo>() == size_of::<libc::siginfo_t>());
 pub fn siginfo(tid: Pid) -> nix::Result<Siginfo> {
     let mut info = Siginfo::zeroed();
     // SAFETY: `Siginfo` has the size of `siginfo_t`, and any bytes are valid for it.
-    let result = unsafe { libc::ptrace(libc::PTRACE_GETSIGINFO, tid.as_raw(), 0, &raw mut info) };
+    let result = unsafe { libc::ptrace(libc::PTRACE_GETSIGINFO, tid.as_raw(), 0_usize, &raw mut info) };
     Errno::result(result).map(|_| info)
 }
 
 pub fn set_siginfo(tid: Pid, info: &Siginfo) -> nix::Result<()> {
     // SAFETY: `Siginfo` has the size of `siginfo_t`.
-    Errno::result(unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, tid.as_raw(), 0, info) }).map(drop)
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, tid.as_raw(), 0_usize, info) }).map(drop)
 }
 
 /// Queues a signal for a process, or for one of its threads.

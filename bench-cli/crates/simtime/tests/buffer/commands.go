@@ -67,6 +67,9 @@ func execute(name string, number int, length int) {
 		signal.Notify(signals, syscall.SIGUSR1)
 		syscall.Kill(os.Getpid(), syscall.SIGUSR1)
 		say(<-signals)
+	case "flags":
+		flags, _, _ := syscall.Syscall(syscall.SYS_FCNTL, 0, syscall.F_GETFL, 0)
+		say("non-blocking", flags&syscall.O_NONBLOCK != 0)
 	case "redirect":
 		syscall.Dup3(1, 2, 0)
 	case "exit":

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
-use simtime::{Input, Lookahead, Output, Program, Progress};
+use simtime::{Input, Lookahead, Machine, Options, Output, Program, Progress, Shortcut};
 
 use self::common::{Built, has};
 
@@ -34,10 +34,13 @@ fn script(seed: u64, rare: &[&str]) -> Script {
 }
 
 /// Runs a script, either a wake-up at a time or up to `window` ahead. Returns the output and the number of calls.
-fn run(built: &Built, script: &Script, window: Option<u64>) -> (Vec<Output>, usize) {
+fn run(built: &Built, script: &Script, window: Option<u64>, disabled: &[Shortcut]) -> (Vec<Output>, usize) {
+    let machine = Machine::default();
+    machine.disable(disabled.iter().copied());
+    let options = Options { seed: 1, machine, ..Options::default() };
     let mut command = Command::new(built.with("")[0]);
     command.env_clear();
-    let mut program = Program::start(command, 0, 1, false).expect("a simulated program");
+    let mut program = Program::with_options(command, options).expect("a simulated program");
     let delays: Vec<u64> = (0..100_000).map(|index| index * 37_003 % 400_000).collect();
     let (mut script, mut delays, mut all, mut calls) = (&script[..], &delays[..], Vec::new(), 0);
     let mut now = 0;
@@ -73,9 +76,9 @@ fn run(built: &Built, script: &Script, window: Option<u64>) -> (Vec<Output>, usi
 /// Compares the outputs with and without running ahead. Returns the share of calls that remains with it.
 fn compare(built: &Built, seed: u64, rare: &[&str]) -> f64 {
     let script = script(seed, rare);
-    let (expected, all_calls) = run(built, &script, None);
+    let (expected, all_calls) = run(built, &script, None, &[]);
     let calls = [0, 5 * MS, 1_000 * MS].map(|window| {
-        let (outputs, calls) = run(built, &script, Some(window));
+        let (outputs, calls) = run(built, &script, Some(window), &[]);
         let show = |output: &Output| {
             let start = String::from_utf8_lossy(&output.bytes[..output.bytes.len().min(200)]);
             format!("{} {:?} {} {start}", output.at, output.stream, output.bytes.len())
@@ -122,4 +125,29 @@ fn every_other_call_ends_the_buffering_without_a_trace() {
         }
         compare(&built, seed, &all[..all.len() - 1]);
     }
+}
+
+#[test]
+fn shortcuts_are_off_on_request_and_for_an_unknown_version_of_go() {
+    if !has("go") {
+        return;
+    }
+    let built = Built::new("switches", "go build", "commands.go");
+    let script = script(1, &["flags"]);
+    // Returns whether the program runs ahead through the buffer, and whether its stdin is non-blocking.
+    let observe = |disabled: &[Shortcut]| {
+        let (outputs, calls) = run(&built, &script, Some(1_000 * MS), disabled);
+        let says = |text| outputs.iter().any(|output| String::from_utf8_lossy(&output.bytes).contains(text));
+        assert_ne!(says("non-blocking true"), says("non-blocking false"));
+        (calls < run(&built, &script, None, disabled).1, says("non-blocking true"))
+    };
+    assert_eq!(observe(&[]), (cfg!(target_arch = "x86_64"), true));
+    assert_eq!(observe(&[Shortcut::Buffer]), (false, true));
+    assert_eq!(observe(&[Shortcut::GoStdin]), (false, false));
+    assert_eq!(observe(&Shortcut::all().collect::<Vec<_>>()), (false, false));
+
+    let mut sed = Command::new("sed");
+    sed.args(["-i", r"s/go1\.[0-9][0-9]/go1.99/g", built.with("")[0]]).env("LC_ALL", "C");
+    assert!(sed.status().expect("sed").success());
+    assert_eq!(observe(&[]), (false, false));
 }

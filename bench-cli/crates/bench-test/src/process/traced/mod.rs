@@ -14,6 +14,8 @@ use std::process::{Command, ExitStatus};
 
 use node::Time;
 use rustix::process::Signal;
+#[doc(hidden)]
+pub use simtime::ensure_valid_environment;
 use simtime::{Error, Machine, Schedule, Stall, Stream};
 
 pub(crate) use self::timed_program::StallLog;

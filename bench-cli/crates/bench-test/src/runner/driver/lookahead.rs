@@ -6,6 +6,7 @@
 use bench_harness::address::NodeId;
 use bench_harness::settings::Fault;
 use node::Time;
+use simtime::Shortcut;
 
 use super::Driver;
 use crate::wire::message;
@@ -56,7 +57,10 @@ impl Driver<'_> {
         let faults = self.spec.settings.nemesis.faults;
         let may_be_stopped =
             faults.contains(Fault::Kill) || faults.contains(Fault::Pause) || self.spec.output_kill.is_some();
-        !may_be_stopped && self.control.plan.is_none() && self.is_parallel()
+        !may_be_stopped
+            && self.control.plan.is_none()
+            && self.is_parallel()
+            && self.machine.allows(Shortcut::Lookahead)
     }
 
     /// Returns the time of an idle node's next timer or message.

@@ -17,14 +17,17 @@ use super::scheduler::output_time;
 use super::thread::{Resume, State, Thread, Wait};
 use crate::platform::clock::NEVER;
 use crate::platform::runtimes::go_hooks;
+use crate::platform::syscall::format;
 use crate::platform::syscall_buffer::{Record, SyscallBuffer};
-use crate::{Error, Input, Lookahead, Progress};
+use crate::{Error, Input, Lookahead, Progress, Shortcut};
 
 /// The state of the buffering during one call of [`Kernel::run_ahead`].
 #[derive(Default)]
 pub struct Buffering {
     /// The epoll instance of the thread that uses the buffer, as long as it does.
     epoll: Option<Rc<OwnedFd>>,
+    /// The virtual ID of that thread.
+    thread: i32,
     /// That instance and the [`Kernel::epoch`], if the thread has used no real descriptor up to its stop.
     untouched: Option<(Rc<OwnedFd>, u64)>,
     /// The inputs and timers of the turns after the first.
@@ -77,6 +80,7 @@ impl Kernel {
         }
         if due.is_some() {
             hook.take_input(self.tracee(tid), registers).set(tid).ok()?;
+            self.trace_replaced_call(tid, "--- gets input from the buffer");
             self.on_progress();
             self.wake(tid, Resume::Continue);
         }
@@ -87,6 +91,7 @@ impl Kernel {
             due,
             Lookahead { until: ahead.until.min(last), ..ahead },
         );
+        self.buffering.thread = self.ids.to_virtual(tid.as_raw());
         (self.buffering.epoll, self.busy) = (Some(epoll), Default::default());
         Some(())
     }
@@ -99,6 +104,7 @@ impl Kernel {
                 && !thread.is_signalled
         };
         let is_idle = self.polled_at == Some((self.epoch, self.sequence))
+            && self.options.machine.allows(Shortcut::Buffer)
             && self.is_isolated()
             && !self.options.counts_outputs
             && self.refusal.is_none()
@@ -120,7 +126,17 @@ impl Kernel {
             return;
         };
         let unread = buffer.deactivate(|record| match record {
-            Record::Write(stream, bytes) => self.stdio.capture(stream, bytes),
+            Record::Write(stream, bytes) => {
+                if let Some(trace) = &mut self.trace {
+                    let (fd, text) = (stream as usize + 1, format::bytes(bytes, bytes.len()));
+                    trace.write(
+                        self.now,
+                        self.buffering.thread,
+                        format_args!("--- buffered write({fd}, {text})"),
+                    );
+                }
+                self.stdio.capture(stream, bytes);
+            }
             Record::Wait { from, until, has_input } => {
                 self.stdio.end_turn(output_time(self.now, from));
                 self.charged_until += until.saturating_sub(from);

@@ -146,10 +146,12 @@ impl Kernel {
         let mut random = [0; 16];
         self.random.fill_bytes(&mut random);
         let code = image::prepare(pid, &self.clock, random, profile)?.code;
+        let go = GoRuntime::attach(pid, &self.options.machine);
         let process = self.process(pid);
         process.descriptors.on_exec(pid);
-        (process.code, process.segv_action, process.go) = (code, None, GoRuntime::attach(pid));
+        (process.code, process.segv_action, process.go) = (code, None, go);
         process.trap_action = None;
+        self.trace_image(pid);
         self.load_breakpoints(pid)?;
         let startup = self.options.startup_time.as_ref().and_then(|startup_time| {
             let executable = std::fs::read_link(format!("/proc/{pid}/exe")).ok()?;
@@ -261,6 +263,7 @@ impl Kernel {
     fn on_process_exit(&mut self, pid: Pid, status: i32) {
         let Some(index) = self.processes.iter().position(|process| process.pid == pid) else { return };
         let process = self.processes.remove(index);
+        self.trace_event(pid, format_args!("--- ends with {}", ExitStatus::from_raw(status)));
         self.threads.retain(|thread| thread.pid != pid);
         self.timers
             .retain(|timer| timer.pid != pid || matches!(timer.notification, Notification::File { .. }));

@@ -12,6 +12,7 @@ mod stalls;
 mod stops;
 pub mod thread;
 pub mod timers;
+mod trace;
 mod wall_clock;
 
 use std::collections::HashSet;
@@ -36,6 +37,7 @@ use self::stall_queue::StallQueue;
 pub use self::stops::Next;
 use self::thread::Thread;
 use self::timers::Timer;
+use self::trace::Trace;
 use super::clock::{Clock, SECOND};
 use super::stdio::Stdio;
 use super::syscall::table::Profile;
@@ -44,7 +46,7 @@ use super::tracee::{self, TraceError, Tracee};
 use super::watchdog::Watchdog;
 use super::{descriptor, obstacle, runtimes, scm_rights, sys};
 use crate::machine::FileId;
-use crate::{Error, Options, StallEvent};
+use crate::{Error, Options, Shortcut, StallEvent, shortcut, trace_folder};
 
 /// The simulated kernel of one program.
 pub struct Kernel {
@@ -96,6 +98,7 @@ pub struct Kernel {
     /// Mapped when it is first used.
     syscall_buffer: Option<SyscallBuffer>,
     buffering: Buffering,
+    trace: Option<Trace>,
     watchdog: Rc<Watchdog>,
 }
 
@@ -112,13 +115,18 @@ pub struct Refusal {
 impl Kernel {
     /// Starts a program, and holds it before its first instruction.
     pub fn start(mut command: Command, options: Options) -> Result<Kernel, Error> {
+        crate::ensure_valid_environment().map_err(|reason| Error::Start(io::Error::other(reason)))?;
+        let trace = options.machine.open_trace(options.index).map_err(Error::Start)?.map(Trace::new);
+        // The size of the environment affects a program's addresses, and so could change the run under inspection.
+        command.env_remove(shortcut::VARIABLE).env_remove(trace_folder::VARIABLE);
         obstacle::check_kernel().map_err(Error::NotSimulated)?;
         let watchdog = Watchdog::current().map_err(|error| Error::Start(error.into()))?;
         let clock = Clock::new(options.now).map_err(Error::Start)?;
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
-        let is_go = runtimes::is_go(command.get_program().as_ref());
+        let is_go = options.machine.allows(Shortcut::GoStdin)
+            && runtimes::is_known_go(command.get_program().as_ref());
         let profile = Profile { is_go, counts_outputs: options.counts_outputs };
-        runtimes::set_environment(&mut command, options.has_stalls);
+        runtimes::set_environment(&mut command, &options);
         crate::inherit_only_stdio(&mut command);
         sys::trace(&mut command);
         // Record the real start time from the coarse clock, which Linux also uses for file timestamps.
@@ -160,6 +168,7 @@ impl Kernel {
             root,
             sequence: 0,
             decisions: 0,
+            trace,
             watchdog,
         };
         // The first process stops after `execve`, because of `PTRACE_TRACEME`.

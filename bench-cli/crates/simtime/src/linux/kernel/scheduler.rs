@@ -5,6 +5,7 @@ use rustix::event::PollFlags;
 
 use super::Kernel;
 use super::thread::{Resume, State, Thread, Wait};
+use super::trace::Trace;
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::{self, Watch};
 use crate::platform::runtimes;
@@ -23,6 +24,14 @@ const OUTPUT_RESOLUTION: u64 = 16_000;
 impl Kernel {
     /// Runs threads, one at a time, until none is runnable and nothing more is due at `now`.
     pub fn run(&mut self, now: u64) -> Result<(), Error> {
+        if let Err(error) = self.run_until_idle(now) {
+            self.trace_event(self.root, format_args!("--- not simulated: {error}"));
+            return Err(error);
+        }
+        self.trace.as_ref().map_or(Ok(()), Trace::ensure_written).map_err(Error::Start)
+    }
+
+    fn run_until_idle(&mut self, now: u64) -> Result<(), Error> {
         if now > self.now {
             (self.now, self.decisions) = (now, 0);
         }
@@ -51,7 +60,9 @@ impl Kernel {
             }
             let Some(tid) = self.pick() else { break };
             let pid = self.thread(tid).pid;
-            match self.run_thread(tid) {
+            let result = self.run_thread(tid);
+            self.trace_unfinished(tid);
+            match result {
                 Ok(()) => {}
                 Err(TraceError::Killed(status)) => self.on_killed(pid, tid, status),
                 Err(TraceError::Unsupported(reason)) => return Err(Error::NotSimulated(reason)),

@@ -47,16 +47,17 @@ impl Kernel {
         let mut next = self.prepare_resume(tid, resume)?;
         while let Next::Resume(signal) = next {
             self.epoch += 1;
-            sys::resume(tid, signal)?;
+            self.resume(tid, signal)?;
             let mut stop = self.wait_for_stop(pid, tid)?;
             while stop == Some(Stop::Signal(libc::SIGTRAP)) {
                 match self.on_trap(tid)? {
                     Trap::Foreign => break,
                     Trap::Stalled => {
                         self.end_buffering();
+                        self.trace_event(tid, "--- stalled");
                         return Ok(());
                     }
-                    Trap::Passed => sys::resume(tid, 0)?,
+                    Trap::Passed => self.resume(tid, 0)?,
                 }
                 stop = self.wait_for_stop(pid, tid)?;
             }
@@ -89,6 +90,7 @@ impl Kernel {
             (Resume::FinishClone(id), _) => {
                 tracee::step_syscall(tid)?;
                 Registers::get(tid)?.with_result(id.into()).set(tid)?;
+                self.trace_result(tid, id.into());
             }
             _ => {}
         }
@@ -129,7 +131,7 @@ impl Kernel {
                 hurries -= 1;
                 self.watchdog.hurry();
             }
-            if let Some(stop) = tracee::wait(tid) {
+            if let Some(stop) = self.wait_and_trace(tid) {
                 return Ok(Some(stop));
             }
             self.busy.count_tick();
@@ -187,6 +189,7 @@ impl Kernel {
         }
         self.tracee(tid).enter_seccomp_stop(registers)?;
         registers.set(tid)?;
+        self.trace_entry(tid, registers);
         let call =
             PendingCall { transferred: result.max(0) as u64, has_slept: true, ..PendingCall::new(registers) };
         self.thread(tid).call = Some(call);

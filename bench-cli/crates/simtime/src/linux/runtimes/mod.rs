@@ -1,4 +1,4 @@
-//! Shortcuts for language runtimes. Without them, results would be as exact, but slower.
+//! Shortcuts for language runtimes. They make a run faster, and [`Shortcut`] switches those for Go off.
 //!
 //! Ruby's timer thread and its `SIGVTALRM` timer need none. The JVM gets no directory for its performance
 //! counters; see [`is_denied`]. .NET and Erlang get [`ENVIRONMENT`]. The others are for Go:
@@ -10,10 +10,14 @@
 //! - Goroutines start with a stack of [`STACK_SIZE`]. Maelstrom's library starts one for each message, and growing
 //!   their stacks would take a sixth of the node's time.
 //! - Standard input is made non-blocking if the program reads it through `os.Stdin`. The runtime then waits for
-//!   it with epoll, holds no processor, and its reads need not be traced.
+//!   it with epoll, holds no processor, and its reads need not be traced. A program can notice this one: it
+//!   gets `EAGAIN` from a second `os.File` for descriptor 0.
 //! - On x86-64, such a program also reads, writes and waits without system calls; see [`go_hooks`].
+//!
+//! Apart from `GOMAXPROCS`, these rely on the internals of Go's runtime. An unknown version of Go gets none of them.
 
 pub mod go_hooks;
+mod go_version;
 pub mod inline_tree;
 pub mod pclntab;
 
@@ -36,6 +40,7 @@ use super::memory::{Memory, PAGE_SIZE, Ptr};
 use super::procfs;
 use super::syscall::table::Profile;
 use super::syscall::{Call, SyscallError};
+use crate::{Machine, Options, Shortcut};
 
 /// How many stack frames of a system call are searched for a known function of the Go runtime.
 const MAX_FRAMES: usize = 6;
@@ -53,14 +58,14 @@ const ENVIRONMENT: [(&str, &str); 3] = [
 ];
 
 /// Adds the variables of [`ENVIRONMENT`], and `GODEBUG` for [`STACK_SIZE`], unless the user has set them.
-pub fn set_environment(command: &mut Command, has_stalls: bool) {
+pub fn set_environment(command: &mut Command, options: &Options) {
     // Each garbage collection would otherwise replace `STACK_SIZE`.
-    let has_stack_size =
-        go_functions(command.get_program().as_ref()).is_some_and(|go| go.starting_stack_size.is_some());
+    let has_stack_size = options.machine.allows(Shortcut::GoStack)
+        && go_functions(command.get_program().as_ref()).is_some_and(|go| go.starting_stack_size.is_some());
     let fixed_stack_size = has_stack_size.then_some(("GODEBUG", "adaptivestackstart=0"));
     for (name, value) in ENVIRONMENT.into_iter().chain(fixed_stack_size) {
         // A stalled goroutine keeps its processor, so the others need a second one.
-        let value = if has_stalls && name == "GOMAXPROCS" { "2" } else { value };
+        let value = if options.has_stalls && name == "GOMAXPROCS" { "2" } else { value };
         if std::env::var_os(name).is_none() && command.get_envs().all(|(set, _)| set != name) {
             command.env(name, value);
         }
@@ -75,11 +80,16 @@ pub fn is_denied(path: &[u8]) -> bool {
 }
 
 /// Returns whether an executable was built by Go, whose linker writes an ELF note into the first page.
-pub fn is_go(executable: &Path) -> bool {
+fn is_go(executable: &Path) -> bool {
     const NOTE: &[u8] = b"\x04\0\0\0Go\0\0";
     let mut page = Vec::new();
     let read = File::open(executable).and_then(|file| file.take(PAGE_SIZE).read_to_end(&mut page));
     read.is_ok() && page.windows(NOTE.len()).any(|bytes| bytes == NOTE)
+}
+
+/// Returns whether an executable was built by a version of Go for which the shortcuts are known to work.
+pub fn is_known_go(executable: &Path) -> bool {
+    go_functions(executable).is_some()
 }
 
 fn go_functions(executable: &Path) -> Option<Arc<Functions>> {
@@ -103,16 +113,16 @@ enum Stdin {
     Untouched,
     /// Go's `os` package was told that stdin is non-blocking, and has registered it with the network poller.
     Registered,
-    /// The first read has shown whether the program reads through `os.Stdin`.
+    /// The first read has shown whether the program reads through `os.Stdin`, or the shortcut is off.
     Decided,
 }
 
 impl GoRuntime {
-    /// Prepares a process that has just called `execve`, if it is a Go program.
-    pub fn attach(pid: Pid) -> Option<GoRuntime> {
+    /// Prepares a process that has just called `execve`, if it is in a known version of Go.
+    pub fn attach(pid: Pid, machine: &Machine) -> Option<GoRuntime> {
         let functions = go_functions(format!("/proc/{pid}/exe").as_ref())?;
         let bias = procfs::auxiliary_vector(pid)(libc::AT_ENTRY)?.wrapping_sub(functions.entry);
-        if let Some(address) = functions.starting_stack_size {
+        if let Some(address) = functions.starting_stack_size.filter(|_| machine.allows(Shortcut::GoStack)) {
             let _ = Memory(pid).write(Ptr::new(address.wrapping_add(bias)), &STACK_SIZE);
         }
         Some(GoRuntime {
@@ -120,7 +130,7 @@ impl GoRuntime {
             bias,
             sysmon: None,
             netpoll_fd: None,
-            stdin: Stdin::Untouched,
+            stdin: if machine.allows(Shortcut::GoStdin) { Stdin::Untouched } else { Stdin::Decided },
             hooks: GoHooks::default(),
         })
     }
@@ -151,6 +161,7 @@ pub fn can_sleep_on(kernel: &Kernel, thread: &Thread) -> bool {
         .and_then(|process| process.go.as_ref());
     go.is_some_and(|go| {
         go.sysmon == Some(thread.tid)
+            && kernel.options.machine.allows(Shortcut::GoSysmon)
             && kernel.threads.iter().all(|other| other.pid != thread.pid || go.is_parked(other))
     })
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use gimli::{EndianSlice, LittleEndian, Reader as _};
 use object::{Object as _, ObjectSection as _, ObjectSymbol as _, ReadCache};
 
+use super::go_version;
 use crate::platform::executable_cache::ExecutableCache;
 
 /// The magic numbers of the formats of Go 1.18 and 1.20.
@@ -52,7 +53,7 @@ pub struct Functions {
 }
 
 impl Functions {
-    /// Finds the runtime's functions in a Go executable.
+    /// Finds the runtime's functions in a Go executable. Returns `None` for an unknown version of Go.
     pub fn from_executable(path: &Path) -> Option<Arc<Functions>> {
         static CACHE: ExecutableCache<Option<Arc<Functions>>> = ExecutableCache::new();
         CACHE.get_or_parse(path, |file| parse(file).map(Arc::new)).ok()?
@@ -61,7 +62,7 @@ impl Functions {
 
 fn parse(file: File) -> Option<Functions> {
     let cache = ReadCache::new(file);
-    let elf = object::File::parse(&cache).ok()?;
+    let elf = object::File::parse(&cache).ok().filter(go_version::is_known)?;
     let starting_stack_size = elf.symbol_by_name("runtime.startingStackSize").map(|symbol| symbol.address());
     let mut functions = Functions { entry: elf.entry(), starting_stack_size, ..Functions::default() };
     let table = Pclntab::new(&elf)?;

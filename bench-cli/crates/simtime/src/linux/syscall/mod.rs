@@ -7,6 +7,7 @@
 mod call;
 mod fifo;
 mod file;
+pub mod format;
 mod futex;
 mod io;
 mod poll;
@@ -131,5 +132,6 @@ fn interrupt(call: Call, restart: Restart, sigmask: u64) -> Result<Next, TraceEr
     call.registers.with_call(Sysno::ppoll, [first, 0, call.tracee.zeros(), sigmask, 8, 0]).set(call.tid)?;
     tracee::step_syscall(call.tid)?;
     call.registers.with_result(-(restart as i64)).set(call.tid)?;
+    call.kernel.trace_result(call.tid, -(restart as i64));
     call.kernel.prepare_resume(call.tid, Resume::Continue)
 }

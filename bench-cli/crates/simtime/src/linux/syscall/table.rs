@@ -14,6 +14,7 @@ use crate::platform::memory::Ptr;
 /// The properties of a program that select its seccomp filter.
 #[derive(Clone, Copy, Debug)]
 pub struct Profile {
+    /// Whether the program is in a known version of Go, and gets a non-blocking stdin.
     pub is_go: bool,
     pub counts_outputs: bool,
 }
