@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread;
 
 use simtime::{Program, Stream};
 
@@ -88,14 +89,22 @@ fn compare(family: &str) {
     let (folder, program) = build(family);
     let cases = Command::new(&program).output().expect("a list of cases").stdout;
     assert!(!cases.is_empty(), "{family}.c lists no cases");
+    let cases: Vec<&str> = str::from_utf8(&cases).expect("names in UTF-8").lines().collect();
+    let command = |case: &str| {
+        let own_folder = folder.join(format!("{case}.d"));
+        fs::create_dir_all(&own_folder).expect("a folder");
+        let mut command = Command::new(&program);
+        command.arg(case).env_clear().current_dir(own_folder);
+        command
+    };
+    // Natively, the cases mostly sleep, so they all run at once. They have ended before the first simulation starts.
+    let expected: Vec<String> = thread::scope(|scope| {
+        let runs: Vec<_> = cases.iter().map(|case| scope.spawn(|| native(command(case)))).collect();
+        runs.into_iter().map(|run| run.join().expect("a case that passes natively")).collect()
+    });
     let mut report = String::new();
-    for case in String::from_utf8_lossy(&cases).lines() {
-        let command = || {
-            let mut command = Command::new(&program);
-            command.arg(case).env_clear().current_dir(&folder);
-            command
-        };
-        let (native, simulated) = (native(command()), simulated(command()));
+    for (case, native) in cases.iter().zip(expected) {
+        let simulated = simulated(command(case));
         if native != simulated {
             report += &format!("{case}\n{}", differences(&native, &simulated));
         }

@@ -10,7 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 use simtime::{Input, Lookahead, Machine, Options, Output, Program, Progress, Shortcut};
 
-use self::common::{Built, has};
+use self::common::{Built, GO_PIE, has};
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/buffer");
 const MS: u64 = 1_000_000;
@@ -100,9 +100,7 @@ fn messages_and_timers_need_few_stops() {
     if !has("go") {
         return;
     }
-    for (name, compiler) in
-        [("plain", "go build"), ("stripped", "go build -ldflags=-s"), ("pie", "go build -buildmode=pie")]
-    {
+    for (name, compiler) in [("plain", "go build"), ("stripped", "go build -ldflags=-s"), ("pie", GO_PIE)] {
         let share = compare(&Built::new(name, compiler, "commands.go"), 1, &["timer"]);
         assert!(share < 0.3 || cfg!(target_arch = "aarch64"), "{name}: {share}");
     }

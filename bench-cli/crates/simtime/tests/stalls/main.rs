@@ -10,7 +10,7 @@ use std::process::Command;
 
 use simtime::{Coverage, Location, Machine, Options, Program, Stall, StallEvent};
 
-use self::common::{Built, has};
+use self::common::{Built, GO_PIE, has};
 
 const MS: u64 = 1_000_000;
 const REQUESTS: u64 = 40;
@@ -124,7 +124,7 @@ fn a_stall_at_a_line_shows_a_race_in_go() {
         return;
     }
     check_lines(&Built::new("go", "go build -ldflags=-s", "race.go"), "race.go", "main.next");
-    check_lines(&Built::new("go-pie", "go build -buildmode=pie", "race.go"), "race.go", "main.next");
+    check_lines(&Built::new("go-pie", GO_PIE, "race.go"), "race.go", "main.next");
 }
 
 #[test]
