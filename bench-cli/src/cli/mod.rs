@@ -38,7 +38,7 @@ use std::process::ExitCode;
 use bench_sweep::engine::programs;
 use bench_sweep::engine::programs::NODE_COMMAND;
 use bench_test::errln;
-use bench_test::options::test_args::BAD_ARGUMENTS_STATUS;
+use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 use bench_test::process::guard::Guard;
 use bench_test::process::traced;
 use bench_test::process::{guard, init};
