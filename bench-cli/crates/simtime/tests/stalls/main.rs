@@ -10,7 +10,7 @@ use std::process::Command;
 
 use simtime::{Coverage, Location, Machine, Options, Program, Stall, StallEvent};
 
-use self::common::{Built, has};
+use self::common::{Built, GO_PIE, has};
 
 const MS: u64 = 1_000_000;
 const REQUESTS: u64 = 40;
@@ -124,7 +124,7 @@ fn a_stall_at_a_line_shows_a_race_in_go() {
         return;
     }
     check_lines(&Built::new("go", "go build -ldflags=-s", "race.go"), "race.go", "main.next");
-    check_lines(&Built::new("go-pie", "go build -buildmode=pie", "race.go"), "race.go", "main.next");
+    check_lines(&Built::new("go-pie", GO_PIE, "race.go"), "race.go", "main.next");
 }
 
 #[test]
@@ -143,6 +143,9 @@ fn go_collects_garbage_and_answers_despite_many_long_stalls() {
 #[test]
 fn a_stall_at_a_line_shows_a_race_in_rust() {
     check_lines(&Built::new("rust", "rustc -g --crate-name race", "race.rs"), "race.rs", "race::next");
+    // The default mangling scheme is the legacy one before Rust 1.97.
+    let v0 = Built::new("rust-v0", "rustc -g -Csymbol-mangling-version=v0 --crate-name race", "race.rs");
+    check_lines(&v0, "race.rs", "race::next");
     let optimized = Built::new("optimized", "rustc -g -O --crate-name race", "race.rs");
     let stalls = [stall(&line("race.rs", "between the locks"), FIRST_REQUEST, 5 * MS)];
     assert!(run(&optimized.with("racy"), &stalls, None).has_race());
