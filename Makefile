@@ -1,6 +1,8 @@
 # `make help` lists the targets. A newcomer needs two of them: `make sweep` and `make test`.
 
 CARGO ?= cargo
+# A clean build is faster without incremental compilation. To edit and test in turn, export CARGO_INCREMENTAL=1.
+ONE_BUILD := CARGO_INCREMENTAL=$(or $(CARGO_INCREMENTAL),0)
 # Wherever cargo builds it.
 BENCH := $(CARGO) run --release --locked --quiet --bin bench-cli --
 # The folder of the sweep. By default bench-cli names a new one, such as results/sweep-20260131-120000. With
@@ -35,14 +37,18 @@ PACKAGES ?=
 image: ## Build the container image localhost/bench-cli (needs Docker or Podman)
 	$(CONTAINER_ENGINE) build -t localhost/bench-cli --build-arg 'PACKAGES=$(PACKAGES)' -f bench-cli/dist/Containerfile .
 
+# The default sweep takes seconds without optimisation, which would take minutes. Any other gets a release build.
+PROFILE ?= $(if $(SWEEP_FLAGS),release,dev)
+QUICK := $(ONE_BUILD) $(CARGO) run --profile $(PROFILE) --locked --bin bench-cli --
+
 .PHONY: sweep
-sweep: build ## Sweep the bundled node's batch timeout: CSV, plots and a report
-	$(BENCH) sweep $(if $(OUT),--out $(OUT)) $(SWEEP_FLAGS)
+sweep: ## Sweep the bundled node's batch timeout: CSV, plots and a report
+	$(QUICK) sweep $(if $(OUT),--out $(OUT)) $(SWEEP_FLAGS)
 
 .PHONY: plot
-plot: $(if $(OUT),build) ## Redraw plots and report: make plot OUT=results/NAME
+plot: ## Redraw plots and report: make plot OUT=results/NAME
 	$(if $(OUT),,$(error no sweep given; use make plot OUT=results/NAME))
-	$(BENCH) plot $(OUT)
+	$(QUICK) plot $(OUT)
 
 # The sweep behind the README's plot: about 12 minutes, since the runs mostly sleep.
 REFERENCE_FLAGS ?= --engine embedded --strategy tree,hub,direct --batch-timeout 0,50,100,200,300,400,500,600,800,1000,1400,1800 --repetitions 5 \
@@ -107,8 +113,7 @@ tables: ## Interrupt sweeps and run misbehaving nodes, for the two tables in res
 .PHONY: results
 results: reference records parity kills kafka tuned tables ## Measure everything in results again
 
-# A clean build is a fifth faster without incremental compilation. To edit and test in turn, export CARGO_INCREMENTAL=1.
-TEST := CARGO_INCREMENTAL=$(or $(CARGO_INCREMENTAL),0) $(CARGO) test --locked --workspace
+TEST := $(ONE_BUILD) $(CARGO) test --locked --workspace
 # More flags of cargo for the tests of simtime against the kernel. `.ci/run` makes an ordinary user run them.
 SIMTIME_FLAGS ?=
 
