@@ -1,6 +1,7 @@
 //! `bench-cli check`: checks a recorded history as Maelstrom does.
 
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
+use bench_test::judge::{Cause, Finding, Findings};
 use bench_test::store::recorded::RecordedRun;
 use std::fs;
 use std::path::PathBuf;
@@ -70,12 +71,15 @@ pub(super) fn check(
             return Ok(BAD_ARGUMENTS_STATUS);
         }
     };
+    let defaults = Settings::default();
     let settings = Settings {
+        node_count: run.history.nodes().len().max(1),
+        concurrency: run.flag("concurrency").unwrap_or(defaults.concurrency),
         availability: args.availability.or_else(|| run.flag("availability")),
         consistency_models: (args.consistency_models.clone())
             .or_else(|| run.flag("consistency-models"))
             .unwrap_or_default(),
-        ..Settings::default()
+        ..defaults
     };
     let history = &run.history;
     let report = verdict::check(history, &settings);
@@ -112,10 +116,30 @@ pub(super) fn check(
     if report.stats.invocations == 0 {
         errln!("\nNote: this history has no operations, so nothing was checked.");
     }
-    let overlooked = report.workload.overlooked.as_deref();
-    if let Some(overlooked) = overlooked {
-        errln!("\n{overlooked}");
+    let is_as_run = args.availability.is_none() && args.consistency_models.is_none();
+    let findings = Findings::read(&run.folder).filter(|_| is_as_run).unwrap_or_else(|| {
+        let mut findings =
+            Findings::from_history(history, &settings, &report, &report.workload.stories, None);
+        findings.add_logs(&run.folder, history);
+        // Without their logs, it is unknown how many nodes there were.
+        findings.retain(|cause| *cause != Cause::MissingValues || !history.nodes().is_empty());
+        findings
+    });
+    let problems = findings.iter().filter_map(paragraph).collect::<Vec<_>>().join("\n\n");
+    if !problems.is_empty() {
+        errln!("\n{problems}");
     }
-    write_page(report.validity(), &counterexamples, overlooked.unwrap_or_default())?;
+    write_page(report.validity(), &counterexamples, &problems)?;
     Ok(report.validity().exit_status())
+}
+
+/// Describes a finding, unless the explanation of the anomalies or the checker's notes do.
+fn paragraph(finding: &Finding) -> Option<String> {
+    match finding.cause {
+        Cause::WrongValue(_) | Cause::Omission(_) | Cause::Undecided | Cause::NoFinalRead => None,
+        Cause::Interrupted | Cause::LivenessUnknown => None,
+        Cause::Stuck | Cause::NeverAnswered | Cause::Overlooked => Some(finding.evidence.clone()),
+        Cause::NeverSucceeded | Cause::MissingValues => Some(format!("Note: {}.", finding.sentence)),
+        _ => Some(format!("Note: {}.\n{}", finding.sentence, finding.evidence).trim_end().to_owned()),
+    }
 }

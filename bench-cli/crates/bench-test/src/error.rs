@@ -17,7 +17,7 @@ pub enum RunError {
     #[error("cannot run {} as a node: {error}{}", .bin.display(), advice(.bin, .error))]
     Launch { bin: PathBuf, error: io::Error },
     /// A node crashed.
-    #[error("{}. Before that, it wrote to STDOUT:\n\n{}\n\nAnd to STDERR:\n\n{}\n\nFull STDERR logs are available in {}", crash_headline(.node, .what, .tail), .tail.stdout, .tail.stderr, .log.display())]
+    #[error("{}.{}{}", crash_headline(.node, .what, .tail), .tail.quoted("Before that"), full_log(.tail, .log))]
     Node {
         /// The node's name.
         node: String,
@@ -29,7 +29,7 @@ pub enum RunError {
         log: PathBuf,
     },
     /// A node could not be set up.
-    #[error("{}. Until then, it wrote to STDOUT:\n\n{}\n\nAnd to STDERR:\n\n{}", set_up_headline(.error, .tail), .tail.stdout, .tail.stderr)]
+    #[error("{}.{}{}", set_up_headline(.error, .tail), remedy(.tail), .tail.quoted("Until then"))]
     SetUp {
         error: SetupError,
         /// The node's last output.
@@ -54,6 +54,17 @@ pub enum RunError {
 
 fn crash_headline(node: &str, what: &str, tail: &OutputTail) -> String {
     format!("Node {node} {what}{}", tail.last_error().map_or(String::new(), |error| format!(": {error}")))
+}
+
+fn full_log(tail: &OutputTail, log: &Path) -> String {
+    match tail.stderr.is_empty() {
+        true => String::new(),
+        false => format!("\n\nFull STDERR logs are available in {}", log.display()),
+    }
+}
+
+fn remedy(tail: &OutputTail) -> String {
+    tail.remedy().map(|remedy| format!(" {remedy}")).unwrap_or_default()
 }
 
 fn set_up_headline(error: &SetupError, tail: &OutputTail) -> String {
@@ -85,6 +96,16 @@ impl RunError {
             simtime::Error::NotSimulated(reason) => {
                 RunError::NotSimulated(format!("node {name} cannot run in simulated time: {reason}"))
             }
+        }
+    }
+
+    /// Says what happened in one line.
+    pub(crate) fn headline(&self) -> String {
+        match self {
+            RunError::Node { node, what, tail, .. } => crash_headline(node, what, tail),
+            RunError::SetUp { error, tail } => set_up_headline(error, tail),
+            RunError::Limit { what } => what.clone(),
+            _ => self.to_string().lines().next().unwrap_or_default().to_owned(),
         }
     }
 

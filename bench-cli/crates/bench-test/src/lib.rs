@@ -24,11 +24,12 @@
 //! 4. [`error`] (why a run has no result)
 //! 5. [`process`] (starts, traces and kills nodes), [`store`] (the folder of a run, written and read)
 //! 6. [`explain`] (turns anomalies and logs into text)
-//! 7. [`page`] (`run.html`), [`runner`] (the event loop of one run)
-//! 8. [`challenge`] (settings and limits of Gossip Glomers)
-//! 9. [`suite`] (the test loop, and the verdict of each run)
-//! 10. [`search`] (draws runs until one fails, then shrinks it)
-//! 11. [`flags`] (the command lines of `test` and `soak`)
+//! 7. [`judge`] (the findings of a run, and which commands they fail), [`page`] (`run.html`)
+//! 8. [`runner`] (the event loop of one run)
+//! 9. [`challenge`] (settings and limits of Gossip Glomers)
+//! 10. [`suite`] (the test loop, and the report of each run)
+//! 11. [`search`] (draws runs until one fails, then shrinks it)
+//! 12. [`flags`] (the command lines of `test` and `soak`)
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
@@ -38,6 +39,7 @@ pub mod config;
 pub mod error;
 pub mod explain;
 pub mod flags;
+pub mod judge;
 mod library;
 #[doc(hidden)]
 pub mod listing;

@@ -11,6 +11,7 @@ use crate::flags::search_args::SearchArgs;
 use crate::flags::test_args::Invocation;
 use crate::options::usage::PROGRAM;
 use crate::runner::Repetition;
+use crate::search::Exploration;
 use crate::suite::{Keep, RunReport, TestSuite};
 
 /// The stack size in bytes. In a debug build, deeply nested replies would overflow a test thread's stack.
@@ -56,7 +57,7 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
     let explorer = flags.args.explorer(bin).map_err(NodeFailure::new)?;
     let search = &explorer.search;
     flags.args.warnings(search).iter().for_each(|warning| errln!("warning: {warning}"));
-    let result = explorer.run(&mut |_| ()).map_err(NodeFailure::new)?.result;
+    let Exploration { result, inconclusive, .. } = explorer.run(&mut |_| ()).map_err(NodeFailure::new)?;
     match (result.found, result.signal) {
         (Some(found), _) => {
             if let Some(report) = found.smallest.failure.report() {
@@ -68,7 +69,10 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
             Err(NodeFailure(format!("A run failed twice, and then passed: {command}")))
         }
         (None, Some(_)) => Err(NodeFailure("The search was interrupted.".to_owned())),
-        (None, None) => Ok(()),
+        (None, None) => match inconclusive.first.filter(|_| result.passed == 0) {
+            Some(doubt) => Err(NodeFailure(format!("No run could be judged: {}", doubt.headline()))),
+            None => Ok(()),
+        },
     }
 }
 

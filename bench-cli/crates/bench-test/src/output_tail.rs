@@ -29,6 +29,25 @@ pub struct OutputTail {
 }
 
 impl OutputTail {
+    /// Keeps of a whole log what the runner would have kept.
+    pub(crate) fn from_stderr(log: &[u8]) -> OutputTail {
+        let mut last = LastLines::default();
+        String::from_utf8_lossy(log).lines().for_each(|line| last.push(line));
+        OutputTail { stderr: last.join(), ..OutputTail::default() }
+    }
+
+    /// Quotes the streams that are not empty. `intro` is a phrase such as "Before that".
+    pub(crate) fn quoted(&self, intro: &str) -> String {
+        match (self.stdout.as_str(), self.stderr.as_str()) {
+            ("", "") => String::new(),
+            (stdout, "") => format!(" {intro}, it wrote to STDOUT:\n\n{stdout}"),
+            ("", stderr) => format!(" {intro}, it wrote to STDERR:\n\n{stderr}"),
+            (stdout, stderr) => {
+                format!(" {intro}, it wrote to STDOUT:\n\n{stdout}\n\nAnd to STDERR:\n\n{stderr}")
+            }
+        }
+    }
+
     /// Explains why the node's messages may not have arrived, in a phrase such as "wrote nothing to STDOUT".
     /// Returns `None` if the output shows no reason.
     pub fn silence(&self) -> Option<String> {
@@ -46,9 +65,10 @@ impl OutputTail {
         }.to_owned())
     }
 
-    /// Returns advice on the node's protocol error, if there was one.
+    /// Returns advice on the node's protocol error or unfinished line, if there was one.
     pub fn remedy(&self) -> Option<&'static str> {
-        self.refused.as_ref().map(ProtocolError::advice)
+        let unfinished = (!self.unfinished.is_empty()).then_some("End each message with a newline.");
+        self.refused.as_ref().map(ProtocolError::advice).or(unfinished)
     }
 
     /// Returns the message and source location of the last error that the node's runtime printed on stderr.

@@ -38,8 +38,8 @@ const LIBRARIES: [&str; 27] = [
     "/library/std/",
 ];
 
-/// The first line of a report of Go's race detector.
-const RACE: &str = "WARNING: DATA RACE";
+/// What the reports of Go's race detector and of ThreadSanitizer begin with.
+const RACES: [&str; 2] = ["WARNING: DATA RACE", "WARNING: ThreadSanitizer: data race"];
 /// The first line of most Python error reports.
 const TRACEBACK: &str = "Traceback (most recent call last)";
 /// The maximum number of characters quoted from an error message.
@@ -73,16 +73,33 @@ impl ErrorReport {
         reports(stderr).into_iter().rfind(|report| !report.what.contains("PoisonError"))
     }
 
+    /// Returns the first report of a race detector in a whole log.
+    pub(crate) fn first_race(log: &[u8]) -> Option<ErrorReport> {
+        /// Enough for the stacks of both accesses.
+        const MAX_BYTES: usize = 64 << 10;
+        let starts =
+            memchr::memmem::find_iter(log, "WARNING: ").filter(|&at| at == 0 || log[at - 1] == b'\n');
+        let start =
+            starts.into_iter().find(|&at| RACES.iter().any(|race| log[at..].starts_with(race.as_bytes())))?;
+        let text = String::from_utf8_lossy(&log[start..log.len().min(start + MAX_BYTES)]);
+        Some(ErrorReport::parse(&text.lines().collect::<Vec<_>>()))
+    }
+
+    pub(crate) fn is_race(&self) -> bool {
+        is_race(&self.what)
+    }
+
     /// Parses the report that starts at `lines[0]`.
     fn parse(lines: &[&str]) -> ErrorReport {
         let first = lines[0];
-        let (what, locations) = if first == RACE {
+        let (what, locations) = if is_race(first) {
             // A race report begins with the stacks of the two conflicting accesses. Take a location from
             // each.
             let stacks = lines.split(|line| line.is_empty()).take(2);
             let mut locations: Vec<String> = stacks.filter_map(|stack| top_location(stack.iter())).collect();
             locations.dedup();
-            (first, locations)
+            // ThreadSanitizer appends the process ID.
+            (first.split(" (pid=").next().unwrap_or(first), locations)
         } else if first.starts_with(TRACEBACK) || is_python_frame(first) {
             // A Python traceback lists the innermost call last, followed by the error message.
             let stack = 1 + lines[1..].iter().take_while(|line| line.starts_with(' ')).count();
@@ -105,6 +122,8 @@ fn reports(stderr: &str) -> Vec<ErrorReport> {
         ReportStart::of(before, lines[number]).map(|start| number - usize::from(start == ReportStart::Before))
     };
     let mut starts: Vec<usize> = (0..lines.len()).filter_map(start).collect();
+    // A Go error that a stack frame follows is found by both of its lines.
+    starts.dedup();
     starts.push(lines.len());
     starts.windows(2).map(|pair| ErrorReport::parse(&lines[pair[0]..pair[1]])).collect()
 }
@@ -123,7 +142,7 @@ impl ReportStart {
     pub fn of(before: &str, line: &str) -> Option<ReportStart> {
         let is_within = before.starts_with([' ', '\t']);
         let is_first = is_fatal_in_go(line)
-            || line == RACE
+            || is_race(line)
             || line.starts_with(TRACEBACK)
             || is_rust_panic(line)
             // Python's syntax errors have no "Traceback" heading.
@@ -139,6 +158,10 @@ impl ReportStart {
 /// Returns whether `line` starts a Go panic or fatal error. The stacks of all goroutines may follow.
 pub fn is_fatal_in_go(line: &str) -> bool {
     line.starts_with("panic: ") || line.starts_with("fatal error: ")
+}
+
+fn is_race(line: &str) -> bool {
+    RACES.iter().any(|start| line.starts_with(start))
 }
 
 fn is_rust_panic(line: &str) -> bool {
@@ -322,5 +345,25 @@ stack backtrace:
         let logs = "12:00:01 INFO got 5 from c3\n  at 5 s: 3 peers\nconnected to 127.0.0.1:80\n\n\tat rest";
         assert_eq!(ErrorReport::first(logs), None);
         assert_eq!(ErrorReport::first(""), None);
+    }
+
+    #[test]
+    fn an_error_that_both_of_its_lines_announce_is_one_report() {
+        for first in ["fatal error: caught", "panic: caught"] {
+            let found = reports(&format!("{first}\n    at handle (/node.js:2:36)"));
+            assert_eq!(
+                found.iter().map(ToString::to_string).collect::<Vec<_>>(),
+                [format!("{first} (/node.js:2)")]
+            );
+        }
+    }
+
+    #[test]
+    fn a_race_is_found_anywhere_in_a_log_but_not_inside_a_line() {
+        let report = "WARNING: ThreadSanitizer: data race (pid=7)\n  Write of size 4 by thread T1:\n    #0 add /src/a.c:9 (a+0x1)\n\n  Previous write:\n    #0 get /src/a.c:14:3 (a+0x2)\n";
+        let log = format!("panic: survived\n{}{report}{}", "line\n".repeat(100), "line\n".repeat(100));
+        let found = ErrorReport::first_race(log.as_bytes()).unwrap().to_string();
+        assert_eq!(found, "WARNING: ThreadSanitizer: data race (/src/a.c:9 and /src/a.c:14)");
+        assert_eq!(ErrorReport::first_race(b"received WARNING: DATA RACE\n"), None);
     }
 }

@@ -13,7 +13,9 @@ use bench_test::options::setting_table::SettingDef;
 use bench_test::options::usage::UsageError;
 use bench_test::program::Unrunnable;
 use bench_test::runner::ExecutedRun;
+use bench_test::search::Failure;
 use bench_test::search::{Exploration, Explorer, FailedTrial, Progress, SearchResult, SearchStage};
+use bench_test::suite::Verdict;
 use bench_test::suite::{Observer, RunReport};
 use bench_test::{errln, out, outln};
 use indicatif::{ProgressBar, ProgressStyle};
@@ -56,7 +58,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         }),
     });
     bar.finish_and_clear();
-    let Exploration { result, coverage, has_stall_points, fallback } =
+    let Exploration { result, coverage, inconclusive, warned, untried, .. } =
         ended.map_err(|error| match error {
             RunError::Launch { .. } if !error.is_runners() => UsageError::new(error.to_string()).into(),
             _ => anyhow::Error::from(error),
@@ -71,22 +73,31 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let took = humantime::format_duration(Duration::from_secs(started.elapsed().as_secs()));
     let Some(found) = found else {
         outln!("{} passed in {took}: {}.", count(passed as usize, "run"), tried(&explorer));
-        if let Some(coverage) = coverage {
-            outln!("{coverage}");
-        } else if !has_stall_points && fallback.is_none() {
+        if let Some(first) = &warned.first {
+            outln!("But in {}, {}.", count(warned.runs as usize, "run"), first.sentence);
+        }
+        if let Some(first) = &inconclusive.first {
             outln!(
-                "This node's runtime has no stall points, so races between its threads were not searched."
+                "{} could not be judged. In the first, {}.",
+                count(inconclusive.runs as usize, "run"),
+                first.sentence
             );
         }
-        return Ok(signal.map_or(ExitCode::SUCCESS, |_| ExitCode::from(signals::INTERRUPTED)));
+        coverage.iter().for_each(|coverage| outln!("{coverage}"));
+        if !untried.is_empty() {
+            outln!("Not tried: {}.", untried.join("; "));
+        }
+        let status = if passed == 0 && inconclusive.runs > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS };
+        return Ok(signal.map_or(status, |_| ExitCode::from(signals::INTERRUPTED)));
     };
+    let number = passed + unsteady + inconclusive.runs + 1;
     if let Some(report) = found.first.failure.report() {
-        outln!("Run {} failed after {took}:\n", passed + 1);
+        outln!("Run {number} failed after {took}:\n");
         print_explanation(report);
         outln!("\n{}", report.repeat_advice(&invocation::program()));
         return Ok(ExitCode::FAILURE);
     }
-    let number = passed + unsteady + 1;
+
     if found.first.failure.can_shrink() {
         outln!("Run {number} failed. The smallest run found that fails in the same way, after {took}:");
         outln!(
@@ -103,7 +114,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
             size(&found.first)
         );
     }
-    let mut printer = FailurePrinter { spinner: ProgressBar::hidden() };
+    let mut printer = FailurePrinter { failure: &found.smallest.failure, spinner: ProgressBar::hidden() };
     let report = search.suite(&found.smallest, Path::new(".")).run(&mut printer);
     if let Some(name) = &args.challenge
         && let Some(latency) = slower(&found.smallest.trial.settings, &search.settings)
@@ -113,31 +124,53 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         );
     }
     let run = &report.runs[0];
-    outln!("\n{}", run.repeat_advice(&invocation::program()));
+    match run.case.plan_text().filter(|_| !run.has_plan_file()) {
+        Some(plan) => {
+            out!("\nSave this plan as plan.txt:\n\n{plan}");
+            outln!(
+                "\nTo repeat this run: {}",
+                run.case.replay_command(&invocation::program(), Path::new("plan.txt"))
+            );
+        }
+        None => outln!("\n{}", run.repeat_advice(&invocation::program())),
+    }
     Ok(run.signal.map_or(ExitCode::FAILURE, |_| ExitCode::from(signals::INTERRUPTED)))
 }
 
 fn print_explanation(report: &RunReport) {
-    let verdict = report.case.challenge.map(|_| report.sentence());
+    // Most explanations begin with their headline.
+    let is_headless =
+        !report.explanation.split_whitespace().take(4).eq(report.headline.split_whitespace().take(4));
+    let verdict = (report.case.challenge.is_some() || is_headless).then(|| report.sentence());
     let paragraphs = verdict.iter().chain([&report.explanation]).filter(|text| !text.is_empty());
     outln!("{}", paragraphs.map(String::as_str).collect::<Vec<_>>().join("\n\n"));
     print_page(report);
 }
 
 /// An observer that prints the explanation when the smallest failing run is repeated for the report.
-struct FailurePrinter {
+struct FailurePrinter<'a> {
+    failure: &'a Failure,
     spinner: ProgressBar,
 }
 
-impl Observer for FailurePrinter {
+impl Observer for FailurePrinter<'_> {
     fn clock_decided(&mut self, _config: &TestConfig, fallback: Option<&str>) {
         fallback.inspect(|reason| outln!("Nodes run in real time, since {reason}\n"));
     }
 
     fn run_judged(&mut self, report: &RunReport, _run: &ExecutedRun) {
-        print_explanation(report);
-        if !report.verdict.blames_node() {
-            outln!("\nWARN This run failed twice, and then passed: the node depends on more than the seed.");
+        match report.verdict {
+            Verdict::Passed => {
+                outln!("{}", self.failure.explanation);
+                outln!(
+                    "\nWARN This run failed twice, and then passed: the node depends on more than the seed."
+                );
+            }
+            Verdict::RunnerFailed | Verdict::NotStarted | Verdict::Interrupted => {
+                outln!("{}", self.failure.explanation);
+                outln!("\nWARN The files of this run are missing: {}", report.headline);
+            }
+            _ => print_explanation(report),
         }
         self.spinner = spinner(CHECKING_REPETITION);
     }

@@ -74,7 +74,9 @@ impl Observer for Printer {
         }
         let mut notes = report.warnings.clone();
         notes.extend(report.fallback.iter().map(|reason| format!("Nodes ran in real time, since {reason}")));
-        notes.extend(has_passed.then(|| report.explanation.clone()));
+        // The verdict's line has the reservation.
+        let said = report.reservation().map(|finding| finding.headline()).unwrap_or_default();
+        notes.extend(has_passed.then(|| without_prefix(&report.explanation, &said).to_owned()));
         notes.extend(run.warning.iter().map(|warning| format!("WARN {warning}")).chain(plot_warning));
         if report.case.config.clock == ClockKind::Simulated {
             with_address_notice(|notice| notes.push(format!("WARN {notice}")));
@@ -149,7 +151,7 @@ impl Printer {
     fn print_failure(&self, report: &RunReport, run: &ExecutedRun) {
         outln!("{}", report.sentence());
         if report.verdict == Verdict::Interrupted {
-            return print_interrupted(&run.spec);
+            return print_interrupted(run);
         }
         let explanation = text::explanation(report);
         let details = without_prefix(&explanation, &report.headline);
@@ -170,8 +172,8 @@ impl Printer {
     }
 }
 
-fn print_interrupted(config: &TestConfig) {
-    let args = CheckArgs { history: config.directory.join("store/latest"), ..CheckArgs::default() };
+fn print_interrupted(run: &ExecutedRun) {
+    let args = CheckArgs { history: run.directory.clone().unwrap_or_default(), ..CheckArgs::default() };
     match check::check(&args, |_| Ok(())) {
         Ok(0) => outln!("The operations until then are valid."),
         Ok(_) => outln!(
@@ -186,7 +188,12 @@ fn print_interrupted(config: &TestConfig) {
 /// Removes `headline` from the start of `text`, ignoring differences in line wrapping.
 fn without_prefix<'a>(text: &'a str, headline: &str) -> &'a str {
     let rest = headline.split_whitespace().try_fold(text, |rest, word| rest.trim_start().strip_prefix(word));
-    let rest = rest.filter(|rest| rest.is_empty() || rest.starts_with('\n'));
+    // A crash's explanation goes on in the line of its headline.
+    let rest = rest.and_then(|rest| {
+        rest.strip_prefix('.')
+            .map(str::trim_start)
+            .or((rest.is_empty() || rest.starts_with('\n')).then_some(rest))
+    });
     rest.map_or(text, |rest| rest.trim_start_matches('\n'))
 }
 

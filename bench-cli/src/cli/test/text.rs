@@ -4,6 +4,7 @@ use std::io::IsTerminal as _;
 use std::path::Path;
 use std::time::Duration;
 
+use bench_harness::checker::Validity;
 use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
 use bench_report::plot;
@@ -72,7 +73,7 @@ impl Observer for Printer {
         self.spinner.finish_and_clear();
         match &run.result {
             Ok(result) => print_results(report, result),
-            Err(RunError::Interrupted(_)) => print_interrupted(&run.spec),
+            Err(RunError::Interrupted(_)) => print_interrupted(run),
             Err(_) => {}
         }
         if report.verdict.blames_node() {
@@ -90,12 +91,22 @@ impl Observer for Printer {
         let repeat = || outln!("\n{}", report.repeat_advice(&invocation::program()));
         let valid = || outln!("\n\nEverything looks good! ヽ(‘ー`)ノ");
         match report.verdict {
-            Verdict::Passed => valid(),
+            Verdict::Passed => {
+                // A challenge's verdict follows below.
+                if report.reservation().is_some() && !(is_last && report.case.challenge.is_some()) {
+                    outln!("\n{}", report.sentence());
+                }
+                valid();
+            }
             Verdict::ChallengeFailed => {
                 valid();
                 repeat();
             }
             Verdict::Invalid => {
+                // Unless the results show it, say why the run is invalid.
+                if report.validity != Some(Validity::Invalid) {
+                    outln!("\n{}", report.sentence());
+                }
                 repeat();
                 outln!("\n\nAnalysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻");
             }
@@ -198,9 +209,9 @@ pub(super) fn page_line(report: &RunReport) -> Option<String> {
     })
 }
 
-fn print_interrupted(config: &TestConfig) {
+fn print_interrupted(run: &ExecutedRun) {
     outln!("Interrupted; the nodes were killed. The operations until then are checked without last reads:");
-    let args = CheckArgs { history: config.directory.join("store/latest"), ..CheckArgs::default() };
+    let args = CheckArgs { history: run.directory.clone().unwrap_or_default(), ..CheckArgs::default() };
     // Skip the check if a sweep started this test, because a sweep discards interrupted runs.
     if !orphans::is_marked()
         && let Err(error) = check::run(&args)

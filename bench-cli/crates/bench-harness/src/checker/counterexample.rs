@@ -18,6 +18,29 @@ const TEMPLATES: &str = include_str!("../../data/anomaly-texts.txt");
 /// reported: causes before their effects, and cycles last.
 pub const CAUSES_FIRST: &str = include_str!("../../data/anomaly-order.txt");
 
+/// The anomaly types that claim less than a wrong value. Each line has a [`Claim`], a colon and types.
+const CLAIMS: &str = include_str!("../../data/anomaly-claims.txt");
+
+/// What a counterexample proves.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Claim {
+    /// A client saw a value that no delay or loss of messages explains.
+    WrongValue,
+    /// A write is missing at the end, as it would also be if messages had not arrived.
+    Omission,
+    /// A write is missing at the end, and was still on its way.
+    Propagating,
+    /// Requests get no answer.
+    Stuck,
+    /// The checker rejects the history, but the history is too poor to show a bug.
+    Nothing,
+}
+
+crate::named!(Claim, "claim",
+    WrongValue => "wrong-value", Omission => "omission", Propagating => "propagating", Stuck => "stuck",
+    Nothing => "nothing");
+
 /// An anomaly and the operations that prove it, prepared for display.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Counterexample {
@@ -92,6 +115,13 @@ impl Counterexample {
             moments: witnesses,
             ..Counterexample::default()
         }
+    }
+
+    #[doc(hidden)]
+    pub fn claim(&self) -> Claim {
+        let mut lines = CLAIMS.lines().filter_map(|line| line.split_once(": "));
+        let line = lines.find(|(_, kinds)| kinds.split(' ').any(|kind| kind == self.kind));
+        line.and_then(|(claim, _)| claim.parse().ok()).unwrap_or(Claim::WrongValue)
     }
 
     /// Returns the anomaly's title: the headline up to its colon.
@@ -250,5 +280,15 @@ mod tests {
             Counterexample::new("echo", &[("node", &"n0"), ("sent", &"a"), ("received", &long)], Vec::new());
         assert!(counterexample.headline.chars().count() + counterexample.advice.chars().count() < 2000);
         assert!(format!("{}{}", counterexample.headline, counterexample.advice).contains("éé …"));
+    }
+
+    #[test]
+    fn each_listed_claim_is_that_of_a_known_anomaly() {
+        for (claim, kinds) in CLAIMS.lines().map(|line| line.split_once(": ").unwrap()) {
+            for kind in kinds.split(' ') {
+                assert!(TEMPLATES.lines().chain(CAUSES_FIRST.lines()).any(|line| line == kind), "{kind}");
+                assert_eq!(Counterexample::new(kind, &[], Vec::new()).claim().name(), claim);
+            }
+        }
     }
 }

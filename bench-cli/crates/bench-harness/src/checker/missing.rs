@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashSet;
 
-use crate::history::{Element, History, OpType, OpValue, Process};
+use crate::history::{Element, History, Op, OpType, OpValue, Process};
 use crate::plural::count;
+use crate::settings::WorkloadKind;
 
 /// The maximum numbers of values and of nodes to list.
 const SHOWN_VALUES: usize = 5;
@@ -19,7 +20,7 @@ const SHOWN_NODES: usize = 2;
 /// the numbers of clients and nodes; process `p` talks to node `p % clients % nodes`.
 pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option<String> {
     let mut seen: BTreeMap<usize, FxHashSet<Element>> = BTreeMap::new();
-    for event in history.events().iter().filter(|event| event.is_final && event.kind == OpType::Ok) {
+    for event in final_reads(history, clients) {
         let Process::Client(process) = event.process else { continue };
         let values = seen.entry(process as usize % clients.max(1) % nodes.max(1)).or_default();
         if let OpValue::Read(read) = event.value {
@@ -66,6 +67,21 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
     };
     let sentences: Vec<String> = shown.chain(others).collect();
     (!sentences.is_empty()).then(|| sentences.join("; "))
+}
+
+/// Iterates over the successful final reads. Maelstrom does not mark those of `g-set`: they are the last
+/// invocation of each client.
+fn final_reads(history: &History, clients: usize) -> impl Iterator<Item = &Op> {
+    let invocations = (0..history.events().len() as u32).rev().filter(|&index| {
+        let event = history.event(index);
+        event.kind == OpType::Invoke && event.process != Process::Nemesis
+    });
+    let is_unmarked = history.workload() == WorkloadKind::GSet;
+    let first = is_unmarked.then(|| invocations.take(clients).last()).flatten().unwrap_or(u32::MAX);
+    history
+        .events()
+        .iter()
+        .filter(move |event| event.kind == OpType::Ok && (event.is_final || event.invocation >= first))
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ mod validity;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use self::counterexample::Counterexample;
 pub use self::counterexample::never_successful;
+use self::counterexample::{Claim, Counterexample};
 pub use self::missing::missing_values;
 use self::set_full::{Quantiles, SetFull};
 pub use self::validity::Validity;
@@ -80,7 +80,7 @@ impl WorkloadResult {
         match &self.stories[..] {
             [] => self.validity == Validity::Invalid,
             counterexamples => {
-                counterexamples.iter().any(|counterexample| counterexample.kind != "empty-transaction-graph")
+                counterexamples.iter().any(|counterexample| counterexample.claim() != Claim::Nothing)
             }
         }
     }

@@ -41,6 +41,8 @@ pub(super) enum Owner {
     Restart(NodeId),
     /// Performs the operations of the client thread with this index.
     Thread(usize),
+    /// Repeats an unanswered request after the run.
+    Liveness,
 }
 
 /// The deadline of a request.
@@ -79,7 +81,7 @@ impl<P: Payload> Run<P> {
     pub fn thread_of(&self, client: ClientId) -> Option<usize> {
         match self.clients.get(client.0 as usize)?.owner {
             Owner::Thread(thread) => Some(thread),
-            Owner::Init(_) | Owner::Setup(_) | Owner::Restart(_) => None,
+            Owner::Init(_) | Owner::Setup(_) | Owner::Restart(_) | Owner::Liveness => None,
         }
     }
 
@@ -141,7 +143,8 @@ impl<P: Payload> Run<P> {
                     timeout: self.timeout_of(call.kind),
                 }),
                 Owner::Restart(node) => self.handle_restart_answer(now, node, timeout.client, false),
-                Owner::Thread(thread) => self.complete_timeout(now, thread),
+                Owner::Thread(thread) => self.complete_timeout(now, thread, timeout.client, call.msg_id),
+                Owner::Liveness => {}
             }
         }
     }
@@ -154,7 +157,11 @@ impl<P: Payload> Run<P> {
         payload: P,
     ) -> Result<(), Undeliverable> {
         let timeout = self.workload.timeout();
+        let is_checking = self.clear_suspect(now, dest, &payload);
         let client = self.clients.get_mut(dest.0 as usize).ok_or(Undeliverable::NoClient(dest))?;
+        if is_checking && !(client.is_open && matches!(client.owner, Owner::Restart(_))) {
+            return Ok(());
+        }
         if !client.is_open {
             let late = client.expired.filter(|call| payload.in_reply_to() == Some(call.msg_id));
             let late = late.map(|call| Undeliverable::Late { request: call.kind, timeout });
@@ -195,6 +202,7 @@ impl<P: Payload> Run<P> {
                 self.handle_restart_answer(now, node, dest, is_ok);
             }
             Owner::Thread(thread) => self.answer(now, thread, call.kind, reply),
+            Owner::Liveness => {}
         }
         Ok(())
     }

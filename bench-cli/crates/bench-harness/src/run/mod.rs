@@ -7,6 +7,7 @@
 mod clients;
 mod faults;
 mod follow;
+mod liveness;
 mod lookahead;
 mod operations;
 #[cfg(test)]
@@ -21,6 +22,9 @@ use self::clients::{Client, Owner, Timeout};
 use self::faults::NemesisState;
 pub use self::faults::ProcessAction;
 use self::follow::Progress;
+use self::liveness::Liveness;
+#[doc(hidden)]
+pub use self::liveness::Unanswered;
 use self::operations::Thread;
 use crate::address::{Address, ClientId, NodeId};
 use crate::generator::Generator;
@@ -144,6 +148,7 @@ pub struct Run<P> {
     progress: Progress,
     /// For each node, the earliest time of its next request. Empty if it must be computed again.
     forecast: Vec<Time>,
+    liveness: Liveness,
 }
 
 impl<P: Payload> Run<P> {
@@ -180,6 +185,7 @@ impl<P: Payload> Run<P> {
             is_following: false,
             progress: Progress::default(),
             forecast: Vec::new(),
+            liveness: Liveness::default(),
             settings,
             names,
         }
@@ -221,6 +227,12 @@ impl<P: Payload> Run<P> {
     /// Returns the messages that were dropped or are still in flight. Call this when the run is over.
     pub fn take_lost(&mut self, now: Time) -> Vec<Lost<P>> {
         self.network.take_lost(now).into_iter().chain(self.services.take_lost(now)).collect()
+    }
+
+    /// Returns what [`Run::take_lost`] would, and leaves the messages in flight.
+    #[doc(hidden)]
+    pub fn lost(&self, now: Time) -> Vec<Lost<P>> {
+        self.network.clone().take_lost(now).into_iter().chain(self.services.lost(now)).collect()
     }
 
     /// Removes and returns the messages dropped so far.

@@ -9,7 +9,7 @@ use crate::edn::Value;
 use crate::generator::Due;
 use crate::history::{Element, Invocation, Op, OpType, OpValue, OperationError, Process, TIMED_OUT};
 use crate::json;
-use crate::payload::{Payload, Reply, error_meaning, short};
+use crate::payload::{Call, Payload, Reply, error_meaning, short};
 use crate::workload::{Caller, ErrorPolicy, FinalTurn, Step, Threads, Turn};
 
 /// A Jepsen client thread. It performs one operation at a time, always on the same node.
@@ -21,6 +21,8 @@ pub(super) struct Thread {
     client: Option<(ClientId, u32)>,
     /// The history index of the pending operation's invocation.
     pending: Option<u32>,
+    /// The last request that the thread sent.
+    request: Option<Call>,
     /// The number of final operations that the thread has invoked.
     final_invoked: usize,
     /// The thread's next final operation, with the time at which it is due.
@@ -35,6 +37,7 @@ impl Thread {
             process: number as u32,
             client: None,
             pending: None,
+            request: None,
             final_invoked: 0,
             next_final: None,
         }
@@ -79,7 +82,11 @@ impl<P: Payload> Run<P> {
     fn work(&mut self, now: Time) -> Option<RunPhase> {
         self.wake = Time::NEVER;
         match self.phase {
-            RunPhase::Init(_) | RunPhase::SetUp(_) | RunPhase::Done | RunPhase::Failed(_) => None,
+            RunPhase::Init(_) | RunPhase::SetUp(_) | RunPhase::Failed(_) => None,
+            RunPhase::Done => {
+                self.repeat_unanswered(now);
+                None
+            }
             RunPhase::Main if self.is_following => self.operate_planned(now).then_some(RunPhase::Draining),
             RunPhase::Main => self.operate(now).then_some(RunPhase::Draining),
             RunPhase::Draining => {
@@ -199,6 +206,7 @@ impl<P: Payload> Run<P> {
                 let client = self.client_of(thread);
                 let node = self.threads[thread].node;
                 self.call(now, client, node, call.kind, |msg_id| P::request(&call, msg_id));
+                self.threads[thread].request = Some(call);
             }
             Step::Done(value) => self.end(now, thread, OpType::Ok, value, None),
             Step::Crash => self.end(now, thread, OpType::Info, None, None),
@@ -263,8 +271,11 @@ impl<P: Payload> Run<P> {
         self.end(now, thread, OpType::Ok, Some(OpValue::Read(read)), None);
     }
 
-    pub(super) fn complete_timeout(&mut self, now: Time, thread: usize) {
+    pub(super) fn complete_timeout(&mut self, now: Time, thread: usize, client: ClientId, msg_id: u64) {
         self.fail_operation(now, thread, false, Value::keyword(TIMED_OUT));
+        if let Some(request) = self.threads[thread].request.take() {
+            self.suspect(self.threads[thread].node, request, client, msg_id);
+        }
     }
 
     /// Completes an operation after an error or a timeout, as the workload's [`ErrorPolicy`] demands.

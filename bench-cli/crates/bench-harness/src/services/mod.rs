@@ -9,6 +9,14 @@
 mod eventual;
 mod key_value;
 mod sequential;
+/// Replaces the queue of a lost request with its service.
+fn to_service<P>(lost: Lost<P>) -> Lost<P> {
+    match lost.dest {
+        Address::Node(queue) => Lost { dest: Address::Service(Service::ALL[queue.index()]), ..lost },
+        _ => lost,
+    }
+}
+
 #[cfg(test)]
 mod tests;
 
@@ -165,10 +173,12 @@ impl<P: Payload> Services<P> {
 
     /// Removes and returns the requests that are still in flight at the end of the run.
     pub fn take_lost(&mut self, now: Time) -> impl Iterator<Item = Lost<P>> {
-        self.network.take_lost(now).into_iter().map(|lost| match lost.dest {
-            Address::Node(queue) => Lost { dest: Address::Service(Service::ALL[queue.index()]), ..lost },
-            _ => lost,
-        })
+        self.network.take_lost(now).into_iter().map(to_service)
+    }
+
+    /// Returns what [`Services::take_lost`] would, and leaves the requests in flight.
+    pub(super) fn lost(&self, now: Time) -> impl Iterator<Item = Lost<P>> + use<P> {
+        self.network.clone().take_lost(now).into_iter().map(to_service)
     }
 
     /// Returns the sender, receiver and payload of each request in flight.

@@ -6,6 +6,8 @@ use std::mem::discriminant;
 use rustc_hash::FxHashMap;
 
 use super::prelude::*;
+use crate::nemesis::timeline::{self, FaultPeriod};
+use crate::settings::Fault;
 
 /// The maximum number of duplicate IDs that the results list, as in Maelstrom.
 const SHOWN: usize = 48;
@@ -76,12 +78,40 @@ fn counterexample(history: &History, others: usize) -> Option<Counterexample> {
         .find_map(|(index, event)| Some((given.insert(event.value.edn().to_string(), index)?, index)))?;
     let id = history.event(first).value.edn();
     let [node, other] = [first, second].map(|index| history.node_at(index));
-    let name = if node == other { "same-id" } else { "same-id-elsewhere" };
+    let (answered, asked) = (history.event(first).time, history.began(second));
+    let is_restart = |period: &FaultPeriod| {
+        period.fault == Fault::Kill
+            && period.hits(&node)
+            && (history.began(first)..=history.event(second).time).contains(&period.began)
+    };
+    let name = match () {
+        () if may_be_rounded(id) => "same-id-rounded",
+        () if node != other => "same-id-elsewhere",
+        () if timeline::periods(history).iter().any(is_restart) => "same-id-after-restart",
+        () if asked <= answered => "same-id-concurrently",
+        () => "same-id",
+    };
+    let nodes = if node == other { format!("{node} twice") } else { format!("{node} and {other} both") };
     let witness = |index| WitnessOp::new(history, index, "generate", format!("id {id}"));
     let witnesses = vec![witness(first), witness(second).remark("the same id")];
-    let counterexample =
-        Counterexample::new(name, &[("node", &node), ("other", &other), ("id", id)], witnesses);
+    let counterexample = Counterexample::new(
+        name,
+        &[("node", &node), ("other", &other), ("nodes", &nodes), ("id", id)],
+        witnesses,
+    );
     Some(Counterexample { others, subjects: vec![json::from_edn(id)], ..counterexample })
+}
+
+/// Returns whether `id` is a number that a float64 cannot tell from its neighbours, and is one that a float64
+/// holds. Go prints the shortest digits that identify the float, and pads them with zeros.
+fn may_be_rounded(id: &Value) -> bool {
+    let text = id.to_string();
+    let text = text.trim_end_matches(['N', 'M']);
+    text.parse::<f64>().is_ok_and(|float| {
+        let spellings = [format!("{float}"), format!("{float:.0}")];
+        float.abs() > 2_f64.powi(53)
+            && (text.contains(['e', 'E', '.']) || spellings.iter().any(|one| one == text))
+    })
 }
 
 /// Returns whether Clojure's `compare` accepts the two values. It does if they have the same type, if both

@@ -23,7 +23,9 @@ use bench_harness::history::History;
 use bench_harness::named;
 use bench_harness::plural::{count, were};
 use bench_harness::settings::Settings;
+use bench_test::judge::{Cause, Class, Finding, Findings, Policy};
 use bench_test::options::engine::ClockKind;
+use bench_test::store::abort::on_one_line;
 use jiff::Timestamp;
 use node::StrategyKind;
 
@@ -79,6 +81,12 @@ impl RunRecord {
     /// Returns whether the run passed, so that its metrics may be used.
     pub fn is_ok(&self) -> bool {
         self.measured.status == Status::Ok
+    }
+
+    /// Returns what the node did wrong in a run that is ok all the same.
+    #[doc(hidden)]
+    pub fn warning(&self) -> Option<&str> {
+        self.metrics().filter(|_| self.is_ok())?.complaints.first().map(String::as_str)
     }
 
     /// Returns whether the run says something about the node, that is, whether the runner itself did not
@@ -244,6 +252,8 @@ pub struct Outcome {
     reason: String,
     metrics: Option<Metrics>,
     transient: bool,
+    /// The cause with which the reason begins.
+    cause: Option<Cause>,
 }
 
 impl Outcome {
@@ -265,13 +275,56 @@ impl Outcome {
                 _ => (Status::Ok, String::new()),
             },
         };
-        Outcome { status, reason, metrics: Some(metrics), transient: false }
+        Outcome { status, reason, metrics: Some(metrics), transient: false, cause: None }
+    }
+
+    /// Applies the policy of sweeps to the findings of a run whose verdict under Maelstrom this outcome has. The
+    /// findings of a run that is ok become the `complaints` of its metrics.
+    pub(crate) fn judged(mut self, findings: &Findings) -> Outcome {
+        let is_told = |finding: &&Finding| {
+            finding.class != Class::NotTheNode && finding.cause != Cause::LivenessUnknown
+        };
+        let Some(lead) =
+            findings.lead(Policy::SWEEP).or(findings.first().filter(|_| self.status != Status::Ok))
+        else {
+            if let Some(metrics) = self.metrics.as_mut().filter(|_| self.status == Status::Ok) {
+                let sentences: Vec<&str> =
+                    findings.iter().filter(is_told).map(|finding| finding.sentence.as_str()).collect();
+                metrics.complaints =
+                    Vec::from_iter((!sentences.is_empty()).then(|| on_one_line(&sentences.join("; "))));
+            }
+            return self;
+        };
+        self.cause =
+            Some(findings.iter().find(|finding| finding.cause.is_root()).unwrap_or(lead).cause.clone());
+        if self.metrics.is_none() && self.status != Status::Unknown {
+            // The reason already says why the run was aborted.
+            return self;
+        }
+        if self.status == Status::Ok {
+            self.status = match findings.failure(Policy::SWEEP).map(|failure| &failure.cause) {
+                Some(Cause::MissingValues) => Status::LostValues,
+                Some(Cause::NoFinalRead) => Status::Unknown,
+                _ => Status::Invalid,
+            };
+        }
+        // The node's own errors come first, since a table may cut the reason short.
+        let roots = findings.iter().filter(|finding| finding.cause.is_root()).map(Finding::headline);
+        let failure =
+            findings.failure(Policy::SWEEP).filter(|failure| !failure.cause.is_root()).map(Finding::headline);
+        let parts = roots.chain([self.reason]).chain(failure).filter(|part| !part.is_empty());
+        let parts: Vec<String> = parts.map(|part| on_one_line(part.trim_end_matches('.'))).collect();
+        Outcome { reason: parts.join("; "), ..self }
+    }
+
+    pub(crate) fn cause(&self) -> Option<&Cause> {
+        self.cause.as_ref()
     }
 
     /// Creates the outcome of a run that failed without metrics.
     pub fn failed(status: Status, reason: impl Into<String>) -> Outcome {
         debug_assert_ne!(status, Status::Ok, "a run without figures cannot be ok");
-        Outcome { status, reason: reason.into(), metrics: None, transient: false }
+        Outcome { status, reason: reason.into(), metrics: None, transient: false, cause: None }
     }
 
     /// Marks the failure as [`Status::RunnerFailed`] and worth retrying.

@@ -20,13 +20,13 @@ use bench_test::text;
 const MAX_BYTES: u64 = 64 << 20;
 
 /// The metrics of one run, as its checkers computed them. Value counts and stable latencies exist only for
-/// the broadcast workload.
+/// `broadcast` and `g-set`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metrics {
     /// The verdict over all checkers.
     pub validity: Validity,
     /// One message for each checker that did not find the run valid. A failure that is explained by
-    /// `lost_count` is left out.
+    /// `lost_count` is left out. For a run that is ok, its warnings.
     pub complaints: Vec<String>,
     /// The number of operations that clients invoked, including reads and final reads.
     pub operations: u64,
@@ -131,7 +131,7 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         msgs_per_op_all: ratio(&[":net", ":all", ":msgs-per-op"])?,
         ..Metrics::default()
     };
-    if workload.has_stable_latencies() {
+    if workload.is_set() {
         metrics.attempt_count = count(&[":workload", ":attempt-count"])?;
         metrics.stable_count = count(&[":workload", ":stable-count"])?;
         metrics.lost_count = count(&[":workload", ":lost-count"])?;

@@ -10,6 +10,7 @@ use bench_harness::settings::WorkloadKind;
 
 use super::{Challenge, EfficiencyLimits, Stage};
 use crate::config::TestConfig;
+use crate::judge::{Cause, Finding};
 use crate::runner::{Measurements, TestResult};
 
 /// The verdict on a valid run of one stage. Displays as a sentence.
@@ -26,9 +27,6 @@ pub enum ChallengeOutcome {
     PassedWithoutMessages,
     /// The run overrode these flags of the challenge, so it proves nothing about the challenge.
     Deviates(String),
-    /// The counter was never read at the end of the run. Maelstrom's checker accepts this, but the challenge
-    /// fails.
-    NoFinalRead,
     /// The measured message count and latencies of a broadcast run, whether or not they meet the limits.
     Efficiency {
         limits: EfficiencyLimits,
@@ -53,7 +51,6 @@ impl ChallengeVerdict {
         measured: &Measurements,
     ) -> ChallengeVerdict {
         let outcome = match challenge.limits {
-            _ if is_unread_counter(&result.history) => ChallengeOutcome::NoFinalRead,
             Some(limits) => efficiency(limits, measured),
             None if challenge.name == "5c" => log_cost(result, measured),
             None => ChallengeOutcome::Passed,
@@ -71,11 +68,23 @@ impl ChallengeVerdict {
     pub fn is_passed(&self) -> bool {
         self.outcome.is_passed()
     }
+
+    /// Returns the finding of a run that misses a limit.
+    pub(crate) fn finding(&self) -> Option<Finding> {
+        (!self.is_passed()).then(|| Finding::new(Cause::Limits, self.outcome.shown_metrics()))
+    }
 }
 
 impl ChallengeOutcome {
     fn is_passed(&self) -> bool {
-        *self != ChallengeOutcome::NoFinalRead && self.limited_metrics().iter().all(Metric::is_within_limit)
+        self.limited_metrics().iter().all(Metric::is_within_limit)
+    }
+
+    /// Lists the metrics that exceed their limits, or all if none does.
+    fn shown_metrics(&self) -> String {
+        let metrics = self.limited_metrics();
+        let shown = metrics.iter().filter(|metric| self.is_passed() || !metric.is_within_limit());
+        shown.map(ToString::to_string).collect::<Vec<_>>().join(", ")
     }
 
     fn limited_metrics(&self) -> Vec<Metric> {
@@ -123,11 +132,6 @@ impl fmt::Display for Metric {
     }
 }
 
-fn is_unread_counter(history: &History) -> bool {
-    matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter)
-        && !history.events().iter().any(|event| event.is_final && event.kind == OpType::Ok)
-}
-
 /// Compares a broadcast run's measurements with `limits`. A missing measurement is treated as infinite, and
 /// so exceeds its limit.
 fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> ChallengeOutcome {
@@ -161,17 +165,9 @@ impl fmt::Display for ChallengeVerdict {
             ChallengeOutcome::Deviates(flags) => {
                 write!(f, "This run is valid, but it is not challenge {name}, which has {flags}.")
             }
-            ChallengeOutcome::NoFinalRead => {
-                write!(f, "Challenge {name} failed: no last read succeeded, so the sum was not checked.")
-            }
             ChallengeOutcome::Efficiency { .. } => {
-                let is_passed = self.is_passed();
-                let metrics = self.outcome.limited_metrics();
-                // If the run failed, show only the metrics that exceeded their limits.
-                let shown = metrics.iter().filter(|metric| is_passed || !metric.is_within_limit());
-                let shown: Vec<String> = shown.map(ToString::to_string).collect();
-                let verb = if is_passed { "is passed" } else { "failed" };
-                write!(f, "Challenge {name} {verb}: {}", shown.join(", "))
+                let verb = if self.is_passed() { "is passed" } else { "failed" };
+                write!(f, "Challenge {name} {verb}: {}", self.outcome.shown_metrics())
             }
             ChallengeOutcome::LogCost { msgs_per_op, lin_kv_per_op, median_ms, p95_ms } => write!(
                 f,

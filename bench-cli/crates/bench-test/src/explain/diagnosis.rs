@@ -24,51 +24,6 @@ const MAX_QUOTED_CHARS: usize = 200;
 /// The name and last output of each node, in index order.
 type NodeTails = [(String, OutputTail)];
 
-/// Describes the likely root causes of a failure, one per paragraph. These are errors that nodes printed,
-/// protocol errors and unterminated lines of output. Failing those, it describes nodes that stopped
-/// answering. Returns an empty string if it finds no cause.
-///
-/// If the run is not valid, a counterexample already reports the nodes that stopped answering, so the text
-/// contains only their stack traces.
-pub fn cause(
-    history: &History,
-    report: &Report,
-    nodes: &NodeTails,
-    refused: &[(String, ProtocolError)],
-) -> (Option<Counterexample>, String) {
-    let mut paragraphs = Vec::new();
-    let errors = nodes.iter().filter_map(|(name, tail)| Some((name, ErrorReport::first(&tail.stderr)?)));
-    let errors: Vec<_> = errors.collect();
-    if let Some((_, first)) = errors.first() {
-        let names = list(errors.iter().map(|(name, _)| name));
-        paragraphs.push(format!("{names} reported an error on STDERR: {first}"));
-    }
-    for (index, (_, line)) in refused.iter().enumerate() {
-        let is_same = |(_, other): &&(String, ProtocolError)| discriminant(other) == discriminant(line);
-        if refused[..index].iter().any(|earlier| is_same(&earlier)) {
-            continue;
-        }
-        let names: BTreeSet<&String> = refused.iter().filter(is_same).map(|(name, _)| name).collect();
-        let (names, what, advice) = (list(names.iter()), line.what(), line.advice());
-        paragraphs.push(format!(
-            "{names} {what}\n{advice}\nAs under Maelstrom, nothing more was read from {names}."
-        ));
-    }
-    for (name, tail) in nodes.iter().filter(|(_, tail)| !tail.unfinished.is_empty()) {
-        paragraphs.push(format!("{name} {}", tail.silence().unwrap_or_default()));
-    }
-    let Some(stopped) = paragraphs.is_empty().then(|| silence::counterexample(history)).flatten() else {
-        return (None, paragraphs.join("\n\n"));
-    };
-    let stacks = silence::stacks(nodes);
-    match report.validity() {
-        Validity::Valid => {
-            (None, [stopped.headline, stopped.advice, stacks].join("\n").trim_end().to_owned())
-        }
-        _ => (Some(stopped), stacks),
-    }
-}
-
 /// Describes the operations that failed, and quotes the last output of a node on which they failed. Returns
 /// an empty string if nothing failed.
 pub fn diagnose(history: &History, report: &Report, nodes: &NodeTails) -> String {

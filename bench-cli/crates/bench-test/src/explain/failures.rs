@@ -169,7 +169,8 @@ mod tests {
     #[test]
     fn a_node_that_answers_nothing_more_is_found() {
         let events = [(1, ASKED), (2, ANSWERED), (3, ASKED), (8, SILENT), (9, ASKED), (14, SILENT)];
-        let counterexample = counterexample(&history(&events)).expect("a silent node");
+        let counterexample =
+            counterexample(&history(&events), &silenced(&history(&events))).expect("a silent node");
         assert_eq!(
             counterexample.headline,
             "Node stuck: n0 stopped answering; no client got a reply after 2.000 s."

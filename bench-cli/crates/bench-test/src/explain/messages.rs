@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bench_harness::address::{Address, NodeId};
+use bench_harness::checker::counterexample::Claim;
 use bench_harness::checker::counterexample::{Counterexample, list};
 use bench_harness::history::{Function, History, Op, OpType};
 use bench_harness::plural::{count, were};
 use bench_harness::settings::WorkloadKind;
 use serde_json::Value as Json;
 
-use super::silence::STOPPED;
 use super::{TimelineRow, performer, spread};
-use crate::explain::early_end;
+
 use crate::store::journal::{Journal, Message, plain};
 
 /// The maximum length of a message excerpt, in characters.
@@ -20,7 +20,7 @@ const MAX_EXCERPT_CHARS: usize = 100;
 
 /// Returns advice on a counterexample, including what the journal reveals about its cause.
 pub fn advice(history: &History, counterexample: &Counterexample, journal: Option<&Journal>) -> String {
-    let Some(journal) = journal.filter(|_| counterexample.kind != STOPPED) else {
+    let Some(journal) = journal.filter(|_| counterexample.claim() != Claim::Stuck) else {
         return counterexample.advice.clone();
     };
     let cause = match history.workload() {
@@ -40,7 +40,7 @@ pub fn advice(history: &History, counterexample: &Counterexample, journal: Optio
 fn in_words(history: &History, counterexample: &Counterexample, journal: &Journal) -> Option<String> {
     let names = history.nodes();
     let what = match (history.workload(), &*counterexample.subjects) {
-        _ if names.len() < 2 || counterexample.kind == early_end::TOO_SHORT => return None,
+        _ if names.len() < 2 || counterexample.claim() == Claim::Propagating => return None,
         // These workloads need no messages between nodes.
         (WorkloadKind::Echo | WorkloadKind::UniqueIds, _) => return None,
         (WorkloadKind::Kafka, [log, value, ..]) => format!("message {value} of log {log}"),
@@ -148,7 +148,7 @@ pub(crate) fn last_ones(
             }
         });
     let (subjects, overwritten) = match (history.workload(), &*counterexample.subjects) {
-        _ if counterexample.kind == STOPPED => return Vec::new(),
+        _ if counterexample.claim() == Claim::Stuck => return Vec::new(),
         // These workloads only append, so a write that removes a value is a bug.
         (WorkloadKind::Broadcast | WorkloadKind::GSet, all @ [_])
         | (WorkloadKind::Kafka | WorkloadKind::TxnListAppend, all @ [_, _]) => {

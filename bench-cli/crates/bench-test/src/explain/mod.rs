@@ -93,6 +93,18 @@ impl TimelineRow {
         TimelineRow { began: change.time, who: "fault".to_owned(), what, ..TimelineRow::default() }
     }
 
+    /// Ranks the row for an explanation that lacks room: a fault below the other rows, and an operation with a remark
+    /// above them.
+    fn importance(&self) -> u8 {
+        match (self.link.is_some(), self.answer.is_empty(), self.remark.is_empty()) {
+            (false, true, true) => 0,
+            (true, _, true) => 1,
+            (false, _, true) => 2,
+            (true, _, false) => 3,
+            (false, _, false) => 4,
+        }
+    }
+
     fn time(&self) -> String {
         seconds(self.began)
     }
@@ -182,8 +194,8 @@ pub fn text(history: &History, counterexamples: &[Counterexample], journal: Opti
     };
     let (who, what) = (widest(|row| &row.who, 40), widest(|row| &row.what, 40));
     let answer = widest(|row| &row.answer, 40);
-    let mut middle = Vec::new();
-    for row in &rows {
+    let lines_of = |row: &TimelineRow| {
+        let mut lines = Vec::new();
         let mut line = format!("{:>10}  {:who$}", row.time(), row.who);
         for (text, room) in [(row.what.clone(), what), (row.answer.clone(), answer), (mark(&row.remark), 0)] {
             if text.is_empty() {
@@ -191,23 +203,37 @@ pub fn text(history: &History, counterexamples: &[Counterexample], journal: Opti
             } else if line.chars().count() + 2 + text.chars().count() <= width {
                 let _ = write!(line, "  {text:room$}");
             } else {
-                middle.push(line.trim_end().to_owned());
-                let indent = " ".repeat(12);
-                let mut rest = wrapped(&text, &indent);
+                lines.push(line.trim_end().to_owned());
+                let mut rest = wrapped(&text, &" ".repeat(12));
                 line = rest.pop().unwrap_or_default();
-                middle.extend(rest);
+                lines.extend(rest);
             }
         }
-        middle.push(line.trim_end().to_owned());
-    }
+        lines.push(line.trim_end().to_owned());
+        lines
+    };
     let room = MAX_LINES.saturating_sub(lines.len() + end.len());
-    if middle.len() > room {
-        middle.truncate(room.saturating_sub(1));
-        middle.push("            …".to_owned());
-    }
+    let middle = abridged(rows.iter().map(|row| (row.importance(), lines_of(row))).collect(), room);
     lines.extend(middle);
     lines.extend(end);
     lines.join("\n")
+}
+
+/// Fits rows, each with its importance and its lines, into `room` lines. Drops the least important rows first, and
+/// of those the earliest. The last of the most important rows always stays.
+fn abridged(mut rows: Vec<(u8, Vec<String>)>, room: usize) -> Vec<String> {
+    let length = |rows: &[(u8, Vec<String>)]| rows.iter().map(|(_, lines)| lines.len()).sum::<usize>();
+    let is_too_long = length(&rows) > room;
+    while is_too_long && length(&rows) >= room && rows.len() > 1 {
+        let least = (0..rows.len()).min_by_key(|&index| rows[index].0).unwrap_or_default();
+        rows.remove(least);
+    }
+    let mut lines: Vec<String> = rows.into_iter().flat_map(|(_, lines)| lines).collect();
+    if is_too_long {
+        lines.truncate(room.saturating_sub(1).max(2));
+        lines.push("            …".to_owned());
+    }
+    lines
 }
 
 fn mark(remark: &str) -> String {

@@ -2,74 +2,141 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use bench_harness::address::NodeId;
 use bench_harness::checker::counterexample::{Counterexample, WitnessOp, list};
+use bench_harness::edn::Value;
+use bench_harness::history::Function;
 use bench_harness::history::{History, Op, OpType, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::plural::count;
+use bench_harness::run::Unanswered;
+use bench_harness::{history, json};
 
 use super::failures::fault_during;
 use crate::output_tail::OutputTail;
 use crate::stack_trace::own_location;
 
-/// The kind of counterexample for nodes that stopped answering.
-pub(crate) const STOPPED: &str = "stopped-answering";
-
-/// A node that stopped answering and never resumed. Each operation is identified by the index of its
-/// completion in the history.
+/// A node that does not answer. Each operation is identified by the index of its completion in the history.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Silence {
     pub(crate) node: NodeId,
-    last_reply: u32,
+    /// The types of the unanswered requests. Empty if the node answers nothing.
+    requests: BTreeSet<&'static str>,
+    /// The node's last reply, or its last one to such a request if it answers others.
+    last_reply: Option<u32>,
     first_timeout: u32,
 }
 
-/// Returns the nodes whose last operations timed out although no injected fault was affecting them.
+impl Silence {
+    pub(crate) fn has_answered(&self) -> bool {
+        self.last_reply.is_some()
+    }
+
+    /// Describes a node from some of its `timeouts`, the earliest first, each with the type of its request.
+    fn new(history: &History, node: NodeId, timeouts: &[(u32, &'static str)]) -> Option<Silence> {
+        let &(first_timeout, _) = timeouts.first()?;
+        let own = completions(history, node);
+        let replies = || own.iter().filter(|(_, op)| !op.is_time_out());
+        let is_alike =
+            |op: &Op| timeouts.iter().any(|(index, _)| history.event(*index).function == op.function);
+        let answers_others = replies().any(|(index, _)| history.began(*index) > history.began(first_timeout));
+        let last_reply =
+            replies().rfind(|(index, op)| !answers_others || is_alike(op) && *index < first_timeout);
+        // A node that answers none of these requests may simply lack their handler.
+        let last_reply =
+            last_reply.filter(|_| replies().any(|(_, op)| is_alike(op))).map(|(index, _)| *index);
+        let requests =
+            timeouts.iter().map(|(_, request)| *request).filter(|_| answers_others || last_reply.is_none());
+        Some(Silence { node, requests: requests.collect(), last_reply, first_timeout })
+    }
+}
+
+/// Returns the completions of the operations that asked `node`, with their indices.
+fn completions(history: &History, node: NodeId) -> Vec<(u32, &Op)> {
+    let is_own = |(_, op): &(u32, &Op)| {
+        op.kind != OpType::Invoke
+            && op.process != Process::Nemesis
+            // Kafka's clients do these by themselves.
+            && op.function != Function::Crash
+            && !(op.function == Function::Assign && op.is_final)
+            && history.node_of(op.process) == *history.nodes()[node.index()]
+    };
+    (0..).zip(history.events()).filter(is_own).collect()
+}
+
+/// Groups by node the requests that the liveness check got no answer to.
+pub(crate) fn confirmed(history: &History, unanswered: &[Unanswered]) -> Vec<Silence> {
+    let silence = |node: NodeId| {
+        let own = unanswered.iter().filter(|one| one.node == node);
+        Silence::new(history, node, &own.map(|one| (one.operation, one.request.kind)).collect::<Vec<_>>())
+    };
+    (0..history.nodes().len() as u32).map(NodeId).filter_map(silence).collect()
+}
+
+/// Returns the nodes whose last operations of some type timed out although no injected fault was affecting them.
+/// This is the best guess for a run that had no liveness check.
 pub(crate) fn silenced(history: &History) -> Vec<Silence> {
     if !history.events().iter().any(Op::is_time_out) {
         return Vec::new();
     }
     let faults = timeline::periods(history);
-    let silence = |(node, name): (u32, &String)| {
-        let is_own = |(_, op): &(u32, &Op)| {
-            op.kind != OpType::Invoke
-                && op.process != Process::Nemesis
-                && history.node_of(op.process) == **name
+    let silence = |node: NodeId| {
+        let own = completions(history, node);
+        let last_reply =
+            |function: &Function| own.iter().rfind(|(_, op)| op.function == *function && !op.is_time_out());
+        let last_replies: Vec<&(u32, &Op)> = Function::ALL.iter().filter_map(last_reply).collect();
+        let is_telling = |(index, op): &&(u32, &Op)| {
+            last_replies.iter().any(|(reply, other)| other.function == op.function && reply < index)
+                && fault_during(&faults, history, op).is_none()
         };
-        let own: Vec<(u32, &Op)> = (0..).zip(history.events()).filter(is_own).collect();
-        let (answered, timeouts) = own.split_at(own.iter().rposition(|(_, op)| !op.is_time_out())? + 1);
-        // Count a timeout only if no fault explains it and the node has answered this type of request before.
-        // Otherwise, the node may simply not implement the request.
-        let is_telling = |op: &&Op| {
-            fault_during(&faults, history, op).is_none()
-                && answered.iter().any(|(_, other)| other.function == op.function && !other.is_time_out())
-        };
-        let telling: Vec<&Op> = timeouts.iter().map(|(_, op)| *op).filter(is_telling).collect();
+        let timeouts: Vec<_> =
+            own.iter().filter(is_telling).map(|(index, op)| (*index, op.function.name())).collect();
         // A single timeout may be just a lost reply, so require two. One is enough for a final operation,
         // because those run after the network has recovered.
-        let is_silent = telling.len() > 1 || telling.iter().any(|op| op.is_final);
-        let (last_reply, first_timeout) = (answered.last()?.0, timeouts.first()?.0);
-        is_silent.then_some(Silence { node: NodeId(node), last_reply, first_timeout })
+        let is_silent =
+            timeouts.len() > 1 || timeouts.iter().any(|(index, _)| history.event(*index).is_final);
+        Silence::new(history, node, &timeouts).filter(|_| is_silent)
     };
-    (0..).zip(history.nodes()).filter_map(silence).collect()
+    (0..history.nodes().len() as u32).map(NodeId).filter_map(silence).collect()
 }
 
 /// Returns a counterexample that names the silent nodes, if there are any.
-pub(crate) fn counterexample(history: &History) -> Option<Counterexample> {
+pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<Counterexample> {
     /// The maximum number of silent nodes whose operations the counterexample shows.
     const SHOWN: usize = 2;
-    let mut silent = silenced(history);
-    let nodes = list(silent.iter().map(|one| &history.nodes()[one.node.index()]));
-    let since = super::seconds(silent.iter().map(|one| history.event(one.last_reply).time).max()?);
-    silent.sort_by_key(|one| one.last_reply);
-    let witness = |index| WitnessOp::new(history, index, history.event(index).function.name(), "ok");
-    let witnesses = silent
-        .iter()
-        .take(SHOWN)
-        .flat_map(|one| [witness(one.last_reply).remark("its last reply"), witness(one.first_timeout)]);
-    Some(Counterexample::new(STOPPED, &[("nodes", &nodes), ("since", &since)], witnesses.collect()))
+    let nodes = list(silences.iter().map(|one| &history.nodes()[one.node.index()]));
+    let requests: BTreeSet<&str> = silences.iter().flat_map(|one| &one.requests).copied().collect();
+    let first_timeout = silences.iter().map(|one| history.began(one.first_timeout)).min()?;
+    let (name, since) =
+        match silences.iter().filter_map(|one| Some(history.event(one.last_reply?).time)).max() {
+            Some(last_reply) if requests.is_empty() => ("stopped-answering", last_reply),
+            Some(_) => ("stopped-answering-some", first_timeout),
+            None => ("never-answered", first_timeout),
+        };
+    let mut shown: Vec<&Silence> = silences.iter().collect();
+    shown.sort_by_key(|one| one.last_reply.unwrap_or(u32::MAX));
+    let witness = |index: u32| {
+        let event = history.event(index);
+        let value = history::file::value(history, &history.event(event.invocation).value, SHOWN);
+        let value = if value == Value::Nil { String::new() } else { format!(" {}", json::from_edn(&value)) };
+        WitnessOp::new(history, index, format!("{}{value}", event.function), "ok")
+    };
+    let witnesses = shown.into_iter().take(SHOWN).flat_map(|one| {
+        let remark = if one.requests.is_empty() { "its last reply" } else { "still answered" };
+        one.last_reply
+            .map(|reply| witness(reply).remark(remark))
+            .into_iter()
+            .chain([witness(one.first_timeout)])
+    });
+    let (requests, since) = (list(requests.iter()), super::seconds(since));
+    Some(Counterexample::new(
+        name,
+        &[("nodes", &nodes), ("requests", &requests), ("since", &since)],
+        witnesses.collect(),
+    ))
 }
 
 /// Describes where the threads of a node are blocked, for the first few nodes that printed a thread dump.

@@ -1,6 +1,7 @@
 //! Explains why a value that was added to a set never reached a node, or why the node later lost it.
 
 use bench_harness::address::{Address, NodeId};
+use bench_harness::checker::counterexample::Claim;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::history::History;
 use bench_harness::nemesis::timeline;
@@ -9,7 +10,7 @@ use bench_harness::settings::Fault;
 
 use super::seconds;
 use crate::config::DATA_VARIABLE;
-use crate::explain::early_end;
+
 use crate::store::journal::{Journal, Message};
 
 /// The last message that could have brought a missing value to a node.
@@ -97,7 +98,7 @@ impl LastMessage<'_> {
             _ if !self.has_value => format!("last message to {node} before {value}"),
             Some(_) if self.has_arrived => format!("arrived, so {node} lost it"),
             Some(_) => "arrived after the last read".to_owned(),
-            None if counterexample.kind == early_end::TOO_SHORT => "still on its way at the end".to_owned(),
+            None if counterexample.claim() == Claim::Propagating => "still on its way at the end".to_owned(),
             None => "not delivered, and not sent again".to_owned(),
         }
     }
@@ -109,7 +110,7 @@ pub(crate) fn in_words(
     counterexample: &Counterexample,
     journal: &Journal,
 ) -> Option<String> {
-    if counterexample.kind == early_end::TOO_SHORT {
+    if counterexample.claim() == Claim::Propagating {
         return None;
     }
     let (add, value) = (counterexample.moments[0].operation, &counterexample.subjects[0]);

@@ -215,7 +215,7 @@ pub struct TestArgs {
     /// Follow the plan in this file, which soak wrote: its flags, operations, faults and stalls
     #[arg(long = "replay", value_name = "FILE", conflicts_with_all = ["max_operations", "kill_after_output"])]
     _replay: Option<PathBuf>,
-    /// Also fail on anomalies that Maelstrom's checker overlooks
+    /// Also fail on what Maelstrom overlooks: deadlocks, data races, storms and more anomalies
     #[arg(long, hide_short_help = true)]
     strict: bool,
     /// Draw no plots of the run

@@ -19,6 +19,8 @@ pub struct RunControl {
     pub coverage: Option<Coverage>,
     /// Whether the run fails instead of falling back to real time.
     pub keeps_clock: bool,
+    /// Whether a deadlock fails the command, so that the liveness check is worth its wait in real time, too.
+    pub is_strict: bool,
 }
 
 impl RunControl {

@@ -1,5 +1,7 @@
 //! Detects message storms: nodes that keep sending each other messages without end.
 
+use std::time::Duration;
+
 use crate::error::RunError;
 
 /// Returns a generous upper bound on the messages per operation that a sensible algorithm needs in a cluster
@@ -16,7 +18,8 @@ pub fn flooding(nodes: usize) -> usize {
     nodes * nodes.saturating_sub(1)
 }
 
-/// Fails if `sent`, the number of messages between nodes, is far too high for the number of client requests.
+/// Fails if `sent`, the number of messages between nodes, is far too high both for the number of client requests
+/// and for timers in the `elapsed` time.
 /// In real time, the machine's speed limits such a storm. In simulated time, the clock would almost stop.
 ///
 /// `requests` counts the messages from clients, one per operation. `busiest` returns the name of the node
@@ -25,18 +28,20 @@ pub(crate) fn ensure_no_storm<'a>(
     nodes: usize,
     sent: u64,
     requests: u64,
+    elapsed: Duration,
     busiest: impl FnOnce() -> &'a str,
 ) -> Result<(), RunError> {
     /// Fewer messages than this never count as a storm.
     const MIN_STORM_MESSAGES: u64 = 50_000;
-    if sent < MIN_STORM_MESSAGES.max(10 * most_per_operation(nodes) as u64 * requests) {
+    // A ticker of one millisecond sends a message and its acknowledgement over each link.
+    let by_timers = 2 * flooding(nodes) as u64 * elapsed.as_millis() as u64;
+    if sent < MIN_STORM_MESSAGES.max(10 * most_per_operation(nodes) as u64 * requests + by_timers) {
         return Ok(());
     }
     let what = format!(
-        "the nodes sent {sent} messages to each other for {requests} client requests (node {} sent the \
-         most), and simulated time does not limit that. Do they reply to replies? Only a message with a \
-         msg_id needs a reply. With \
-         --real-time, this machine's speed is the limit",
+        "the nodes sent {sent} messages to each other for {requests} client requests (node {} sent the most), more than timers \
+         explain. Do they reply to replies, or forward values that they have already seen? With --real-time, this \
+         machine's speed limits the storm",
         busiest()
     );
     Err(RunError::Limit { what })

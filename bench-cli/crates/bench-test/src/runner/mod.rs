@@ -10,7 +10,8 @@
 //!            ├──► wire ──► bench_harness::run  turns their lines into messages
 //!            ├──► store::{log, journal}        records events and messages
 //!            └──► signals, flood, message_storm, lateness
-//!  run ──► store, explain                      writes history and results, explains failures
+//!  run ──► judged ──► judge, explain           checks the history, and explains failures
+//!  run ──► store                               writes history, results and findings
 //! ```
 //!
 //! [`probe`] uses the same loop for short trial runs, such as checking that a node answers `init`.
@@ -19,6 +20,7 @@ mod clock;
 mod control;
 mod driver;
 pub mod flood;
+mod judged;
 pub mod lateness;
 mod measurements;
 pub mod message_storm;
@@ -35,19 +37,21 @@ use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::history::History;
 use bench_harness::settings::Fault;
-use bench_harness::{history, results, verdict};
+use bench_harness::{history, results};
 use simtime::Machine;
 
 use self::control::Recording;
 pub use self::control::{Injections, PLAN_FILE, RunControl};
+use self::judged::Judged;
 pub use self::lateness::Lateness;
 pub use self::measurements::Measurements;
 pub use self::repetition::Repetition;
 use crate::config::{DATA_VARIABLE, TestConfig};
 use crate::error::RunError;
-use crate::explain::{diagnosis, early_end};
+use crate::judge::{Cause, Finding, Findings, Policy};
+
 use crate::options::engine::ClockKind;
-use crate::output_tail::OutputTail;
+
 use crate::process::{orphans, traced};
 use crate::signals::CaughtSignals;
 use crate::store::METRICS_FILE;
@@ -103,8 +107,18 @@ pub struct ExecutedRun {
     control: RunControl,
     /// The first warning in the run's log, unless the result's `cause` already reports the same problem.
     pub warning: Option<String>,
+    pub findings: Findings,
     /// The run's directory, or `None` if the run ended before its history was written.
-    directory: Option<PathBuf>,
+    pub directory: Option<PathBuf>,
+    /// The history of a run that has no result.
+    pub(crate) partial_history: Option<History>,
+}
+
+impl ExecutedRun {
+    /// Returns the history, as far as the run got.
+    pub(crate) fn history(&self) -> Option<&History> {
+        self.result.as_ref().ok().map(|result| &result.history).or(self.partial_history.as_ref())
+    }
 }
 
 /// Executes one run and writes its files. Nodes that cannot run in simulated time run in real time instead.
@@ -137,7 +151,11 @@ pub fn execute(
         result =
             run_once(&spec, control, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut output);
     }
-    let RunOutput { directory, measurements, injections, warning } = output;
+    let RunOutput { directory, measurements, injections, warning, mut findings, partial_history } = output;
+    // An error may have come after the run was judged, for example from a full disk.
+    if let (Err(error), None) = (&result, &partial_history) {
+        findings = Findings::from_error(error);
+    }
     ExecutedRun {
         spec,
         fallback,
@@ -146,7 +164,9 @@ pub fn execute(
         injections,
         control: control.clone(),
         warning,
+        findings,
         directory,
+        partial_history,
     }
 }
 
@@ -166,6 +186,8 @@ struct RunOutput {
     measurements: Measurements,
     injections: Injections,
     warning: Option<String>,
+    findings: Findings,
+    partial_history: Option<History>,
 }
 
 #[derive(Clone, Copy)]
@@ -179,13 +201,28 @@ enum Attempt<'a> {
 }
 
 /// Returns [`RunError::NotSimulated`] if the run failed and a node busy-polled. The simulation advances the
-/// clock in large steps for such a node, which may have caused the failure.
+/// clock in large steps for such a node, which may have caused the failure. Where the run cannot be repeated in real
+/// time, a wrong value stands.
 fn ensure_exact(
     spec: &TestConfig,
     machine: &Machine,
-    has_failed: impl FnOnce() -> bool,
+    attempt: Attempt<'_>,
+    findings: &Findings,
 ) -> Result<(), RunError> {
-    let Some(poller) = machine.first_poller().filter(|_| has_failed()) else { return Ok(()) };
+    let Some(poller) = machine.first_poller() else { return Ok(()) };
+    let is_wrong = |finding: &Finding| {
+        matches!(finding.cause, Cause::WrongValue(_) | Cause::Overlooked | Cause::DataRace)
+    };
+    let is_doubtful = match attempt {
+        Attempt::First => findings.failure(Policy::STRICT).is_some(),
+        _ => {
+            findings.failure(Policy::SEARCH).is_some_and(|first| first.cause != Cause::NeverSucceeded)
+                && !findings.iter().any(is_wrong)
+        }
+    };
+    if !is_doubtful {
+        return Ok(());
+    }
     let reason = "it polls without sleeping, and the time steps for that may be why the run failed";
     Err(RunError::of_node(&spec.names[poller], simtime::Error::NotSimulated(reason.to_owned())))
 }
@@ -217,19 +254,21 @@ fn run_once(
     }
     let mut recording = Recording::default();
     let signals = CaughtSignals::catch()?;
-    let mut outcome = driver::drive(spec, control, &store, &mut log, &mut recording, None, machine);
+    let outcome = driver::drive(spec, control, &store, &mut log, &mut recording, None, machine);
     let history = recording.history;
     output.injections = recording.injections;
     orphans::end_run(store.path());
+    let mut outcome = outcome.map(|stats| {
+        let judged = Judged::new(spec, control, &history, &stats, log.refused(), store.path());
+        (stats, judged)
+    });
     if machine.needs_lockstep() {
         // Discard this outcome: `on_machine` will repeat the run with the nodes executing one at a time.
         outcome = Err(RunError::NotSimulated("nodes share a file".to_owned()));
-    } else if let Attempt::First = attempt {
-        let has_failed = || match &outcome {
-            Ok(_) => verdict::check(&history, &spec.settings).validity() != Validity::Valid,
-            Err(error) => !error.is_runners(),
-        };
-        outcome = ensure_exact(spec, machine, has_failed).and(outcome);
+    } else if is_simulated {
+        let findings =
+            outcome.as_ref().map_or_else(Findings::from_error, |(_, judged)| judged.findings.clone());
+        outcome = ensure_exact(spec, machine, attempt, &findings).and(outcome);
     }
     // A caught signal takes precedence over any other outcome. It may have caused the error, and if it were
     // not reported now, the next run would not see it.
@@ -248,34 +287,31 @@ fn run_once(
     store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
     output.directory = Some(store.path().to_owned());
     store.write_with("history.txt", |out| history::file::write_text(&history, out))?;
-    if let Err(error) = &outcome {
-        log.quiet_line(&error.to_string())?;
-        if !matches!(error, RunError::Interrupted(_)) {
-            store.write(METRICS_FILE, &AbortReason::from(error).to_edn().pretty())?;
+    let (stats, Judged { report, findings, counterexamples, cause, diagnosis }) = match outcome {
+        Ok(completed) => completed,
+        Err(error) => {
+            log.quiet_line(&error.to_string())?;
+            if !matches!(error, RunError::Interrupted(_)) {
+                store.write(METRICS_FILE, &AbortReason::from(&error).to_edn().pretty())?;
+            }
+            let mut findings = Findings::from_error(&error);
+            findings.add_data_race(store.path());
+            findings.write(store.path())?;
+            (output.findings, output.partial_history) = (findings, Some(history));
+            return Err(error);
         }
-    }
-    let stats = outcome?;
-    let report = verdict::check(&history, &spec.settings);
+    };
+
     output.measurements = Measurements::new(&report, &stats.counts);
     let results = results::results(&history, stats.counts, &report, spec.plots);
     let text = results.pretty();
     store.write(METRICS_FILE, &runner_metrics(spec, &stats).pretty())?;
+    findings.write(store.path())?;
+    output.findings = findings;
     store.write("results.edn", &text)?;
     store.link_latest()?;
     log.quiet_line(&text)?;
-    let nodes: Vec<(String, OutputTail)> = spec.names.iter().cloned().zip(stats.output_tails).collect();
-    let (stopped, cause) = diagnosis::cause(&history, &report, &nodes, log.refused());
-    let diagnosis = diagnosis::diagnose(&history, &report, &nodes);
     log.quiet_line(&format!("{cause}\n{diagnosis}"))?;
-    let explain = |counterexample: Counterexample| match log.refused() {
-        [] => early_end::explain(&history, &stats.journal, counterexample),
-        _ => Counterexample {
-            advice: "This may follow from the messages that were not read.".to_owned(),
-            ..counterexample
-        },
-    };
-    let counterexamples =
-        stopped.into_iter().chain(report.workload.stories.iter().cloned().map(explain)).collect();
     Ok(TestResult {
         validity: report.validity(),
         results,

@@ -14,6 +14,7 @@ use super::{ExecutedRun, HISTORY_FILE, driver, with_data_folder};
 use crate::config::TestConfig;
 use crate::config::Verbosity;
 use crate::error::RunError;
+use crate::judge::{Cause, Findings};
 use crate::options::engine::ClockKind;
 use crate::process::orphans;
 use crate::process::traced::on_machine;
@@ -45,7 +46,7 @@ impl ExecutedRun {
         if self.spec.clock == ClockKind::Real {
             return Repetition::RealTime;
         }
-        let is_about_node = !self.result.as_ref().is_err_and(RunError::is_runners);
+        let is_about_node = !self.findings.has(&Cause::Runner);
         // Skip the check for runs that are part of a sweep, since nobody would see its result.
         let Some(first) = self.directory.as_ref().filter(|_| is_about_node && !orphans::is_marked()) else {
             return Repetition::Unchecked;
@@ -81,7 +82,7 @@ impl ExecutedRun {
         let is_cut = match &again {
             Err(RunError::Interrupted(signal)) => return Ok(Repetition::Interrupted(*signal)),
             Err(RunError::NotSimulated(_)) => return Ok(Repetition::Differs),
-            again => again.as_ref().is_err_and(RunError::is_runners),
+            again => again.as_ref().is_err_and(|error| Findings::from_error(error).has(&Cause::Runner)),
         };
         store.write_with(HISTORY_FILE, |out| history::file::write_edn(&recording.history, out))?;
         Ok(match overlap(&first.join(HISTORY_FILE), &store.file(HISTORY_FILE))? {

@@ -11,6 +11,7 @@ use super::explorer::{Candidate, Session};
 use super::failure::{self, Failure};
 use super::knowledge::Observation;
 use crate::error::RunError;
+use crate::judge::{Class, Finding};
 use crate::options::engine::ClockKind;
 use crate::parallel::in_parallel;
 use crate::runner::{self, RunControl};
@@ -21,6 +22,10 @@ pub(super) struct Checked {
     pub(super) failure: Option<Failure>,
     /// Whether the run failed, but passed when it was repeated.
     pub(super) is_flaky: bool,
+    /// Why the run, which did not fail, has not passed either.
+    pub(super) doubt: Option<Finding>,
+    /// What the node did wrong without failing the run.
+    pub(super) warning: Option<Finding>,
     /// `None` while shrinking, and for a run without results.
     pub(super) observation: Option<Observation>,
 }
@@ -73,20 +78,22 @@ impl Session<'_> {
         if self.is_real_time {
             config.clock = ClockKind::Real;
         }
-        let control =
-            RunControl { plan: candidate.plan.clone(), coverage: self.coverage.clone(), keeps_clock: true };
+        let control = RunControl {
+            plan: candidate.plan.clone(),
+            coverage: self.coverage.clone(),
+            keeps_clock: true,
+            is_strict: true,
+        };
         let run = runner::execute(&config, &control, &mut |_| ());
         let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
-        let mut failure = Failure::from_candidate(candidate, &case, &run);
-        // A node that answers late after a pause is not read any further, through no fault of its own.
-        failure.take_if(|_| run.result.as_ref().is_ok_and(|result| result.journal.has_only_excused_gaps()));
-        // If the trial's latency is higher than the node is required to tolerate, ignore failures that may
-        // only mean that the run ended too soon.
-        let is_slower = candidate.trial.settings.latency.mean > self.search.settings.latency.mean;
-        failure.take_if(|_| is_slower && run.result.as_ref().is_ok_and(failure::needs_more_time));
+        let findings = failure::relevant_findings(self.search, candidate, &case, &run);
+        let mut failure = Failure::from_candidate(candidate, &run, &findings);
+        let of_class =
+            |class| findings.iter().find(|finding| finding.class == class && failure.is_none()).cloned();
+        let (doubt, warning) = (of_class(Class::Inconclusive), of_class(Class::Warning));
         if let Some(failure) = failure.as_mut().filter(|_| self.is_real_time) {
             // A real-time run cannot be reproduced from its seed, so keep its report and files for the user.
-            let mut report = RunReport::new(&TestCase { strict: failure.is_overlooked(), ..case }, &run);
+            let mut report = RunReport::new(&TestCase { strict: failure.needs_strict(), ..case }, &run);
             report.write_page(&run);
             report.repetition = Some(run.check_repetition());
             failure.report = Some(Arc::new(report));
@@ -97,7 +104,7 @@ impl Session<'_> {
             Err(error) if failure.is_none() => return Err(error),
             _ => None,
         };
-        Ok(Checked { failure, is_flaky: false, observation })
+        Ok(Checked { failure, is_flaky: false, doubt, warning, observation })
     }
 }
 

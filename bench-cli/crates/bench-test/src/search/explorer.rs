@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use bench_harness::plan::Plan;
 use bench_harness::rng_streams::{Purpose, RngStream};
+use bench_harness::settings::Fault;
 use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings};
 use simtime::Coverage;
 
@@ -15,6 +16,7 @@ use super::trial::choose_weighted;
 use super::{FailedTrial, Failure, Search, SearchResult, SearchStage, ShrunkFailure, Trial};
 use crate::challenge::{Challenge, Stage};
 use crate::error::RunError;
+use crate::judge::Finding;
 use crate::signals::CaughtSignals;
 
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(60);
@@ -55,11 +57,28 @@ pub struct Exploration {
     /// The source lines that the runs executed. `None` if the node's binary has no line-number information,
     /// or if the search ran in real time.
     pub coverage: Option<LineCoverage>,
-    /// Whether the runs reached any source line at which a thread can be stalled. If not, the search is
-    /// unlikely to find race conditions.
-    pub has_stall_points: bool,
+    /// The runs that could not be judged. They do not count as passed.
+    pub inconclusive: Tally,
+    /// The runs with a warning about the node.
+    pub warned: Tally,
+    /// What kinds of run the search could not try on this node, and why.
+    pub untried: Vec<&'static str>,
     /// Why the search ran in real time, if it did.
     pub fallback: Option<String>,
+}
+
+/// A number of runs, and the finding of the first.
+#[derive(Debug, Default)]
+pub struct Tally {
+    pub runs: u64,
+    pub first: Option<Finding>,
+}
+
+impl Tally {
+    fn add(&mut self, finding: Option<&Finding>) {
+        self.runs += u64::from(finding.is_some());
+        self.first = self.first.take().or_else(|| finding.cloned());
+    }
 }
 
 /// A progress update from a running [`Explorer`].
@@ -153,15 +172,20 @@ impl Explorer {
         let mut knowledge = Knowledge::new(&search.node.bin);
         let mut result = SearchResult { passed: 0, unsteady: 0, found: None, signal: None };
         let (mut first, mut fallback) = (None, None);
+        let (mut inconclusive, mut warned) = (Tally::default(), Tally::default());
         while first.is_none() && session.may_continue() {
-            let numbers = self.next_batch(result.passed + result.unsteady, session.is_real_time);
+            let numbers =
+                self.next_batch(result.passed + result.unsteady + inconclusive.runs, session.is_real_time);
             if numbers.is_empty() {
                 break;
             }
             let known = knowledge.clone();
             let candidates = numbers.map(|number| self.draw(number, &known, session.is_real_time));
             let outcome = session.first_failing(candidates, None, &mut |checked| {
-                result.passed += u64::from(checked.failure.is_none() && !checked.is_flaky);
+                result.passed +=
+                    u64::from(checked.failure.is_none() && !checked.is_flaky && checked.doubt.is_none());
+                inconclusive.add(checked.doubt.as_ref());
+                warned.add(checked.warning.as_ref());
                 result.unsteady += u64::from(checked.is_flaky);
                 checked.observation.iter().for_each(|observation| knowledge.add(observation));
                 watch(Progress::Stage(SearchStage::Search));
@@ -180,9 +204,31 @@ impl Explorer {
         Ok(Exploration {
             result: SearchResult { found, signal: session.signals.arrived(), ..result },
             coverage: LineCoverage::new(&coverage.sites()).filter(|_| fallback.is_none()),
-            has_stall_points: knowledge.has_sites(),
+            inconclusive,
+            warned,
+            untried: self.untried(&knowledge, &coverage, session.is_real_time),
             fallback,
         })
+    }
+
+    /// Lists what a search that found nothing says nothing about.
+    fn untried(&self, known: &Knowledge, coverage: &Coverage, is_real_time: bool) -> Vec<&'static str> {
+        let has_lines = coverage.sites().iter().any(|(site, _)| site.source.is_some());
+        let mut untried = vec![match () {
+            () if is_real_time => "stalls and aimed faults, which need simulated time",
+            () if !known.has_sites() => {
+                "races between threads, since this node's runtime has no stall points"
+            }
+            () if !has_lines => {
+                "races between two locks or calls, since this node can be stalled only at those, not at each line"
+            }
+            () => "",
+        }];
+        untried.retain(|text| !text.is_empty());
+        if !self.search.settings.nemesis.faults.contains(Fault::Kill) {
+            untried.push("restarts (--nemesis kill)");
+        }
+        untried
     }
 
     fn next_batch(&self, start: u64, is_real_time: bool) -> Range<u64> {

@@ -9,11 +9,14 @@ use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::plan::Plan;
 use bench_harness::settings::Settings;
+use bench_harness::verdict;
 
+use super::Search;
 use super::explorer::Candidate;
 use super::recorded;
 use crate::challenge::{Challenge, Stage};
 use crate::error::RunError;
+use crate::judge::{Cause, Class, Findings, Policy};
 use crate::runner::{ExecutedRun, TestResult};
 use crate::store::journal::Message;
 use crate::suite::{RunReport, TestCase};
@@ -21,7 +24,10 @@ use crate::suite::{RunReport, TestCase};
 /// How a run failed.
 #[derive(Clone, Debug)]
 pub struct Failure {
-    pub(super) kind: FailureKind,
+    /// The causes of the findings that fail the run. Shrinking preserves the first.
+    pub(super) causes: Vec<Cause>,
+    /// What is wrong and why, for the case that the run cannot be repeated.
+    pub explanation: String,
     /// The number of client operations, excluding the final ones after recovery. 0 if a node crashed.
     pub operations: usize,
     /// The number of partitions, kills and pauses that the nemesis injected.
@@ -36,26 +42,9 @@ pub struct Failure {
     pub(super) report: Option<Arc<RunReport>>,
 }
 
-/// The class of a failure, which shrinking must preserve.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum FailureKind {
-    /// The checker found anomalies of these types.
-    Anomalies(Vec<String>),
-    /// The run is invalid for another reason.
-    Invalid,
-    /// The nodes violated a guarantee that Maelstrom's checker does not enforce.
-    Overlooked,
-    /// A node crashed.
-    Crash,
-    /// A node could not be set up.
-    SetUp,
-    /// There is no anomaly, but `test` fails the run, for example because requests never succeed.
-    Verdict,
-}
-
 /// Returns whether the run may have failed only because it ended too soon. That is the case if a set workload
 /// still had messages in flight at the end, or if the journal is incomplete (for example after a late reply).
-pub(super) fn needs_more_time(run: &TestResult) -> bool {
+fn needs_more_time(run: &TestResult) -> bool {
     let is_on_its_way = |message: &Message| message.lost.is_some_and(|(_, why)| why == Loss::Ended);
     !run.journal.is_complete()
         || run.history.workload().is_set() && run.journal.messages().iter().any(is_on_its_way)
@@ -73,34 +62,89 @@ fn never_succeeds(result: &TestResult) -> bool {
             .any(|(_, outcomes)| outcomes.ok == 0 && outcomes.count() >= MIN_HOPELESS_INVOCATIONS)
 }
 
+/// Returns the findings of a run that count in a search, which asks less of runs that are short or slow.
+pub(super) fn relevant_findings(
+    search: &Search,
+    candidate: &Candidate,
+    case: &TestCase,
+    run: &ExecutedRun,
+) -> Findings {
+    let mut findings =
+        if case.challenge.is_some() { RunReport::new(case, run).findings } else { run.findings.clone() };
+    let Ok(result) = &run.result else { return findings };
+    if case.challenge.is_none() {
+        findings.excuse(|cause| *cause == Cause::NoFinalRead);
+        if Stats::of(&result.history).all().ok > 0 && !(candidate.is_full_test && never_succeeds(result)) {
+            // In a short run, that happens by chance.
+            findings.retain(|cause| *cause != Cause::NeverSucceeded);
+        } else if !candidate.is_full_test {
+            findings.excuse(|cause| *cause == Cause::NeverSucceeded);
+        }
+    }
+    // The node need not tolerate this latency within the usual recovery.
+    if candidate.trial.settings.latency.mean > search.settings.latency.mean && needs_more_time(result) {
+        findings.excuse_absences();
+    }
+    findings
+}
+
 impl Failure {
-    pub(super) fn new(kind: FailureKind) -> Failure {
-        Failure { kind, operations: 0, faults: 0, plan: None, recorded: None, challenge: None, report: None }
+    pub(super) fn new(causes: Vec<Cause>) -> Failure {
+        Failure {
+            causes,
+            explanation: String::new(),
+            operations: 0,
+            faults: 0,
+            plan: None,
+            recorded: None,
+            challenge: None,
+            report: None,
+        }
+    }
+
+    /// Returns the failure that `findings` amount to, if any, without its size and plans.
+    fn from_findings(findings: &Findings, policy: Policy) -> Option<Failure> {
+        let lead = findings.lead(policy)?;
+        let causes = findings
+            .iter()
+            .filter(|finding| policy.is_failed_by(finding))
+            .map(|finding| finding.cause.clone());
+        // The evidence of an anomaly or a crash begins with its headline.
+        let is_whole = !lead.title.is_empty() || matches!(lead.cause, Cause::Crash | Cause::SetUp);
+        let explanation =
+            if is_whole { lead.evidence.clone() } else { format!("{}\n{}", lead.sentence, lead.evidence) };
+        Some(Failure { explanation, ..Failure::new(causes.collect()) })
     }
 
     /// Returns how a run of a search failed, if it did.
     pub(super) fn from_candidate(
         candidate: &Candidate,
-        case: &TestCase,
         run: &ExecutedRun,
+        findings: &Findings,
     ) -> Option<Failure> {
-        let Some(mut failure) = Failure::from_run(&run.result, &run.spec.settings) else {
-            let result = run.result.as_ref().ok().filter(|_| candidate.is_full_test)?;
-            let is_failed = RunReport::new(case, run).verdict.blames_node();
-            let failure = Failure {
-                operations: run.measurements.operations as usize,
-                faults: timeline::periods(&result.history).len(),
-                challenge: case.challenge,
-                ..Failure::new(FailureKind::Verdict)
-            };
-            return (is_failed && (case.challenge.is_some() || never_succeeds(result))).then_some(failure);
-        };
+        let policy = if candidate.challenge.is_some() { Policy::STRICT_CHALLENGE } else { Policy::SEARCH };
+        // Maelstrom's verdict on a run of a challenge stands, unless the run cannot be judged.
+        findings
+            .failure(Policy::SEARCH)
+            .or(findings.failure(policy).filter(|finding| finding.cause == Cause::Undecided))?;
+        let mut failure = Failure::from_findings(findings, policy)?;
+        let history = run.history().filter(|_| !failure.is_crash());
+        if let Some(history) = history {
+            let time_limit = run.spec.settings.time_limit.as_nanos() as u64;
+            let is_operation =
+                |event: &&Op| event.kind == OpType::Invoke && !event.is_final && event.time <= time_limit;
+            failure.operations = history.events().iter().filter(is_operation).count();
+            failure.faults = timeline::periods(history).len();
+        }
+        if !failure.can_shrink() {
+            return Some(Failure { challenge: candidate.challenge, ..failure });
+        }
         let recorded = match &candidate.plan {
             Some(plan) => {
                 (failure.operations, failure.faults) = (plan.operations.len(), run.injections.faults.len());
                 Some(recorded::effective(plan, &run.injections))
             }
-            None => run.result.as_ref().ok().map(|result| recorded::from_history(&result.history, &run.spec)),
+            None => history.map(|history| recorded::from_history(history, &run.spec)),
         };
         Some(Failure { plan: candidate.plan.clone(), recorded: recorded.map(Arc::new), ..failure })
     }
@@ -115,61 +159,38 @@ impl Failure {
         self.report.as_deref()
     }
 
-    pub(super) fn is_overlooked(&self) -> bool {
-        self.kind == FailureKind::Overlooked
+    /// Returns whether only `test --strict` fails the run for its first cause.
+    pub(super) fn needs_strict(&self) -> bool {
+        self.causes.first().is_some_and(|cause| !cause.fails_maelstrom() && cause.class() != Class::Challenge)
     }
 
-    /// Returns whether a smaller run could fail in the same way. A `Verdict` failure cannot be shrunk,
-    /// because it is only meaningful for a full-length test.
+    /// Returns whether a smaller run could fail in the same way. Some findings mean nothing in a small run.
     pub fn can_shrink(&self) -> bool {
-        self.kind != FailureKind::Verdict
+        !matches!(
+            self.causes.first(),
+            Some(Cause::NeverSucceeded | Cause::Undecided | Cause::NoFinalRead | Cause::Limits)
+        )
     }
 
-    /// Classifies a run. Returns `None` if it passed, or if its failure says nothing about the node.
+    /// Judges a run by its result alone.
     pub(super) fn from_run(run: &Result<TestResult, RunError>, settings: &Settings) -> Option<Failure> {
-        let of_kind = |kind| Some(Failure::new(kind));
-        let finished = match run {
-            Ok(finished) if finished.validity == Validity::Invalid || finished.overlooked.is_some() => {
-                finished
-            }
-            Err(RunError::Node { .. }) => return of_kind(FailureKind::Crash),
-            Err(RunError::SetUp { .. }) => return of_kind(FailureKind::SetUp),
-            Ok(_) | Err(_) => return None,
+        let findings = match run {
+            Ok(result) => Findings::read(&result.directory).unwrap_or_else(|| {
+                let report = verdict::check(&result.history, settings);
+                Findings::from_history(&result.history, settings, &report, &result.stories, None)
+            }),
+            Err(error) => Findings::from_error(error),
         };
-        let time_limit = settings.time_limit.as_nanos() as u64;
-        let is_operation =
-            |event: &&Op| event.kind == OpType::Invoke && !event.is_final && event.time <= time_limit;
-        let operations = finished.history.events().iter().filter(is_operation).count();
-        let faults = timeline::periods(&finished.history).len();
-        let is_invalid = |part| finished.results.at(&[part, ":valid?"]) == Some(&Value::Bool(false));
-        let anomalies: Vec<String> =
-            finished.stories.iter().map(|counterexample| counterexample.kind.clone()).collect();
-        let kind = match () {
-            // The run had too few transactions for the checker to analyse, which is not the node's fault.
-            () if anomalies == ["empty-transaction-graph"] => return None,
-            () if is_invalid(":workload") && !anomalies.is_empty() => FailureKind::Anomalies(anomalies),
-            () if is_invalid(":workload") || is_invalid(":availability") => FailureKind::Invalid,
-            () if finished.overlooked.is_some() => FailureKind::Overlooked,
-            // The run is invalid only because some type of operation never succeeded, which can happen by
-            // chance.
-            () => return None,
-        };
-        Some(Failure { operations, faults, ..Failure::new(kind) })
+        Failure::from_findings(&findings, Policy::SEARCH)
     }
 
     /// Returns whether a node crashed, or could not be set up.
     pub fn is_crash(&self) -> bool {
-        matches!(self.kind, FailureKind::Crash | FailureKind::SetUp)
+        matches!(self.causes.first(), Some(Cause::Crash | Cause::SetUp))
     }
 
-    /// Returns whether both failures are of the same kind. If both have anomalies, the anomaly types of
-    /// `self` must include the first anomaly type of `other`.
+    /// Returns whether this failure has the first cause of `other`.
     pub(super) fn is_like(&self, other: &Failure) -> bool {
-        match (&self.kind, &other.kind) {
-            (FailureKind::Anomalies(own), FailureKind::Anomalies(others)) => {
-                others.first().is_some_and(|first| own.contains(first))
-            }
-            (own, other) => own == other,
-        }
+        other.causes.first().is_some_and(|first| self.causes.contains(first))
     }
 }

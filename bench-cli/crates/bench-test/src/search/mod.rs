@@ -32,7 +32,7 @@ use bench_harness::settings::{NodeCommand, Settings, node_names};
 use rustix::process::Signal;
 
 pub use self::coverage::LineCoverage;
-pub use self::explorer::{Exploration, Explorer, Progress};
+pub use self::explorer::{Exploration, Explorer, Progress, Tally};
 pub use self::failure::Failure;
 pub use self::trial::Trial;
 use crate::config::TestConfig;
@@ -119,7 +119,7 @@ impl Search {
     pub fn suite(&self, failed: &FailedTrial, directory: &Path) -> TestSuite {
         let failure = &failed.failure;
         let case = TestCase {
-            strict: failure.is_overlooked(),
+            strict: failure.needs_strict(),
             challenge: failure.challenge,
             plan: failure.plan.clone(),
             ..TestCase::new(self.spec(&failed.trial, directory))

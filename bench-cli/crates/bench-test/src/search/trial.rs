@@ -262,7 +262,8 @@ pub(super) mod tests {
     use bench_harness::settings::NodeCommand;
 
     use super::*;
-    use crate::search::failure::{Failure, FailureKind};
+    use crate::judge::Cause;
+    use crate::search::failure::Failure;
 
     pub(in crate::search) fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {
         let nemesis = Nemesis { faults: Faults::of(faults.iter().copied()), ..Nemesis::default() };
@@ -300,17 +301,18 @@ pub(super) mod tests {
         let nodes = |kind| {
             let trial = search.draw(0);
             assert_eq!(trial.settings.node_count, MAX_NODES);
-            let failing = FailedTrial { trial, failure: Failure { operations: 9, ..Failure::new(kind) } };
+            let failing =
+                FailedTrial { trial, failure: Failure { operations: 9, ..Failure::new(vec![kind]) } };
             search.shrink_candidates(&failing).iter().map(|trial| trial.settings.node_count).min()
         };
-        assert_eq!([FailureKind::Crash, FailureKind::Invalid].map(nodes), [Some(MAX_NODES), Some(1)]);
+        assert_eq!([Cause::Crash, Cause::Availability].map(nodes), [Some(MAX_NODES), Some(1)]);
     }
 
     #[test]
     fn each_trial_becomes_the_smallest_in_few_steps() {
         let search = search(WorkloadKind::TxnListAppend, Fault::ALL);
         for number in 0..200 {
-            let failure = Failure { operations: 1_000, faults: 1, ..Failure::new(FailureKind::Invalid) };
+            let failure = Failure { operations: 1_000, faults: 1, ..Failure::new(vec![Cause::Availability]) };
             let mut failing = FailedTrial { trial: search.draw(number), failure };
             let mut steps = 0;
             while let Some(trial) = search.shrink_candidates(&failing).into_iter().next() {

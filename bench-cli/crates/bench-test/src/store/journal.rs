@@ -28,8 +28,6 @@ pub struct Journal {
     bytes: usize,
     /// Whether messages are missing because a protocol error stopped the reading of a node's stdout.
     has_gaps: bool,
-    /// Whether messages are missing because a paused node answered late, which also stops the reading.
-    has_excused_gaps: bool,
     logs: Vec<LogLine>,
     /// How many more bytes of stderr may be recorded.
     log_room: usize,
@@ -143,7 +141,7 @@ impl Journal {
     /// Finishes the journal when the run is over. Adds the undelivered messages, drops the messages of the
     /// clients that only set up the nodes, sorts by send time, and converts times to the history's clock.
     pub fn complete<P: Payload>(&mut self, run: &mut Run<P>, now: Time, text: impl Fn(P) -> Arc<str>) {
-        self.lose(run.take_lost(now), text);
+        self.lose(run.lost(now), text);
         std::mem::take(&mut self.lost).into_iter().for_each(|message| self.add(message));
         let thread = |address: &mut Address| match address {
             Address::Client(client) => {
@@ -167,19 +165,9 @@ impl Journal {
         self.has_gaps = true;
     }
 
-    /// Like [`Journal::stop_reading`], for a node that is not to blame.
-    pub(crate) fn stop_reading_after_pause(&mut self) {
-        self.has_excused_gaps = true;
-    }
-
-    /// Returns whether a node is no longer read, and a pause is the only reason.
-    pub(crate) fn has_only_excused_gaps(&self) -> bool {
-        self.has_excused_gaps && !self.has_gaps
-    }
-
     /// Returns whether the journal has every message of the run.
     pub fn is_complete(&self) -> bool {
-        self.bytes <= MAX_BYTES && !self.has_gaps && !self.has_excused_gaps
+        self.bytes <= MAX_BYTES && !self.has_gaps
     }
 
     /// Iterates over the messages that contain all `values`, in the order sent. Two values are taken as a key

@@ -35,6 +35,8 @@ pub struct Log {
     refused: Vec<(String, ProtocolError)>,
     /// Terminal output that is buffered until [`Log::release`].
     held: Option<Vec<String>>,
+    /// Whether the run is over, so that the terminal shows nothing more and warnings no longer count.
+    is_muted: bool,
 }
 
 impl Log {
@@ -47,6 +49,7 @@ impl Log {
             last_warning: None,
             refused: Vec::new(),
             held: None,
+            is_muted: false,
         })
     }
 
@@ -59,6 +62,14 @@ impl Log {
     /// Prints the buffered lines, and stops buffering.
     pub fn release(&mut self) {
         self.held.take().into_iter().flatten().for_each(|line| self.show(&line));
+    }
+
+    pub(crate) fn mute(&mut self) {
+        self.is_muted = true;
+    }
+
+    pub(crate) fn unmute(&mut self) {
+        self.is_muted = false;
     }
 
     fn show(&mut self, line: &str) {
@@ -90,7 +101,9 @@ impl Log {
             line.what(),
             line.advice()
         ))?;
-        self.refused.push((node.to_owned(), line.clone()));
+        if !self.is_muted {
+            self.refused.push((node.to_owned(), line.clone()));
+        }
         Ok(())
     }
 
@@ -113,6 +126,9 @@ impl Log {
 
     /// Writes a warning to the log. The terminal shows the first [`WARNINGS_SHOWN`].
     pub fn warn(&mut self, text: &str) -> io::Result<()> {
+        if self.is_muted {
+            return Ok(());
+        }
         self.warnings += 1;
         self.first_warning.get_or_insert_with(|| text.to_owned());
         self.last_warning = Some(text.to_owned());
@@ -124,7 +140,7 @@ impl Log {
 
     fn write(&mut self, level: &str, text: &str, is_shown: bool) -> io::Result<()> {
         let line = format!("{level} [{}] {text}", now());
-        if is_shown {
+        if is_shown && !self.is_muted {
             self.show(&line);
         }
         writeln!(self.file, "{line}")

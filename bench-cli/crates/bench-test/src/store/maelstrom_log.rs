@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
+use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 
 use super::abort::on_one_line;
@@ -37,8 +38,44 @@ fn crash_message(report: &str) -> String {
         Some((class, message)) if class.ends_with("Exception") || class.ends_with("ExceptionInfo") => message,
         _ => message,
     };
+    // Only the stack trace shows which request of the set-up timed out.
+    if message == "Client read timeout" && is_topology_timeout(report) {
+        return "expected a node to respond to topology, but it did not within 5s".to_owned();
+    }
     let Some((headline, _)) = message.split_once(" Before crashing,") else { return message.to_owned() };
     let stderr = report.split_once("And to STDERR:").map_or("", |(_, text)| text);
     let stderr = stderr.split("Full STDERR").next().unwrap_or_default().trim();
     format!("{headline} It wrote to stderr: {}", if stderr.is_empty() { "nothing" } else { stderr })
+}
+
+fn is_topology_timeout(report: &str) -> bool {
+    report.contains("Client read timeout") && report.contains("topology_BANG_")
+}
+
+/// Returns whether a log reports that a node did not answer `init` or `topology` in time.
+pub fn is_slow_start(log: &str) -> bool {
+    log.contains("to respond to an init message,")
+        || log.rsplit_once("Test crashed!").is_some_and(|(_, report)| is_topology_timeout(report))
+}
+
+/// Returns each node that printed a line which is not JSON, with that line.
+pub(crate) fn stray_lines(log: &Path) -> Vec<(String, String)> {
+    let Ok(file) = File::open(log) else { return Vec::new() };
+    let mut lines = BufReader::new(file)
+        .split(b'\n')
+        .map_while(Result::ok)
+        .map(|line| String::from_utf8_lossy(&line).into_owned());
+    let mut found = Vec::new();
+    while let Some(line) = lines.next() {
+        if let Some((before, rest)) =
+            line.split_once(" printed a line to STDOUT which was not well-formed JSON:")
+            && let Some((_, node)) = before.rsplit_once("Node ")
+        {
+            // Maelstrom puts the stray line below its complaint.
+            let stray =
+                if rest.trim().is_empty() { lines.next().unwrap_or_default() } else { rest.to_owned() };
+            found.push((node.to_owned(), stray.trim().to_owned()));
+        }
+    }
+    found
 }

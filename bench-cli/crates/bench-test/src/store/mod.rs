@@ -7,6 +7,7 @@ pub mod abort;
 pub mod journal;
 pub mod log;
 pub mod maelstrom_log;
+pub(crate) mod node_logs;
 pub mod recorded;
 pub(crate) mod settings;
 
@@ -59,7 +60,7 @@ impl Store {
             }
         };
         let store = Store { root, path };
-        fs::create_dir(store.file("node-logs"))?;
+        fs::create_dir(store.file(node_logs::FOLDER))?;
         Ok(store)
     }
 

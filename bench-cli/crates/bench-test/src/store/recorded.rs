@@ -15,11 +15,12 @@ use crate::listing;
 use crate::store::METRICS_FILE;
 use crate::store::abort::AbortReason;
 use crate::store::maelstrom_log::reported_crash;
+use crate::store::node_logs;
 use crate::store::settings;
 use crate::text;
 
 pub struct RecordedRun {
-    folder: PathBuf,
+    pub folder: PathBuf,
     /// The arguments of `maelstrom test`. Empty if our runner wrote the folder.
     command: Vec<String>,
     /// The content of `settings.edn`, or of `embedded.edn` for earlier releases. Maelstrom writes neither.
@@ -54,7 +55,7 @@ impl RecordedRun {
                 run.parse(&file, read.with_context(problem)?, workload)?
             }
         };
-        run.history.set_nodes(&nodes(&run.folder.join("node-logs")), usize::MAX);
+        run.history.set_nodes(&node_logs::names(&run.folder), usize::MAX);
         Ok(run)
     }
 
@@ -149,28 +150,4 @@ fn crash(folder: &Path) -> Option<String> {
     }
     let ours = metrics(folder).and_then(|metrics| AbortReason::read(&metrics)).map(|broken| broken.reason);
     ours.or_else(|| reported_crash(&folder.join("jepsen.log")))
-}
-
-/// Derives the node names from the file names in the log folder, if it exists.
-fn nodes(logs: &Path) -> Vec<String> {
-    let files = listing::paths(logs).into_iter();
-    let mut names: Vec<String> =
-        files.filter_map(|file| Some(file.file_stem()?.to_str()?.to_owned())).collect();
-    // Sort by length first, so that n10 comes after n9.
-    names.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
-    names
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_file_of_finder_is_not_the_log_of_a_node() {
-        let logs = tempfile::tempdir().unwrap();
-        for name in ["n10.log", "n9.log", "._n9.log", ".DS_Store"] {
-            fs::write(logs.path().join(name), "").unwrap();
-        }
-        assert_eq!(nodes(logs.path()), ["n9", "n10"]);
-    }
 }

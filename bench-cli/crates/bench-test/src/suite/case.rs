@@ -7,6 +7,7 @@ use bench_harness::plan::Plan;
 use bench_harness::settings::{NodeCommand, Settings, node_names};
 
 use crate::challenge::{Challenge, Stage, maelstrom_defaults, workload_settings};
+use crate::judge::Policy;
 use crate::options::engine::ClockKind;
 
 use super::plan_file;
@@ -24,7 +25,7 @@ pub struct TestCase {
     pub config: TestConfig,
     /// The number of runs.
     pub count: u64,
-    /// Whether an anomaly that Maelstrom's checker overlooks fails the run.
+    /// Whether findings of safety and liveness fail the run even if Maelstrom would pass it. They do so in any plan.
     pub strict: bool,
     /// A fixed schedule of operations and faults to use instead of randomly generated ones.
     pub plan: Option<Arc<Plan>>,
@@ -34,6 +35,19 @@ impl TestCase {
     /// Returns a single run without a challenge.
     pub fn new(config: TestConfig) -> TestCase {
         TestCase { name: String::new(), challenge: None, config, count: 1, strict: false, plan: None }
+    }
+
+    pub(crate) fn is_strict(&self) -> bool {
+        self.strict || self.plan.is_some()
+    }
+
+    pub(crate) fn policy(&self) -> Policy {
+        match (self.is_strict(), self.challenge.is_some()) {
+            (false, false) => Policy::TEST,
+            (false, true) => Policy::CHALLENGE,
+            (true, false) => Policy::STRICT,
+            (true, true) => Policy::STRICT_CHALLENGE,
+        }
     }
 
     pub fn challenge_name(&self) -> Option<&'static str> {
@@ -71,7 +85,7 @@ impl TestCase {
     }
 
     /// Returns the content of the plan file, if this case has a plan.
-    pub(super) fn plan_text(&self) -> Option<String> {
+    pub fn plan_text(&self) -> Option<String> {
         Some(plan_file::plan_text(&shell::join(&self.flags()), self.plan.as_ref()?, &self.config.names))
     }
 

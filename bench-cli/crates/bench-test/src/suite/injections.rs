@@ -2,13 +2,19 @@
 //! them.
 
 use std::fmt::Write as _;
+use std::path::Path;
 
 use bench_harness::address::NodeId;
+use bench_harness::history::Op;
 use bench_harness::history::{History, OpType, Process};
+use bench_harness::nemesis::timeline::{self, FaultPeriod};
 use bench_harness::plan::{FaultAction, Plan, Trigger};
 use bench_harness::plural::count;
+use bench_harness::settings::Fault;
 use simtime::StallEvent;
 
+use crate::config::TestConfig;
+use crate::program::{self, executable};
 use crate::runner::Injections;
 
 /// The maximum number of stalls to describe, and likewise of faults. A run that has been shrunk has fewer.
@@ -16,8 +22,14 @@ const MAX_ENTRIES: usize = 4;
 
 /// Describes the injected stalls, message faults and clock offsets that took effect during a run. Returns an
 /// empty string if there were none.
-pub fn describe(plan: &Plan, injections: &Injections, names: &[String], history: Option<&History>) -> String {
-    let stalls = injections.stalls.iter().map(|(node, stall)| describe_stall(*node, stall, names, history));
+pub fn describe(
+    plan: &Plan,
+    injections: &Injections,
+    config: &TestConfig,
+    history: Option<&History>,
+) -> String {
+    let names = &config.names;
+    let stalls = injections.stalls.iter().map(|(node, stall)| describe_stall(*node, stall, config, history));
     let faults = injections.faults.iter().filter_map(|fired| {
         let planned = &plan.faults[fired.index];
         let nodes: Vec<&str> = fired.nodes.iter().map(|node| names[node.index()].as_str()).collect();
@@ -51,15 +63,32 @@ fn abridged(mut lines: Vec<String>, noun: &str) -> Vec<String> {
     lines
 }
 
-fn describe_stall(node: NodeId, stall: &StallEvent, names: &[String], history: Option<&History>) -> String {
-    let (name, millis) = (&names[node.index()], (stall.duration as f64 / 1e6).ceil());
+fn describe_stall(
+    node: NodeId,
+    stall: &StallEvent,
+    config: &TestConfig,
+    history: Option<&History>,
+) -> String {
+    let (name, program) = (&config.names[node.index()], &config.node.bin);
+    let is_kill = |period: &FaultPeriod| {
+        period.fault == Fault::Kill
+            && period.hits(name)
+            && (stall.at..stall.at + stall.duration).contains(&period.began)
+    };
+    let kill = history.and_then(|history| timeline::periods(history).into_iter().find(is_kill));
+    let stall = &StallEvent {
+        duration: kill.as_ref().map_or(stall.duration, |kill| kill.began - stall.at),
+        ..stall.clone()
+    };
+    let millis = (stall.duration as f64 / 1e6).ceil();
     let mut text = format!("{name} was held for {millis} ms at {}", stall.location);
     if !stall.function.is_empty() && stall.function != stall.location.to_string() {
         let _ = write!(text, ", in {}", stall.function);
     }
-    let _ = write!(text, ", from {:.3} s.", stall.at as f64 / 1e9);
+    let _ =
+        write!(text, ", from {:.3} s{}.", stall.at as f64 / 1e9, kill.map_or("", |_| " until it was killed"));
     text.extend(history.and_then(|history| meanwhile(history, name, stall)));
-    text.extend(source_line(stall).map(|(number, line)| format!("\n  {number} | {line}")));
+    text.extend(source_line(stall, program));
     text
 }
 
@@ -69,7 +98,8 @@ fn meanwhile(history: &History, node: &str, stall: &StallEvent) -> Option<String
     let find = |is_invocation: bool, verb: &str| {
         (0..).zip(history.events()).find_map(|(index, event)| {
             let Process::Client(process) = event.process else { return None };
-            let is_match = during.contains(&event.time) && (event.kind == OpType::Invoke) == is_invocation;
+            let is_match = during.contains(&event.time)
+                && if is_invocation { event.kind == OpType::Invoke } else { is_answer(event) };
             (is_match && history.node_at(index) == node)
                 .then(|| format!(" Meanwhile it {verb} {} from client {process}.", event.function))
         })
@@ -77,9 +107,26 @@ fn meanwhile(history: &History, node: &str, stall: &StallEvent) -> Option<String
     find(false, "answered").or_else(|| find(true, "was sent"))
 }
 
-fn source_line(stall: &StallEvent) -> Option<(u32, String)> {
+/// Returns whether a node's reply completed the operation, and not a timeout or a kill.
+fn is_answer(event: &Op) -> bool {
+    let is_error_reply = || event.failure.as_ref().is_some_and(|failure| failure.cause().items().is_some());
+    event.kind == OpType::Ok || event.kind != OpType::Invoke && is_error_reply()
+}
+
+/// Quotes the line of a stall, unless the source is newer than the compiled `program`.
+fn source_line(stall: &StallEvent, program: &Path) -> Option<String> {
     let (path, number) = stall.source.as_ref()?;
+    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
+    let is_compiled = program::head(program).is_some_and(|head| executable::platform(&head).is_some());
+    // An interpreter is older than its scripts, and reads them anew.
+    let is_script = path.extension().is_some_and(|extension| extension == "py");
+    if is_compiled && !is_script && modified(path)? > modified(program)? {
+        let (source, program) = (path.file_name()?.display(), program.display());
+        return Some(format!(
+            "\n  {source} is newer than {program}, so its line is not shown; build the node again."
+        ));
+    }
     let source = crate::text::read(path).ok()?;
     let line = source.lines().nth(number.checked_sub(1)? as usize)?;
-    Some((*number, line.trim().chars().take(100).collect()))
+    Some(format!("\n  {number} | {}", line.trim().chars().take(100).collect::<String>()))
 }

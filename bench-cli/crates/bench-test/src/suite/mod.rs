@@ -78,11 +78,13 @@ impl TestSuite {
     fn run_one(&self, case: &TestCase, config: &TestConfig, observer: &mut dyn Observer) -> RunReport {
         observer.run_started(config);
         let started = Instant::now();
-        let control = RunControl { plan: case.plan.clone(), ..RunControl::default() };
+        let control =
+            RunControl { plan: case.plan.clone(), is_strict: case.is_strict(), ..RunControl::default() };
         let run = runner::execute(config, &control, &mut |fallback| observer.clock_decided(config, fallback));
         let mut report = RunReport::new(case, &run);
         let discarded = report.directory.take_if(|_| !self.keep.keeps(report.verdict));
         report.write_plan();
+        report.write_findings(&run);
         if discarded.is_none() && (report.verdict != Verdict::Passed || self.pages_for_passing_runs) {
             report.write_page(&run);
         }

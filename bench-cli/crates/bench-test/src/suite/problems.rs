@@ -6,13 +6,16 @@ use std::io;
 use std::path::PathBuf;
 
 use bench_harness::address::NodeId;
+use bench_harness::checker::counterexample::Claim;
 use bench_harness::checker::{Validity, missing_values};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::{Fault, Settings, WorkloadKind};
 use simtime::StallEvent;
 
 use crate::config::TestConfig;
-use crate::explain::silence::STOPPED;
+use crate::judge::Cause;
+use crate::runner::ExecutedRun;
+
 use crate::explain::{self, performer};
 use crate::output::wrap;
 use crate::page::{self, RunPage, Traffic};
@@ -43,7 +46,7 @@ pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measureme
     let causes = match result.stories.first() {
         // If nodes stopped answering, `result.cause` holds their stack traces. These are evidence for the
         // anomaly, so they are printed after it.
-        Some(first) if first.kind == STOPPED => [anomalies, result.cause.clone(), wrapped(&traffic)],
+        Some(first) if first.claim() == Claim::Stuck => [anomalies, result.cause.clone(), wrapped(&traffic)],
         _ => [wrapped(&traffic), wrapped(&result.cause), anomalies],
     };
     let details = [logged_errors(result), result.diagnosis.trim_end().to_owned()];
@@ -52,22 +55,30 @@ pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measureme
 }
 
 /// Returns warnings that the run's results may be unreliable. They do not affect the verdict.
-pub fn warnings(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
-    let settings = &config.settings;
-    let mut warnings = Vec::new();
-    if result.validity == Validity::Valid {
-        if settings.workload == WorkloadKind::Broadcast
-            && let Some(missing) =
-                missing_values(&result.history, settings.client_count(), settings.node_count)
-        {
-            warnings.push(format!("WARN Values were lost, which Maelstrom's checker lets pass: {missing}."));
-        } else if measured.never_communicated(settings) {
-            warnings.push(
-                "WARN No node sent a message to another one, so each knows only what its own clients wrote. The \
-                 checker lets that pass."
-                    .to_owned(),
-            );
+pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
+    let (config, measured, settings) = (&run.spec, &run.measurements, &run.spec.settings);
+    // Excess traffic overloads the machine and makes timers fire late. Warn about late timers only if the
+    // traffic does not already explain them.
+    let has_excess_traffic = || excess_traffic_warning(settings, result, measured).is_some();
+    let of_findings = run.findings.iter().filter_map(|finding| match finding.cause {
+        Cause::MissingValues | Cause::RepeatedInit => Some(finding.evidence.clone()),
+        Cause::BusyMachine if !has_excess_traffic() => Some(finding.evidence.clone()),
+        // After a failure, this would distract from its cause.
+        Cause::FewOperations if result.validity == Validity::Valid => {
+            Some(format!("WARN The {}. {}.", finding.sentence, finding.evidence))
         }
+        _ => None,
+    });
+    let mut warnings: Vec<String> = of_findings.collect();
+    if result.validity == Validity::Valid
+        && measured.never_communicated(settings)
+        && !run.findings.has(&Cause::MissingValues)
+    {
+        warnings.push(
+            "WARN No node sent a message to another one, so each knows only what its own clients wrote. The \
+             checker lets that pass."
+                .to_owned(),
+        );
     }
     if let Some(kill) = &config.output_kill
         && timeline::periods(&result.history).iter().all(|period| period.fault != Fault::Kill)
@@ -76,11 +87,6 @@ pub fn warnings(config: &TestConfig, result: &TestResult, measured: &Measurement
             "WARN {} was not killed: it made no more than {} outputs.",
             kill.node, kill.outputs
         ));
-    }
-    // Excess traffic overloads the machine and makes timers fire late. Warn about late timers only if the
-    // traffic does not already explain them.
-    if excess_traffic_warning(settings, result, measured).is_none() {
-        warnings.extend(result.lateness.warning(settings.latency.mean));
     }
     warnings
 }

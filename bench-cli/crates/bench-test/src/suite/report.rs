@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::{TestCase, injections, problems};
 use crate::challenge::ChallengeVerdict;
+use crate::judge::{Cause, Class, Finding, Findings, Policy};
 
 use crate::error::RunError;
 use crate::options::usage::PROGRAM;
@@ -57,6 +58,29 @@ pub enum Verdict {
 }
 
 impl Verdict {
+    /// Applies a command's policy. `validity` is that of Maelstrom's checkers, if the run has results.
+    fn new(findings: &Findings, policy: Policy, validity: Option<Validity>) -> Verdict {
+        let failure = findings.failure(policy);
+        match (validity, findings.first().map(|first| &first.cause)) {
+            (None, Some(Cause::Interrupted)) => Verdict::Interrupted,
+            (None, Some(Cause::NotStarted)) => Verdict::NotStarted,
+            (None, Some(Cause::Crash | Cause::SetUp)) => Verdict::Crashed,
+            (None, Some(Cause::Storm)) if failure.is_some() => Verdict::Invalid,
+            (None, _) => Verdict::RunnerFailed,
+            (Some(Validity::Invalid), _) => Verdict::Invalid,
+            // Beyond Maelstrom's verdict, only a finding that it does not know of can fail the run.
+            _ if findings.iter().any(|one| {
+                policy.is_failed_by(one) && !one.cause.fails_maelstrom() && one.class != Class::Challenge
+            }) =>
+            {
+                Verdict::Invalid
+            }
+            (Some(Validity::Unknown), _) => Verdict::Unknown,
+            _ if failure.is_some() => Verdict::ChallengeFailed,
+            _ => Verdict::Passed,
+        }
+    }
+
     /// Returns whether the verdict points to a bug in the node, so that the run is worth reproducing.
     pub fn blames_node(self) -> bool {
         matches!(self, Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Unknown | Verdict::Crashed)
@@ -69,6 +93,7 @@ pub struct RunReport {
     /// The test case, with the seed and the clock that this run actually used.
     pub case: TestCase,
     pub verdict: Verdict,
+    pub findings: Findings,
     /// The checker's verdict, if the run has results.
     pub validity: Option<Validity>,
     /// Whether the run passed its challenge. `None` if there is no challenge, or the run is not valid.
@@ -124,13 +149,14 @@ impl RunReport {
         let mut report = RunReport {
             case: TestCase { config: run.spec.clone(), count: 1, ..case.clone() },
             verdict: Verdict::Passed,
+            findings: run.findings.clone(),
             validity: None,
             challenge: None,
             headline: String::new(),
             explanation: String::new(),
             warnings: Vec::new(),
             witnesses: Vec::new(),
-            directory: None,
+            directory: run.directory.clone(),
             page: None,
             fallback: run.fallback.clone(),
             injections: String::new(),
@@ -140,8 +166,19 @@ impl RunReport {
             elapsed: Duration::ZERO,
         };
         match &run.result {
-            Ok(result) => report.judge(run, result),
+            Ok(result) => report.describe(run, result),
             Err(error) => report.abort(error),
+        }
+        report.verdict = Verdict::new(&report.findings, case.policy(), report.validity);
+        if report.verdict != Verdict::Passed {
+            let lead =
+                report.findings.lead(case.policy()).filter(|_| report.verdict != Verdict::ChallengeFailed);
+            let lead = lead.or(report.findings.failure(case.policy())).or(report.findings.first());
+            report.headline = lead.map(Finding::headline).unwrap_or_default();
+            report.challenge.take_if(|_| lead.is_some_and(|lead| lead.cause != Cause::Limits));
+            if report.explanation.is_empty() && report.verdict != Verdict::ChallengeFailed {
+                report.explanation = lead.map(|lead| lead.evidence.clone()).unwrap_or_default();
+            }
         }
         if let Some(plan) = &case.plan {
             report.describe_injections(plan, run);
@@ -149,37 +186,23 @@ impl RunReport {
         report
     }
 
-    fn judge(&mut self, run: &ExecutedRun, result: &TestResult) {
+    fn describe(&mut self, run: &ExecutedRun, result: &TestResult) {
         self.validity = Some(result.validity);
-        self.warnings = problems::warnings(&run.spec, result, &run.measurements);
-        self.directory = Some(result.directory.clone());
+        self.warnings = problems::warnings(run, result);
         self.explanation = problems::paragraphs(&run.spec, result, &run.measurements).join("\n\n");
-        let overlooked = result.overlooked.as_ref().filter(|_| self.case.strict);
-        self.verdict = match result.validity {
-            Validity::Valid if overlooked.is_none() => Verdict::Passed,
-            Validity::Unknown if overlooked.is_none() => Verdict::Unknown,
-            _ => Verdict::Invalid,
-        };
         if let Some(first) = result.stories.first() {
-            self.headline.clone_from(&first.headline);
             self.witnesses = first.moments.iter().map(|op| Witness::new(&result.history, op)).collect();
-        } else if self.verdict != Verdict::Passed {
-            let text = overlooked.unwrap_or(&self.explanation);
-            let first = text.lines().find(|line| !line.is_empty() && !line.ends_with(':'));
-            self.headline = first.unwrap_or("the run is not valid").trim_start_matches("- ").to_owned();
         }
-        if let (Verdict::Passed, Some(stage)) = (self.verdict, self.case.challenge) {
+        if let (Validity::Valid, Some(stage)) = (result.validity, self.case.challenge) {
             let verdict = ChallengeVerdict::new(stage, &run.spec, result, &run.measurements);
-            if !verdict.is_passed() {
-                (self.verdict, self.headline) = (Verdict::ChallengeFailed, verdict.to_string());
-            }
+            self.findings.extend(verdict.finding());
             self.challenge = Some(verdict);
         }
     }
 
     fn describe_injections(&mut self, plan: &Plan, run: &ExecutedRun) {
-        let history = run.result.as_ref().ok().map(|result| &result.history);
-        self.injections = injections::describe(plan, &run.injections, &run.spec.names, history);
+        let history = run.history();
+        self.injections = injections::describe(plan, &run.injections, &run.spec, history);
         if self.verdict != Verdict::Passed && !self.injections.is_empty() {
             self.explanation = format!("{}\n\n{}", self.explanation, self.injections);
         }
@@ -202,21 +225,26 @@ impl RunReport {
         }
     }
 
-    fn abort(&mut self, error: &RunError) {
-        self.verdict = match error {
-            RunError::Interrupted(signal) => {
-                self.signal = Some(*signal);
-                Verdict::Interrupted
-            }
-            _ if error.is_runners() => Verdict::RunnerFailed,
-            RunError::Launch { .. } => Verdict::NotStarted,
-            _ => Verdict::Crashed,
-        };
-        if !error.is_runners() {
-            self.directory = self.case.config.directory.join("store/latest").canonicalize().ok();
+    pub fn has_plan_file(&self) -> bool {
+        self.plan_file.is_some()
+    }
+
+    /// Stores the findings again if the challenge has added to those of the runner.
+    pub(super) fn write_findings(&mut self, run: &ExecutedRun) {
+        if let Some(directory) = self.directory.as_ref().filter(|_| self.findings != run.findings)
+            && let Err(error) = self.findings.write(directory)
+        {
+            self.warnings.push(format!("WARN {error}"));
         }
-        self.explanation = error.to_string();
-        self.headline = self.explanation.lines().next().unwrap_or_default().to_owned();
+    }
+
+    fn abort(&mut self, error: &RunError) {
+        if let RunError::Interrupted(signal) = error {
+            self.signal = Some(*signal);
+        }
+        // The runner's own words for a storm are for a command that it does not fail.
+        let is_storm = self.case.is_strict() && self.findings.has(&Cause::Storm);
+        self.explanation = if is_storm { error.headline() } else { error.to_string() };
     }
 
     pub(crate) fn write_page(&mut self, run: &ExecutedRun) {
@@ -233,6 +261,23 @@ impl RunReport {
 
     /// Returns the verdict in one sentence. The terminal, `run.html`, JSON and JUnit all begin with it.
     pub fn sentence(&self) -> String {
+        let sentence = self.plain_sentence();
+        match self.reservation() {
+            Some(finding) => {
+                let passed = sentence.trim_end_matches('.');
+                let comma = if passed.contains(',') { ';' } else { ',' };
+                format!("{passed}{comma} but {}.", finding.sentence)
+            }
+            None => sentence,
+        }
+    }
+
+    /// Returns what the node did wrong in a run that passed all the same.
+    pub fn reservation(&self) -> Option<&Finding> {
+        self.findings.reservation().filter(|_| self.verdict == Verdict::Passed)
+    }
+
+    fn plain_sentence(&self) -> String {
         let name = self.case.challenge_name();
         let subject = name.map_or_else(|| "Test".to_owned(), |name| format!("Challenge {name}"));
         let headline = &self.headline;
@@ -241,9 +286,12 @@ impl RunReport {
                 format!("{subject}: stage {stage} of {stages} is valid.")
             }
             (_, Some(challenge), _) => challenge.to_string(),
-            (Verdict::Passed, ..) if self.warnings.is_empty() => "Test passed.".to_owned(),
+            (Verdict::Passed, ..) if self.warnings.is_empty() || self.reservation().is_some() => {
+                "Test passed.".to_owned()
+            }
             (Verdict::Passed, ..) => "Test passed, with warnings.".to_owned(),
-            (Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Crashed, ..) => {
+            (Verdict::ChallengeFailed, ..) => format!("{subject} failed: {headline}."),
+            (Verdict::Invalid | Verdict::Crashed, ..) => {
                 format!("{subject} failed: {headline}")
             }
             (Verdict::Unknown, ..) => format!("{subject} is undecided: {headline}"),

@@ -33,6 +33,8 @@ pub enum ProtocolError {
     Resumed(&'static str, Duration),
     /// The line is addressed to a client that has left.
     Unwanted(String),
+    /// The node answered `init` again, after its client had left.
+    SecondInit,
 }
 
 impl ProtocolError {
@@ -46,6 +48,10 @@ impl ProtocolError {
             BadLine::NotJson(_) => ProtocolError::NotJson(shown),
             BadLine::Malformed(reason) => ProtocolError::Malformed(reason.clone(), shown),
         }
+    }
+
+    pub(crate) fn not_json(line: &str) -> ProtocolError {
+        ProtocolError::NotJson(shortened(line))
     }
 
     /// Describes what the node did, as a phrase to follow its name, such as "printed an empty line to
@@ -72,6 +78,7 @@ impl ProtocolError {
                     if let ProtocolError::Resumed(..) = self { "was stopped by --nemesis, and " } else { "" };
                 format!("{stopped}answered {request} after more than {timeout}, when its client had left")
             }
+            ProtocolError::SecondInit => "answered init twice".to_owned(),
             ProtocolError::Unwanted(line) => format!("sent a message to a client that had left: {line}"),
         }
     }
@@ -94,7 +101,7 @@ impl ProtocolError {
             }
             ProtocolError::Late(..) => "Answer a client first, and wait for other nodes after that.",
             ProtocolError::Resumed(..) => "The node is not to blame. Use a shorter --nemesis-interval.",
-            ProtocolError::Unwanted(_) => "Answer each request once.",
+            ProtocolError::Unwanted(_) | ProtocolError::SecondInit => "Answer each request once.",
         }
     }
 }

@@ -9,6 +9,7 @@ use super::anomalies::{Analysis, Anomaly, AnomalyKind, InventedMessage};
 use super::operations::{LogAction, LogOperation, LogOperations};
 use crate::checker::Exceptions;
 use crate::checker::counterexample::CAUSES_FIRST;
+use crate::history::Process;
 use crate::workload::prelude::*;
 
 /// Returns one counterexample per anomaly type, omitting anomalies that follow from those already reported.
@@ -20,8 +21,12 @@ pub(super) fn counterexamples(
     // The `(key, message)` pairs reported so far. Further anomalies that involve the same messages are
     // treated as consequences and skipped.
     let mut reported: BTreeSet<(usize, i64)> = BTreeSet::new();
+    let has_last_polls = polling_from_start(history).any(|(_, is_replaced)| !is_replaced)
+        || polling_from_start(history).next().is_none();
     let about = |kind: &str| {
         let explainer = |key| Explainer::new(history, operations, key);
+        // Whether the anomaly is only that no poll returned a message.
+        let mut is_unpolled = true;
         let (counterexample, count) = if kind == "unseen" {
             let all =
                 analysis.unseen.iter().flat_map(|(key, values)| values.iter().map(|value| (*key, *value)));
@@ -38,13 +43,35 @@ pub(super) fn counterexamples(
             let causes: Vec<&(usize, Anomaly)> = found
                 .filter(|(key, anomaly)| !of(*key, anomaly).all(|message| reported.contains(&message)))
                 .collect();
-            reported.extend(causes.iter().flat_map(|(key, anomaly)| of(*key, anomaly)));
             let (key, first) = causes.iter().min_by_key(|(_, anomaly)| sort_key(anomaly))?;
+            is_unpolled = matches!(first.kind, AnomalyKind::Lost { .. });
+            if has_last_polls || !is_unpolled {
+                reported.extend(causes.iter().flat_map(|(key, anomaly)| of(*key, anomaly)));
+            }
             (explainer(*key).explain(first)?, causes.len())
         };
-        Some(Counterexample { kind: kind.to_owned(), others: count - 1, ..counterexample })
+        let counterexample = Counterexample { kind: kind.to_owned(), others: count - 1, ..counterexample };
+        if is_unpolled && !has_last_polls {
+            let Counterexample { kind, headline, advice, .. } =
+                Counterexample::new("unassigned-polls", &[], Vec::new());
+            return Some(Counterexample { kind, headline, advice, ..counterexample });
+        }
+        Some(counterexample)
     };
     merged(CAUSES_FIRST.lines().filter_map(about))
+}
+
+/// Iterates over the clients that poll all logs from their start at the end of a run. Each comes with whether
+/// Maelstrom replaced it after an error or a timeout.
+fn polling_from_start(history: &History) -> impl Iterator<Item = (Process, bool)> {
+    let events = history.events();
+    let assignments =
+        events.iter().enumerate().filter(|(_, event)| event.is_final && event.kind == OpType::Ok);
+    assignments.filter(|(_, event)| event.function == Function::Assign).map(|(index, assign)| {
+        let is_replaced =
+            events[index..].iter().any(|later| later.process == assign.process && later.kind == OpType::Info);
+        (assign.process, is_replaced)
+    })
 }
 
 /// Explains a polled message that no client sent. `written` is the message as the node returned it.
@@ -195,7 +222,9 @@ impl Explainer<'_> {
             [("node", &node), ("other", &other), ("value", &value), ("offset", &offset)];
         let poll = self.witness(reader, next).remark(format!("later messages, but not {value}"));
         let is_first = self.seen.iter().filter_map(|seen| seen.offset).min() == Some(offset);
-        let name = if is_first { "lost-first-message" } else { "lost-message" };
+        let was_asked_for = polling_from_start(self.history)
+            .any(|(client, _)| later().any(|seen| self.history.event(seen.index).process == client));
+        let name = if is_first && was_asked_for { "lost-first-message" } else { "lost-message" };
         Some(self.counterexample(name, &details, vec![self.witness(writer, value), poll], &[value]))
     }
 
@@ -243,8 +272,8 @@ impl Explainer<'_> {
             .iter()
             .map(|&index| self.witness(index, if index == last { second } else { first }))
             .collect();
-        let last_moment = witnesses.pop().map(|last| last.remark(remark));
-        witnesses.extend(last_moment);
+        let last_witness = witnesses.pop().map(|last| last.remark(remark));
+        witnesses.extend(last_witness);
         witnesses.extend(send.map(|send| self.witness(send, affected.unwrap_or_default()).remark("skipped")));
         witnesses.sort_by_key(|witness| witness.operation);
         let value = affected.unwrap_or(first);

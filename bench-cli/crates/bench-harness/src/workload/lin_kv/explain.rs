@@ -46,6 +46,11 @@ pub(super) fn counterexample(
     // counts as the latest, since it may still take effect.
     let written = writes().max_by_key(|done| done.end.unwrap_or(u32::MAX));
     let replaced = written.and_then(|written| {
+        // A write without an answer has taken effect once a read has returned its value.
+        let is_sighting = |done: &&RegisterOp| {
+            done.action.is_read() && done.action.leaves == needed && done.end > Some(written.begin)
+        };
+        let written = if written.end.is_some() { written } else { before.iter().find(is_sighting)? };
         let is_between = |done: &&RegisterOp| {
             done.begin > written.end.unwrap_or(u32::MAX)
                 && done.end.is_some_and(|end| end < last.begin)

@@ -1,5 +1,8 @@
 //! Derives a run's outcome from the child's exit status, its result files and the end of its log.
 
+use bench_harness::settings::node_names;
+use bench_test::judge::Findings;
+use bench_test::store::maelstrom_log;
 use bench_test::store::maelstrom_log::crash_in;
 use std::cell::OnceCell;
 use std::fs::File;
@@ -72,13 +75,21 @@ impl RunFiles {
 
     /// Returns whether a node timed out on a setup request (`init` or `topology`).
     pub(super) fn is_slow_start(&self, log: &str) -> bool {
-        let silent = "to respond to ";
-        let from_maelstrom_log = || {
-            log.split(silent).skip(1).any(|rest| {
-                ["an init message,", "a topology message,"].iter().any(|request| rest.starts_with(request))
-            })
+        self.abort_reason().map_or_else(|| maelstrom_log::is_slow_start(log), |abort| abort.is_slow_start)
+    }
+
+    /// Returns the findings that the runner stored, or else judges what Maelstrom left.
+    pub(super) fn findings(&self, settings: &Settings) -> Findings {
+        let from_files = || {
+            let mut history = self.history().filter(|_| self.store.join("results.edn").exists())?.clone();
+            history.set_nodes(&node_names(settings.node_count), settings.client_count());
+            let report = verdict::check(&history, settings);
+            let mut findings =
+                Findings::from_history(&history, settings, &report, &report.workload.stories, None);
+            findings.add_logs(&self.store, &history);
+            Some(findings)
         };
-        self.abort_reason().map_or_else(from_maelstrom_log, |abort| abort.is_slow_start)
+        Findings::read(&self.store).or_else(from_files).unwrap_or_default()
     }
 
     /// Returns the 99th percentile of how late the runner's timers fired.
@@ -123,7 +134,7 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
     match results::read(&results, settings.workload) {
         // If a checker throws an exception, Maelstrom may write a results file that is not valid EDN.
         Err(error) if expected == Validity::Unknown && results.exists() => {
-            add_explanation(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
+            with_details(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
         }
         Err(error) => Outcome::failed(Status::Unreadable, error.to_string()),
         Ok(metrics) if metrics.validity != expected => Outcome::failed(
@@ -143,26 +154,18 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
                     (stats.invocations, fail, info);
                 metrics.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
             }
-            let missed = || Some(checker::missed_by_final_reads(files.history()?));
-            add_explanation(Outcome::of(metrics, settings.recovery, missed), files, settings)
+            // With a history, missing values are a finding.
+            let missed = || files.history().map(|_| 0);
+            with_details(Outcome::of(metrics, settings.recovery, missed), files, settings)
         }
     }
 }
 
-/// Adds an explanation from the run's history to a failed outcome. In order of preference, the explanation is
-/// the missing values, the checker's note or first anomaly, or the unanswered requests.
-fn add_explanation(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
-    if outcome.status() == Status::Ok {
-        return outcome;
-    }
-    let Some(history) = files.history() else { return outcome };
+/// Adds to a failed outcome which values are missing, or else how the nodes answered what never succeeded.
+fn with_details(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
+    let Some(history) = files.history().filter(|_| outcome.status() != Status::Ok) else { return outcome };
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
-    let found = || {
-        let report = verdict::check(history, settings).workload;
-        let undecided = report.notes.into_iter().next().filter(|_| outcome.status() == Status::Unknown);
-        undecided.or_else(|| report.stories.into_iter().next().map(|counterexample| counterexample.headline))
-    };
-    let detail = missing.or_else(found).unwrap_or_else(|| unanswered(history).join("; "));
+    let detail = missing.unwrap_or_else(|| unanswered(history).join("; "));
     if detail.is_empty() { outcome } else { outcome.with_detail(&detail) }
 }
 

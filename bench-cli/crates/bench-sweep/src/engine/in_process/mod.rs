@@ -20,6 +20,7 @@ mod processes;
 mod simulation;
 
 use bench_harness::checker;
+use bench_test::judge::Findings;
 
 pub use self::simulation::{SimulatedRun, Simulation, Storage, run};
 use super::{EngineResult, Interrupted, Phase, Progress, RunRequest};
@@ -59,14 +60,15 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
         Err(error) => return Outcome::failed(Status::Crashed, error.to_string()).into(),
     };
     let SimulatedRun { history, report, .. } = &finished;
-    let missed = || Some(checker::missed_by_final_reads(history));
-    let outcome = Outcome::of(finished.metrics(), settings.recovery, missed);
+    let findings = Findings::from_history(history, settings, report, &report.workload.stories, None);
+    let outcome = Outcome::of(finished.metrics(), settings.recovery, || Some(0)).judged(&findings);
     if outcome.status() == Status::Ok {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
         return EngineResult { distribution, ..outcome.into() };
     }
-    match checker::missing_values(history, settings.client_count(), settings.node_count) {
+    let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
+    match missing.filter(|_| outcome.status() != Status::LostValues) {
         Some(missing) => outcome.with_detail(&missing).into(),
         None => outcome.into(),
     }

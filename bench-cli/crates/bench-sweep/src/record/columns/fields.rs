@@ -36,14 +36,14 @@ macro_rules! plain {
 }
 
 /// Defines a column for a field of [`Metrics`]. If the macro is given `if predicate`, the column is empty for
-/// workloads that do not satisfy the predicate.
+/// records that do not satisfy the predicate.
 macro_rules! metric {
     ($field:ident, $unit:literal $(, if $has:ident)?) => {
         column(
             stringify!($field),
             $unit,
             |record| {
-                let metrics = record.metrics()$(.filter(|_| record.settings().workload.$has()))?;
+                let metrics = record.metrics()$(.filter(|_| $has(record)))?;
                 metrics.map_or(Cell::Empty, |metrics| metrics.$field.cell())
             },
             |record, text| optional(text, |value| metrics_mut(record).$field = value),
@@ -122,11 +122,11 @@ pub(super) fn outcome() -> Vec<Column> {
         quantile!("stable_p95_ms", stable.p95, u64),
         quantile!("stable_p99_ms", stable.p99, u64),
         quantile!("stable_max_ms", stable.max, u64),
-        metric!(lost_count, "number", if has_stable_latencies),
+        metric!(lost_count, "number", if counts_values),
         metric!(ok_fraction, "ratio"),
-        metric!(attempt_count, "number", if has_stable_latencies),
-        metric!(stable_count, "number", if has_stable_latencies),
-        metric!(never_read_count, "number", if has_stable_latencies),
+        metric!(attempt_count, "number", if counts_values),
+        metric!(stable_count, "number", if counts_values),
+        metric!(never_read_count, "number", if counts_values),
         metric!(fail_count, "number"),
         metric!(info_count, "number"),
         column(
@@ -221,6 +221,23 @@ pub(super) fn operation_latencies() -> Vec<Column> {
 /// time.
 pub(super) fn clock() -> Column {
     plain!("clock", "text", measured.clock)
+}
+
+/// Returns the column for what the node did wrong in a run that is ok.
+pub(super) fn warning() -> Column {
+    column(
+        "warning",
+        "text",
+        |record| record.warning().unwrap_or_default().into(),
+        |record, text| optional(text, |text| metrics_mut(record).complaints = vec![text]),
+    )
+}
+
+/// Returns whether a run has counts of values. Earlier releases recorded none for `g-set`.
+fn counts_values(record: &RunRecord) -> bool {
+    let workload = record.settings().workload;
+    workload.has_stable_latencies()
+        || workload.is_set() && record.metrics().is_some_and(|metrics| metrics.attempt_count > 0)
 }
 
 /// Parses `text` and passes the value to `set`, unless `text` is empty.

@@ -115,7 +115,7 @@ fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     columns.extend(fields::series_and_host());
     columns.extend(settings.by_ref().take(6));
     columns.extend(fields::operation_latencies());
-    columns.push(fields::clock());
+    columns.extend([fields::clock(), fields::warning()]);
     columns.extend(settings);
     columns
 }

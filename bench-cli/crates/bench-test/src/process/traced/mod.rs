@@ -161,6 +161,17 @@ impl SimulatedProcess {
         }
     }
 
+    /// Makes readable at once what the program has written to stderr by `now`.
+    pub(crate) fn reveal_stderr(&mut self, now: Time) {
+        self.events.retain(|(_, event)| match event {
+            Event::Output(output) if output.stream == Stream::Stderr && output.at <= now.as_nanos() => {
+                self.readable[Stream::Stderr as usize].extend(&output.bytes);
+                false
+            }
+            _ => true,
+        });
+    }
+
     fn apply_events(&mut self, count: usize) {
         for (_, event) in self.events.drain(..count) {
             match event {

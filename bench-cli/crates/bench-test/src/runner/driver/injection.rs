@@ -79,7 +79,7 @@ impl Driver<'_> {
         Ok(())
     }
 
-    fn set_wall_clock(&mut self, node: NodeId) -> Result<(), RunError> {
+    pub(super) fn set_wall_clock(&mut self, node: NodeId) -> Result<(), RunError> {
         let (Some(offset_ms), now) = (self.wall_clock_offsets[node.index()], self.now()) else {
             return Ok(());
         };

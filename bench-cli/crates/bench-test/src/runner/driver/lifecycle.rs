@@ -64,7 +64,10 @@ impl Driver<'_> {
         let mut killed = Vec::new();
         while let Some((node, action)) = self.run.poll_process_action() {
             match action {
-                ProcessAction::Kill => killed.push(node),
+                ProcessAction::Kill => {
+                    self.drain_stderr(std::iter::once(node));
+                    killed.push(node);
+                }
                 ProcessAction::Start => {
                     self.nodes.kill(std::mem::take(&mut killed).into_iter());
                     self.restarts[node.index()] += 1;

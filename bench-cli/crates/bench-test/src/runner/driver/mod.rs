@@ -3,14 +3,18 @@
 //!
 //! [`lifecycle`] starts and stops processes, [`delivery`] writes to them, [`node_output`] reads from them,
 //! [`lookahead`] lets them run ahead of the clock, and [`injection`] arms crash points, stalls and clock jumps.
+//! After the run, [`liveness`] finds deadlocks, and [`thread_dump`] where they are.
 
 mod delivery;
 mod injection;
 mod lifecycle;
+mod liveness;
 mod lookahead;
 mod node_output;
 mod thread_dump;
 
+use std::collections::BTreeSet;
+use std::io;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -34,6 +38,7 @@ use super::nodes::Nodes;
 use super::refusal::Refusal;
 use crate::config::TestConfig;
 use crate::error::RunError;
+use crate::explain::silence::{self, Silence};
 use crate::output_tail::OutputTail;
 use crate::process::traced::{SimulatedProcess, StallLog};
 use crate::signals::CaughtSignals;
@@ -55,6 +60,12 @@ pub(super) struct DriverStats {
     /// The last lines of each node's output, indexed by node.
     pub(super) output_tails: Vec<OutputTail>,
     pub(super) journal: Journal,
+    /// The nodes that do not answer.
+    pub(super) silences: Vec<Silence>,
+    /// Whether `silences` come from the liveness check, and are not a guess from the history.
+    pub(super) is_liveness_checked: bool,
+    /// The nodes that answered `init` twice in a row.
+    pub(super) repeated_inits: BTreeSet<NodeId>,
 }
 
 /// Drives a whole run, and kills all nodes before returning.
@@ -78,23 +89,35 @@ pub(super) fn drive(
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);
     recording.injections = driver.injections();
+    driver.drain_stderr(driver.names.nodes());
     let mut output_tails: Vec<_> = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
-    let now = driver.now();
-    if outcome.is_ok() {
-        driver.dump_threads(&mut output_tails);
-    }
+    let (now, counts) = (driver.now(), driver.run.message_counts());
+    let (mut journal, lateness) = (std::mem::take(&mut driver.journal), std::mem::take(&mut driver.lateness));
+    journal.complete(&mut driver.run, now, |Body(text)| text);
+    let repeated_inits = std::mem::take(&mut driver.repeated_inits);
+
+    // What follows is not part of the run, and must not change its history.
+    let history = driver.run.unanswered().next().map(|_| driver.run.history().clone());
+    let outcome = outcome.and_then(|set_up| Ok((set_up, driver.check_liveness()?)));
+    let silences = match (&history, &outcome) {
+        (Some(history), Ok((_, Some(unanswered)))) => silence::confirmed(history, unanswered),
+        (Some(history), Ok((_, None))) => silence::silenced(history),
+        _ => Vec::new(),
+    };
+    driver.dump_threads(&silences, &mut output_tails);
     driver.kill_all();
-    let Driver { mut run, lateness, mut journal, .. } = driver;
-    journal.complete(&mut run, now, |Body(text)| text);
-    let counts = run.message_counts();
-    recording.history = run.into_history();
+    recording.history = history.unwrap_or_else(|| driver.run.into_history());
+    let (set_up, unanswered) = outcome?;
     Ok(DriverStats {
         counts,
         lateness: Lateness::from_samples(lateness),
-        set_up: outcome?,
+        set_up,
         cpu,
         output_tails,
         journal,
+        silences,
+        is_liveness_checked: unanswered.is_some(),
+        repeated_inits,
     })
 }
 
@@ -165,6 +188,9 @@ struct Driver<'a> {
     journal: Journal,
     flood: FloodGuard,
     log: &'a mut Log,
+    /// When each node last answered `init`.
+    initialised: Vec<Option<Time>>,
+    repeated_inits: BTreeSet<NodeId>,
     /// How many events of the history have been logged.
     logged: usize,
 }
@@ -208,6 +234,8 @@ impl<'a> Driver<'a> {
             journal: Journal::new(!crate::process::orphans::is_marked()),
             flood: FloodGuard::new(count),
             log,
+            initialised: vec![None; count],
+            repeated_inits: BTreeSet::new(),
             logged: 0,
         })
     }
@@ -293,7 +321,7 @@ impl<'a> Driver<'a> {
         let ready = self.nodes.advance(&mut self.clock, next, &self.names)?;
         self.check_signals()?;
         if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
-            return Err(RunError::Limit { what: "the run has reached its deadline".to_owned() });
+            return Err(io::Error::new(io::ErrorKind::TimedOut, "the run has reached its deadline").into());
         }
         if let Clock::Simulated(_) = self.clock {
             let counts = self.run.message_counts();
@@ -302,6 +330,7 @@ impl<'a> Driver<'a> {
                 self.spec.names.len(),
                 counts.servers.sent,
                 counts.request_delays.count,
+                self.now().saturating_since(Time::ZERO),
                 busiest,
             )?;
         }

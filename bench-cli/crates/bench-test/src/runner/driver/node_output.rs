@@ -1,6 +1,9 @@
 //! Reads what nodes write: messages on stdout, and logs on stderr.
 
+use std::time::Duration;
+
 use bench_harness::address::{Address, NodeId};
+use bench_harness::payload::Payload as _;
 use bench_harness::run::Undeliverable;
 use node::Time;
 
@@ -12,16 +15,29 @@ use crate::process::node_log::{LogWrite, MAX_LOG_BYTES};
 use crate::wire::message;
 use crate::wire::protocol_error::{ProtocolError, shortened};
 
+/// Under Maelstrom, a second `init_ok` races with the closing of its client. One that follows within this time is
+/// taken to win.
+const INIT_CLIENT_LINGERS: Duration = Duration::from_millis(20);
+
 impl Driver<'_> {
+    /// Logs all that `nodes` have written to stderr by now, including what is still in their pipes. Call this before
+    /// they are killed. Their output is of no further consequence, so errors are ignored.
+    pub(super) fn drain_stderr(&mut self, nodes: impl Iterator<Item = NodeId>) {
+        let now = self.now();
+        for node in nodes {
+            if self.nodes.has_started(node) {
+                self.nodes.simulated(node).into_iter().for_each(|process| process.reveal_stderr(now));
+                let _ = self.read_stderr(node);
+            }
+        }
+    }
+
     pub(super) fn read_stdout(&mut self, node: NodeId) -> Result<(), RunError> {
         let now = self.now();
         for line in self.nodes.process(node).read_stdout() {
             if let Some(refused) = self.handle_line(now, node, &line)? {
                 self.log.refuse(self.names.of(node), &refused)?;
-                match refused {
-                    ProtocolError::Resumed(..) => self.journal.stop_reading_after_pause(),
-                    _ => self.journal.stop_reading(),
-                }
+                self.journal.stop_reading();
                 self.nodes.process(node).stop_reading(refused);
                 self.run.handle_unread(node);
                 break;
@@ -78,8 +94,24 @@ impl Driver<'_> {
             self.journal.deliver((Address::Node(id), dest), (now, now), message.body.0.clone(), None);
         }
         let node = self.names.of(id);
+        let is_init_ok = matches!(dest, Address::Client(_))
+            && message.body.0.contains("init_ok")
+            && message.body.kind().as_deref() == Some("init_ok");
         Ok(match self.run.handle_message(now, src, dest, message.body) {
-            Ok(()) => None,
+            Ok(()) => {
+                if is_init_ok {
+                    self.initialised[id.index()] = Some(now);
+                }
+                None
+            }
+            Err(Undeliverable::NoClient(_)) if is_init_ok => match self.initialised[id.index()] {
+                Some(first) if now <= first + INIT_CLIENT_LINGERS => {
+                    self.repeated_inits.insert(id);
+                    None
+                }
+                Some(_) => Some(ProtocolError::SecondInit),
+                None => Some(ProtocolError::Unwanted(shortened(line))),
+            },
             Err(error @ Undeliverable::NoAnswer { .. }) => {
                 self.log.warn(&format!(
                     "Node {node} sent a reply that matches no pending request; {error}:\n{}",

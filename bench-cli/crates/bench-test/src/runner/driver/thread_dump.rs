@@ -6,7 +6,7 @@ use bench_harness::address::NodeId;
 use rustix::process::Signal;
 
 use super::Driver;
-use crate::explain::silence::silenced;
+use crate::explain::silence::Silence;
 use crate::output_tail::OutputTail;
 
 /// The maximum number of nodes to request a thread dump from. All nodes run the same program, so further
@@ -20,8 +20,8 @@ const MAX_LINES: usize = 200_000;
 
 impl Driver<'_> {
     /// Adds thread dumps to the `tails` of silent nodes. A Go program exits after its dump.
-    pub(super) fn dump_threads(&mut self, tails: &mut [OutputTail]) {
-        for silence in silenced(self.run.history()).into_iter().take(MAX_NODES) {
+    pub(super) fn dump_threads(&mut self, silences: &[Silence], tails: &mut [OutputTail]) {
+        for silence in silences.iter().take(MAX_NODES) {
             let node = silence.node;
             if self.nodes.has_started(node) {
                 tails[node.index()].thread_dump = self.thread_dump(node);

@@ -1,0 +1,159 @@
+//! A finding, its cause and its class.
+
+use serde::{Deserialize, Serialize};
+
+/// What a finding says about the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Class {
+    /// The node did something wrong.
+    Safety,
+    /// The node does not make progress.
+    Liveness,
+    /// The node misses a demand of its challenge or of `--availability`.
+    Challenge,
+    /// The node did something suspicious, and went on.
+    Warning,
+    /// The run cannot be judged, or not wholly.
+    Inconclusive,
+    /// The machine or the user got in the way.
+    NotTheNode,
+}
+
+/// What was found. Findings are listed in the order of these variants, which puts causes before their effects.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Cause {
+    /// A signal ended the run.
+    Interrupted,
+    /// The runner could not continue, for example on a full disk.
+    Runner,
+    /// The node's program cannot be executed.
+    NotStarted,
+    Crash,
+    /// The node did not answer `init` or `topology` as it must.
+    SetUp,
+    /// The nodes send or write without bound.
+    Storm,
+    /// Go's race detector or ThreadSanitizer reported a race.
+    DataRace,
+    /// A client saw a value that no delay or loss of messages explains. Holds the type of the anomaly.
+    WrongValue(String),
+    /// The node stopped answering requests that it had answered before.
+    Stuck,
+    /// A write is missing at the end. Holds the type of the anomaly.
+    Omission(String),
+    /// A client saw a wrong value that Maelstrom's checker lets pass.
+    Overlooked,
+    /// The node's runtime printed an error on stderr, and the process went on.
+    ReportedError,
+    /// The node wrote a line that is not a deliverable message, so that nothing more was read from it.
+    StrayLine,
+    /// The node answered a client that had left, so that nothing more was read from it.
+    LateReply,
+    /// The node's last line has no newline.
+    UnfinishedLine,
+    /// No operation of some type succeeded.
+    NeverSucceeded,
+    /// The node answers no request of some type.
+    NeverAnswered,
+    /// Fewer operations succeeded than `--availability` demands.
+    Availability,
+    /// Maelstrom's checker cannot decide, or rejects a history that shows no bug.
+    Undecided,
+    /// A final read lacks a value, which Maelstrom's checker lets pass.
+    MissingValues,
+    /// No final read of a counter succeeded.
+    NoFinalRead,
+    /// The run misses a limit of challenge 3d or 3e.
+    Limits,
+    /// Requests timed out, and whether the node would answer them later is unknown.
+    LivenessUnknown,
+    /// The node answered `init` twice in a row.
+    RepeatedInit,
+    /// The clients made far fewer operations than the rate asks for.
+    FewOperations,
+    /// Messages were delivered late.
+    BusyMachine,
+}
+
+impl Cause {
+    pub const fn class(&self) -> Class {
+        use Cause::*;
+        match self {
+            Crash | SetUp | DataRace | WrongValue(_) | Omission(_) | Overlooked | MissingValues => {
+                Class::Safety
+            }
+            Storm | Stuck | StrayLine | NeverAnswered => Class::Liveness,
+            NeverSucceeded | Availability | NoFinalRead | Limits => Class::Challenge,
+            ReportedError | UnfinishedLine | RepeatedInit => Class::Warning,
+            LateReply | Undecided | LivenessUnknown => Class::Inconclusive,
+            Interrupted | Runner | NotStarted | FewOperations | BusyMachine => Class::NotTheNode,
+        }
+    }
+
+    /// Returns whether `maelstrom test` does not pass a run with this finding.
+    pub const fn fails_maelstrom(&self) -> bool {
+        use Cause::*;
+        matches!(
+            self,
+            Crash | SetUp | WrongValue(_) | Omission(_) | NeverSucceeded | Availability | Undecided
+        )
+    }
+
+    /// Returns whether this is an error of the node that explains later findings, even where it fails no run.
+    pub const fn is_root(&self) -> bool {
+        use Cause::*;
+        matches!(
+            self,
+            Crash | SetUp | Storm | DataRace | Stuck | ReportedError | StrayLine | LateReply | UnfinishedLine
+        )
+    }
+
+    /// Returns whether a correct node can have this finding if its messages arrive too late or are not read.
+    pub(super) const fn is_absence(&self) -> bool {
+        use Cause::*;
+        matches!(self, Omission(_) | MissingValues | NeverSucceeded | Availability | NoFinalRead | Limits)
+    }
+}
+
+/// One thing that is wrong with a run, or that limits what the run shows.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Finding {
+    /// That of the cause, unless the circumstances of the run make the finding inconclusive.
+    pub class: Class,
+    pub cause: Cause,
+    /// The name of an anomaly, such as `Lost value`. Other findings have none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// One line, without a full stop, that can follow "passed, but".
+    pub sentence: String,
+    /// The operations, lines or stack traces that show it, and advice.
+    pub evidence: String,
+}
+
+impl Finding {
+    pub fn new(cause: Cause, sentence: impl Into<String>) -> Finding {
+        Finding {
+            class: cause.class(),
+            cause,
+            title: String::new(),
+            sentence: sentence.into(),
+            evidence: String::new(),
+        }
+    }
+
+    #[must_use]
+    pub fn with_evidence(self, evidence: impl Into<String>) -> Finding {
+        Finding { evidence: evidence.into(), ..self }
+    }
+
+    /// Returns the sentence after its title, if it has one.
+    pub fn headline(&self) -> String {
+        if self.title.is_empty() {
+            self.sentence.clone()
+        } else {
+            format!("{}: {}.", self.title, self.sentence)
+        }
+    }
+}

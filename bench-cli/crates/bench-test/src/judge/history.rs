@@ -1,0 +1,134 @@
+//! The findings that follow from a history.
+
+use bench_harness::checker::counterexample::{Claim, Counterexample};
+use bench_harness::checker::{Report, Validity, missing_values, never_successful};
+use bench_harness::history::{Function, History, OpType};
+use bench_harness::settings::{Settings, WorkloadKind};
+
+use super::{Cause, Finding, Findings};
+use crate::explain;
+use crate::store::journal::Journal;
+
+impl Findings {
+    /// Judges a complete history by what Maelstrom's checkers report, and by what they let pass. `anomalies` are
+    /// the counterexamples of `report`, perhaps with better advice.
+    pub fn from_history(
+        history: &History,
+        settings: &Settings,
+        report: &Report,
+        anomalies: &[Counterexample],
+        journal: Option<&Journal>,
+    ) -> Findings {
+        let mut findings = Findings::default();
+        findings.extend(anomalies.iter().map(|anomaly| {
+            let cause = match anomaly.claim() {
+                Claim::WrongValue => Cause::WrongValue(anomaly.kind.clone()),
+                Claim::Omission | Claim::Propagating => Cause::Omission(anomaly.kind.clone()),
+                Claim::Stuck => Cause::Stuck,
+                Claim::Nothing => Cause::Undecided,
+            };
+            Finding::from_counterexample(cause, history, anomaly, journal)
+        }));
+        let workload = &report.workload;
+        if workload.validity == Validity::Valid {
+            findings.0.clear();
+            findings.extend(missing(history, settings, report));
+        } else if anomalies.is_empty() {
+            let (cause, sentence) = match workload.validity {
+                Validity::Invalid => {
+                    (Cause::Omission(String::new()), "the checker finds the history invalid")
+                }
+                _ => (Cause::Undecided, "the checker has nothing to decide on"),
+            };
+            findings.extend([Finding::new(cause, workload.notes.first().map_or(sentence, String::as_str))]);
+        }
+        findings.extend(workload.overlooked.iter().map(|text| {
+            Finding::new(Cause::Overlooked, "a key vanished after a write to it had succeeded")
+                .with_evidence(text)
+        }));
+        findings.extend(never_succeeded(history, report));
+        if report.availability.validity == Validity::Invalid {
+            let (ok, all) = (report.stats.all().ok, report.stats.all().count());
+            let sentence = format!("{ok} of {all} operations succeeded, less than --availability demands");
+            findings.extend([Finding::new(Cause::Availability, sentence)]);
+        }
+        if is_unread_counter(history) {
+            findings.extend([Finding::new(
+                Cause::NoFinalRead,
+                "no last read succeeded, so the sum was not checked",
+            )]);
+        }
+        findings
+    }
+}
+
+impl Finding {
+    pub(super) fn from_counterexample(
+        cause: Cause,
+        history: &History,
+        counterexample: &Counterexample,
+        journal: Option<&Journal>,
+    ) -> Finding {
+        let (title, sentence) =
+            counterexample.headline.split_once(": ").unwrap_or(("", &counterexample.headline));
+        Finding {
+            title: title.to_owned(),
+            evidence: explain::text(history, std::slice::from_ref(counterexample), journal),
+            ..Finding::new(cause, sentence.strip_suffix('.').unwrap_or(sentence))
+        }
+    }
+}
+
+/// Finds values that a final read lacks. Maelstrom's checker calls them stable unless the very last read does.
+fn missing(history: &History, settings: &Settings, report: &Report) -> Option<Finding> {
+    // Such a value has a stable latency of the whole recovery, which spares most runs the search.
+    report
+        .workload
+        .set
+        .as_ref()?
+        .stable_latencies
+        .filter(|ms| u128::from(ms.max) >= settings.recovery.as_millis())?;
+    let missing = missing_values(history, settings.client_count(), settings.node_count)?;
+    let finding =
+        Finding::new(Cause::MissingValues, format!("values were still missing from a final read: {missing}"));
+    Some(
+        finding
+            .with_evidence(format!("WARN Values were lost, which Maelstrom's checker lets pass: {missing}.")),
+    )
+}
+
+fn never_succeeded(history: &History, report: &Report) -> Vec<Finding> {
+    let never =
+        report.stats.by_function.iter().filter(|(of, outcomes)| *of != Function::Crash && outcomes.ok == 0);
+    let findings =
+        never.zip(never_successful(history, &report.stats)).map(|((function, outcomes), examples)| {
+            let sentence = format!("no {function} operation succeeded ({0} of {0})", outcomes.count());
+            Finding::new(Cause::NeverSucceeded, sentence).with_evidence(explain::text(
+                history,
+                &[examples],
+                None,
+            ))
+        });
+    findings.collect()
+}
+
+fn is_unread_counter(history: &History) -> bool {
+    matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter)
+        && !history.events().iter().any(|event| event.is_final && event.kind == OpType::Ok)
+}
+
+/// Returns a finding if a run made far fewer `operations` than its rate and time limit ask for.
+pub fn few_operations(settings: &Settings, operations: u64) -> Option<Finding> {
+    /// Maelstrom's generator alone falls short by up to a tenth.
+    const MAX_SHORTFALL: f64 = 0.25;
+    let asked = settings.rate * settings.time_limit.as_secs_f64();
+    // Intervals are uniform from 0 to twice their mean, so their count has a variance of a third of its mean.
+    let noise = 4.0 * (asked / 3.0).sqrt();
+    (asked - operations as f64 > noise.max(MAX_SHORTFALL * asked)).then(|| {
+        let sentence = format!("clients made {operations} of the {asked:.0} operations that --rate asks for");
+        Finding::new(Cause::FewOperations, sentence).with_evidence(
+            "Either the machine was too busy, or the node held the clients up: each waits for its reply, and \
+             --concurrency adds clients. Fewer operations raise msgs/op",
+        )
+    })
+}

@@ -1,0 +1,84 @@
+//! The findings that follow from what the nodes wrote, and from what they did not answer.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+use std::path::Path;
+
+use bench_harness::checker::counterexample::list;
+use bench_harness::history::History;
+
+use super::{Cause, Finding, Findings};
+use crate::explain::silence::{self, Silence};
+use crate::output_tail::OutputTail;
+use crate::stack_trace::ErrorReport;
+use crate::store::{maelstrom_log, node_logs};
+use crate::wire::protocol_error::ProtocolError;
+
+impl Findings {
+    /// Adds what the nodes' last lines and protocol errors show. `nodes` has each node's name and last lines.
+    pub(crate) fn add_output(&mut self, nodes: &[(String, OutputTail)], refused: &[(String, ProtocolError)]) {
+        let errors = nodes.iter().filter_map(|(name, tail)| Some((name, ErrorReport::first(&tail.stderr)?)));
+        let errors: Vec<_> = errors.filter(|(_, report)| !report.is_race()).collect();
+        if let Some((_, first)) = errors.first() {
+            let names = list(errors.iter().map(|(name, _)| name));
+            self.extend([Finding::new(
+                Cause::ReportedError,
+                format!("{names} reported an error on STDERR: {first}"),
+            )]);
+        }
+        for (index, (_, line)) in refused.iter().enumerate() {
+            let is_same = |(_, other): &&(String, ProtocolError)| discriminant(other) == discriminant(line);
+            if refused[..index].iter().any(|earlier| is_same(&earlier)) {
+                continue;
+            }
+            let names: BTreeSet<&String> = refused.iter().filter(is_same).map(|(name, _)| name).collect();
+            let names = list(names.iter());
+            let is_late = matches!(line, ProtocolError::Late(..) | ProtocolError::Resumed(..));
+            let cause = if is_late { Cause::LateReply } else { Cause::StrayLine };
+            let evidence =
+                format!("{}\nAs under Maelstrom, nothing more was read from {names}.", line.advice());
+            self.extend([Finding::new(cause, format!("{names} {}", line.what())).with_evidence(evidence)]);
+        }
+        self.extend(nodes.iter().filter(|(_, tail)| !tail.unfinished.is_empty()).map(|(name, tail)| {
+            Finding::new(Cause::UnfinishedLine, format!("{name} {}", tail.silence().unwrap_or_default()))
+        }));
+        if !refused.is_empty() && refused.iter().all(|(_, line)| matches!(line, ProtocolError::Resumed(..))) {
+            self.excuse_absences();
+        }
+    }
+
+    /// Adds the first report of a race detector in the logs of the run in `directory`. The whole logs are
+    /// searched, since the node goes on after a report, and may be restarted.
+    pub(crate) fn add_data_race(&mut self, directory: &Path) {
+        let race =
+            node_logs::read(directory).find_map(|(name, log)| Some((name, ErrorReport::first_race(&log)?)));
+        self.extend(race.map(|(name, report)| {
+            Finding::new(Cause::DataRace, format!("{name} reported a data race: {report}"))
+                .with_evidence(format!("The stacks of both accesses are in node-logs/{name}.log."))
+        }));
+    }
+
+    /// Adds the nodes that do not answer, with the `stacks` of their threads.
+    pub(crate) fn add_silences(&mut self, history: &History, silences: &[Silence], stacks: &str) {
+        let Some(counterexample) = silence::counterexample(history, silences) else { return };
+        let has_stopped = silences.iter().any(Silence::has_answered);
+        // A handler that died, or output that is not read, explains the silence better than a lock does.
+        let is_explained = self.iter().any(|finding| finding.cause.is_root() && finding.cause > Cause::Stuck);
+        let cause = if has_stopped && !is_explained { Cause::Stuck } else { Cause::NeverAnswered };
+        let mut finding = Finding::from_counterexample(cause, history, &counterexample, None);
+        finding.evidence = format!("{}\n\n{stacks}", finding.evidence).trim_end().to_owned();
+        self.extend([finding]);
+    }
+
+    /// Adds what the logs and the history show of a run whose nodes are gone, such as a run of Maelstrom.
+    pub fn add_logs(&mut self, directory: &Path, history: &History) {
+        let nodes: Vec<_> =
+            node_logs::read(directory).map(|(name, log)| (name, OutputTail::from_stderr(&log))).collect();
+        let stray = maelstrom_log::stray_lines(&directory.join("jepsen.log"));
+        let refused: Vec<_> =
+            stray.into_iter().map(|(node, line)| (node, ProtocolError::not_json(&line))).collect();
+        self.add_output(&nodes, &refused);
+        self.add_data_race(directory);
+        self.add_silences(history, &silence::silenced(history), "");
+    }
+}

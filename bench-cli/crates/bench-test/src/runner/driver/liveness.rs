@@ -1,0 +1,82 @@
+//! Drives the harness's liveness check, after the run is over.
+
+use std::time::Duration;
+
+use bench_harness::plan::FaultAction;
+use bench_harness::run::Unanswered;
+use node::Time;
+
+use super::Driver;
+use crate::error::RunError;
+use crate::runner::clock::Clock;
+
+/// How long nodes may always take to answer anything. Clients wait for 5 s.
+const MIN_PATIENCE: Duration = Duration::from_secs(60);
+/// In simulated time, waiting for nodes that sleep is free, so the wait goes on up to this long.
+const MAX_PATIENCE: Duration = Duration::from_secs(1_000);
+/// The number of events that may be spent on waiting beyond [`MIN_PATIENCE`].
+const MAX_EXTRA_EVENTS: usize = 2_000;
+
+impl Driver<'_> {
+    /// Returns the requests that get no answer although all faults are over. Returns `None` if that cannot be
+    /// told, because some node's output is no longer read or the check itself broke down.
+    pub(super) fn check_liveness(&mut self) -> Result<Option<Vec<Unanswered>>, RunError> {
+        if self.run.unanswered().next().is_none() {
+            return Ok(Some(Vec::new()));
+        }
+        // In real time the wait is long, so only a command that fails on the answer pays for it.
+        let is_worthwhile = matches!(self.clock, Clock::Simulated(_)) || self.control.is_strict;
+        if !is_worthwhile || !self.log.refused().is_empty() {
+            return Ok(None);
+        }
+        self.log.quiet_line("The run is over; clients repeat the requests that got no answer")?;
+        self.log.mute();
+        let outcome = self.await_answers();
+        self.log.unmute();
+        match outcome {
+            Err(error @ RunError::Interrupted(_)) => Err(error),
+            // A node that crashes on a repeated request has done nothing wrong: Maelstrom repeats none.
+            Err(_) => Ok(None),
+            Ok(()) if self.nodes.started().any(|(_, process)| !process.is_read()) => Ok(None),
+            Ok(()) => Ok(Some(self.run.unanswered().cloned().collect())),
+        }
+    }
+
+    fn await_answers(&mut self) -> Result<(), RunError> {
+        self.disarm_crash_points()?;
+        self.heal_clocks()?;
+        self.run.begin_liveness_check(self.now());
+        // A stall that has begun, or is still to come, only delays an answer.
+        let stalls = self.control.plan.iter().flat_map(|plan| &plan.stalls).map(|stall| stall.duration);
+        let patience = stalls.fold(MIN_PATIENCE, Duration::saturating_add);
+        let mut extra_events = if let Clock::Simulated(_) = self.clock { MAX_EXTRA_EVENTS } else { 0 };
+        while self.run.unanswered().next().is_some() {
+            let now = self.now();
+            let silence = self.run.silence(now);
+            if silence >= patience {
+                if extra_events == 0 || silence >= MAX_PATIENCE {
+                    break;
+                }
+                extra_events -= 1;
+            }
+            self.run.handle_timeout(now);
+            self.apply_process_actions()?;
+            self.deliver(now)?;
+            self.wait(Time::NEVER)?;
+        }
+        Ok(())
+    }
+
+    /// Moves all wall clocks to the furthest that any has been ahead. A correct node may wait for its clock to
+    /// catch up after a jump back.
+    fn heal_clocks(&mut self) -> Result<(), RunError> {
+        let offsets =
+            self.control.plan.iter().flat_map(|plan| &plan.faults).filter_map(|fault| match fault.action {
+                FaultAction::Clock { offset_ms, .. } => Some(offset_ms.max(0)),
+                _ => None,
+            });
+        let Some(offset_ms) = offsets.max() else { return Ok(()) };
+        self.wall_clock_offsets.fill(Some(offset_ms));
+        self.names.nodes().try_for_each(|node| self.set_wall_clock(node))
+    }
+}
