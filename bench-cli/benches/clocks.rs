@@ -126,7 +126,9 @@ struct Metric {
 }
 
 /// Computing takes almost no simulated time, so latencies differ by a few milliseconds by design.
-const METRICS: [Metric; 3] = [
+const METRICS: [Metric; 5] = [
+    Metric { heading: "messages", of: |run| run.sent, decimals: 0, tolerance: 10.0 },
+    Metric { heading: "operations", of: |run| run.operations, decimals: 0, tolerance: 10.0 },
     Metric { heading: "messages per operation", of: |run| run.messages, decimals: 2, tolerance: 0.02 },
     Metric { heading: "median latency (ms)", of: |run| run.median_ms, decimals: 1, tolerance: 3.0 },
     Metric { heading: "highest latency (ms)", of: |run| run.highest_ms, decimals: 0, tolerance: 10.0 },
@@ -150,6 +152,9 @@ struct Measurement {
     status: i32,
     /// Whether the run was to be simulated, but happened in real time.
     fell_back: bool,
+    sent: Option<f64>,
+    /// A client waits for each reply, so a node that computes in real time gets fewer operations.
+    operations: Option<f64>,
     messages: Option<f64>,
     median_ms: Option<f64>,
     highest_ms: Option<f64>,
@@ -331,6 +336,8 @@ fn run(node: &Node, clock: Clock, seed: usize) -> anyhow::Result<Measurement> {
     Ok(Measurement {
         status: output.status.code().unwrap_or(-1),
         fell_back: store.join("fallback.txt").exists(),
+        sent: number(&[":net", ":servers", ":send-count"]),
+        operations: number(&[":stats", ":count"]),
         messages: number(&[":net", ":servers", ":msgs-per-op"]),
         median_ms: latency_ms("0.5", |latencies| latencies.p50),
         highest_ms: latency_ms("1", |latencies| latencies.max),

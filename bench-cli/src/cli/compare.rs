@@ -115,12 +115,15 @@ pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Resul
     let mut stored_limits = sweeps.iter().filter_map(|sweep| Some(&sweep.spec.as_ref()?.limits));
     let limits: Option<Vec<Limits>> = stored_limits.find(|limits| !limits.is_empty()).cloned();
     let sweeps: Vec<Vec<RunRecord>> = sweeps.into_iter().map(|sweep| sweep.records).collect();
+    let settings = || sweeps.iter().flatten().map(RunRecord::settings);
+    let limits = limits.map(|all| all.into_iter().map(|limits| limits.at(settings())).collect::<Vec<_>>());
     let names = Names::among_sweeps(sweeps.iter().flatten().map(|record| &record.run));
     let mut groups: Vec<Vec<Series<'_>>> =
         sweeps.iter().map(|rows| Series::group_named(&names, rows)).collect();
     for (label, series) in labels.iter().zip(&groups) {
-        Warning::fallbacks(series).iter().for_each(|warning| errln!("warning: {label}: {warning}"));
+        Warning::timing(series).iter().for_each(|warning| errln!("warning: {label}: {warning}"));
     }
+    Warning::mixed_engines(sweeps.iter().flatten()).iter().for_each(|warning| errln!("warning: {warning}"));
     let named: Vec<(String, Vec<Series<'_>>)> = labels.iter().cloned().zip(groups.clone()).collect();
     // Report a wrong --rename before anything is printed.
     rename::across_sweeps(figure.renames, &named)?;

@@ -325,7 +325,9 @@ fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
 /// Prints the best configuration, or that none meets the limits.
 fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCode {
     let series = Series::group(&found.searched.records);
-    Warning::fallbacks(&series).iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
+    let warnings = [Warning::fallbacks(&series), Warning::of_nodes(&series)].concat();
+    warnings.iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
+    let limits = spec.limits.at(found.searched.records.iter().map(RunRecord::settings));
     if let Some(recommendation) = &found.recommended {
         print_recommendation(recommendation, &found.searched.spec, &spec.limits);
         outln!("  all runs: {}", directory.join(CSV_FILE).display());
@@ -336,13 +338,15 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
         outln!("no candidate was confirmed; all runs are in {}", directory.display());
         return ExitCode::FAILURE;
     }
-    outln!("no configuration reliably meets {}", spec.limits);
+    outln!("no configuration reliably meets {limits}");
+    if let Some(failed) = found.searched.records.iter().find(|record| !record.is_ok()) {
+        let failures = found.searched.records.iter().filter(|record| !record.is_ok()).count();
+        print_sentence(&format!("{} failed; the first: {}", count(failures, "run"), failed.measured.reason));
+    }
     Warning::lateness(&series).iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
-    for answer in advice::answers(
-        &series,
-        std::slice::from_ref(&spec.limits),
-        Some(Described { spec: &found.searched.spec, folder: None }),
-    ) {
+    for answer in
+        advice::answers(&series, &[limits], Some(Described { spec: &found.searched.spec, folder: None }))
+    {
         outln!("{}", output::format_advice(answer, None));
     }
     ExitCode::FAILURE
@@ -352,7 +356,10 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
 fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, limits: &Limits) {
     let Recommendation { configuration, sweep } = recommendation;
     outln!("\nrecommended: {}", describe_configuration(sweep, searched));
-    print_sentence(&format!("  meets {limits} with 95 % confidence for one more run"));
+    let run = sweep.first_run().ok();
+    let settings = || run.iter().map(|run| &run.settings);
+    print_sentence(&format!("  meets {} with 95 % confidence for one more run", limits.at(settings())));
+    limits.disclaimer(settings()).iter().for_each(|text| print_sentence(&format!("  this is {text}")));
     print_sentence(&format!("  {}: {}", sweep.engine, describe::describe(configuration)));
     outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
     if let Some(command) = sweep.test_command(&invocation::program(), limits) {

@@ -6,7 +6,7 @@ pub mod tool;
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::panic::{RefUnwindSafe, catch_unwind};
+
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -115,14 +115,6 @@ pub fn bench(folder: &Path, args: &str) -> Output {
 /// Like [`bench`], but draws the plots.
 pub fn bench_with_plots(folder: &Path, args: &str) -> Output {
     bench_cli().args(args.split_whitespace()).current_dir(folder).output().unwrap()
-}
-
-/// Runs a test with upper limits on real time. A busy machine only adds time, so the test is tried three times, and
-/// fails if it fails in all.
-pub fn best_of_three(test: impl Fn() + RefUnwindSafe) {
-    if (0..2).all(|_| catch_unwind(&test).is_err()) {
-        test();
-    }
 }
 
 /// A temporary working directory for bench-cli.

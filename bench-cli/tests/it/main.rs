@@ -31,3 +31,4 @@ mod sweep;
 mod test;
 mod tune;
 mod tune_node;
+mod verdicts;

@@ -17,3 +17,13 @@ mod sweep;
 mod sweep_leaks;
 mod test;
 mod tune;
+
+use std::panic::{RefUnwindSafe, catch_unwind};
+
+/// Runs a test with upper limits on real time. A busy machine only adds time, so the test is tried three times, and
+/// fails if it fails in all.
+fn best_of_three(test: impl Fn() + RefUnwindSafe) {
+    if (0..2).all(|_| catch_unwind(&test).is_err()) {
+        test();
+    }
+}

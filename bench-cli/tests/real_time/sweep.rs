@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use crate::common::best_of_three;
+use crate::best_of_three;
 use crate::common::tool::{Tool, has};
 use crate::common::{
     Place, Started, bench_cli, fixture_node, fixtures, is_gone_soon, kill, program, start, start_stuck_sweep,

@@ -14,7 +14,7 @@ use bench_harness::edn::Value;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tempfile::TempDir;
 
-use crate::common::best_of_three;
+use crate::best_of_three;
 use crate::common::tool::{Tool, has};
 use crate::common::{bench_cli, built_node, copy_program, fixtures, program};
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::common::best_of_three;
+use crate::best_of_three;
 use crate::common::tool::{Tool, has};
 use crate::common::{self, stdout, tune_relay};
 

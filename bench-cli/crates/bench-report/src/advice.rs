@@ -85,8 +85,10 @@ impl Answer {
         });
         let settings = series.first().map(|series| series.settings.as_str()).unwrap_or_default();
         let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
+        let runs = series.iter().flat_map(|series| &series.records).map(|record| record.settings());
+        let disclaimer = limits.disclaimer(runs).map(|text| format!(" (this is {text})")).unwrap_or_default();
         Answer {
-            question: format!("What meets {limits}{at}, with 95 % confidence for one more run"),
+            question: format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}"),
             findings,
             is_met: advice.meeting().next().is_some(),
             next: next.collect(),

@@ -43,6 +43,9 @@ pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, wi
     let mut verdicts = String::new();
     for limits in limits {
         recommendation(&mut verdicts, &Series::group(records), limits, width);
+        if let Some(disclaimer) = limits.disclaimer(records.iter().map(RunRecord::settings)) {
+            verdicts += &wrapped(&format!("  this is {disclaimer}"), width);
+        }
     }
     // If the limits are missed, print the verdict last. Output that ends with the pass rate would look like a
     // success.

@@ -88,7 +88,7 @@ pub(super) fn csv<N: AsRef<[u8]>>(rows: impl Iterator<Item = Vec<(N, Cell)>>) ->
         if index == 0 {
             csv.write_record(row.iter().map(|(name, _)| name))?;
         }
-        csv.write_record(row.iter().map(|(_, cell)| cell.text()))?;
+        csv.write_record(row.iter().map(|(_, cell)| cell.field()))?;
     }
     Ok(String::from_utf8(csv.into_inner()?)?)
 }

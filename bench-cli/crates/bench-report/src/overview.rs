@@ -8,6 +8,7 @@ use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::advice::Assessed;
 use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::compare::{Standing, VerdictChange};
+use bench_sweep::spec::Limits;
 use bench_test::output::wrap::wrapped;
 use serde_json::{Value, json};
 
@@ -72,12 +73,13 @@ impl Overview<'_> {
         for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
             let best = standings.iter().map(|Standing { limits, settings, best, .. }| {
                 let [first, other] = best.each_ref().map(|best| best.as_ref().map(configuration));
-                json!({ "limits": limits.short(), "settings": settings, "first": first, "other": other })
+                json!({ "limits": key(limits), "label": limits.short(), "settings": settings, "first": first, "other": other })
             });
             let changes = standings.iter().flat_map(|standing| {
                 standing.changes.iter().map(|VerdictChange { configuration, before, after }| {
                     json!({
-                        "limits": standing.limits.short(),
+                        "limits": key(&standing.limits),
+                    "label": standing.limits.short(),
                         "configuration": configuration,
                         "first": before.to_string(),
                         "other": after.to_string(),
@@ -132,4 +134,9 @@ fn configuration(best: &Assessed) -> Value {
         "median": mean(Metric::P50),
         "max": mean(Metric::Max),
     })
+}
+
+/// Names limits for programs, which look for a challenge's bare name.
+fn key(limits: &Limits) -> String {
+    if limits.name.is_empty() { limits.short() } else { limits.challenge().to_owned() }
 }

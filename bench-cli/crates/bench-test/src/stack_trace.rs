@@ -74,7 +74,7 @@ impl ErrorReport {
     }
 
     /// Returns the first report of a race detector in a whole log.
-    pub(crate) fn first_race(log: &[u8]) -> Option<ErrorReport> {
+    pub fn first_race(log: &[u8]) -> Option<ErrorReport> {
         /// Enough for the stacks of both accesses.
         const MAX_BYTES: usize = 64 << 10;
         let starts =

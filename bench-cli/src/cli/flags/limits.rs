@@ -56,13 +56,13 @@ impl LimitArgs {
     /// settings.
     pub fn for_series(&self, series: &[Series<'_>], spec: Option<&SweepSpec>) -> Vec<Limits> {
         let given = self.given();
-        if !given.is_empty() {
-            return given;
-        }
-        match spec {
+        let limits = match spec {
+            _ if !given.is_empty() => given,
             Some(spec) if !spec.limits.is_empty() => spec.limits.clone(),
             _ => Series::challenges(series).to_vec(),
-        }
+        };
+        let runs = || series.iter().flat_map(|series| &series.records).map(|record| record.settings());
+        limits.into_iter().map(|limits| limits.at(runs())).collect()
     }
 }
 

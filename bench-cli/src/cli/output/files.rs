@@ -117,7 +117,10 @@ fn write_texts(
     let records = report.sweep.records;
     let searched_for = report.sweep.spec.and_then(|spec| spec.limits.first());
     let checked = searched_for.and_then(|limits| {
-        Answer::from_checks(&tune::stored_checks(&outputs.folder, records, *limits), limits)
+        Answer::from_checks(
+            &tune::stored_checks(&outputs.folder, records, *limits),
+            &limits.at(records.iter().map(RunRecord::settings)),
+        )
     });
     let mut files = vec![(REPORT, page::page_with(report, checked.as_ref()))];
     files.push((SUMMARY, markdown::summary_with(report.sweep, checked.as_ref())));

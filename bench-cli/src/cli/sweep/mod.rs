@@ -14,6 +14,7 @@ use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Series;
 use bench_sweep::campaign::sweep;
+use bench_sweep::campaign::sweep::alike::{FailedAlike, StopIfAlike};
 use bench_sweep::campaign::sweep::{
     CSV_FILE, CannotResume, Existing, IgnoredParameter, Options, StoredSweep, SweepResult, Watch, folder,
 };
@@ -74,7 +75,7 @@ const SHARD_SEED: u64 = 1;
   bench-cli sweep --name mine --on slurm --shards 16 --sbatch '--time=2:00:00'
 
 Every node finds its batch timeout in the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names \
-a directory for the node's log. If the first runs show that the node ignores a parameter, the sweep stops and \
+a directory for the node's log. If the first runs all fail alike, or show that the node ignores a parameter, the sweep stops and \
 recommends nothing; --skip-preflight measures anyway.
 
 The output folder has the description of the sweep, sweep.toml, which repeats its runs. summary.md and -v list the \
@@ -186,7 +187,8 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let ended = match measure(&spec, &options, &mut screen, &commands, Watched::Yes) {
         Ok(ended) => ended,
-        Err(error) => return end_unrecommended(args, &error.downcast()?, spec, &directory),
+        Err(error) if is_futile(&error) => return end_unrecommended(args, &error, spec, &directory),
+        Err(error) => return Err(error),
     };
     match shard {
         // Do not draw plots for a shard: it has too few runs, and many shards would be drawing at once.
@@ -221,12 +223,17 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     Ok(exit_status(args, &ended))
 }
 
-/// Finishes a sweep that was stopped because its node ignores a parameter. Writes the usual files, but does
+/// Returns whether a sweep was stopped because more runs would tell nothing new.
+fn is_futile(error: &anyhow::Error) -> bool {
+    error.is::<IgnoredParameter>() || error.is::<FailedAlike>()
+}
+
+/// Finishes a sweep that [`is_futile`]. Writes the usual files, but does
 /// not recommend a configuration. Stopping early is not a failure, so the exit status depends only on the
 /// finished runs.
 fn end_unrecommended(
     args: &SweepArgs,
-    ignored: &IgnoredParameter,
+    why: &anyhow::Error,
     spec: SweepSpec,
     directory: &Path,
 ) -> anyhow::Result<ExitCode> {
@@ -234,7 +241,10 @@ fn end_unrecommended(
     let sweep =
         bench_report::Sweep { records: &records, spec: Some(&spec), axis: spec.axis.as_ref(), limits: &[] };
     write_all(sweep, &Outputs::next_to(&csv), &args.formats, args.plots.plots())?;
-    errln!("warning: {ignored}");
+    if why.is::<FailedAlike>() {
+        output::print(sweep, directory, args.runs.extent());
+    }
+    errln!("warning: {why}");
     errln!(
         "stopped after {}, with no recommendation; to measure all runs anyway:\n  {}",
         count(records.len(), "run"),
@@ -264,7 +274,7 @@ pub(super) fn exit_status(args: &SweepArgs, ended: &SweepResult) -> ExitCode {
     }
 }
 
-/// Whether a sweep stops if its node ignores a parameter.
+/// Whether a sweep stops if its node ignores a parameter, or its first runs all fail alike.
 #[derive(Clone, Copy)]
 pub(super) enum Watched {
     Yes,
@@ -284,11 +294,14 @@ pub(super) fn measure(
         screen.await_measurement();
     }
     let result = match watched {
-        Watched::Yes => sweep::run(spec, options, &mut Watch::new(spec, options, screen)),
+        Watched::Yes => {
+            let mut watch = Watch::new(spec, options, screen);
+            sweep::run(spec, options, &mut StopIfAlike::new(spec, options, &mut watch))
+        }
         Watched::No => sweep::run(spec, options, screen),
     };
     result.map_err(|error| {
-        if screen.has_begun() && !error.is::<CannotResume>() && !error.is::<IgnoredParameter>() {
+        if screen.has_begun() && !error.is::<CannotResume>() && !is_futile(&error) {
             error.context(format!("the sweep has ended early; to resume it: {}", commands.resume))
         } else {
             with_restart(error, commands)

@@ -70,7 +70,7 @@ pub enum Loss {
 }
 
 /// The network that carries messages to nodes.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Network<M> {
     inboxes: Vec<Inbox<M>>,
     /// For each node, the time at which its delivery thread wakes, paired with the ID of the message that it
@@ -95,7 +95,7 @@ pub struct Network<M> {
 }
 
 /// A node's inbound queue and its delivery thread.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Inbox<M> {
     /// The queued messages, ordered by deadline and then by ID.
     waiting: VecDeque<InFlight<M>>,
@@ -117,7 +117,7 @@ impl<M> Inbox<M> {
 }
 
 /// A message whose time of delivery is decided.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Scheduled<M> {
     /// When the delivery thread wakes.
     at: Time,

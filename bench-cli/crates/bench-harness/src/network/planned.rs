@@ -22,7 +22,7 @@ pub(crate) struct Fate {
 }
 
 /// The state that only a run with a plan needs.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct PlannedTraffic<M> {
     pub(super) streams: StableStreams,
     /// The IDs of the messages that are delivered even if their link is cut.

@@ -8,7 +8,7 @@ use crate::rng_streams::{Purpose, RngStream};
 
 /// Gives each message a stream of its own, so that adding or removing other messages does not change its
 /// random choices.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct StableStreams {
     seed: u64,
     millisecond: u64,

@@ -143,7 +143,7 @@ impl<P: Payload> Run<P> {
                     timeout: self.timeout_of(call.kind),
                 }),
                 Owner::Restart(node) => self.handle_restart_answer(now, node, timeout.client, false),
-                Owner::Thread(thread) => self.complete_timeout(now, thread, timeout.client, call.msg_id),
+                Owner::Thread(thread) => self.expire_request(now, thread, timeout.client, call.msg_id),
                 Owner::Liveness => {}
             }
         }

@@ -271,8 +271,13 @@ impl<P: Payload> Run<P> {
         self.end(now, thread, OpType::Ok, Some(OpValue::Read(read)), None);
     }
 
-    pub(super) fn complete_timeout(&mut self, now: Time, thread: usize, client: ClientId, msg_id: u64) {
+    pub(super) fn complete_timeout(&mut self, now: Time, thread: usize) {
         self.fail_operation(now, thread, false, Value::keyword(TIMED_OUT));
+    }
+
+    /// Completes an operation whose request has timed out, and keeps that request for the liveness check.
+    pub(super) fn expire_request(&mut self, now: Time, thread: usize, client: ClientId, msg_id: u64) {
+        self.complete_timeout(now, thread);
         if let Some(request) = self.threads[thread].request.take() {
             self.suspect(self.threads[thread].node, request, client, msg_id);
         }

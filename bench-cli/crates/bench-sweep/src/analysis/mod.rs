@@ -21,6 +21,7 @@
 pub mod advice;
 pub mod compare;
 pub mod conditions;
+mod coverage;
 pub mod effects;
 pub mod fit;
 pub mod metric;

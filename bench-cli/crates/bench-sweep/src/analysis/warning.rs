@@ -20,13 +20,13 @@ use crate::stats::median::Spread;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Warning {
     pub subject: Subject,
-    text: String,
+    pub(super) text: String,
 }
 
 /// What a warning is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
-    /// Runs lost nearly all values, most likely because of their batch timeouts.
+    /// Runs lost nearly all values, most likely because of their batch timeouts, or the node misbehaved.
     Loss,
     /// Latencies are wrong, or do not depend on the batch timeout.
     Latency,
@@ -46,7 +46,10 @@ impl Warning {
     pub fn on(series: &[Series<'_>]) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
+        warnings.extend(Warning::of_nodes(series));
         warnings.extend(Warning::timing(series));
+        warnings
+            .extend(Warning::mixed_engines(series.iter().flat_map(|series| series.records.iter().copied())));
         let mut missing = Vec::new();
         for series in series {
             let name = &series.name;
@@ -122,12 +125,17 @@ impl Warning {
     fn unit(series: &Series<'_>) -> Option<Warning> {
         let why = ". Does the node take its batch timeout in seconds? It was given milliseconds; \
                    to pass seconds, use {batch_timeout_s} in --node-args or --node-env";
-        Warning::loss(series, may_take_seconds, 0.5, why)
+        let with_unit = ". The node was given its batch timeout with a unit, such as 100ms; for the bare number, use \
+                         {batch_timeout_ms}";
+        Warning::loss(series, is_given_with_unit, 0.5, with_unit)
+            .or_else(|| Warning::loss(series, may_take_seconds, 0.5, why))
     }
 
-    /// Returns the warnings of [`Warning::fallbacks`] and [`Warning::lateness`].
+    /// Returns the warnings of [`Warning::fallbacks`] and [`Warning::lateness`], and those about runs with too few
+    /// operations.
     pub fn timing(series: &[Series<'_>]) -> Vec<Warning> {
-        [Warning::fallbacks(series), Warning::lateness(series)].concat()
+        let few_operations = series.iter().filter_map(Warning::few_operations).collect();
+        [Warning::fallbacks(series), Warning::lateness(series), few_operations].concat()
     }
 
     /// Warns about each series in which simulated runs fell back to real time.
@@ -283,6 +291,16 @@ fn lost_nearly_all(record: &RunRecord) -> bool {
         let slow = metrics.stable.is_some_and(|stable| stable.p50 >= record.settings().recovery);
         slow || lost as f64 >= MIN_LOST_FRACTION * metrics.attempt_count as f64
     })
+}
+
+/// Returns whether the node's command has the batch timeout as in `100ms`, which many parsers of numbers refuse.
+fn is_given_with_unit(record: &RunRecord) -> bool {
+    let Some(timeout) = record.run.batch_timeout.filter(|_| !timeout_outlasts_run(record)) else {
+        return false;
+    };
+    let mut given = record.run.args.iter().chain(record.run.env.iter().map(|(_, value)| value));
+    matches!(record.run.node, Node::Program(_))
+        && given.any(|word| word.ends_with(&format!("{}ms", timeout.as_millis())))
 }
 
 /// Returns whether the batch timeout is at least as long as the run.

@@ -40,9 +40,26 @@ impl Cell {
         }
     }
 
+    /// Like [`Cell::text`], but puts an apostrophe before a text that a spreadsheet would take for a formula.
+    #[doc(hidden)]
+    pub fn field(&self) -> String {
+        let text = self.text();
+        if is_formula(&text) { format!("'{text}") } else { text }
+    }
+
     pub(super) fn count<T: TryInto<u64>>(count: Option<T>) -> Cell {
         count.and_then(|count| count.try_into().ok()).map_or(Cell::Empty, Cell::Count)
     }
+}
+
+/// Apostrophes are skipped, so that a text that has its own gets one more, and reads back unchanged.
+fn is_formula(text: &str) -> bool {
+    text.trim_start_matches('\'').starts_with(['=', '+', '@'])
+}
+
+/// Undoes [`Cell::field`].
+pub(super) fn unescaped(field: &str) -> &str {
+    field.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(field)
 }
 
 impl From<&str> for Cell {
@@ -130,4 +147,23 @@ impl<T: Field> Field for Option<T> {
 
 pub(super) fn parse<T: FromStr<Err: ToString>>(text: &str) -> Result<T, String> {
     text.parse().map_err(|error: T::Err| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_formula_is_written_as_text_and_reads_back() {
+        for (text, field) in [
+            ("=1+1", "'=1+1"),
+            ("+x", "'+x"),
+            ("@a", "'@a"),
+            ("'=a'", "''=a'"),
+            ("'a b'", "'a b'"),
+            ("a=b", "a=b"),
+        ] {
+            assert_eq!((Cell::from(text).field().as_str(), unescaped(field)), (field, text));
+        }
+    }
 }

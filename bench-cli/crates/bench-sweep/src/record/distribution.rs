@@ -94,7 +94,7 @@ impl LatencyFile {
         for (run, distribution) in lines {
             let identity = columns::identity_cells(run).chain(self.parameters.cells(run));
             let percentiles = distribution.0.iter().map(u64::to_string);
-            writer.write_record(identity.map(|cell| cell.text()).chain(percentiles))?;
+            writer.write_record(identity.map(|cell| cell.field()).chain(percentiles))?;
         }
         self.file.write_all(&writer.into_inner().map_err(|error| error.into_error())?)
     }

@@ -3,7 +3,7 @@
 
 use csv::{ReaderBuilder, StringRecord, Trim};
 
-use super::columns;
+use super::{cell, columns};
 
 /// The number of leading lines that are searched for the header.
 const MAX_HEADER_LINE: usize = 20;
@@ -64,6 +64,8 @@ impl<'a> Table<'a> {
             let start = self.text.len() - rest.trim_start_matches(['\r', '\n']).len();
             line += self.text[counted..start].matches('\n').count();
             counted = start;
+            let has_apostrophe = fields.iter().any(|field| field.starts_with('\''));
+            let fields = if has_apostrophe { fields.iter().map(cell::unescaped).collect() } else { fields };
             Row { line, fields: if self.has_decimal_commas { with_points(&fields) } else { fields } }
         });
         rows.filter(|row| row.fields.iter().any(|field| !field.is_empty()))

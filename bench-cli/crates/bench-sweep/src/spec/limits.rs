@@ -1,8 +1,13 @@
 //! Upper limits on a run's metrics, from a Gossip Glomers challenge or from the user.
 
+use bench_harness::settings::Settings;
 use bench_test::challenge::EfficiencyLimits;
+use bench_test::challenge::{Challenge, Stage};
+use bench_test::options::setting_table::SettingDef;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bench_test::options::durations;
@@ -13,7 +18,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 #[serde(into = "LimitsTable")]
 pub struct Limits {
-    /// The challenge's name for `--limit`, such as `3d`; empty for user-defined limits.
+    /// The challenge's name for `--limit`, such as `3d`; empty for user-defined limits. In a report on
+    /// other settings than the challenge's, the difference follows: `3d at 5 nodes`.
     pub name: &'static str,
     /// The limit on messages between nodes per operation.
     pub msgs_per_op: Option<f64>,
@@ -35,6 +41,53 @@ impl Limits {
         Limits { name, msgs_per_op: Some(msgs_per_op), median: Some(median_latency), max: Some(max_latency) }
     }
 
+    /// Returns the challenge's name alone.
+    #[doc(hidden)]
+    pub fn challenge(&self) -> &'static str {
+        self.name.split(' ').next().unwrap_or_default()
+    }
+
+    fn stage(&self) -> Option<&'static Stage> {
+        Challenge::from_name(self.challenge()).ok().map(Challenge::last_stage)
+    }
+
+    /// Adds to a challenge's name how `runs` differ from its settings, so that no table or plot passes them off as the
+    /// challenge.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn at<'a>(self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
+        let Some(stage) = self.stage() else { return self };
+        let mut distinct: Vec<&Settings> = runs.into_iter().collect();
+        distinct.dedup();
+        let differing: BTreeSet<&str> =
+            distinct.iter().flat_map(|run| stage.differences(run)).map(|setting| setting.name).collect();
+        let describe = |setting: &SettingDef| {
+            let labels: BTreeMap<_, _> =
+                distinct.iter().map(|run| ((setting.get)(run), setting.label_of(run))).collect();
+            let labels: Vec<String> = labels.into_values().collect();
+            match &labels[..] {
+                [first, _, .., last] => format!("{first} to {last}"),
+                _ => labels.join(" or "),
+            }
+        };
+        let settings = SettingDef::ALL.iter().filter(|setting| differing.contains(setting.name));
+        let differences = settings.map(describe).collect::<Vec<_>>().join(", ");
+        let name = if differences.is_empty() {
+            self.challenge()
+        } else {
+            interned(format!("{} at {differences}", self.challenge()))
+        };
+        Limits { name, ..self }
+    }
+
+    /// Says that `runs` are not those of the challenge, in the words of `test`, if so.
+    #[doc(hidden)]
+    pub fn disclaimer<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Option<String> {
+        let stage = self.stage()?;
+        let flags = runs.into_iter().map(|run| stage.deviations(run, None)).max_by_key(String::len)?;
+        (!flags.is_empty()).then(|| format!("not challenge {}, which has {flags}", self.challenge()))
+    }
+
     pub fn is_empty(&self) -> bool {
         self.msgs_per_op.is_none() && self.median.is_none() && self.max.is_none()
     }
@@ -44,7 +97,7 @@ impl Limits {
     pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
         let (own, challenges): (Vec<&Limits>, Vec<&Limits>) =
             several.iter().partition(|limits| limits.name.is_empty());
-        let names = challenges.iter().map(|limits| limits.name).collect::<Vec<_>>().join(",");
+        let names = challenges.iter().map(|limits| limits.challenge()).collect::<Vec<_>>().join(",");
         let own = own.first().copied().copied().unwrap_or_default();
         let flags = [
             ("limit", (!names.is_empty()).then_some(names)),
@@ -68,6 +121,15 @@ impl Limits {
         let bound = self.max.into_iter().chain(from_median).min()?;
         u64::try_from(bound.as_millis()).ok()
     }
+}
+
+/// Returns a text that lives for ever, as the name of [`Limits`] must. A process has only a few of them.
+fn interned(text: String) -> &'static str {
+    static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let text = texts.get(text.as_str()).copied().unwrap_or_else(|| text.leak());
+    texts.insert(text);
+    text
 }
 
 /// A `[[limits]]` table of `sweep.toml`: either a challenge's name or explicit limits.
@@ -96,9 +158,9 @@ impl<'de> Deserialize<'de> for Limits {
 }
 
 impl From<Limits> for LimitsTable {
-    fn from(Limits { name, msgs_per_op, median, max }: Limits) -> LimitsTable {
+    fn from(limits @ Limits { name, msgs_per_op, median, max }: Limits) -> LimitsTable {
         if !name.is_empty() {
-            return LimitsTable { challenge: Some(name.to_owned()), ..LimitsTable::default() };
+            return LimitsTable { challenge: Some(limits.challenge().to_owned()), ..LimitsTable::default() };
         }
         let [median_ms, max_ms] = [median, max].map(|limit| limit.map(|limit| limit.as_millis() as u64));
         LimitsTable { challenge: None, msgs_per_op, median_ms, max_ms }
@@ -145,5 +207,18 @@ mod tests {
         assert_eq!(own.to_string(), "max < 2000 ms");
         assert_eq!("3D".parse(), Ok(limits));
         assert!("3f".parse::<Limits>().unwrap_err().contains("3d or 3e"));
+    }
+
+    #[test]
+    fn a_challenge_is_named_with_the_settings_that_differ_from_it() {
+        let [_, limits] = Limits::CHALLENGES;
+        let nodes =
+            |node_count| Settings { node_count, time_limit: Duration::from_secs(3), ..Settings::default() };
+        assert_eq!((limits.at([&nodes(25)]), limits.disclaimer([&nodes(25)])), (limits, None));
+        let smaller = limits.at([&nodes(25), &nodes(5)]);
+        assert_eq!(smaller.short(), "3e at 5 nodes or 25 nodes");
+        assert_eq!(smaller.disclaimer([&nodes(5)]).unwrap(), "not challenge 3e, which has --node-count 25");
+        assert_eq!(Limits::flags(&[smaller]), [("limit", "3e".to_owned())]);
+        assert_eq!(smaller.at([&nodes(25)]), limits);
     }
 }

@@ -18,7 +18,7 @@ impl SweepSpec {
         let Node::Program(bin) = &self.node else { return None };
         let run = self.first_run().ok()?;
         let mut words = vec!["test".to_owned()];
-        let implied = match Challenge::ALL.iter().find(|challenge| challenge.name == limits.name) {
+        let implied = match Challenge::ALL.iter().find(|challenge| challenge.name == limits.challenge()) {
             Some(challenge) => {
                 words.extend(["--challenge".to_owned(), challenge.name.to_owned()]);
                 challenge.last_stage().settings()

@@ -11,7 +11,8 @@ use bench_harness::settings::{
 
 pub use self::verdict::{ChallengeOutcome, ChallengeVerdict};
 
-use crate::options::usage::{UsageError, differing_flags};
+use crate::options::setting_table::SettingDef;
+use crate::options::usage::UsageError;
 
 /// A challenge. A node passes it by passing every stage.
 #[derive(Debug, PartialEq)]
@@ -206,11 +207,18 @@ impl Stage {
         self.explicit_settings().into_iter().map(flag).collect::<Vec<_>>().join(" ")
     }
 
-    /// Returns the flags of this stage that a run overrode. A different time limit does not count.
-    fn deviations(&self, settings: &Settings, max_operations: Option<u64>) -> String {
+    /// Iterates over the settings in which a run differs from this stage. A different time limit does not count.
+    pub fn differences(&self, settings: &Settings) -> impl Iterator<Item = &'static SettingDef> + use<> {
         let official = self.settings();
         let actual = Settings { time_limit: official.time_limit, ..settings.clone() };
-        let mut flags = differing_flags(&official, &actual);
+        SettingDef::ALL.iter().filter(move |setting| (setting.get)(&official) != (setting.get)(&actual))
+    }
+
+    /// Returns the flags of this stage that a run overrode.
+    pub fn deviations(&self, settings: &Settings, max_operations: Option<u64>) -> String {
+        let official = self.settings();
+        let flag = |setting: &SettingDef| format!("--{} {}", setting.flag(), setting.text_of(&official));
+        let mut flags: Vec<String> = self.differences(settings).map(flag).collect();
         flags.extend(max_operations.map(|_| "no --max-operations".to_owned()));
         flags.join(" ")
     }
@@ -257,7 +265,6 @@ pub(crate) fn workload_settings(workload: WorkloadKind) -> Settings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::options::setting_table::SettingDef;
 
     #[test]
     fn names_ignore_case_and_an_unknown_name_lists_all() {

@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use bench_harness::address::{Address, Service};
 use bench_harness::checker;
-use bench_harness::history::{History, OpType};
-use bench_harness::settings::WorkloadKind;
 
 use super::{Challenge, EfficiencyLimits, Stage};
 use crate::config::TestConfig;

@@ -1,20 +1,17 @@
 //! Describes the failures of a completed run for the node's author.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::mem::discriminant;
 
 use bench_harness::address::Service;
-use bench_harness::checker::counterexample::{Counterexample, list};
+
 use bench_harness::checker::{Report, Validity};
 use bench_harness::history::History;
 use serde_json::Value as Json;
 
 use super::failures::{Failures, failures};
-use super::silence;
+
 use crate::output_tail::OutputTail;
 use crate::stack_trace::ErrorReport;
-use crate::wire::protocol_error::ProtocolError;
 
 /// The number of lines quoted from the end of a node's stdout and stderr.
 const MAX_QUOTED_LINES: usize = 5;
@@ -124,15 +121,15 @@ mod tests {
 
     use super::*;
 
-    /// Returns the cause and the diagnosis for a node that wrote `tail` and did not answer a read.
-    fn said(tail: OutputTail, refused: &[(String, ProtocolError)]) -> [String; 2] {
+    /// Returns the diagnosis for a node that wrote `tail` and did not answer a read.
+    fn said(tail: OutputTail) -> String {
         let events = "{:index 0, :time 0, :type :invoke, :process 0, :f :read, :value nil, :final? true}\n\
                       {:index 1, :time 1, :type :info, :process 0, :f :read, :value nil, :final? true, :error :net-timeout}";
         let mut history = history::file::read_edn_of(events, WorkloadKind::GCounter).expect("a history");
         history.set_nodes(&["n0".to_owned()], 1);
         let report = verdict::check(&history, &Settings::default());
         let nodes = [("n0".to_owned(), tail)];
-        [cause(&history, &report, &nodes, refused).1, diagnose(&history, &report, &nodes)]
+        diagnose(&history, &report, &nodes)
     }
 
     fn stdout(text: &str) -> OutputTail {
@@ -141,34 +138,13 @@ mod tests {
 
     #[test]
     fn the_output_of_a_silent_node_tells_why() {
-        let [_, waits] =
-            said(stdout(r#"{"src": "n0", "dest": "seq-kv", "body": {"type": "read", "msg_id": 8}}"#), &[]);
+        let waits = said(stdout(r#"{"src": "n0", "dest": "seq-kv", "body": {"type": "read", "msg_id": 8}}"#));
         assert!(waits.contains("n0 last asked seq-kv, which answers. Does it read STDIN"), "{waits}");
         assert!(waits.contains("no last read succeeded, so the sum was not checked"), "{waits}");
         assert!(waits.contains("A right reply: {\"type\": \"read_ok\", \"value\": 8}"), "{waits}");
-        let unfinished = OutputTail { unfinished: "{}".to_owned(), ..OutputTail::default() };
-        assert_eq!(said(unfinished, &[])[0], "n0 wrote a message without a newline at its end: {}");
         let stderr = "Traceback (most recent call last):\n  File \"/n.py\", line 3\nKeyError: 6".to_owned();
-        let [cause, failures] = said(OutputTail { stderr, ..OutputTail::default() }, &[]);
-        assert_eq!(cause, "n0 reported an error on STDERR: KeyError: 6 (/n.py:3)");
+        let failures = said(OutputTail { stderr, ..OutputTail::default() });
         assert!(failures.ends_with("KeyError: 6\n"), "{failures}");
-    }
-
-    #[test]
-    fn a_line_that_ended_the_reading_is_the_cause() {
-        let line = |node: &str, line: ProtocolError| (node.to_owned(), line);
-        let late = || ProtocolError::Late("broadcast", std::time::Duration::from_secs(5));
-        let refused =
-            [line("n2", late()), line("n1", ProtocolError::NotJson("got 5".to_owned())), line("n1", late())];
-        let [cause, _] = said(stdout("got 5"), &refused);
-        let paragraphs: Vec<&str> = cause.split("\n\n").collect();
-        let [late, prints] = *paragraphs else { panic!("{cause}") };
-        assert!(late.starts_with("n1 and n2 answered broadcast after more than 5s, when"), "{late}");
-        assert!(late.ends_with("nothing more was read from n1 and n2."), "{late}");
-        assert!(
-            prints.starts_with("n1 printed a line to STDOUT which was not well-formed JSON: got 5\n"),
-            "{prints}"
-        );
     }
 
     #[test]
@@ -176,7 +152,7 @@ mod tests {
         let said = |code: &str| {
             let body =
                 format!(r#"{{"type": "error", "in_reply_to": 4, "code": {code}, "text": "conflict"}}"#);
-            said(stdout(&format!(r#"{{"src": "n0", "dest": "c1", "body": {body}}}"#)), &[])[1].clone()
+            said(stdout(&format!(r#"{{"src": "n0", "dest": "c1", "body": {body}}}"#)))
         };
         assert!(said("\"30\"").contains("n0 sent errors whose code is the text \"30\", so"));
         assert!(!said("30").contains("whose code"));

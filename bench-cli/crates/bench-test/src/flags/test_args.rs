@@ -21,6 +21,7 @@ use crate::config::Verbosity;
 use crate::config::{CrashPoint, TestConfig};
 use crate::options::engine::ClockKind;
 use crate::options::setting_table::SettingDef;
+use crate::options::size_limits::ensure_within_limits;
 use crate::options::usage::random_seed;
 use crate::suite::plan_file::PlanFile;
 use crate::suite::{CRASHED_STATUS, Keep, TestCase, TestSuite};
@@ -265,6 +266,7 @@ impl TestArgs {
             self.settings.given.contains_key("node_count") || stage.is_some() && !self.has_names();
         let names = if is_counted { node_names(settings.node_count) } else { self.names()? };
         let settings = Settings { node_count: names.len(), ..settings };
+        ensure_within_limits(&settings)?;
         settings.workload.validate(&settings)?;
         if let Some(CrashPoint { node, .. }) = &self.kill_after_output {
             ensure!(

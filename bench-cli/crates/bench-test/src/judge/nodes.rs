@@ -47,6 +47,15 @@ impl Findings {
         }
     }
 
+    /// Describes what the nodes' output shows, one paragraph for each finding.
+    pub(crate) fn output_paragraphs(&self) -> Vec<String> {
+        let of_output =
+            self.iter().filter(|finding| finding.cause.is_root() && finding.cause != Cause::Stuck);
+        of_output
+            .map(|finding| format!("{}\n{}", finding.sentence, finding.evidence).trim_end().to_owned())
+            .collect()
+    }
+
     /// Adds the first report of a race detector in the logs of the run in `directory`. The whole logs are
     /// searched, since the node goes on after a report, and may be restarted.
     pub(crate) fn add_data_race(&mut self, directory: &Path) {
@@ -80,5 +89,63 @@ impl Findings {
         self.add_output(&nodes, &refused);
         self.add_data_race(directory);
         self.add_silences(history, &silence::silenced(history), "");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::Policy;
+
+    fn found(tail: OutputTail, refused: &[(String, ProtocolError)]) -> Findings {
+        let mut findings = Findings::default();
+        findings.add_output(&[("n0".to_owned(), tail)], refused);
+        findings
+    }
+
+    #[test]
+    fn an_unfinished_line_and_an_error_are_named() {
+        let said = |tail| found(tail, &[]).output_paragraphs().concat();
+        let unfinished = OutputTail { unfinished: "{}".to_owned(), ..OutputTail::default() };
+        assert_eq!(said(unfinished), "n0 wrote a message without a newline at its end: {}");
+        let stderr = "Traceback (most recent call last):\n  File \"/n.py\", line 3\nKeyError: 6".to_owned();
+        assert_eq!(
+            said(OutputTail { stderr, ..OutputTail::default() }),
+            "n0 reported an error on STDERR: KeyError: 6 (/n.py:3)"
+        );
+    }
+
+    #[test]
+    fn a_line_that_ended_the_reading_is_the_cause() {
+        let line = |node: &str, line: ProtocolError| (node.to_owned(), line);
+        let late = || ProtocolError::Late("broadcast", std::time::Duration::from_secs(5));
+        let refused =
+            [line("n2", late()), line("n1", ProtocolError::NotJson("got 5".to_owned())), line("n1", late())];
+        let paragraphs = found(OutputTail::default(), &refused).output_paragraphs();
+        let [prints, late] = &paragraphs[..] else { panic!("{paragraphs:?}") };
+        assert!(late.starts_with("n1 and n2 answered broadcast after more than 5s, when"), "{late}");
+        assert!(late.ends_with("nothing more was read from n1 and n2."), "{late}");
+        assert!(
+            prints.starts_with("n1 printed a line to STDOUT which was not well-formed JSON: got 5\n"),
+            "{prints}"
+        );
+    }
+
+    #[test]
+    fn a_pause_excuses_a_lost_value_but_no_wrong_value_and_no_other_protocol_error() {
+        let failure = |cause: &Cause, lines: &[ProtocolError]| {
+            let mut findings = Findings::default();
+            findings.extend([Finding::new(cause.clone(), "")]);
+            findings.add_output(
+                &[],
+                &lines.iter().map(|line| ("n0".to_owned(), line.clone())).collect::<Vec<_>>(),
+            );
+            findings.failure(Policy::SEARCH).map(|finding| finding.cause.clone())
+        };
+        let resumed = || ProtocolError::Resumed("read", std::time::Duration::from_secs(5));
+        let (lost, wrong) = (Cause::Omission("lost".to_owned()), Cause::WrongValue("old".to_owned()));
+        assert_eq!(failure(&lost, &[resumed()]), None);
+        assert_eq!(failure(&wrong, &[resumed()]), Some(wrong));
+        assert_eq!(failure(&lost, &[resumed(), ProtocolError::Empty]), Some(lost));
     }
 }

@@ -11,6 +11,7 @@ pub mod list;
 pub mod node;
 pub mod setting_table;
 pub mod shell;
+pub(crate) mod size_limits;
 pub mod usage;
 pub mod value;
 pub mod value_list;

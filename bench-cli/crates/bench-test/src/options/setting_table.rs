@@ -10,6 +10,7 @@ use bench_harness::settings::{Availability, InvalidSetting, Settings, WorkloadKi
 
 use super::durations::{DefaultUnit, parse_duration};
 use super::engine::EngineKind;
+use super::size_limits::ensure_within_limits;
 use super::value::Value;
 use super::{durations, list};
 
@@ -321,7 +322,8 @@ impl SettingDef {
             Problem::Remedy(remedy) => {
                 InvalidSetting(format!("{:?} is not a valid {}; {remedy}", self.text(value), self.flag()))
             }
-        })
+        })?;
+        ensure_within_limits(settings)
     }
 
     /// Returns the unit of bare numbers, if the setting is a duration.

@@ -64,10 +64,7 @@ impl Judged {
             findings.excuse(|cause| *cause == Cause::MissingValues);
         }
 
-        let is_of_output = |finding: &&Finding| finding.cause.is_root() && finding.cause != Cause::Stuck;
-        let paragraph =
-            |finding: &Finding| format!("{}\n{}", finding.sentence, finding.evidence).trim_end().to_owned();
-        let mut causes: Vec<String> = findings.iter().filter(is_of_output).map(paragraph).collect();
+        let mut causes = findings.output_paragraphs();
         // A missing handler is better explained by the diagnosis, which shows a right reply.
         let is_stuck = findings.has(&Cause::Stuck)
             || findings.has(&Cause::NeverAnswered)

@@ -65,6 +65,8 @@ use crate::system;
 /// ([`RunError::is_runners`]). Maelstrom has no such status.
 pub const FAILED_STATUS: u8 = 253;
 
+/// Tells apart the simulators of one version of bench-cli. Raise it when a seed gives a process another history.
+pub const SIMULATOR_REVISION: u32 = 1;
 /// The file in a run's directory that says why the run fell back from simulated to real time.
 pub const FALLBACK_FILE: &str = "fallback.txt";
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use bench_harness::checker::{Stats, Validity};
-use bench_harness::edn::Value;
+use bench_harness::checker::Stats;
+
 use bench_harness::history::{Op, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;

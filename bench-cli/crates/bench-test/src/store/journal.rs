@@ -354,16 +354,6 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn a_pause_does_not_excuse_another_protocol_error() {
-        let mut journal = Journal::default();
-        assert!(journal.is_complete() && !journal.has_only_excused_gaps());
-        journal.stop_reading_after_pause();
-        assert!(!journal.is_complete() && journal.has_only_excused_gaps());
-        journal.stop_reading();
-        assert!(!journal.has_only_excused_gaps());
-    }
-
     /// Records a message from node `src`, sent and delivered at `now`, with an optional service reply.
     fn note(journal: &mut Journal, now: u64, src: u32, dest: Address, body: &Json, reply: Option<Json>) {
         let (src, now) = (Address::Node(NodeId(src)), Time::from_nanos(now));

@@ -1,16 +1,18 @@
 //! Reads the logs of a run's nodes.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+use crate::listing;
 
 /// The folder in a run's directory with each node's stderr, as `NAME.log`.
 pub(crate) const FOLDER: &str = "node-logs";
 
 /// Lists the nodes that have a log in the run's `directory`, with n10 after n9.
 pub(crate) fn names(directory: &Path) -> Vec<String> {
-    let files = fs::read_dir(directory.join(FOLDER)).into_iter().flatten().flatten();
-    let name = |file: fs::DirEntry| Some(file.file_name().to_str()?.strip_suffix(".log")?.to_owned());
-    let mut names: Vec<String> = files.filter_map(name).filter(|name| !name.starts_with('.')).collect();
+    let name = |file: PathBuf| Some(file.file_name()?.to_str()?.strip_suffix(".log")?.to_owned());
+    let mut names: Vec<String> =
+        listing::paths(&directory.join(FOLDER)).into_iter().filter_map(name).collect();
     names.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
     names
 }
@@ -21,4 +23,19 @@ pub(crate) fn read(directory: &Path) -> impl Iterator<Item = (String, Vec<u8>)> 
         let log = fs::read(directory.join(FOLDER).join(format!("{name}.log"))).ok()?;
         Some((name, log))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_of_finder_is_not_the_log_of_a_node() {
+        let run = tempfile::tempdir().unwrap();
+        fs::create_dir(run.path().join(FOLDER)).unwrap();
+        for name in ["n10.log", "n9.log", "._n9.log", ".DS_Store"] {
+            fs::write(run.path().join(FOLDER).join(name), "").unwrap();
+        }
+        assert_eq!(names(run.path()), ["n9", "n10"]);
+    }
 }

@@ -6,10 +6,10 @@ use std::io;
 use std::path::PathBuf;
 
 use bench_harness::address::NodeId;
+use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Claim;
-use bench_harness::checker::{Validity, missing_values};
 use bench_harness::nemesis::timeline;
-use bench_harness::settings::{Fault, Settings, WorkloadKind};
+use bench_harness::settings::{Fault, Settings};
 use simtime::StallEvent;
 
 use crate::config::TestConfig;

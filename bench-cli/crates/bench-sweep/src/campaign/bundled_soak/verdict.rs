@@ -1,15 +1,16 @@
-//! Runs a soak case and checks the result.
+//! Runs a soak case. Beyond the findings of any run, it checks what only the bundled node's state shows.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use bench_harness::checker;
 use bench_harness::plural::{count, were};
+use bench_test::judge::{Class, Findings};
 use node::{StrategyKind, Value};
 use rustc_hash::FxHashSet;
 
 use super::Case;
-use crate::engine::in_process::Simulation;
+use crate::engine::in_process::{SimulatedRun, Simulation};
 
 /// How long nodes may keep sending after the last final read, in simulated time. Standalone acknowledgements
 /// are delayed by several seconds, and lost messages are retransmitted a few times.
@@ -93,11 +94,11 @@ impl Case {
         let finished = simulation.finish(&self.settings);
         // Random message loss can delay a value without bound, so only check runs without loss.
         if self.settings.message_faults.loss == 0.0 {
-            // Inspect every final read here, because the checker is more lenient: it reports a value as lost
-            // only if the very last read missed it.
-            let values = checker::missed_by_final_reads(&finished.history);
-            if values > 0 {
-                return Err(CaseFailure::Late { values });
+            let SimulatedRun { history, report, .. } = &finished;
+            let findings =
+                Findings::from_history(history, &self.settings, report, &report.workload.stories, None);
+            if findings.iter().any(|finding| finding.class == Class::Safety) {
+                return Err(CaseFailure::Late { values: checker::missed_by_final_reads(history) });
             }
         }
         let set = finished.report.workload.set.as_ref();

@@ -5,6 +5,8 @@
 //!     └── sweep.toml in the folder                                            └──► Observer: progress
 //! ```
 
+#[doc(hidden)]
+pub mod alike;
 mod checks;
 pub mod extension;
 pub mod folder;
@@ -24,7 +26,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use bench_test::judge::Cause;
 use bench_test::options::engine::ClockKind;
+use bench_test::runner::SIMULATOR_REVISION;
 
 pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
@@ -40,6 +44,7 @@ pub(super) use self::resume::{differences, ensure_not_rebuilt, ensure_records_ma
 use self::scheduler::{Job, Schedule};
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::disk_warning;
+use crate::engine::Backend;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
 use crate::spec::{Names, RunSpec, SweepSpec};
@@ -97,6 +102,12 @@ pub enum Event<'a> {
 pub trait Observer {
     /// Handles an event. Returning an error aborts the sweep.
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()>;
+
+    /// Follows [`Event::Completed`], with the cause if the run failed.
+    #[doc(hidden)]
+    fn judged(&mut self, _record: &RunRecord, _cause: Option<&Cause>) -> anyhow::Result<()> {
+        Ok(())
+    }
 }
 
 /// Ignores every event.
@@ -231,7 +242,17 @@ pub fn run_chosen(
     let cpu_before = children_cpu();
     // Run the checks first, so that a sweep that cannot start does not remove an existing one.
     if options.preflight {
-        for note in runtime.block_on(checks::check(spec, &planned, &engine, options))? {
+        let checked = runtime.block_on(checks::check(spec, &planned, &engine, options));
+        // Ctrl-C also ends the programs that the checks start, which says nothing about those.
+        if checked.is_err() && runtime.block_on(is_stopping(options)) {
+            return Ok(SweepResult {
+                spec: spec.clone(),
+                records: Vec::new(),
+                planned: planned.len(),
+                stopped: true,
+            });
+        }
+        for note in checked? {
             observer.on(Event::Noted(&note.to_string()))?;
         }
     }
@@ -240,6 +261,12 @@ pub fn run_chosen(
     let start_cost = children_cpu() - cpu_before;
     let prepared = Prepared::open(spec, chosen, options)?;
     runtime.block_on(prepared.run(engine, start_cost, options, observer))
+}
+
+/// Returns whether a stop is requested, allowing for a signal that a child has handled sooner than this process.
+async fn is_stopping(options: &Options) -> bool {
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    options.stop.current() != Stop::No
 }
 
 impl Prepared {
@@ -266,7 +293,12 @@ impl Prepared {
         }))?;
         let list = list_jobs(&spec, runs, options)?;
         let mut recorder = Recorder {
-            engine_version: engine.version().to_owned(),
+            engine_version: match spec.backend() {
+                Backend::Runner(ClockKind::Simulated) => {
+                    format!("{}+sim{SIMULATOR_REVISION}", engine.version())
+                }
+                _ => engine.version().to_owned(),
+            },
             latencies: self.latencies,
             csv: &mut self.csv,
             options,

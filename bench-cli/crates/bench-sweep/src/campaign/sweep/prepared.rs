@@ -1,6 +1,7 @@
 //! Prepares a sweep's folder before the first run: opens its files, and determines the pending runs.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
@@ -195,8 +196,13 @@ impl Prepared {
                 let _ = fs::remove_file(&path);
             }
         })?;
-        let latencies = LatencyFile::open(directory, parameters, replace)
-            .inspect_err(|error| log::warn!("cannot write {LATENCIES_FILE}: {error}"));
+        let latencies = match LatencyFile::open(directory, parameters, replace) {
+            Err(error) if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => {
+                return Err(error).context(format!("cannot write {LATENCIES_FILE}"));
+            }
+            // Only plots need the file, so the sweep does without one that is not ours.
+            opened => opened.inspect_err(|error| log::warn!("cannot write {LATENCIES_FILE}: {error}")),
+        };
         folder::label(&mut records, &work.spec);
         folder::add_distributions(&mut records, directory);
         folder::write_spec(directory, &work.spec, is_whole)?;

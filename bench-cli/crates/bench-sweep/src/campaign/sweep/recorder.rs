@@ -15,7 +15,7 @@ use super::{Event, Observer, Options, VERSION, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
 use crate::record::csv_file::CsvFile;
-use crate::record::distribution::LatencyFile;
+use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
 use crate::record::{Measured, Outcome, RunRecord};
 
 /// Writes records, and reports them to the observer.
@@ -76,11 +76,10 @@ impl<O: Observer> Events for Recorder<'_, O> {
             let name = &job.name;
             self.observer.on(Event::Warned(&format!("warning: {name} ran in real time, since {reason}")))?;
         }
-        // Only plots need the distributions, so a write error is not fatal.
-        if let Some(file) = &mut self.latencies
-            && let Err(error) = file.append(std::slice::from_ref(&record))
-        {
-            log::warn!("cannot write the run's latencies: {error}");
+        // This comes before the row: a run that has its row is not repeated, and its latencies would be lost.
+        if let Some(file) = &mut self.latencies {
+            file.append(std::slice::from_ref(&record))
+                .with_context(|| format!("cannot write {LATENCIES_FILE}"))?;
         }
         if self.tried[index] == 0 {
             self.csv.append(&record)?;
@@ -97,7 +96,9 @@ impl<O: Observer> Events for Recorder<'_, O> {
             fs::remove_dir_all(&job.directory)
                 .with_context(|| format!("cannot remove {}", job.directory.display()))?;
         }
-        self.observer.on(Event::Completed(index, self.records.last().expect("it was just added")))
+        let record = self.records.last().expect("it was just added");
+        self.observer.on(Event::Completed(index, record))?;
+        self.observer.judged(record, completed.finished.outcome.cause())
     }
 }
 

@@ -161,7 +161,7 @@ pub(super) fn writer() -> csv::Writer<Vec<u8>> {
 pub fn line(record: &RunRecord, parameters: &ParameterColumns) -> Vec<u8> {
     let mut writer = writer();
     writer
-        .write_record(cells(record, parameters).map(|cell| cell.text()))
+        .write_record(cells(record, parameters).map(|cell| cell.field()))
         .expect("writing to a Vec cannot fail");
     writer.into_inner().expect("writing to a Vec cannot fail")
 }

@@ -1,0 +1,81 @@
+//! Warnings about what runs that are ok do not show.
+
+use std::collections::BTreeSet;
+
+use bench_harness::plural::count;
+use bench_test::judge::few_operations;
+
+use super::series::Series;
+use super::warning::{Subject, Warning};
+use crate::record::RunRecord;
+
+impl Warning {
+    /// Warns about each series whose node did something wrong in runs that are ok.
+    #[doc(hidden)]
+    pub fn of_nodes(series: &[Series<'_>]) -> Vec<Warning> {
+        let warning = |Series { name, records, .. }: &Series<'_>| {
+            let warnings: Vec<&str> = records.iter().filter_map(|record| record.warning()).collect();
+            let text = format!("{name}: {} passed, but {}", count(warnings.len(), "run"), warnings.first()?);
+            Some(Warning { subject: Subject::Loss, text })
+        };
+        series.iter().filter_map(warning).collect()
+    }
+
+    /// Warns if runs made far fewer operations than their rate asks for.
+    pub(super) fn few_operations(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
+        let finding = |record: &&RunRecord| few_operations(record.settings(), record.metrics()?.operations);
+        let findings: Vec<_> = records.iter().filter(|record| record.is_ok()).filter_map(finding).collect();
+        let (first, runs) = (findings.first()?, count(records.len(), "run"));
+        let text = format!(
+            "{name}: {} of {runs} fell short; in the first, {}. {}",
+            findings.len(),
+            first.sentence,
+            first.evidence
+        );
+        Some(Warning { subject: Subject::Latency, text })
+    }
+
+    /// Warns if several engines or versions of one made these runs.
+    #[doc(hidden)]
+    pub fn mixed_engines<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Option<Warning> {
+        let engine = |record: &'a RunRecord| (record.run.engine, record.measured.engine_version.as_str());
+        let engines: BTreeSet<_> = records.into_iter().map(engine).collect();
+        let names: Vec<String> =
+            engines.iter().map(|(kind, version)| format!("{kind} {version}").trim_end().to_owned()).collect();
+        (names.len() > 1).then(|| {
+            let text = format!(
+                "{} engines made these runs ({}), which may account for a difference between them; the columns engine \
+                 and engine_version tell them apart",
+                names.len(),
+                names.join(", ")
+            );
+            Warning { subject: Subject::Latency, text }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::example;
+
+    #[test]
+    fn a_third_of_the_operations_is_far_too_few_and_nine_tenths_are_not() {
+        let warning = |operations| {
+            let records = [example(100, 1).with(|record| record.metrics_mut().operations = operations)];
+            Warning::few_operations(&Series::group(&records)[0]).map(|warning| warning.to_string())
+        };
+        let text = warning(700).unwrap();
+        assert!(text.contains("700 of the 2000") && text.contains("busy") && text.contains("held"), "{text}");
+        assert_eq!(warning(1800), None);
+    }
+
+    #[test]
+    fn two_versions_of_an_engine_are_named() {
+        let of = |version: &str| {
+            example(100, 1).with(|record| record.measured.engine_version = version.to_owned())
+        };
+        assert_eq!(Warning::mixed_engines(&[of("1"), of("1")]), None);
+        assert!(Warning::mixed_engines(&[of("1"), of("2")]).unwrap().to_string().starts_with("2 engines"));
+    }
+}

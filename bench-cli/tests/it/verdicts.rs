@@ -1,0 +1,197 @@
+//! The matrix of faulty nodes and commands: each command names the same cause in the same words, and fails as the
+//! table in `docs/failures.md` says.
+#![cfg(simulated)]
+
+use std::fs;
+use std::process::{Command, Output};
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, called, fixture_node, program, stderr, stdout, tools};
+
+const RUN: &str = "-w broadcast --node-count 1 --rate 10 --time-limit 12 --latency 0 --seed 1";
+const ONE_RUN: &str = "--batch-timeout none --repetitions 1 --skip-preflight --force";
+
+/// Builds the node into a new place. Returns `None` without Go.
+fn place() -> Option<Place> {
+    has(Tool::Go).then(|| {
+        let place = Place::new();
+        let mut build = Command::new("go");
+        build.args(["build", "-o", "node"]).arg(fixture_node("workloads/faulty.go"));
+        assert!(build.current_dir(&place.0).status().unwrap().success());
+        // It stands in for Maelstrom by leaving only the files that Maelstrom does.
+        let stand_in = format!(
+            "#!/bin/sh\nshift\n'{}' test --no-plots --seed 1 \"$@\"\nstatus=$?\nrm store/latest/findings.json\nexit $status\n",
+            called()
+        );
+        program(&place.path("maelstrom"), &stand_in);
+        place
+    })
+}
+
+/// Returns the exit status, and the output with single spaces between its words.
+fn said(output: &Output) -> (i32, String) {
+    let text = stdout(output) + &stderr(output);
+    (output.status.code().unwrap(), text.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+fn run(place: &Place, command: &str, fault: &str) -> (i32, String) {
+    let words: Vec<&str> = command.split_whitespace().chain(["--bin", "./node", "--", fault]).collect();
+    said(&place.bench(&words).env("PATH", tools()).output().unwrap())
+}
+
+/// The exit statuses of `test` and `check`, `test --strict` and `--replay`, `soak`, and `sweep` and `tune`.
+struct Statuses([i32; 4]);
+
+/// Runs one row of the matrix. Only our own runner knows of the fault if it `needs_runner`.
+fn row(fault: &str, words: &str, Statuses([test, strict, soak, sweep]): Statuses, needs_runner: bool) {
+    let Some(place) = place() else { return };
+    let cell = |command: &str, (status, text): (i32, String), expected: i32| {
+        assert!(status == expected && text.contains(words), "{fault}, {command}: status {status}, {text}");
+        text
+    };
+    let command = |command: &str, expected| cell(command, run(&place, command, fault), expected);
+
+    let text = command(&format!("test -q {RUN}"), test);
+    assert_eq!(text.starts_with("Test passed, but "), test == 0, "{text}");
+    let stored = fs::read_to_string(place.path("store/latest/findings.json")).unwrap();
+    assert!(stored.contains(words), "{stored}");
+    cell("check", said(&place.bench(&["check", "store"]).output().unwrap()), test.min(1));
+    command(&format!("test -q --strict {RUN}"), strict);
+
+    let operations = (1..=9).map(|at| {
+        format!(
+            "{}s client 0 {}\n",
+            6 * at,
+            if at % 2 == 0 { "read".to_owned() } else { format!("broadcast {at}") }
+        )
+    });
+    fs::write(place.path("plan"), format!("test {RUN}\n{}", operations.collect::<String>())).unwrap();
+    command("test -q --replay plan", strict);
+
+    let text = command("soak -w broadcast --node-count 1 --nemesis none --latency 0 --runs 1 --for 6s", soak);
+    if let Some((_, again)) = text.split_once("To repeat this run: ") {
+        let mut shell = Command::new("sh");
+        cell(again, said(&shell.args(["-c", again]).current_dir(&place.0).output().unwrap()), strict);
+    }
+
+    command(&format!("sweep --engine simulated {RUN} {ONE_RUN} --out simulated"), sweep);
+    let tune =
+        "--param k=1,2 --node-env K={k} --batch-timeout none --max-latency 9s --repetitions 2 --budget 6";
+    command(&format!("tune --engine simulated {RUN} {tune} --skip-preflight --out tuned"), sweep);
+    if !needs_runner {
+        let run = RUN.replace("--seed 1", "");
+        command(
+            &format!("sweep --engine maelstrom --maelstrom ./maelstrom {run} {ONE_RUN} --out real"),
+            sweep,
+        );
+    }
+}
+
+#[test]
+fn a_lost_value_fails_every_command() {
+    row("loses", "n0 acknowledged", Statuses([1, 1, 1, 1]), false);
+}
+
+#[test]
+fn a_crash_fails_every_command() {
+    row("crash", "Node n0 crashed with exit status 3", Statuses([255, 255, 1, 1]), false);
+}
+
+#[test]
+fn a_data_race_fails_all_but_the_commands_that_follow_maelstrom() {
+    row("race", "n0 reported a data race", Statuses([0, 1, 1, 1]), false);
+}
+
+#[test]
+fn a_deadlock_of_one_request_type_fails_soak_and_replays() {
+    row("deadlock", "n0 stopped answering broadcast", Statuses([0, 1, 1, 0]), false);
+}
+
+#[test]
+fn a_stray_line_is_named_by_every_command() {
+    row(
+        "stray",
+        "n0 printed a line to STDOUT which was not well-formed JSON: hello",
+        Statuses([0, 1, 1, 0]),
+        false,
+    );
+}
+
+#[test]
+fn a_node_that_refuses_every_read_fails_every_command() {
+    row("refuses", "no read operation succeeded", Statuses([1, 1, 1, 1]), false);
+}
+
+#[test]
+fn a_survived_panic_is_a_warning_everywhere() {
+    row("panic", "n0 reported an error on STDERR: panic: boom", Statuses([0, 0, 0, 0]), false);
+}
+
+#[test]
+fn a_second_init_ok_is_a_warning_everywhere() {
+    row("init-twice", "n0 answered init twice", Statuses([0, 0, 0, 0]), true);
+}
+
+#[test]
+fn a_slow_answer_or_a_lost_one_is_no_deadlock() {
+    let Some(place) = place() else { return };
+    for fault in ["none", "slow", "drops-one"] {
+        let (status, text) = run(&place, &format!("test -q --strict {RUN}"), fault);
+        assert!(
+            status == 0 && text.starts_with("Test passed") && !text.contains(", but "),
+            "{fault}: {text}"
+        );
+    }
+}
+
+#[test]
+fn a_storm_fails_soak_and_a_fast_ticker_is_none() {
+    let Some(place) = place() else { return };
+    let (status, text) =
+        run(&place, "soak -w broadcast --node-count 2 --nemesis none --latency 0 --runs 1 --for 1s", "storm");
+    assert!(
+        status == 1 && text.contains("Do they reply to replies") && text.contains(" --strict "),
+        "{text}"
+    );
+    assert!(place.path("store/latest/findings.json").exists());
+    let (status, text) = run(
+        &place,
+        "test -q -w broadcast --node-count 8 --rate 2 --time-limit 1 --recovery 1 --seed 1",
+        "ticker",
+    );
+    assert_eq!(status, 0, "{text}");
+}
+
+#[test]
+fn a_sweep_stops_once_its_first_runs_fail_alike_and_then_resumes() {
+    let Some(place) = place() else { return };
+    let sweep =
+        format!("sweep --engine simulated {RUN} --batch-timeout 1,2,3,4 --repetitions 2 --jobs 1 --out out");
+    for (fault, runs) in [("loses", 4), ("crash", 3)] {
+        let (status, text) = run(&place, &format!("{sweep} --force"), fault);
+        assert!(status == 1 && text.contains(&format!("the first {runs} runs all failed alike")), "{text}");
+        assert_eq!(place.records().len(), runs);
+    }
+    assert_eq!((run(&place, &sweep, "crash").0, place.records().len()), (1, 8));
+}
+
+#[test]
+fn a_crashed_run_deletes_only_its_own_folder() {
+    let Some(place) = place() else { return };
+    assert_eq!(run(&place, &format!("test -q {RUN} --max-operations 0"), "none").0, 2);
+    let other = place.path("store/latest").canonicalize().unwrap();
+    // While the crashing test runs, the link moves back to the other run.
+    let wrapper = format!(
+        "#!/bin/sh\nln -sfn {other:?} {:?}\nexec {:?} crash\n",
+        place.path("store/latest"),
+        place.path("node")
+    );
+    program(&place.path("wrapper"), &wrapper);
+    let words = format!("test -q {RUN} --keep none --bin ./wrapper");
+    assert_eq!(said(&place.bench(&words.split(' ').collect::<Vec<_>>()).output().unwrap()).0, 255);
+    let runs = fs::read_dir(place.path("store/broadcast")).unwrap().map(|entry| entry.unwrap().path());
+    assert_eq!(
+        runs.filter(|path| !path.is_symlink()).map(|path| path.canonicalize().unwrap()).collect::<Vec<_>>(),
+        [other]
+    );
+}
