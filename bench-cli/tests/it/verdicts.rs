@@ -145,7 +145,7 @@ fn a_slow_answer_or_a_lost_one_is_no_deadlock() {
 }
 
 #[test]
-fn a_storm_fails_soak_and_a_fast_ticker_is_none() {
+fn a_storm_fails_soak_with_its_files_and_its_command() {
     let Some(place) = place() else { return };
     let (status, text) =
         run(&place, "soak -w broadcast --node-count 2 --nemesis none --latency 0 --runs 1 --for 1s", "storm");
@@ -154,12 +154,6 @@ fn a_storm_fails_soak_and_a_fast_ticker_is_none() {
         "{text}"
     );
     assert!(place.path("store/latest/findings.json").exists());
-    let (status, text) = run(
-        &place,
-        "test -q -w broadcast --node-count 8 --rate 2 --time-limit 1 --recovery 1 --seed 1",
-        "ticker",
-    );
-    assert_eq!(status, 0, "{text}");
 }
 
 #[test]

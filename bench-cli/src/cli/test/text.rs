@@ -103,8 +103,8 @@ impl Observer for Printer {
                 repeat();
             }
             Verdict::Invalid => {
-                // Unless the results show it, say why the run is invalid.
-                if report.validity != Some(Validity::Invalid) {
+                // The explanation of an anomaly has already said why the run is invalid.
+                if report.witnesses.is_empty() || report.validity != Some(Validity::Invalid) {
                     outln!("\n{}", report.sentence());
                 }
                 repeat();

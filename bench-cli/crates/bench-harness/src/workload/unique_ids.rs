@@ -91,12 +91,13 @@ fn counterexample(history: &History, others: usize) -> Option<Counterexample> {
         () if asked <= answered => "same-id-concurrently",
         () => "same-id",
     };
-    let nodes = if node == other { format!("{node} twice") } else { format!("{node} and {other} both") };
+    let (who, again) =
+        if node == other { (node.to_string(), " again") } else { (format!("{node} and {other} both"), "") };
     let witness = |index| WitnessOp::new(history, index, "generate", format!("id {id}"));
     let witnesses = vec![witness(first), witness(second).remark("the same id")];
     let counterexample = Counterexample::new(
         name,
-        &[("node", &node), ("other", &other), ("nodes", &nodes), ("id", id)],
+        &[("node", &node), ("other", &other), ("who", &who), ("again", &again), ("id", id)],
         witnesses,
     );
     Some(Counterexample { others, subjects: vec![json::from_edn(id)], ..counterexample })

@@ -310,8 +310,9 @@ impl Outcome {
         }
         // The node's own errors come first, since a table may cut the reason short.
         let roots = findings.iter().filter(|finding| finding.cause.is_root()).map(Finding::headline);
-        let failure =
-            findings.failure(Policy::SWEEP).filter(|failure| !failure.cause.is_root()).map(Finding::headline);
+        let is_new =
+            |failure: &&Finding| !failure.cause.is_root() && !self.reason.contains(&failure.sentence);
+        let failure = findings.failure(Policy::SWEEP).filter(is_new).map(Finding::headline);
         let parts = roots.chain([self.reason]).chain(failure).filter(|part| !part.is_empty());
         let parts: Vec<String> = parts.map(|part| on_one_line(part.trim_end_matches('.'))).collect();
         Outcome { reason: parts.join("; "), ..self }

@@ -121,7 +121,16 @@ pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<
     let witness = |index: u32| {
         let event = history.event(index);
         let value = history::file::value(history, &history.event(event.invocation).value, SHOWN);
-        let value = if value == Value::Nil { String::new() } else { format!(" {}", json::from_edn(&value)) };
+        let arguments = match (event.function, value.items()) {
+            // Kafka's operations are lists of one micro-operation, which repeats the function.
+            (Function::Send | Function::Poll, Some([only])) => {
+                only.items().and_then(|all| all.get(1..)).unwrap_or_default()
+            }
+            _ if value == Value::Nil => &[],
+            _ => std::slice::from_ref(&value),
+        };
+        let value: String =
+            arguments.iter().map(|argument| format!(" {}", json::from_edn(argument))).collect();
         WitnessOp::new(history, index, format!("{}{value}", event.function), "ok")
     };
     let witnesses = shown.into_iter().take(SHOWN).flat_map(|one| {

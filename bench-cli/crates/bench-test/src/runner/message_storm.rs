@@ -46,3 +46,14 @@ pub(crate) fn ensure_no_storm<'a>(
     );
     Err(RunError::Limit { what })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fast_ticker_is_no_storm_and_the_same_messages_in_a_moment_are() {
+        let is_storm = |elapsed| ensure_no_storm(5, 83_200, 200, elapsed, || "n0").is_err();
+        assert!(!is_storm(Duration::from_secs(20)) && is_storm(Duration::from_millis(20)));
+    }
+}

@@ -9,7 +9,7 @@ use super::anomalies::{Analysis, Anomaly, AnomalyKind, InventedMessage};
 use super::operations::{LogAction, LogOperation, LogOperations};
 use crate::checker::Exceptions;
 use crate::checker::counterexample::CAUSES_FIRST;
-use crate::history::Process;
+
 use crate::workload::prelude::*;
 
 /// Returns one counterexample per anomaly type, omitting anomalies that follow from those already reported.
@@ -21,8 +21,7 @@ pub(super) fn counterexamples(
     // The `(key, message)` pairs reported so far. Further anomalies that involve the same messages are
     // treated as consequences and skipped.
     let mut reported: BTreeSet<(usize, i64)> = BTreeSet::new();
-    let has_last_polls = polling_from_start(history).any(|(_, is_replaced)| !is_replaced)
-        || polling_from_start(history).next().is_none();
+    let has_last_polls = !have_all_lost_their_keys(history);
     let about = |kind: &str| {
         let explainer = |key| Explainer::new(history, operations, key);
         // Whether the anomaly is only that no poll returned a message.
@@ -61,17 +60,17 @@ pub(super) fn counterexamples(
     merged(CAUSES_FIRST.lines().filter_map(about))
 }
 
-/// Iterates over the clients that poll all logs from their start at the end of a run. Each comes with whether
-/// Maelstrom replaced it after an error or a timeout.
-fn polling_from_start(history: &History) -> impl Iterator<Item = (Process, bool)> {
+/// Returns whether each client that was assigned all keys at the end of the run was then replaced, after an error or a
+/// timeout.
+fn have_all_lost_their_keys(history: &History) -> bool {
     let events = history.events();
-    let assignments =
-        events.iter().enumerate().filter(|(_, event)| event.is_final && event.kind == OpType::Ok);
-    assignments.filter(|(_, event)| event.function == Function::Assign).map(|(index, assign)| {
-        let is_replaced =
-            events[index..].iter().any(|later| later.process == assign.process && later.kind == OpType::Info);
-        (assign.process, is_replaced)
-    })
+    let is_last_assignment =
+        |op: &Op| op.is_final && op.kind == OpType::Ok && op.function == Function::Assign;
+    let mut assignments = events.iter().enumerate().filter(|(_, op)| is_last_assignment(op)).peekable();
+    assignments.peek().is_some()
+        && assignments.all(|(index, assign)| {
+            events[index..].iter().any(|later| later.process == assign.process && later.kind == OpType::Info)
+        })
 }
 
 /// Explains a polled message that no client sent. `written` is the message as the node returned it.
@@ -222,8 +221,15 @@ impl Explainer<'_> {
             [("node", &node), ("other", &other), ("value", &value), ("offset", &offset)];
         let poll = self.witness(reader, next).remark(format!("later messages, but not {value}"));
         let is_first = self.seen.iter().filter_map(|seen| seen.offset).min() == Some(offset);
-        let was_asked_for = polling_from_start(self.history)
-            .any(|(client, _)| later().any(|seen| self.history.event(seen.index).process == client));
+        // After an assignment, polls begin at the committed offset, except at the end of the run.
+        let begins_at_start = |poll: &Occurrence| {
+            let client = self.history.event(poll.index).process;
+            let mut earlier = self.history.events()[..poll.index as usize].iter();
+            earlier
+                .rfind(|op| op.process == client && op.function == Function::Assign)
+                .is_none_or(|assign| assign.is_final)
+        };
+        let was_asked_for = later().any(begins_at_start);
         let name = if is_first && was_asked_for { "lost-first-message" } else { "lost-message" };
         Some(self.counterexample(name, &details, vec![self.witness(writer, value), poll], &[value]))
     }

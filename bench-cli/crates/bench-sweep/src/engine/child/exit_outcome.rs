@@ -161,11 +161,14 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
     }
 }
 
-/// Adds to a failed outcome which values are missing, or else how the nodes answered what never succeeded.
+/// Adds to a failed outcome which values are missing, why the checker cannot decide, or else how the nodes answered what never succeeded.
 fn with_details(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
     let Some(history) = files.history().filter(|_| outcome.status() != Status::Ok) else { return outcome };
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
-    let detail = missing.unwrap_or_else(|| unanswered(history).join("; "));
+    let is_undecided = outcome.status() == Status::Unknown;
+    let note =
+        || is_undecided.then(|| verdict::check(history, settings).workload.notes.into_iter().next())?;
+    let detail = missing.or_else(note).unwrap_or_else(|| unanswered(history).join("; "));
     if detail.is_empty() { outcome } else { outcome.with_detail(&detail) }
 }
 
