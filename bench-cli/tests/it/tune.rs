@@ -11,13 +11,9 @@ use node::StrategyKind;
 use crate::common::{self, bench, bench_cli, stdout};
 
 fn tune(directory: &Path, args: &[&str]) -> Output {
-    tune_with_plots(directory, &[args, &["--no-plots"]].concat())
-}
-
-fn tune_with_plots(directory: &Path, args: &[&str]) -> Output {
     bench_cli()
         .current_dir(directory)
-        .args(["tune", "--engine", "simulated", "--strategy", "hub", "--out", "out"])
+        .args(["tune", "--no-plots", "--engine", "simulated", "--strategy", "hub", "--out", "out"])
         .args(["--node-count", "5", "--rate", "50", "--time-limit", "5s", "--latency", "20ms"])
         .args(args)
         .output()
@@ -66,7 +62,7 @@ fn the_latency_limit_sets_the_range_of_batch_timeouts() {
 #[test]
 fn the_search_ends_when_no_run_could_improve_the_result() {
     let place = tempfile::tempdir().unwrap();
-    let output = bench(
+    let output = common::bench_with_plots(
         place.path(),
         "tune --engine simulated --limit 3d --strategy hub,direct --time-limit 5s --seed 1 --out out",
     );
@@ -121,8 +117,7 @@ fn a_budget_ends_the_search_and_a_larger_one_resumes_it() {
 fn an_earlier_search_is_replaced_only_by_force() {
     let place = tempfile::tempdir().unwrap();
     let within = |limit: &str, args: &[&str]| {
-        let output =
-            tune_with_plots(place.path(), &[&["--max-latency", limit, "--repetitions", "4"], args].concat());
+        let output = tune(place.path(), &[&["--max-latency", limit, "--repetitions", "4"], args].concat());
         assert!(output.status.success(), "{}{}", stdout(&output), common::stderr(&output));
         let out = place.path().join("out");
         (common::timeless(&out), common::timeless(&out.join("check-1")))

@@ -45,7 +45,7 @@ fn without_the_second() -> TempDir {
 fn shards_merge_to_the_rows_of_the_whole_sweep() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path();
-    done(folder, &format!("{SWEEP} --seed 7 --out whole"));
+    assert!(bench_with_plots(folder, &format!("{SWEEP} --seed 7 --out whole")).status.success());
     for shard in ["1/4", "2/4", "3/4", "4/4"] {
         let mut sweep = bench_cli();
         sweep.args(SWEEP.split_whitespace()).args(["--seed", "7", "--out", "out", "--shard", "auto/4"]);

@@ -314,8 +314,8 @@ impl Outcome {
             |failure: &&Finding| !failure.cause.is_root() && !self.reason.contains(&failure.sentence);
         let failure = findings.failure(Policy::SWEEP).filter(is_new).map(Finding::headline);
         let parts = roots.chain([self.reason]).chain(failure).filter(|part| !part.is_empty());
-        let parts: Vec<String> = parts.map(|part| on_one_line(part.trim_end_matches('.'))).collect();
-        Outcome { reason: parts.join("; "), ..self }
+        let parts: Vec<String> = parts.map(|part| on_one_line(&part)).collect();
+        Outcome { reason: parts.join("; ").replace(".; ", "; "), ..self }
     }
 
     pub(crate) fn cause(&self) -> Option<&Cause> {

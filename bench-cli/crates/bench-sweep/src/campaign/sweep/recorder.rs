@@ -78,8 +78,9 @@ impl<O: Observer> Events for Recorder<'_, O> {
         }
         // This comes before the row: a run that has its row is not repeated, and its latencies would be lost.
         if let Some(file) = &mut self.latencies {
-            file.append(std::slice::from_ref(&record))
-                .with_context(|| format!("cannot write {LATENCIES_FILE}"))?;
+            file.append(std::slice::from_ref(&record)).with_context(|| {
+                format!("cannot write to {}", self.options.directory.join(LATENCIES_FILE).display())
+            })?;
         }
         if self.tried[index] == 0 {
             self.csv.append(&record)?;
