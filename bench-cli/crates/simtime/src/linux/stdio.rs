@@ -29,6 +29,8 @@ pub struct Stdio {
     is_stdin_used: bool,
     /// What the program has written to the system call buffer instead of stdout and stderr, since the last drain.
     captured: [Vec<u8>; 2],
+    /// What [`Stdio::spill`] has taken from the pipes since the last drain.
+    spilled: [Vec<u8>; 2],
     output: Vec<Output>,
     /// The index in `output` at which the current turn begins.
     turn: usize,
@@ -53,6 +55,7 @@ impl Stdio {
             readers: [stdout, stderr],
             is_stdin_used: false,
             captured: Default::default(),
+            spilled: Default::default(),
             output: Vec::new(),
             turn: 0,
             buffer: Vec::with_capacity(PIPE_CAPACITY),
@@ -97,7 +100,7 @@ impl Stdio {
     }
 
     pub fn has_captured_stdout(&self) -> bool {
-        !self.captured[Stream::Stdout as usize].is_empty()
+        [&self.captured, &self.spilled].iter().any(|streams| !streams[Stream::Stdout as usize].is_empty())
     }
 
     /// Dates the captured output, and keeps all output so far before any later one.
@@ -142,13 +145,38 @@ impl Stdio {
         })
     }
 
-    /// Empties the selected pipes of [`Stdio::readers`]. Returns the number of bytes read.
+    /// Empties both pipes for a writer that is blocked in the real kernel. Returns whether they held anything.
+    ///
+    /// The writer continues meanwhile, so the number of bytes depends on real time. They get their simulated time
+    /// from the next drain, as if the pipes had been large enough.
+    ///
+    /// # Errors
+    /// As for [`Stdio::drain`].
+    pub fn spill(&mut self) -> Result<bool, Error> {
+        let mut total = 0;
+        for (pipe, spilled) in self.readers.iter().zip(&mut self.spilled) {
+            while spilled.len() <= MAX_OUTPUT {
+                spilled.reserve(PIPE_CAPACITY);
+                let Ok(count @ 1..) = read(pipe, spare_capacity(spilled)) else { break };
+                total += count;
+            }
+        }
+        ensure_within_limit(self.spilled.iter().map(Vec::len).sum())?;
+        Ok(total > 0)
+    }
+
+    /// Empties the selected pipes of [`Stdio::readers`]. Returns the number of bytes read, with those spilled.
     ///
     /// # Errors
     /// Fails if the program has written more than `MAX_OUTPUT` bytes that have not been taken.
     pub fn drain(&mut self, selected: [bool; 2], now: u64) -> Result<usize, Error> {
         self.drain_captured(now);
         let (mut total, mut buffer) = (0, std::mem::take(&mut self.buffer));
+        for stream in [Stream::Stdout, Stream::Stderr] {
+            let spilled = std::mem::take(&mut self.spilled[stream as usize]);
+            total += spilled.len();
+            self.add_output(now, stream, &spilled);
+        }
         for stream in [Stream::Stdout, Stream::Stderr].into_iter().filter(|stream| selected[*stream as usize])
         {
             // One read takes a full pipe, unless the program has enlarged it.
@@ -162,10 +190,7 @@ impl Stdio {
             }
         }
         self.buffer = buffer;
-        if self.output[self.turn..].iter().map(|output| output.bytes.len()).sum::<usize>() > MAX_OUTPUT {
-            let limit = MAX_OUTPUT >> 20;
-            return Err(Error::NotSimulated(format!("it writes more than {limit} MiB without waiting")));
-        }
+        ensure_within_limit(self.output[self.turn..].iter().map(|output| output.bytes.len()).sum())?;
         Ok(total)
     }
 
@@ -173,4 +198,12 @@ impl Stdio {
         self.output[std::mem::take(&mut self.turn)..].sort_by_key(|output| (output.at, output.stream));
         std::mem::take(&mut self.output)
     }
+}
+
+fn ensure_within_limit(bytes: usize) -> Result<(), Error> {
+    if bytes > MAX_OUTPUT {
+        let limit = MAX_OUTPUT >> 20;
+        return Err(Error::NotSimulated(format!("it writes more than {limit} MiB without waiting")));
+    }
+    Ok(())
 }

@@ -222,7 +222,7 @@ impl Kernel {
     }
 
     /// Reads the program's stdout if `selected[0]`, and its stderr if `selected[1]`. Returns the bytes read.
-    pub(super) fn drain(&mut self, selected: [bool; 2]) -> Result<usize, String> {
+    fn drain(&mut self, selected: [bool; 2]) -> Result<usize, String> {
         if selected[0] || self.stdio.has_captured_stdout() {
             self.on_progress();
             self.refusal.iter_mut().for_each(|refusal| refusal.is_answering = true);

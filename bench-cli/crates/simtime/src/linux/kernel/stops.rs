@@ -125,6 +125,7 @@ impl Kernel {
     fn wait_for_stop(&mut self, pid: Pid, tid: Pid) -> Result<Option<Stop>, TraceError> {
         let (mut computing_since, mut asleep_since) = (None::<Duration>, None::<Instant>);
         let mut hurries = if runtimes::is_about_to_block(self, pid) { MAX_HURRIES } else { 0 };
+        let mut has_spilled = false;
         let first_look = Instant::now() + if hurries > 0 { Duration::ZERO } else { USUAL_SLICE };
         loop {
             if hurries > 0 {
@@ -132,6 +133,10 @@ impl Kernel {
                 self.watchdog.hurry();
             }
             if let Some(stop) = self.wait_and_trace(tid) {
+                if has_spilled {
+                    // Take the rest too, so that the room in the pipes does not depend on real time.
+                    self.spill()?;
+                }
                 return Ok(Some(stop));
             }
             self.busy.count_tick();
@@ -157,11 +162,9 @@ impl Kernel {
                         )));
                     }
                 }
-                // Pipes are only drained while the thread sleeps. Otherwise, the result of a non-blocking write
+                // Pipes are only emptied while the thread sleeps. Otherwise, the result of a non-blocking write
                 // would depend on real time.
-                Activity::Sleeping(..) if self.drain([true; 2]).map_err(TraceError::Unsupported)? > 0 => {
-                    asleep_since = None;
-                }
+                Activity::Sleeping(..) if self.spill()? => (asleep_since, has_spilled) = (None, true),
                 Activity::Sleeping(number, fd) => {
                     if table::can_take_over(number) && procfs::regular_file(tid, fd as i32).is_none() {
                         if self.thread(tid).interrupted_call.replace((number, fd)).is_none() {
@@ -173,6 +176,10 @@ impl Kernel {
                 }
             }
         }
+    }
+
+    fn spill(&mut self) -> Result<bool, TraceError> {
+        self.stdio.spill().map_err(|error| TraceError::Unsupported(error.to_string()))
     }
 
     /// Emulates the rest of a read or write that blocked in the real kernel, after the tracer has interrupted
