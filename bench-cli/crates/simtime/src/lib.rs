@@ -34,6 +34,7 @@
 //! | `sites`, `breakpoints` | The places at which a thread can be stalled, and the breakpoints for stalls and coverage. |
 //! | `runtimes` | Shortcuts for language runtimes. |
 //! | `shortcut` | `SIMTIME_DISABLE`, which switches shortcuts off. |
+//! | `paths` | The paths that programs have written, or found from before the simulation. |
 //! | `trace_folder`, `kernel::trace` | `SIMTIME_TRACE`, which writes each program's system calls to a file. |
 //! | `syscall_buffer` | Shared memory from which a Go program gets several inputs without a system call. |
 //! | `obstacle`, `slowdown` | What this system allows, and how slow it is. |
@@ -52,6 +53,8 @@ mod coverage;
 mod inheritance;
 #[cfg_attr(not(simulated), allow(dead_code))]
 mod machine;
+#[cfg_attr(not(simulated), allow(dead_code))]
+mod paths;
 #[cfg(simulated)]
 #[path = "linux/mod.rs"]
 mod platform;
@@ -68,6 +71,8 @@ pub use coverage::Coverage;
 #[doc(hidden)]
 pub use inheritance::inherit_only_stdio;
 pub use machine::{Machine, Schedule};
+#[doc(hidden)]
+pub use paths::PathUse;
 pub use platform::{Program, check, has_fixed_addresses};
 #[doc(hidden)]
 pub use shortcut::Shortcut;

@@ -1,11 +1,13 @@
 //! State that the programs of one simulation share.
 
 use std::collections::{HashMap, HashSet};
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::{self, Write as _};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+use crate::paths::{Intent, PathTable, PathUse};
 use crate::shortcut::{self, Shortcut};
 use crate::trace_folder::TraceFolder;
 
@@ -30,6 +32,8 @@ struct Shared {
     is_interrupted: Option<Box<dyn Fn() -> bool + Send + Sync>>,
     is_cancelled: AtomicBool,
     needs_lockstep: AtomicBool,
+    has_go_program: AtomicBool,
+    is_go_stdin_noticed: AtomicBool,
     /// The bits of the shortcuts that [`Machine::disable`] has switched off.
     disabled: AtomicU8,
     traces: TraceFolder,
@@ -41,6 +45,7 @@ struct Shared {
 #[derive(Default)]
 struct Tables {
     files: HashMap<FileId, FileState>,
+    paths: PathTable,
     /// Maps the virtual ID of each live process to the index of its program.
     owners: HashMap<i32, usize>,
     programs: HashSet<usize>,
@@ -119,6 +124,26 @@ impl Machine {
         (self.0.disabled.load(Ordering::Relaxed) | by_variable) & shortcut.bit() == 0
     }
 
+    /// Returns whether a program has run with a shortcut that changes what its runtime does.
+    #[doc(hidden)]
+    pub fn has_changed_runtime(&self) -> bool {
+        let shortcuts = [Shortcut::GoStdin, Shortcut::GoSysmon, Shortcut::GoStack];
+        self.0.has_go_program.load(Ordering::Relaxed) && shortcuts.into_iter().any(|one| self.allows(one))
+    }
+
+    /// Returns whether a program has used its standard input in a way that [`Shortcut::GoStdin`] changes. The
+    /// simulation goes on, but is only exact if it is repeated without that shortcut.
+    #[doc(hidden)]
+    pub fn is_go_stdin_noticed(&self) -> bool {
+        self.0.is_go_stdin_noticed.load(Ordering::Relaxed)
+    }
+
+    /// Returns the absolute paths that programs have written or found, in sorted order.
+    #[doc(hidden)]
+    pub fn used_paths(&self) -> Vec<(PathBuf, PathUse)> {
+        self.tables().paths.0.iter().map(|(path, used)| (path.clone(), used.clone())).collect()
+    }
+
     /// Adds a comment line to a program's trace, if `SIMTIME_TRACE` is set.
     #[doc(hidden)]
     pub fn annotate_trace(&self, program: usize, comment: impl std::fmt::Display) {
@@ -143,6 +168,18 @@ impl Machine {
     pub(crate) fn add_program(&self, program: usize, real_time: i128) {
         self.0.boot_time.get_or_init(|| real_time);
         self.tables().programs.insert(program);
+    }
+
+    pub(crate) fn add_go_program(&self) {
+        self.0.has_go_program.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn notice_go_stdin(&self) {
+        self.0.is_go_stdin_noticed.fetch_or(self.allows(Shortcut::GoStdin), Ordering::Relaxed);
+    }
+
+    pub(crate) fn use_path(&self, path: PathBuf, old: Option<&Metadata>, program: usize, intent: Intent) {
+        self.tables().paths.record(path, old, program, intent);
     }
 
     pub(crate) fn program_count(&self) -> usize {

@@ -10,8 +10,8 @@
 //! - Goroutines start with a stack of [`STACK_SIZE`]. Maelstrom's library starts one for each message, and growing
 //!   their stacks would take a sixth of the node's time.
 //! - Standard input is made non-blocking if the program reads it through `os.Stdin`. The runtime then waits for
-//!   it with epoll, holds no processor, and its reads need not be traced. A program can notice this one: it
-//!   gets `EAGAIN` from a second `os.File` for descriptor 0.
+//!   it with epoll, holds no processor, and its reads need not be traced. A program can notice this one, for
+//!   example through a second `os.File` for descriptor 0; see [`on_status_flags`].
 //! - On x86-64, such a program also reads, writes and waits without system calls; see [`go_hooks`].
 //!
 //! Apart from `GOMAXPROCS`, these rely on the internals of Go's runtime. An unknown version of Go gets none of them.
@@ -105,6 +105,8 @@ pub struct GoRuntime {
     /// The epoll descriptor of the runtime's network poller.
     netpoll_fd: Option<u64>,
     stdin: Stdin,
+    /// Whether the `os` package has finished creating `os.Stdin`.
+    has_os_stdin: bool,
     hooks: GoHooks,
 }
 
@@ -125,12 +127,14 @@ impl GoRuntime {
         if let Some(address) = functions.starting_stack_size.filter(|_| machine.allows(Shortcut::GoStack)) {
             let _ = Memory(pid).write(Ptr::new(address.wrapping_add(bias)), &STACK_SIZE);
         }
+        machine.add_go_program();
         Some(GoRuntime {
             functions,
             bias,
             sysmon: None,
             netpoll_fd: None,
             stdin: if machine.allows(Shortcut::GoStdin) { Stdin::Untouched } else { Stdin::Decided },
+            has_os_stdin: false,
             hooks: GoHooks::default(),
         })
     }
@@ -187,6 +191,16 @@ pub fn on_epoll_wait(call: &mut Call) {
 pub fn on_descriptor_change(call: &mut Call, fd: u32) {
     if let Some(go) = call.process().go.as_mut().filter(|_| fd <= 2) {
         go.hooks.registration = None;
+    }
+}
+
+/// Notes that a call reads or sets the status flags of `fd`. The `os` package does so for descriptor 0, and then
+/// for 1. Any later call for descriptor 0 is the program's own, as in `os.NewFile` or `syscall.SetNonblock`.
+pub fn on_status_flags(call: &mut Call, fd: i32) {
+    let Some(go) = &mut call.process().go else { return };
+    go.has_os_stdin |= fd == 1;
+    if fd == 0 && go.has_os_stdin {
+        call.kernel.options.machine.notice_go_stdin();
     }
 }
 

@@ -1,9 +1,10 @@
 //! Files: their timestamps, their locks, and which programs share them.
 
 use std::ffi::OsStr;
+use std::fs::Metadata;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::libc;
@@ -13,6 +14,7 @@ use syscalls::Sysno;
 use super::types::{Flock, Stat, Statx, Timespec};
 use super::{Action, Call, Restart, SyscallError, SyscallResult, fifo, unsupported};
 use crate::machine::{Access, FileId};
+use crate::paths::Intent;
 use crate::platform::clock::{NEVER, REALTIME_OFFSET, SECOND};
 use crate::platform::kernel::thread::Wait;
 use crate::platform::memory::Ptr;
@@ -104,6 +106,27 @@ fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
     if path.is_empty() { directory } else { directory.join(OsStr::from_bytes(path)) }
 }
 
+/// Returns whether a file has changed since the simulation began.
+fn is_new(call: &Call, file: &Metadata) -> bool {
+    let changed = i128::from(file.ctime()) * i128::from(SECOND) + i128::from(file.ctime_nsec());
+    call.kernel.options.machine.is_since_boot(changed, real_time())
+}
+
+/// Records a call for [`Machine::used_paths`](crate::Machine::used_paths). `existing` is the file at `path`.
+fn record_path(call: &Call, dirfd: i32, path: &[u8], existing: Option<&Metadata>, intent: Intent) {
+    let old = existing.filter(|file| !is_new(call, file));
+    if path.is_empty() || old.is_none() && !intent.writes {
+        return;
+    }
+    let path = Path::new(OsStr::from_bytes(path));
+    let directory =
+        if path.is_absolute() { Ok(PathBuf::new()) } else { resolve(call, dirfd, &[]).read_link() };
+    if let Ok(directory) = directory {
+        let options = &call.kernel.options;
+        options.machine.use_path(directory.join(path), old, options.index, intent);
+    }
+}
+
 #[cfg(target_arch = "x86_64")]
 pub fn open(call: &mut Call, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
     open_file(call, libc::AT_FDCWD, (0, pathname), flags)
@@ -139,8 +162,17 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
     {
         return fifo::open(call, (fifo.dev(), fifo.ino()), index + 1, flags);
     }
+    if !is_virtual && existing.as_ref().is_none_or(Metadata::is_file) {
+        let is_exclusive = flags & libc::O_EXCL != 0;
+        let intent = Intent {
+            looks: is_exclusive || flags & libc::O_ACCMODE != libc::O_WRONLY,
+            writes: is_exclusive || flags & libc::O_ACCMODE != libc::O_RDONLY,
+            truncates: !is_exclusive && flags & libc::O_TRUNC != 0,
+        };
+        record_path(call, dirfd, &path, existing.as_ref(), intent);
+    }
     if !is_virtual && flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) == libc::O_RDONLY {
-        if let Some(file) = existing.filter(std::fs::Metadata::is_file) {
+        if let Some(file) = existing.filter(Metadata::is_file) {
             ensure_exclusive(call, (file.dev(), file.ino()), Access::Read)?;
         }
         return Ok(Action::Native);
@@ -166,8 +198,8 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
     Ok(Action::Return(fd))
 }
 
-/// Executes a call that sets the timestamps of a file to the current time.
-fn touch(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
+/// Executes a call that sets the timestamps of a file, and records the simulated time as its modification time.
+pub fn utimensat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     let result = call.execute()?;
     let path = if pathname.is_null() { Vec::new() } else { call.memory().read_path(pathname)? };
     if let Ok(metadata) = std::fs::metadata(resolve(call, dirfd, &path)) {
@@ -178,12 +210,22 @@ fn touch(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
 
 #[cfg(target_arch = "x86_64")]
 pub fn mkdir(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
-    touch(call, libc::AT_FDCWD, pathname)
+    mkdirat(call, libc::AT_FDCWD, pathname)
 }
 
-/// Handles `mkdirat` and `utimensat`, and records the simulated time as the file's modification time.
+#[cfg(target_arch = "x86_64")]
+pub fn utimes(call: &mut Call, filename: Ptr<u8>) -> SyscallResult {
+    utimensat(call, libc::AT_FDCWD, filename)
+}
+
 pub fn mkdirat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
-    touch(call, dirfd, pathname)
+    let path = call.memory().read_path(pathname).unwrap_or_default();
+    let resolved = resolve(call, dirfd, &path);
+    // `mkdir -p` tries to create every ancestor. An empty directory, however, may be a lock.
+    let has_entries = resolved.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    let intent = Intent { looks: true, writes: !has_entries, truncates: false };
+    record_path(call, dirfd, &path, resolved.metadata().ok().as_ref(), intent);
+    utimensat(call, dirfd, pathname)
 }
 
 /// Rewrites a file's `stat` timestamps so that the program does not see the real clock: each of `times` that
@@ -218,11 +260,14 @@ fn correct_stat(call: &mut Call, statbuf: Ptr<Stat>) -> SyscallResult {
 /// and `stat` can run natively. Interpreters call `stat` on hundreds of such files as they start.
 fn is_unchanged(call: &Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
     let path = call.memory().read_path(pathname).unwrap_or_default();
-    let is_new = |file: std::fs::Metadata| {
-        let changed = i128::from(file.ctime()) * i128::from(SECOND) + i128::from(file.ctime_nsec());
-        call.kernel.options.machine.is_since_boot(changed, real_time())
-    };
-    !is_virtual(&path) && !std::fs::metadata(resolve(call, dirfd, &path)).is_ok_and(is_new)
+    if is_virtual(&path) {
+        return false;
+    }
+    let Ok(file) = std::fs::metadata(resolve(call, dirfd, &path)) else { return true };
+    if file.is_file() {
+        record_path(call, dirfd, &path, Some(&file), Intent { looks: true, ..Intent::default() });
+    }
+    !is_new(call, &file)
 }
 
 /// Handles `stat` and `lstat`, replacing recent real timestamps with simulated ones.
@@ -326,6 +371,9 @@ pub fn flock(call: &mut Call, fd: i32, op: i32) -> SyscallResult {
 }
 
 pub fn fcntl(call: &mut Call, fd: i32, op: i32, arg: u64) -> SyscallResult {
+    if matches!(op, libc::F_GETFL | libc::F_SETFL) {
+        runtimes::on_status_flags(call, fd);
+    }
     match op {
         libc::F_SETLK | libc::F_SETLKW => lock(call, fd, libc::F_SETLK, op == libc::F_SETLKW),
         libc::F_OFD_SETLK | libc::F_OFD_SETLKW => lock(call, fd, libc::F_OFD_SETLK, op == libc::F_OFD_SETLKW),

@@ -179,7 +179,8 @@ impl Table {
         self.emulate(&[newfstatat], file::fstatat);
         self.emulate(&[statx], file::statx);
         self.emulate(&[faccessat, faccessat2, readlinkat], file::with_path::<1>);
-        self.emulate(&[mkdirat, utimensat], file::mkdirat);
+        self.emulate(&[mkdirat], file::mkdirat);
+        self.emulate(&[utimensat], file::utimensat);
         self.emulate(&[pwrite64, pwritev, ftruncate], file::modify);
         self.emulate(&[copy_file_range], file::copy_file_range);
         self.emulate_unless(&[renameat, renameat2, truncate, unlinkat], file::count_output, unless_counted);
@@ -234,7 +235,8 @@ impl Table {
         self.emulate(&[creat], file::creat);
         self.emulate(&[stat, lstat], file::stat);
         self.emulate(&[access, readlink], file::with_path::<0>);
-        self.emulate(&[mkdir, utime, utimes], file::mkdir);
+        self.emulate(&[mkdir], file::mkdir);
+        self.emulate(&[utime, utimes], file::utimes);
         self.emulate_unless(&[rename, unlink], file::count_output, unless_counted);
         self.emulate(&[dup2], io::dup3);
         self.pass(&[

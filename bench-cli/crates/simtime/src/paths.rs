@@ -1,0 +1,43 @@
+//! The paths that programs use, from which a caller can tell that one simulation met the files of another.
+
+use std::collections::BTreeMap;
+use std::fs::Metadata;
+use std::path::PathBuf;
+
+/// How the programs of a machine have used a path.
+#[derive(Clone, Debug)]
+pub struct PathUse {
+    /// The file that was there before the simulation, if there was one and it has not been truncated unseen.
+    pub before: Option<Metadata>,
+    /// The lowest index among the programs that have read that file, or seen that it exists.
+    pub finder: Option<usize>,
+    /// Whether a program has tried to create or write the file.
+    pub is_written: bool,
+}
+
+/// What a system call does with a path.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Intent {
+    /// The result depends on whether the file exists, or on its content.
+    pub(crate) looks: bool,
+    pub(crate) writes: bool,
+    pub(crate) truncates: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct PathTable(pub(crate) BTreeMap<PathBuf, PathUse>);
+
+impl PathTable {
+    /// Records a call. `old` is the file at `path`, if it has not changed since the simulation began.
+    pub(crate) fn record(&mut self, path: PathBuf, old: Option<&Metadata>, program: usize, intent: Intent) {
+        let unused = || PathUse { before: old.cloned(), finder: None, is_written: false };
+        let used = self.0.entry(path).or_insert_with(unused);
+        used.is_written |= intent.writes;
+        if intent.truncates && used.finder.is_none() {
+            used.before = None;
+        }
+        if intent.looks && used.before.is_some() {
+            used.finder = Some(used.finder.map_or(program, |first| first.min(program)));
+        }
+    }
+}
