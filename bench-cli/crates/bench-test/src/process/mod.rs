@@ -33,6 +33,7 @@ use self::real::RealProcess;
 use self::traced::{SimulatedProcess, Start, Workers};
 use crate::error::RunError;
 use crate::output_tail::{KEPT_BYTES, LastLines, OutputTail};
+use crate::program::directory::WorkingDirectory;
 use crate::program::{self, Unrunnable};
 use crate::wire::protocol_error::ProtocolError;
 
@@ -115,6 +116,7 @@ impl NodeProcess {
         name: &str,
         node: &NodeCommand,
         bin: &Path,
+        directory: &WorkingDirectory,
         log_path: PathBuf,
         mut host: Host<'_>,
     ) -> Result<NodeProcess, RunError> {
@@ -127,8 +129,9 @@ impl NodeProcess {
         let log = NodeLog::open(log_path, if let Host::Real = host { 0 } else { LOG_BUFFER_BYTES })?;
         let mut execute = |mut command: Command| {
             command.envs(program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
+            command.envs(directory.is_new().then(|| ("TMPDIR", directory.path())));
             command.args(&node.args).envs(node.env.iter().map(|(name, value)| (name, value)));
-            command.current_dir(program::working_directory()).process_group(0);
+            command.current_dir(directory.path()).process_group(0);
             match &mut host {
                 Host::Real => {
                     command.envs(mark.clone());

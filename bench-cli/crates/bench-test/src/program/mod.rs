@@ -1,5 +1,6 @@
 //! Starting a node's program as Maelstrom starts it, and explaining why it does not start.
 
+pub(crate) mod directory;
 pub mod executable;
 
 use std::ffi::OsString;
@@ -40,7 +41,7 @@ const COMPILED: [(&str, &str, &str); 9] = [
     ),
 ];
 
-/// Returns the nodes' working directory: the temporary directory, as under Maelstrom.
+/// Returns the temporary directory, in which Maelstrom runs nodes. Here they get a new folder in it for each run.
 pub fn working_directory() -> PathBuf {
     std::env::temp_dir()
 }

@@ -10,12 +10,14 @@
 //!            ├──► wire ──► bench_harness::run  turns their lines into messages
 //!            ├──► store::{log, journal}        records events and messages
 //!            └──► signals, flood, message_storm, lateness
+//!  run ──► attempt                             gives the nodes a machine and a folder, and starts again
 //!  run ──► judged ──► judge, explain           checks the history, and explains failures
 //!  run ──► store                               writes history, results and findings
 //! ```
 //!
 //! [`probe`] uses the same loop for short trial runs, such as checking that a node answers `init`.
 
+mod attempt;
 mod clock;
 mod control;
 mod driver;
@@ -40,6 +42,7 @@ use bench_harness::settings::Fault;
 use bench_harness::{history, results};
 use simtime::Machine;
 
+use self::attempt::Testbed;
 use self::control::Recording;
 pub use self::control::{Injections, PLAN_FILE, RunControl};
 use self::judged::Judged;
@@ -52,7 +55,7 @@ use crate::judge::{Cause, Finding, Findings, Policy};
 
 use crate::options::engine::ClockKind;
 
-use crate::process::{orphans, traced};
+use crate::process::orphans;
 use crate::signals::CaughtSignals;
 use crate::store::METRICS_FILE;
 use crate::store::Store;
@@ -144,14 +147,15 @@ pub fn execute(
     let (mut spec, mut fallback, mut output) = (spec.clone(), None, RunOutput::default());
     let needs_tracer = spec.output_kill.is_some() || control.plan.is_some();
     let attempt = if needs_tracer || control.keeps_clock { Attempt::Only } else { Attempt::First };
-    let mut result = traced::on_machine(|machine| {
-        run_once(&spec, control, attempt, machine, &mut || on_clock(None), &mut output)
+    let mut result = attempt::until_exact(&spec, |testbed| {
+        run_once(&spec, control, attempt, testbed, &mut || on_clock(None), &mut output)
     });
     if let (Err(RunError::NotSimulated(reason)), Attempt::First) = (&result, attempt) {
         on_clock(Some(reason));
         (spec.clock, fallback) = (ClockKind::Real, Some(reason.clone()));
-        result =
-            run_once(&spec, control, Attempt::Fallback(reason), &Machine::default(), &mut || (), &mut output);
+        result = attempt::until_exact(&spec, |testbed| {
+            run_once(&spec, control, Attempt::Fallback(reason), testbed, &mut || (), &mut output)
+        });
     }
     let RunOutput { directory, measurements, injections, warning, mut findings, partial_history } = output;
     // An error may have come after the run was judged, for example from a full disk.
@@ -235,14 +239,14 @@ fn run_once(
     spec: &TestConfig,
     control: &RunControl,
     attempt: Attempt<'_>,
-    machine: &Machine,
+    testbed: &Testbed,
     on_simulated: &mut dyn FnMut(),
     output: &mut RunOutput,
 ) -> Result<TestResult, RunError> {
     system::raise_file_limit();
     let store = Store::create(&spec.directory, spec.settings.workload)?;
     crate::store::settings::write(&store, spec)?;
-    let spec = &with_data_folder(spec, control, &store)?;
+    let (given, spec) = (spec, &with_data_folder(spec, control, &store)?);
     let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;
     let is_simulated = spec.clock == ClockKind::Simulated;
     // A supervising sweep reads these lines to track the run's phase, so do not hold them back from it.
@@ -254,9 +258,10 @@ fn run_once(
         store.write(FALLBACK_FILE, reason)?;
         log.quiet_line(&format!("Nodes run in real time, since {reason}"))?;
     }
+    testbed.log_precautions(spec, &mut log)?;
     let mut recording = Recording::default();
     let signals = CaughtSignals::catch()?;
-    let outcome = driver::drive(spec, control, &store, &mut log, &mut recording, None, machine);
+    let outcome = driver::drive(spec, control, &store, &mut log, &mut recording, None, testbed);
     let history = recording.history;
     output.injections = recording.injections;
     orphans::end_run(store.path());
@@ -264,13 +269,17 @@ fn run_once(
         let judged = Judged::new(spec, control, &history, &stats, log.refused(), store.path());
         (stats, judged)
     });
-    if machine.needs_lockstep() {
-        // Discard this outcome: `on_machine` will repeat the run with the nodes executing one at a time.
-        outcome = Err(RunError::NotSimulated("nodes share a file".to_owned()));
+    if let Err(error) = &outcome {
+        let mut findings = Findings::from_error(error);
+        findings.add_data_race(store.path());
+        outcome = testbed.examine_crash(given, control, &history, &findings).and(outcome);
+    }
+    if testbed.is_discarded() {
+        outcome = Err(RunError::NotSimulated("the run starts again".to_owned()));
     } else if is_simulated {
         let findings =
             outcome.as_ref().map_or_else(Findings::from_error, |(_, judged)| judged.findings.clone());
-        outcome = ensure_exact(spec, machine, attempt, &findings).and(outcome);
+        outcome = ensure_exact(spec, &testbed.machine, attempt, &findings).and(outcome);
     }
     // A caught signal takes precedence over any other outcome. It may have caused the error, and if it were
     // not reported now, the next run would not see it.
@@ -284,12 +293,13 @@ fn run_once(
         on_simulated();
     }
     log.release();
+    testbed.keep_files(&store, &mut log)?;
     output.warning =
         log.first_warning().filter(|_| outcome.is_err() || log.refused().is_empty()).map(str::to_owned);
     store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
     output.directory = Some(store.path().to_owned());
     store.write_with("history.txt", |out| history::file::write_text(&history, out))?;
-    let (stats, Judged { report, findings, counterexamples, cause, diagnosis }) = match outcome {
+    let (stats, Judged { report, mut findings, counterexamples, cause, mut diagnosis }) = match outcome {
         Ok(completed) => completed,
         Err(error) => {
             log.quiet_line(&error.to_string())?;
@@ -298,12 +308,18 @@ fn run_once(
             }
             let mut findings = Findings::from_error(&error);
             findings.add_data_race(store.path());
+            if let Some(warning) = add_leftovers(&mut findings, spec, testbed) {
+                log.quiet_line(&warning)?;
+            }
             findings.write(store.path())?;
             (output.findings, output.partial_history) = (findings, Some(history));
             return Err(error);
         }
     };
 
+    if let Some(warning) = add_leftovers(&mut findings, spec, testbed) {
+        diagnosis = format!("{diagnosis}\n\n{warning}").trim_start().to_owned();
+    }
     output.measurements = Measurements::new(&report, &stats.counts);
     let results = results::results(&history, stats.counts, &report, spec.plots);
     let text = results.pretty();
@@ -326,6 +342,18 @@ fn run_once(
         cause,
         diagnosis,
     })
+}
+
+/// Adds to the evidence of a failure that the nodes met a file of an earlier run. Returns the added text.
+fn add_leftovers(findings: &mut Findings, spec: &TestConfig, testbed: &Testbed) -> Option<String> {
+    let lead = findings.lead(Policy::STRICT_CHALLENGE)?.clone();
+    let warning = testbed.leftover_warning(spec)?;
+    let evidence = format!("{}\n\n{warning}", lead.evidence).trim_start().to_owned();
+    let amend = |one: &Finding| if *one == lead { one.clone().with_evidence(&evidence) } else { one.clone() };
+    let amended: Vec<Finding> = findings.iter().map(amend).collect();
+    *findings = Findings::default();
+    findings.extend(amended);
+    Some(warning)
 }
 
 /// Points [`DATA_VARIABLE`] at a new, empty directory if nodes may be killed and the user has not set it.

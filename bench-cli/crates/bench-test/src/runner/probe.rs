@@ -12,8 +12,8 @@ use bench_harness::results::Plots;
 use bench_harness::settings::{
     Concurrency, Latency, LatencyDistribution, NodeCommand, Settings, WorkloadKind, node_names,
 };
-use simtime::Machine;
 
+use super::attempt::{self, Testbed};
 use super::driver;
 pub use super::refusal::Refusal;
 use crate::config::TestConfig;
@@ -22,7 +22,6 @@ use crate::error::RunError;
 use crate::explain::failures::unanswered;
 use crate::options::engine::ClockKind;
 use crate::process::orphans;
-use crate::process::traced::on_machine;
 use crate::store::Store;
 use crate::store::log::Log;
 use crate::wire::message;
@@ -40,7 +39,7 @@ fn start<T>(
     names: &[String],
     settings: Settings,
     clock: ClockKind,
-    drive: impl Fn(&TestConfig, &Store, &mut Log, &Machine) -> T,
+    drive: impl Fn(&TestConfig, &Store, &mut Log, &Testbed) -> T,
 ) -> io::Result<T> {
     let folder = tempfile::tempdir()?;
     let latency = Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
@@ -58,7 +57,7 @@ fn start<T>(
     };
     let store = Store::create(&spec.directory, spec.settings.workload)?;
     let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;
-    let outcome = on_machine(|machine| drive(&spec, &store, &mut log, machine));
+    let outcome = attempt::until_exact(&spec, |testbed| drive(&spec, &store, &mut log, testbed));
     orphans::end_run(store.path());
     Ok(outcome)
 }
@@ -135,8 +134,8 @@ pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<Pr
         time_limit: Duration::from_secs(1),
         ..Settings::default()
     };
-    start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log, machine| {
-        let history = driver::drive_main_phase(spec, store, log, machine)?;
+    start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log, testbed| {
+        let history = driver::drive_main_phase(spec, store, log, testbed)?;
         if let Some((_, line)) = log.refused().first() {
             return Ok(vec![ProbeFault { what: format!("it {}", line.what()), remedy: Some(line.advice()) }]);
         }

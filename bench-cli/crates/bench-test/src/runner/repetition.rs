@@ -8,8 +8,8 @@ use std::{fs, io};
 
 use bench_harness::history;
 use rustix::process::Signal;
-use simtime::Machine;
 
+use super::attempt::{self, Testbed};
 use super::{ExecutedRun, HISTORY_FILE, driver, with_data_folder};
 use crate::config::TestConfig;
 use crate::config::Verbosity;
@@ -17,7 +17,6 @@ use crate::error::RunError;
 use crate::judge::{Cause, Findings};
 use crate::options::engine::ClockKind;
 use crate::process::orphans;
-use crate::process::traced::on_machine;
 use crate::signals::CaughtSignals;
 use crate::store::Store;
 use crate::store::log::Log;
@@ -56,9 +55,9 @@ impl ExecutedRun {
             let signals = CaughtSignals::catch()?;
             // Use a sibling of the first run's directory: a DATA_DIR of another length would shift the node's
             // memory addresses.
-            let repetition = on_machine(|machine| {
+            let repetition = attempt::until_exact(&self.spec, |testbed| {
                 let store = Store::create_unlinked(&self.spec.directory, self.spec.settings.workload)?;
-                let repetition = self.compare(first, &store, machine);
+                let repetition = self.compare(first, &store, testbed);
                 fs::remove_dir_all(store.path())?;
                 repetition
             });
@@ -70,14 +69,14 @@ impl ExecutedRun {
         })
     }
 
-    fn compare(&self, first: &Path, store: &Store, machine: &Machine) -> Result<Repetition, RunError> {
+    fn compare(&self, first: &Path, store: &Store, testbed: &Testbed) -> Result<Repetition, RunError> {
         let verbosity = Verbosity { silent: true, ..Verbosity::default() };
         let spec = with_data_folder(&TestConfig { verbosity, ..self.spec.clone() }, &self.control, store)?;
         let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
         let mut recording = super::Recording::default();
         let deadline = Instant::now() + MAX_DURATION;
         let again =
-            driver::drive(&spec, &self.control, store, &mut log, &mut recording, Some(deadline), machine);
+            driver::drive(&spec, &self.control, store, &mut log, &mut recording, Some(deadline), testbed);
         orphans::end_run(store.path());
         let is_cut = match &again {
             Err(RunError::Interrupted(signal)) => return Ok(Repetition::Interrupted(*signal)),

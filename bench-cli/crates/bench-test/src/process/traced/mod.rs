@@ -16,24 +16,13 @@ use node::Time;
 use rustix::process::Signal;
 #[doc(hidden)]
 pub use simtime::ensure_valid_environment;
-use simtime::{Error, Machine, Schedule, Stall, Stream};
+use simtime::{Error, Stall, Stream};
 
 pub(crate) use self::timed_program::StallLog;
 pub use self::timed_program::Start;
 use self::timed_program::{Activity, Event, TimedProgram};
 use self::workers::Worker;
 pub use self::workers::Workers;
-
-/// Calls `attempt` with a machine that executes nodes in parallel. If the nodes turn out to share a file,
-/// calls it again with a machine that executes them one at a time.
-pub fn on_machine<T>(mut attempt: impl FnMut(&Machine) -> T) -> T {
-    let parallel = Machine::new(Schedule::Parallel, crate::signals::has_arrived);
-    let outcome = attempt(&parallel);
-    if !parallel.needs_lockstep() {
-        return outcome;
-    }
-    attempt(&Machine::new(Schedule::Lockstep, crate::signals::has_arrived))
-}
 
 /// The driver's handle to a program that a worker thread executes in simulated time.
 pub struct SimulatedProcess {

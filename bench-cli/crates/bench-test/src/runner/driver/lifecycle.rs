@@ -28,7 +28,7 @@ impl Driver<'_> {
                 let competitors = if self.starts > count as u64 { 1 } else { count };
                 let start = Start {
                     node,
-                    machine: self.machine.clone(),
+                    machine: self.testbed.machine.clone(),
                     competitors,
                     at,
                     seed,
@@ -41,7 +41,14 @@ impl Driver<'_> {
                 Host::Simulated { workers: self.nodes.workers(), start }
             }
         };
-        NodeProcess::start(self.names.of(node), &self.spec.node, &self.bin, log, host)
+        NodeProcess::start(
+            self.names.of(node),
+            &self.spec.node,
+            &self.bin,
+            &self.testbed.directory,
+            log,
+            host,
+        )
     }
 
     pub(super) fn launch(&mut self, node: NodeId) -> Result<(), RunError> {
@@ -91,12 +98,16 @@ impl Driver<'_> {
 
     /// Kills all nodes, and cancels any work that they were doing ahead of the simulated clock.
     pub(super) fn kill_all(&mut self) {
-        self.machine.cancel();
+        self.testbed.machine.cancel();
         self.nodes.kill(self.names.nodes());
     }
 
     /// Fails if one of `nodes` has exited, unless it was killed at its crash point.
     pub(super) fn check_alive(&mut self, nodes: impl IntoIterator<Item = NodeId>) -> Result<(), RunError> {
+        if self.testbed.machine.is_go_stdin_noticed() {
+            // The attempt will be discarded, so do not finish it.
+            return Err(RunError::NotSimulated("a node uses the flags of its stdin".to_owned()));
+        }
         for node in nodes {
             if self.crash_point(node).is_some() && self.nodes.process(node).is_killed() {
                 self.handle_crash_point(node)?;

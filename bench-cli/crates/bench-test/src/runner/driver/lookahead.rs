@@ -60,7 +60,7 @@ impl Driver<'_> {
         !may_be_stopped
             && self.control.plan.is_none()
             && self.is_parallel()
-            && self.machine.allows(Shortcut::Lookahead)
+            && self.testbed.machine.allows(Shortcut::Lookahead)
     }
 
     /// Returns the time of an idle node's next timer or message.

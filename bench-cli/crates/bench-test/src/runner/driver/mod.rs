@@ -27,8 +27,9 @@ use bench_harness::run::{Run, RunPhase};
 use node::Time;
 use rustix::event::Timespec;
 use rustix::time::{ClockId, clock_gettime};
-use simtime::{Machine, Schedule};
+use simtime::Schedule;
 
+use super::attempt::Testbed;
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
 use super::flood::FloodGuard;
@@ -78,9 +79,9 @@ pub(super) fn drive(
     log: &mut Log,
     recording: &mut Recording,
     deadline: Option<Instant>,
-    machine: &Machine,
+    testbed: &Testbed,
 ) -> Result<DriverStats, RunError> {
-    let mut driver = Driver::new(spec, store, log, machine, Some(CaughtSignals::catch()?))?;
+    let mut driver = Driver::new(spec, store, log, testbed, Some(CaughtSignals::catch()?))?;
     (driver.deadline, driver.control) = (deadline, control.clone());
     if let Some(plan) = &control.plan {
         driver.run.follow(Plan::clone(plan));
@@ -128,9 +129,9 @@ pub(super) fn initialise_first(
     spec: &TestConfig,
     store: &Store,
     log: &mut Log,
-    machine: &Machine,
+    testbed: &Testbed,
 ) -> Result<Duration, Box<Refusal>> {
-    let mut driver = Driver::new(spec, store, log, machine, None)?;
+    let mut driver = Driver::new(spec, store, log, testbed, None)?;
     driver.launches = vec![(Duration::ZERO, NodeId(0))];
     let start = driver.now();
     let outcome = driver.run_until(|phase| *phase != RunPhase::Init(spec.names.len()));
@@ -149,9 +150,9 @@ pub(super) fn drive_main_phase(
     spec: &TestConfig,
     store: &Store,
     log: &mut Log,
-    machine: &Machine,
+    testbed: &Testbed,
 ) -> Result<History, RunError> {
-    let mut driver = Driver::new(spec, store, log, machine, None)?;
+    let mut driver = Driver::new(spec, store, log, testbed, None)?;
     let outcome = driver.run_until(|phase| matches!(phase, RunPhase::Recovery(_)));
     driver.kill_all();
     outcome.map(|_| driver.run.into_history())
@@ -164,7 +165,7 @@ struct Driver<'a> {
     node_logs: PathBuf,
     run: Run<Body>,
     clock: Clock,
-    machine: Machine,
+    testbed: &'a Testbed,
     /// The guard that catches signals. If it is `None`, signals terminate this process.
     signals: Option<CaughtSignals>,
     /// The real time at which the run is aborted.
@@ -200,7 +201,7 @@ impl<'a> Driver<'a> {
         spec: &'a TestConfig,
         store: &Store,
         log: &'a mut Log,
-        machine: &Machine,
+        testbed: &'a Testbed,
         signals: Option<CaughtSignals>,
     ) -> Result<Driver<'a>, RunError> {
         let count = spec.names.len();
@@ -217,7 +218,7 @@ impl<'a> Driver<'a> {
             node_logs: store.file("node-logs"),
             run,
             clock: Clock::new(spec.clock),
-            machine: machine.clone(),
+            testbed,
             signals,
             deadline: None,
             names: AddressBook::new(&spec.names),
@@ -245,7 +246,7 @@ impl<'a> Driver<'a> {
     }
 
     fn is_parallel(&self) -> bool {
-        self.machine.schedule() == Schedule::Parallel
+        self.testbed.machine.schedule() == Schedule::Parallel
     }
 
     /// Launches the nodes, and runs the event loop until the run ends or `should_stop` returns true for the

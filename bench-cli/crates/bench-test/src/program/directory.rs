@@ -1,0 +1,157 @@
+//! The working directory of the nodes of one attempt at a run.
+
+use std::path::{Component, Path, PathBuf};
+use std::{fs, io};
+
+use bench_harness::settings::NodeCommand;
+
+use super::{executable, head, working_directory};
+
+/// A new, empty folder in the temporary directory, which is removed when this value is dropped. Under Maelstrom,
+/// nodes run in the temporary directory itself, and meet the files of earlier runs there.
+#[derive(Debug)]
+pub(crate) struct WorkingDirectory {
+    path: PathBuf,
+    /// False for the temporary directory itself.
+    is_new: bool,
+}
+
+impl WorkingDirectory {
+    /// Creates the folder. Uses the temporary directory itself if the node's command relies on that, or if no folder
+    /// can be created in it.
+    pub(crate) fn new(node: &NodeCommand, seed: u64) -> WorkingDirectory {
+        let shared = working_directory();
+        let created = (!has_relative_path(node, &shared)).then(|| create(&shared, seed).ok()).flatten();
+        WorkingDirectory { is_new: created.is_some(), path: created.unwrap_or(shared) }
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(crate) fn is_new(&self) -> bool {
+        self.is_new
+    }
+
+    /// Moves what the nodes have left to the new folder `target`. Returns whether there was anything.
+    pub(crate) fn keep(&self, target: &Path) -> io::Result<bool> {
+        // A node may have removed the folder.
+        if !self.is_new || !self.path.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
+            return Ok(false);
+        }
+        move_entries(&self.path, target).map(|()| true)
+    }
+}
+
+impl Drop for WorkingDirectory {
+    fn drop(&mut self) {
+        if self.is_new {
+            let _ = fs::remove_dir_all(&self.path);
+        }
+    }
+}
+
+/// Creates a folder in `parent`. A node can see the name, so the name follows from the seed. If a parallel run has
+/// taken it, another of the same length at least keeps the node's memory addresses.
+fn create(parent: &Path, seed: u64) -> io::Result<PathBuf> {
+    let parent = parent.canonicalize()?;
+    let mut number = seed as u32;
+    loop {
+        let path = parent.join(format!("bench-cli-{number:08x}"));
+        match fs::create_dir(&path) {
+            Ok(()) => {
+                // A node that changes its user can write where it could under Maelstrom.
+                let _ = parent.metadata().and_then(|parent| fs::set_permissions(&path, parent.permissions()));
+                return Ok(path);
+            }
+            // A large step avoids the names of the next seeds.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                number = number.wrapping_add(0x9E37_79B9);
+            }
+            Err(error) => return Err(error),
+        }
+    }
+}
+
+/// Returns whether the node's arguments, variables or shell script name something by a path relative to `folder`.
+fn has_relative_path(node: &NodeCommand, folder: &Path) -> bool {
+    // Only the first name must exist, since the node may create the rest of the path.
+    let exists = |word: &str| match Path::new(word).components().find(|part| *part != Component::CurDir) {
+        None => !word.is_empty(),
+        Some(first) => first != Component::RootDir && folder.join(first).exists(),
+    };
+    let has_path = |text: &str| text.split(|c: char| c.is_whitespace() || "=:,;\"'".contains(c)).any(exists);
+    let mut given = node.args.iter().chain(node.env.iter().map(|(_, value)| value));
+    if given.any(|text| exists(text) || has_path(text)) {
+        return true;
+    }
+    let script = shell_script(&node.bin).unwrap_or_default();
+    let lines = script.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
+    // After `cd`, paths no longer depend on the working directory. A leading dot is the command `source`.
+    lines.take_while(|line| !line.starts_with("cd ")).any(|line| has_path(line.trim_start_matches(". ")))
+}
+
+/// Returns the text of `bin`, if a shell runs it.
+fn shell_script(bin: &Path) -> Option<String> {
+    let head = head(bin).filter(|head| executable::platform(head).is_none())?;
+    let head = String::from_utf8_lossy(&head);
+    let interpreter = head.lines().next()?.strip_prefix("#!");
+    let is_shell = interpreter.is_none_or(|line| line.split_whitespace().any(|word| word.ends_with("sh")));
+    is_shell.then(|| fs::read_to_string(bin).ok())?
+}
+
+/// Moves the entries of a folder, also to another file system. There it leaves out sockets and named pipes.
+fn move_entries(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir(to)?;
+    for entry in from.read_dir()? {
+        let entry = entry?;
+        let (source, target, kind) = (entry.path(), to.join(entry.file_name()), entry.file_type()?);
+        if fs::rename(&source, &target).is_ok() {
+            continue;
+        }
+        if kind.is_dir() {
+            move_entries(&source, &target)?;
+        } else if kind.is_symlink() {
+            std::os::unix::fs::symlink(source.read_link()?, target)?;
+        } else if kind.is_file() {
+            fs::copy(source, target)?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_relative_path_is_found_in_arguments_and_shell_scripts() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let bin = folder.path().join("wrapper");
+        fs::write(folder.path().join("main.py"), "").expect("a file");
+        for (script, argument, expected) in [
+            ("#!/bin/sh\n", "main.py", true),
+            ("#!/bin/sh\n", "--config=./main.py", true),
+            ("#!/bin/sh\n", "/lib:.", true),
+            ("#!/bin/sh\n", "./other.py", false),
+            ("#!/bin/sh\n", "../new.log", true),
+            ("#!/bin/sh\nexec python3 'main.py'\n", "", true),
+            ("#!/bin/sh\n# main.py\n. /etc/profile\n", "/", false),
+            ("#!/bin/sh\ncd /src\nexec python3 main.py\n", "", false),
+            ("#!/usr/bin/env python3\nopen('main.py')\n", "", false),
+        ] {
+            fs::write(&bin, script).expect("a file");
+            let node = NodeCommand { bin: bin.clone(), args: vec![argument.to_owned()], env: Vec::new() };
+            assert_eq!(has_relative_path(&node, folder.path()), expected, "{script} {argument}");
+        }
+    }
+
+    #[test]
+    fn a_seed_gets_the_same_name_unless_it_is_taken() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let [first, second] = [7, 7].map(|seed| create(folder.path(), seed).expect("a folder"));
+        assert!(first != second && first.as_os_str().len() == second.as_os_str().len());
+        fs::remove_dir(&first).expect("an empty folder");
+        assert_eq!(create(folder.path(), 7).expect("a folder"), first);
+    }
+}

@@ -1,0 +1,75 @@
+//! Finds the files of earlier runs and attempts that a node has met at a fixed path, such as `/tmp/state`.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::PoisonError;
+
+use simtime::PathUse;
+
+use super::Testbed;
+use crate::config::{DATA_VARIABLE, TestConfig};
+use crate::options::engine::ClockKind;
+
+/// The most paths to remember for a node, which may make up new names in every run.
+const MAX_REMEMBERED: usize = 10_000;
+
+impl Testbed {
+    /// Returns the paths that the nodes have used, except in folders that are new in each attempt, and in caches.
+    fn lasting_paths(&self, spec: &TestConfig) -> Vec<(PathBuf, PathUse)> {
+        let store = std::path::absolute(spec.directory.join("store")).ok();
+        let own = self.directory.is_new().then(|| self.directory.path());
+        let is_new = |path: &Path| own.into_iter().chain(store.as_deref()).any(|new| path.starts_with(new));
+        let mut paths = self.machine.used_paths();
+        paths.retain(|(path, _)| !is_new(path) && !is_in_runtime_cache(path));
+        paths
+    }
+
+    pub(super) fn remember_written_paths(&self, spec: &TestConfig) {
+        let paths = self.lasting_paths(spec).into_iter().filter(|(_, used)| used.is_written);
+        let mut written = self.record.written.lock().unwrap_or_else(PoisonError::into_inner);
+        let room = MAX_REMEMBERED.saturating_sub(written.len());
+        written.extend(paths.map(|(path, _)| path).take(room));
+    }
+
+    /// Returns a paragraph for the explanation of a failure, if a file of an earlier run may have caused it.
+    pub(in crate::runner) fn leftover_warning(&self, spec: &TestConfig) -> Option<String> {
+        let written = self.record.written.lock().unwrap_or_else(PoisonError::into_inner);
+        let (subject, paths): (String, Vec<PathBuf>) = if spec.clock == ClockKind::Real {
+            // In real time, it is unknown what the nodes open.
+            ("The nodes may have".to_owned(), written.iter().filter(|path| path.exists()).cloned().collect())
+        } else {
+            let mut found = self.lasting_paths(spec);
+            // Runs of other processes leave no record. But a file that the node writes now, it wrote then too.
+            found.retain(|(path, used)| {
+                used.finder.is_some()
+                    && (used.is_written || written.contains(path) || is_replaced(path, used))
+            });
+            let finder = spec.names.get(found.first()?.1.finder?)?;
+            (finder.clone(), found.into_iter().map(|(path, _)| path).collect())
+        };
+        let first = paths.first()?.display();
+        let others =
+            if paths.len() > 1 { format!(" (one of {} such files)", paths.len()) } else { String::new() };
+        let advice = if self.directory.is_new() {
+            "Keep files in the working directory, which is new in each run"
+        } else {
+            "Use only absolute paths to start the node, so that each run gets a new working directory. Keep files there"
+        };
+        Some(format!(
+            "WARN {subject} found {first}, which an earlier run or attempt wrote{others}. That may be why this run \
+             failed. {advice}, or with kills in {DATA_VARIABLE}."
+        ))
+    }
+}
+
+/// Returns whether a file has been renamed over or removed, which the simulation does not trace.
+fn is_replaced(path: &Path, used: &PathUse) -> bool {
+    let version = |file: &std::fs::Metadata| (file.ino(), file.modified().ok());
+    let before = used.before.as_ref().filter(|before| before.is_file());
+    before.is_some_and(|before| !path.metadata().is_ok_and(|now| version(&now) == version(before)))
+}
+
+/// Returns whether a path is in a folder such as `__pycache__` or `~/.cache`, whose files are meant to be reused.
+fn is_in_runtime_cache(path: &Path) -> bool {
+    path.iter().any(|name| name == "__pycache__" || name == ".cache")
+}

@@ -1,0 +1,105 @@
+//! Decides whether the simulation's shortcuts made a node crash.
+//!
+//! One run without them cannot decide that. They change the order of threads, so a real race may vanish too. But a
+//! race depends on the seed, and a node that notices a shortcut crashes with every seed.
+
+use std::time::Duration;
+
+use bench_harness::history::History;
+use bench_harness::settings::{MessageFaults, Nemesis};
+
+use super::{Precautions, Testbed, repeat};
+use crate::config::{TestConfig, Verbosity};
+use crate::error::RunError;
+use crate::judge::{Cause, Findings};
+use crate::process::orphans;
+use crate::runner::control::Recording;
+use crate::runner::{RunControl, driver, with_data_folder};
+use crate::store::Store;
+use crate::store::log::Log;
+
+/// The number of seeds that must agree. A race that crashes half of all runs does so with a chance of 1 in 256.
+const SEEDS: u64 = 4;
+
+/// How long the trial runs go on after the time of the crash.
+const MARGIN: Duration = Duration::from_secs(5);
+
+/// How far a run got.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Progress {
+    CrashedInSetUp,
+    Crashed,
+    Survived,
+}
+
+impl Testbed {
+    /// Discards this attempt if `findings` have a crash or a failed set-up that the shortcuts caused. They then stay
+    /// off for this node. Only a node's first crash is examined.
+    ///
+    /// # Errors
+    /// If a trial run is interrupted, or its files cannot be written.
+    pub(in crate::runner) fn examine_crash(
+        &self,
+        spec: &TestConfig,
+        control: &RunControl,
+        history: &History,
+        findings: &Findings,
+    ) -> Result<(), RunError> {
+        let crash = findings.iter().find(|finding| matches!(finding.cause, Cause::Crash | Cause::SetUp));
+        let is_in_doubt =
+            self.machine.has_changed_runtime() && !self.is_discarded() && !findings.has(&Cause::DataRace);
+        let Some(crash) = crash.filter(|_| is_in_doubt) else { return Ok(()) };
+        if self.record.shortcut_crash.get().is_none() {
+            let elapsed = Duration::from_nanos(history.events().last().map_or(0, |event| event.time));
+            let mut spec = spec.clone();
+            spec.settings.time_limit = spec.settings.time_limit.min(2 * elapsed + MARGIN);
+            let headline = are_to_blame(spec, control)?.then(|| crash.sentence.clone());
+            // A parallel run may have been faster.
+            let _ = self.record.shortcut_crash.set(headline);
+        }
+        self.has_shortcut_crash.set(matches!(self.record.shortcut_crash.get(), Some(Some(_))));
+        Ok(())
+    }
+}
+
+/// Returns whether each of several calm runs crashes with the shortcuts, and gets further without them.
+fn are_to_blame(mut spec: TestConfig, control: &RunControl) -> Result<bool, RunError> {
+    for _ in 0..SEEDS {
+        let with = run_calmly(&spec, control, false)?;
+        if with == Progress::Survived || run_calmly(&spec, control, true)? <= with {
+            return Ok(false);
+        }
+        spec.seed = spec.seed.wrapping_add(1);
+    }
+    Ok(true)
+}
+
+/// Executes a run silently, without its faults, stalls and plan.
+fn run_calmly(spec: &TestConfig, control: &RunControl, has_no_shortcuts: bool) -> Result<Progress, RunError> {
+    let folder = tempfile::tempdir()?;
+    let verbosity = Verbosity { silent: true, ..Verbosity::default() };
+    let spec = TestConfig { verbosity, directory: folder.path().to_owned(), ..spec.clone() };
+    repeat(&spec, Precautions { has_no_shortcuts, ..Precautions::default() }, |testbed| {
+        let store = Store::create_unlinked(&spec.directory, spec.settings.workload)?;
+        // The node may need the DATA_DIR that comes with kills.
+        let mut calm = TestConfig { output_kill: None, ..with_data_folder(&spec, control, &store)? };
+        (calm.settings.nemesis, calm.settings.message_faults) =
+            (Nemesis::default(), MessageFaults::default());
+        let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
+        let mut recording = Recording::default();
+        let outcome =
+            driver::drive(&calm, &RunControl::default(), &store, &mut log, &mut recording, None, testbed);
+        orphans::end_run(store.path());
+        match outcome {
+            Err(RunError::Node { .. } | RunError::SetUp { .. }) => {
+                Ok(if recording.history.events().is_empty() {
+                    Progress::CrashedInSetUp
+                } else {
+                    Progress::Crashed
+                })
+            }
+            Err(error @ (RunError::Interrupted(_) | RunError::Io(_) | RunError::Launch { .. })) => Err(error),
+            Ok(_) | Err(RunError::Limit { .. } | RunError::NotSimulated(_)) => Ok(Progress::Survived),
+        }
+    })
+}
