@@ -1,5 +1,6 @@
 //! `bench-cli test`. Tests of `--real-time` that measure time are in `real_time::test`.
 
+mod attempts;
 mod containment;
 #[cfg(simulated)]
 mod explanations;
