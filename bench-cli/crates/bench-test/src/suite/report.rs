@@ -244,7 +244,10 @@ impl RunReport {
         }
         // The runner's own words for a storm are for a command that it does not fail.
         let is_storm = self.case.is_strict() && self.findings.has(&Cause::Storm);
-        self.explanation = if is_storm { error.headline() } else { error.to_string() };
+        // The evidence has the error's text, and what the runner has found out about it.
+        let evidence =
+            self.findings.first().map_or_else(|| error.to_string(), |first| first.evidence.clone());
+        self.explanation = if is_storm { error.headline() } else { evidence };
     }
 
     pub(crate) fn write_page(&mut self, run: &ExecutedRun) {
