@@ -91,12 +91,15 @@ fn each_attempt_has_an_empty_working_directory_whose_files_are_kept() {
 #[test]
 fn a_failure_names_the_file_of_an_earlier_run() {
     let Some(place) = place() else { return };
-    let (line, file) = (format!("{IDS} --node-count 1"), place.path("ids").display().to_string());
-    passes(&place, &line, &format!("{file} alone"));
+    let (line, file) =
+        (format!("{IDS} --node-count 1 --test-count 2"), place.path("ids").display().to_string());
     let (status, said) = run(&place, &line, &format!("{file} alone"));
     assert!(status != 0 && said.contains(&format!("n0 found {file}, which an earlier run")), "{said}");
-    let (status, said) = run(&place, &format!("{IDS} --node-count 3"), &format!("{file}2"));
-    assert!(status != 0 && said.contains(&format!("found {file}2")), "{said}");
+    // The first attempt leaves the lock, and the next command finds it too.
+    for _ in 0..2 {
+        let (status, said) = run(&place, &format!("{IDS} --node-count 3"), &format!("{file}2"));
+        assert!(status != 0 && said.contains(&format!("found {file}2")), "{said}");
+    }
     assert!(!run(&place, ECHO, "lies").1.contains("earlier run"));
 }
 
