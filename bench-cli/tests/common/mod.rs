@@ -61,7 +61,10 @@ pub fn called() -> String {
 }
 
 pub fn bench_cli() -> Command {
-    Command::new(assert_cmd::cargo::cargo_bin!("bench-cli"))
+    let mut command = Command::new(assert_cmd::cargo::cargo_bin!("bench-cli"));
+    // Ask pyenv once, and not in each test.
+    command.envs(bench_test::program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
+    command
 }
 
 /// Like [`bench_cli`] with `args`, but draws no plots, which would take longer than all else in a small run.

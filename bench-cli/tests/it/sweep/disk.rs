@@ -78,7 +78,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
     let place = Place::new();
     fs::create_dir(place.path("out")).unwrap();
     // The tmpfs fills up while rows are written. Its files are copied out before the mount namespace ends.
-    let script = "mount -t tmpfs -o size=16k none out && \"$0\" \"$@\"; status=$?; cp out/sweep.csv kept.csv; cp out/sweep.toml kept.toml; cp out/latencies.csv .; exit $status";
+    let script = "mount -t tmpfs -o size=32k none out && \"$0\" \"$@\"; status=$?; cp out/sweep.csv kept.csv; cp out/sweep.toml kept.toml; cp out/latencies.csv .; exit $status";
     let sweep = ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--node-count", "3"];
     let many = ["--repetitions", "100", "--batch-timeouts", "50", "--seed", "1"];
     let output = Command::new("unshare")

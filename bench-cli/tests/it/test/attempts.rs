@@ -11,7 +11,8 @@ use crate::common::{Place, fixture_node, stderr, stdout};
 
 static NODE: LazyLock<PathBuf> = LazyLock::new(|| {
     let node = Path::new(env!("CARGO_TARGET_TMPDIR")).join("habits");
-    let built = Command::new("go").args(["build", "-o"]).arg(&node).arg(fixture_node("habits.go")).status();
+    let built =
+        Command::new("go").args(["build", "-o"]).arg(&node).arg(fixture_node("workloads/habits.go")).status();
     assert!(built.unwrap().success());
     node
 });

@@ -265,5 +265,8 @@ pub fn replace_file(path: &Path, text: &str) -> anyhow::Result<()> {
     let mut fresh = path.as_os_str().to_owned();
     fresh.push(".new");
     let written: io::Result<()> = fs::write(&fresh, text).and_then(|()| fs::rename(&fresh, path));
+    if written.is_err() {
+        let _ = fs::remove_file(&fresh);
+    }
     written.with_context(|| format!("cannot write {}", path.display()))
 }

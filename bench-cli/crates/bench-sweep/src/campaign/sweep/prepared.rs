@@ -198,7 +198,8 @@ impl Prepared {
         })?;
         let latencies = match LatencyFile::open(directory, parameters, replace) {
             Err(error) if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => {
-                return Err(error).context(format!("cannot write {LATENCIES_FILE}"));
+                return Err(error)
+                    .context(format!("cannot write to {}", directory.join(LATENCIES_FILE).display()));
             }
             // Only plots need the file, so the sweep does without one that is not ours.
             opened => opened.inspect_err(|error| log::warn!("cannot write {LATENCIES_FILE}: {error}")),
