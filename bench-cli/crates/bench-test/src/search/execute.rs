@@ -7,7 +7,8 @@ use rustix::fs::statvfs;
 use tempfile::TempDir;
 
 use super::FailedTrial;
-use super::explorer::{Candidate, Session};
+use super::candidate::Candidate;
+use super::explorer::Session;
 use super::failure::{self, Failure};
 use super::knowledge::Observation;
 use crate::error::RunError;

@@ -1,20 +1,19 @@
 //! The search loop: draws runs in batches until one fails, and then shrinks that run.
 
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bench_harness::plan::Plan;
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::Fault;
 use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings};
 use simtime::Coverage;
 
+use super::candidate::{Candidate, Strategy};
 use super::coverage::LineCoverage;
 use super::knowledge::Knowledge;
 use super::trial::choose_weighted;
 use super::{FailedTrial, Failure, Search, SearchResult, SearchStage, ShrunkFailure, Trial};
-use crate::challenge::{Challenge, Stage};
+use crate::challenge::Challenge;
 use crate::error::RunError;
 use crate::judge::Finding;
 use crate::signals::CaughtSignals;
@@ -86,57 +85,6 @@ pub enum Progress<'a> {
     Stage(SearchStage<'a>),
     /// The search has fallen back from simulated to real time. Holds the reason.
     RealTime(&'a str),
-}
-
-/// One run of a search.
-#[derive(Clone, Debug)]
-pub(super) struct Candidate {
-    pub(super) trial: Trial,
-    pub(super) plan: Option<Arc<Plan>>,
-    /// Whether the run is long and mild enough to be judged as `bench-cli test` would judge it. Other runs
-    /// are checked only for incorrect behaviour, such as anomalies and crashes.
-    pub(super) is_full_test: bool,
-    pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
-}
-
-/// The kinds of run that a search draws.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Strategy {
-    Stalls,
-    AimedFaults,
-    Random,
-}
-
-impl Strategy {
-    pub(super) const ALL: [Strategy; 3] = [Strategy::Stalls, Strategy::AimedFaults, Strategy::Random];
-
-    /// Returns the strategy's share of the processor time, relative to the others.
-    fn share(self) -> u64 {
-        match self {
-            Strategy::Stalls => 3,
-            Strategy::AimedFaults => 6,
-            Strategy::Random => 2,
-        }
-    }
-}
-
-impl Candidate {
-    pub(super) fn strategy(&self) -> Strategy {
-        match &self.plan {
-            Some(plan) if plan.stalls.is_empty() => Strategy::AimedFaults,
-            Some(_) => Strategy::Stalls,
-            None => Strategy::Random,
-        }
-    }
-
-    pub(super) fn seeded(trial: Trial) -> Candidate {
-        Candidate { trial, plan: None, is_full_test: false, challenge: None }
-    }
-
-    pub(super) fn planned(trial: Trial, plan: Plan) -> Candidate {
-        let trial = Trial { operations: None, output_kill: None, ..trial };
-        Candidate { plan: Some(Arc::new(plan)), ..Candidate::seeded(trial) }
-    }
 }
 
 /// The state of a running search.

@@ -12,7 +12,7 @@ use bench_harness::settings::Settings;
 use bench_harness::verdict;
 
 use super::Search;
-use super::explorer::Candidate;
+use super::candidate::Candidate;
 use super::recorded;
 use crate::challenge::{Challenge, Stage};
 use crate::error::RunError;

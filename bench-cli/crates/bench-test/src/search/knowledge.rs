@@ -8,7 +8,7 @@ use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
 use simtime::Coverage;
 
-use super::explorer::{Candidate, Strategy};
+use super::candidate::{Candidate, Strategy};
 use super::message_types::MessageTypes;
 use crate::program;
 use crate::runner::TestResult;

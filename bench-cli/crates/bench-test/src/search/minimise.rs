@@ -5,7 +5,8 @@ use std::time::Duration;
 use bench_harness::plan::Plan;
 use bench_harness::settings::{LatencyDistribution, Noise, Settings};
 
-use super::explorer::{Candidate, Session};
+use super::candidate::Candidate;
+use super::explorer::Session;
 use super::shrink::reduce;
 use super::{FailedTrial, SearchStage, Trial, simplify};
 

@@ -9,6 +9,7 @@
 //! | `aimed` | a plan with faults at rare messages, and at early outputs | consensus and recovery bugs |
 
 mod aimed;
+mod candidate;
 mod coverage;
 mod execute;
 mod explorer;

@@ -9,7 +9,8 @@ use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings};
 
 use super::aimed::Scale;
-use super::explorer::{Candidate, Explorer};
+use super::candidate::Candidate;
+use super::explorer::Explorer;
 use super::knowledge::Knowledge;
 use super::trial::{choose, has_keys};
 

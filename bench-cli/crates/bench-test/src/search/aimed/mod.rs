@@ -19,7 +19,8 @@ use bench_harness::settings::{Concurrency, Fault, MessageFaults, Nemesis, Settin
 
 use self::rule::Rule;
 use self::tactic::Tactic;
-use super::explorer::{Candidate, Explorer};
+use super::candidate::Candidate;
+use super::explorer::Explorer;
 use super::knowledge::Knowledge;
 use super::trial::{choose, choose_weighted, has_keys};
 
