@@ -65,7 +65,7 @@ impl CompareOptions {
 /// separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// A test of a metric in [`CompareOptions::metrics`], over all shared timeouts.
+    /// A test of a metric in [`CompareOptions::figures`], over all shared timeouts.
     Primary,
     /// Any other test, reported for information.
     Exploratory,
