@@ -1,6 +1,5 @@
 //! Checks that the node's program starts, answers `init`, and handles the workload's requests.
 
-use bench_harness::run::SetupError;
 use bench_harness::settings::{NodeCommand, WorkloadKind, node_names};
 use bench_test::error::RunError;
 use bench_test::options::shell;
@@ -95,10 +94,8 @@ fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Find
         return Finding::fault("node", format!("{bin} {problem}"), problem.remedy);
     }
     let mut text = format!("{bin} does not answer init: {}", indented(&error.brief()));
-    let mut remedy = None;
-    if let RunError::SetUp { error: SetupError::Unread { .. }, tail } = error {
-        remedy = tail.remedy();
-    } else if let Some(warning) = warning {
+    let remedy = if let RunError::SetUp { tail, .. } = error { tail.remedy() } else { None };
+    if let (None, Some(warning)) = (remedy, warning) {
         text += &format!("; {}", on_one_line(warning));
     }
     if *may_await_others {
@@ -208,6 +205,13 @@ mod tests {
         let finding = check(&directory, 1).await;
         assert!(finding.is_fault() && finding.text.contains("is a directory"), "{finding}");
         assert!(!finding.remedy.unwrap().contains("chmod"));
+    }
+
+    #[tokio::test]
+    async fn a_missing_newline_is_named_with_its_remedy() {
+        let text = format!("#!/bin/sh\nread line\nprintf %s '{INIT_OK}'\ncat >/dev/null");
+        let finding = found(text.as_bytes(), 0o755).await;
+        assert_eq!(finding.remedy.as_deref(), Some("End each message with a newline."), "{finding}");
     }
 
     #[tokio::test]
