@@ -115,14 +115,14 @@ results: reference records parity kills kafka tuned tables ## Measure everything
 
 TEST := $(ONE_BUILD) $(CARGO) test --locked --workspace
 # More flags of cargo for the tests of simtime against the kernel. `.ci/run` makes an ordinary user run them.
-SIMTIME_FLAGS ?=
+TRACER_TEST_FLAGS ?=
 
 # Many tests sleep, so each core gets several.
 .PHONY: test
 test: ## Run all tests but the slow statistical ones
 	$(TEST) --no-run
 	$(TEST) --lib --examples --test api --test it -- --test-threads=6
-	$(TEST) $(SIMTIME_FLAGS) --test buffer --test kernel --test stalls --test waits -- --test-threads=4
+	$(TEST) $(TRACER_TEST_FLAGS) --test buffer --test kernel --test stalls --test waits -- --test-threads=4
 	$(TEST) --test real_time -- --test-threads=4
 	$(TEST) --doc
 

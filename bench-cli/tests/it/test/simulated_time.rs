@@ -329,7 +329,7 @@ fn a_trace_shows_the_system_calls_of_each_node_and_does_not_change_the_run() {
     let folder = tempfile::tempdir().expect("a folder");
     let (node, traces) = (folder.path().join("node"), folder.path().join("traces"));
     let script =
-        format!("#!/bin/sh\nenv | grep SIMTIME && exit 1\nsleep 0.25\nexec '{}'\n", built_node().display());
+        format!("#!/bin/sh\nenv | grep ^SIMTIME_ && exit 1\nsleep 0.25\nexec '{}'\n", built_node().display());
     program(&node, &script);
     let traced = history_with(folder.path(), &node, &[("SIMTIME_TRACE", traces.to_str().expect("UTF-8"))]);
     assert!(traced == history_with(folder.path(), &node, &[("SIMTIME_DISABLE", "lookahead")]));
