@@ -29,7 +29,7 @@ pub struct OutputTail {
 }
 
 impl OutputTail {
-    /// Keeps of a whole log what the runner would have kept.
+    /// Returns the tail of a stored stderr log, cut as the runner cuts it.
     pub(crate) fn from_stderr(log: &[u8]) -> OutputTail {
         let mut last = LastLines::default();
         String::from_utf8_lossy(log).lines().for_each(|line| last.push(line));

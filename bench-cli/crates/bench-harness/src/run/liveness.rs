@@ -99,7 +99,9 @@ impl<P: Payload> Run<P> {
                 reply.in_reply_to().and_then(|msg_id| awaited.remove(&(client.0, msg_id)))
         {
             suspects.remove(&operation);
-            check.iter_mut().for_each(|check| check.last_answer = now);
+            if let Some(check) = check {
+                check.last_answer = now;
+            }
         }
         check.is_some()
     }

@@ -128,7 +128,7 @@ pub struct Finding {
     pub title: String,
     /// One line, without a full stop, that can follow "passed, but".
     pub sentence: String,
-    /// The operations, lines or stack traces that show it, and advice.
+    /// The operations, log lines or stack traces behind the finding, followed by advice.
     pub evidence: String,
 }
 

@@ -54,7 +54,7 @@ impl Testbed {
             let mut spec = spec.clone();
             spec.settings.time_limit = spec.settings.time_limit.min(2 * elapsed + MARGIN);
             let headline = are_to_blame(spec, control)?.then(|| crash.sentence.clone());
-            // A parallel run may have been faster.
+            // A concurrent run may have set it first.
             let _ = self.record.shortcut_crash.set(headline);
         }
         self.has_shortcut_crash.set(matches!(self.record.shortcut_crash.get(), Some(Some(_))));
