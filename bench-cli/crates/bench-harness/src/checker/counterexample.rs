@@ -211,25 +211,27 @@ pub fn error_in_words(error: &Value) -> String {
 /// Returns a counterexample for each type of operation, such as `read`, that never succeeded. Each
 /// counterexample shows up to three operations that failed with different errors.
 pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample> {
-    const SHOWN: usize = 3;
-    let never = stats.by_function.iter().filter(|(of, outcomes)| *of != Function::Crash && outcomes.ok == 0);
-    never
-        .map(|(function, _)| {
-            let mut witnesses: Vec<WitnessOp> = Vec::new();
-            for (index, event) in (0..).zip(history.events()) {
-                let is_end = event.function == *function && event.kind != OpType::Invoke;
-                if is_end && witnesses.iter().all(|witness| witness.answer != truncated(problem(event))) {
-                    let value = json::from_edn(&history::file::value(history, &event.value, SHOWN));
-                    let value = if value.is_null() { String::new() } else { format!(" {value}") };
-                    witnesses.push(WitnessOp::new(history, index, format!("{}{value}", function.name()), ""));
-                    if witnesses.len() == SHOWN {
-                        break;
-                    }
+    stats.never_successful().map(|&(function, _)| Counterexample::never_successful(history, function)).collect()
+}
+
+impl Counterexample {
+    /// Shows the different ways in which the operations of `function` ended, none of which succeeded.
+    pub fn never_successful(history: &History, function: Function) -> Counterexample {
+        const SHOWN: usize = 3;
+        let mut witnesses: Vec<WitnessOp> = Vec::new();
+        for (index, event) in (0..).zip(history.events()) {
+            let is_end = event.function == function && event.kind != OpType::Invoke;
+            if is_end && witnesses.iter().all(|witness| witness.answer != truncated(problem(event))) {
+                let value = json::from_edn(&history::file::value(history, &event.value, SHOWN));
+                let value = if value.is_null() { String::new() } else { format!(" {value}") };
+                witnesses.push(WitnessOp::new(history, index, format!("{}{value}", function.name()), ""));
+                if witnesses.len() == SHOWN {
+                    break;
                 }
             }
-            Counterexample::new("never-successful", &[("function", &function.name())], witnesses)
-        })
-        .collect()
+        }
+        Counterexample::new("never-successful", &[("function", &function.name())], witnesses)
+    }
 }
 
 /// Returns a counterexample if a node returned a number as a JSON string, such as `"7"` for `7`.

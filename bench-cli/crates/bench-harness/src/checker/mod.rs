@@ -169,12 +169,15 @@ impl Stats {
         })
     }
 
-    /// Returns `Valid` if every type of operation succeeded at least once. `crash` is exempt, since it never
-    /// succeeds.
-    pub fn validity(&self) -> Validity {
-        let able = self.by_function.iter().filter(|(function, _)| *function != Function::Crash);
-        able.map(|(_, outcomes)| outcomes.validity()).max().unwrap_or(Validity::Valid)
-    }
+    /// Returns the types of operation that never succeeded. `crash` is exempt, since it cannot.
+pub fn never_successful(&self) -> impl Iterator<Item = &(Function, Outcomes)> {
+    self.by_function.iter().filter(|(function, outcomes)| *function != Function::Crash && outcomes.ok == 0)
+}
+
+/// Returns `Valid` if every type of operation succeeded at least once.
+pub fn validity(&self) -> Validity {
+    Validity::of(self.never_successful().next().is_none())
+}
 }
 
 /// The share of operations that succeeded.

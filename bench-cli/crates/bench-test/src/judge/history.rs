@@ -1,7 +1,8 @@
 //! The findings that follow from a history.
 
+use bench_harness::plural::count;
 use bench_harness::checker::counterexample::{Claim, Counterexample};
-use bench_harness::checker::{Report, Validity, missing_values, never_successful};
+use bench_harness::checker::{Outcomes, Report, Validity, missing_values};
 use bench_harness::history::{Function, History, OpType};
 use bench_harness::settings::{Settings, WorkloadKind};
 
@@ -20,29 +21,18 @@ impl Findings {
         journal: Option<&Journal>,
     ) -> Findings {
         let mut findings = Findings::default();
-        findings.extend(anomalies.iter().map(|anomaly| {
-            let cause = match anomaly.claim() {
-                Claim::WrongValue => Cause::WrongValue(anomaly.kind.clone()),
-                Claim::Omission | Claim::Propagating => Cause::Omission(anomaly.kind.clone()),
-                Claim::Stuck => Cause::Stuck,
-                Claim::Nothing => Cause::Undecided,
-            };
-            Finding::from_counterexample(cause, history, anomaly, journal)
-        }));
         let workload = &report.workload;
-        if workload.validity == Validity::Valid {
-            findings.0.clear();
-            findings.extend(missing(history, settings, report));
-        } else if anomalies.is_empty() {
-            let (cause, sentence) = match workload.validity {
-                Validity::Invalid => {
-                    (Cause::Omission(String::new()), "the checker finds the history invalid")
-                }
-                _ => (Cause::Undecided, "the checker has nothing to decide on"),
-            };
-            findings.extend([Finding::new(cause, workload.notes.first().map_or(sentence, String::as_str))]);
-        }
-        findings.extend(workload.overlooked.iter().map(|text| {
+let unexplained = |cause, sentence| Finding::new(cause, workload.notes.first().map_or(sentence, String::as_str));
+match workload.validity {
+    Validity::Valid => findings.extend(missing(history, settings, report)),
+    _ if !anomalies.is_empty() => findings.extend(anomalies.iter().map(|anomaly| {
+        Finding::from_counterexample(cause(anomaly), history, anomaly, journal)
+    })),
+    // Without a counterexample, nothing shows that late messages could excuse the history.
+    Validity::Invalid => findings.extend([unexplained(Cause::WrongValue(String::new()), "the checker finds the history invalid")]),
+    Validity::Unknown => findings.extend([unexplained(Cause::Undecided, "the checker has nothing to decide on")]),
+}
+findings.extend(workload.overlooked.iter().map(|text| {
             Finding::new(Cause::Overlooked, "a key vanished after a write to it had succeeded")
                 .with_evidence(text)
         }));
@@ -79,6 +69,15 @@ impl Finding {
     }
 }
 
+fn cause(anomaly: &Counterexample) -> Cause {
+    match anomaly.claim() {
+        Claim::WrongValue => Cause::WrongValue(anomaly.kind.clone()),
+        Claim::Omission | Claim::Propagating => Cause::Omission(anomaly.kind.clone()),
+        Claim::Stuck => Cause::Stuck,
+        Claim::Nothing => Cause::Undecided,
+    }
+}
+
 /// Finds values that a final read lacks. Maelstrom's checker calls them stable unless the very last read does.
 fn missing(history: &History, settings: &Settings, report: &Report) -> Option<Finding> {
     // Such a value has a stable latency of the whole recovery, which spares most runs the search.
@@ -98,18 +97,12 @@ fn missing(history: &History, settings: &Settings, report: &Report) -> Option<Fi
 }
 
 fn never_succeeded(history: &History, report: &Report) -> Vec<Finding> {
-    let never =
-        report.stats.by_function.iter().filter(|(of, outcomes)| *of != Function::Crash && outcomes.ok == 0);
-    let findings =
-        never.zip(never_successful(history, &report.stats)).map(|((function, outcomes), examples)| {
-            let sentence = format!("no {function} operation succeeded ({0} of {0})", outcomes.count());
-            Finding::new(Cause::NeverSucceeded, sentence).with_evidence(explain::text(
-                history,
-                &[examples],
-                None,
-            ))
-        });
-    findings.collect()
+    let finding = |&(function, outcomes): &(Function, Outcomes)| {
+        let sentence = format!("no {function} operation succeeded in {}", count(outcomes.count() as usize, "attempt"));
+        let examples = Counterexample::never_successful(history, function);
+        Finding::new(Cause::NeverSucceeded, sentence).with_evidence(explain::text(history, &[examples], None))
+    };
+    report.stats.never_successful().map(finding).collect()
 }
 
 fn is_unread_counter(history: &History) -> bool {
