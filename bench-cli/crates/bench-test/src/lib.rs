@@ -53,6 +53,8 @@ pub mod program;
 #[cfg(test)]
 #[path = "../../../../node/tests/it/props.rs"]
 mod props;
+#[doc(hidden)]
+pub mod routes;
 pub mod runner;
 pub mod search;
 pub mod signals;

@@ -1,9 +1,9 @@
 //! The findings that follow from a history.
 
-use bench_harness::plural::count;
 use bench_harness::checker::counterexample::{Claim, Counterexample};
 use bench_harness::checker::{Outcomes, Report, Validity, missing_values};
 use bench_harness::history::{Function, History, OpType};
+use bench_harness::plural::count;
 use bench_harness::settings::{Settings, WorkloadKind};
 
 use super::{Cause, Finding, Findings};
@@ -22,17 +22,25 @@ impl Findings {
     ) -> Findings {
         let mut findings = Findings::default();
         let workload = &report.workload;
-let unexplained = |cause, sentence| Finding::new(cause, workload.notes.first().map_or(sentence, String::as_str));
-match workload.validity {
-    Validity::Valid => findings.extend(missing(history, settings, report)),
-    _ if !anomalies.is_empty() => findings.extend(anomalies.iter().map(|anomaly| {
-        Finding::from_counterexample(cause(anomaly), history, anomaly, journal)
-    })),
-    // Without a counterexample, nothing shows that late messages could excuse the history.
-    Validity::Invalid => findings.extend([unexplained(Cause::WrongValue(String::new()), "the checker finds the history invalid")]),
-    Validity::Unknown => findings.extend([unexplained(Cause::Undecided, "the checker has nothing to decide on")]),
-}
-findings.extend(workload.overlooked.iter().map(|text| {
+        let unexplained =
+            |cause, sentence| Finding::new(cause, workload.notes.first().map_or(sentence, String::as_str));
+        match workload.validity {
+            Validity::Valid => findings.extend(missing(history, settings, report)),
+            _ if !anomalies.is_empty() => findings.extend(
+                anomalies
+                    .iter()
+                    .map(|anomaly| Finding::from_counterexample(cause(anomaly), history, anomaly, journal)),
+            ),
+            // Without a counterexample, nothing shows that late messages could excuse the history.
+            Validity::Invalid => findings.extend([unexplained(
+                Cause::WrongValue(String::new()),
+                "the checker finds the history invalid",
+            )]),
+            Validity::Unknown => {
+                findings.extend([unexplained(Cause::Undecided, "the checker has nothing to decide on")])
+            }
+        }
+        findings.extend(workload.overlooked.iter().map(|text| {
             Finding::new(Cause::Overlooked, "a key vanished after a write to it had succeeded")
                 .with_evidence(text)
         }));
@@ -98,7 +106,8 @@ fn missing(history: &History, settings: &Settings, report: &Report) -> Option<Fi
 
 fn never_succeeded(history: &History, report: &Report) -> Vec<Finding> {
     let finding = |&(function, outcomes): &(Function, Outcomes)| {
-        let sentence = format!("no {function} operation succeeded in {}", count(outcomes.count() as usize, "attempt"));
+        let sentence =
+            format!("no {function} operation succeeded in {}", count(outcomes.count() as usize, "attempt"));
         let examples = Counterexample::never_successful(history, function);
         Finding::new(Cause::NeverSucceeded, sentence).with_evidence(explain::text(history, &[examples], None))
     };

@@ -169,6 +169,17 @@ pub(crate) fn ensure_no_dash_range(text: &str, hint: &str) -> anyhow::Result<()>
     Ok(())
 }
 
+/// Returns the pairs of entries in a list that are spelt differently but count as one value, such as 1.1 and 1.10.
+#[doc(hidden)]
+pub fn respellings(text: &str) -> Vec<(String, String)> {
+    let mut first = std::collections::HashMap::new();
+    let respelt = |Choice { value, text }: Choice| {
+        let first = first.entry(value).or_insert_with(|| text.clone());
+        (*first != text).then(|| (first.clone(), text))
+    };
+    text.split(',').filter_map(|part| typed(part.trim()).ok()).filter_map(respelt).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

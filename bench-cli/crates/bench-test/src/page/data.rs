@@ -8,7 +8,7 @@ use std::ops::Range;
 use bench_harness::address::{Address, ClientId, NodeId};
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::checker::set_full;
-use bench_harness::history::{History, Op, OpType, OpValue, Process};
+use bench_harness::history::{Element, History, Op, OpType, OpValue, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::nemesis::timeline::FaultPeriod;
 use bench_harness::network::Loss;
@@ -21,6 +21,7 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 use simtime::StallEvent;
 
+use super::Highlights;
 use crate::explain;
 use crate::store::journal::{COUNTERS, Journal, LogLine, Message, plain};
 
@@ -118,15 +119,16 @@ impl<'a> Scene<'a> {
         history: &History,
         counterexamples: &[Counterexample],
         journal: Option<&'a Journal>,
+        Highlights { stalls, slowest }: Highlights<'a>,
     ) -> Scene<'a> {
         let lanes = Lanes::new(history, journal);
         let mut messages = journal
             .map_or_else(|| history_messages(history, &lanes), |journal| journal_messages(journal, &lanes));
         messages.sort_by_key(|message| message.sent);
         let Some(counterexample) = counterexamples.first() else {
-            let (follow, at) = slowest_value(history).unzip();
+            let (follow, at) = slowest_value(history, slowest).unzip();
             let (follow, at) = (follow.into_iter().collect(), at.unwrap_or_default());
-            return Scene { lanes, messages, follow, at, decisive: None, stalls: &[] };
+            return Scene { lanes, messages, follow, at, decisive: None, stalls };
         };
         let (at, link) = explain::decisive(history, counterexample, journal);
         let decisive = messages.iter().position(|message| match link {
@@ -141,12 +143,8 @@ impl<'a> Scene<'a> {
             follow: counterexample.subjects.iter().map(plain).collect(),
             at,
             decisive,
-            stalls: &[],
+            stalls,
         }
-    }
-
-    pub(super) fn with_stalls(self, stalls: &'a [(NodeId, StallEvent)]) -> Scene<'a> {
-        Scene { stalls, ..self }
     }
 
     pub(super) fn lane_name(&self, lane: usize) -> &str {
@@ -432,14 +430,15 @@ fn marks(history: &History, counterexamples: &[Counterexample], lanes: &Lanes) -
     witnesses.filter_map(mark).collect()
 }
 
-/// Returns the value that took longest to reach all nodes, and when it was added, in nanoseconds.
-fn slowest_value(history: &History) -> Option<(String, u64)> {
-    if history.workload().has_stable_latencies()
-        && let Some(slowest) = set_full::check(history).worst_stale.first()
-    {
-        let is_added = |event: &&Op| event.value == OpValue::Element(slowest.element);
-        let at = history.events().iter().find(is_added).map_or(0, |event| event.time);
-        return Some((plain(&json::from_edn(&history.edn(slowest.element))), at));
-    }
-    None
+/// Returns the value that took longest to reach all nodes, and when it was added, in nanoseconds. Without the value
+/// of the slowest route, it takes that with the highest stable latency.
+fn slowest_value(history: &History, by_route: Option<i64>) -> Option<(String, u64)> {
+    let by_reads = || Some(set_full::check(history).worst_stale.first()?.element);
+    let element = history
+        .workload()
+        .has_stable_latencies()
+        .then(|| by_route.and_then(Element::from_int).or_else(by_reads))??;
+    let is_added = |event: &&Op| event.value == OpValue::Element(element);
+    let at = history.events().iter().find(is_added).map_or(0, |event| event.time);
+    Some((plain(&json::from_edn(&history.edn(element))), at))
 }

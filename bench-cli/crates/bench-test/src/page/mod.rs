@@ -43,37 +43,45 @@ pub struct RunPage<'a> {
     pub problems: &'a str,
 }
 
+/// What the runner knows of a run beyond its history and its messages.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Highlights<'a> {
+    pub(crate) stalls: &'a [(NodeId, StallEvent)],
+    /// The value with the slowest route, on which the page of a run without anomalies opens.
+    pub(crate) slowest: Option<i64>,
+}
+
 impl RunPage<'_> {
     /// Returns the names and contents of `run.html`, of `explanation.html` and `timeline.html`, which redirect
     /// to it, and of `messages.svg`.
     pub fn files(&self) -> [(&'static str, String); 4] {
-        self.all_files(self.verdict(), &[])
+        self.all_files(self.verdict(), Highlights::default())
     }
 
     /// Returns the files of a run's folder: [`RunPage::files`], without `explanation.html` if the run is
     /// valid.
     pub fn stored_files(&self) -> Vec<(&'static str, String)> {
-        self.files_with(self.verdict(), &[])
+        self.files_with(self.verdict(), Highlights::default())
     }
 
-    /// Like [`RunPage::stored_files`], but shows `heading` instead of the checker's verdict, and draws the
-    /// stalls. The history has neither the limits of a challenge nor stalls.
+    /// Like [`RunPage::stored_files`], but shows `heading` instead of the checker's verdict, which knows
+    /// nothing of a challenge's limits.
     pub(crate) fn files_with(
         &self,
         heading: &str,
-        stalls: &[(NodeId, StallEvent)],
+        highlights: Highlights<'_>,
     ) -> Vec<(&'static str, String)> {
         let is_stored = |name| name != explain::EXPLANATION_FILE || self.validity != Validity::Valid;
-        self.all_files(heading, stalls).into_iter().filter(|(name, _)| is_stored(*name)).collect()
+        self.all_files(heading, highlights).into_iter().filter(|(name, _)| is_stored(*name)).collect()
     }
 
-    fn all_files(&self, heading: &str, stalls: &[(NodeId, StallEvent)]) -> [(&'static str, String); 4] {
+    fn all_files(&self, heading: &str, highlights: Highlights<'_>) -> [(&'static str, String); 4] {
         let redirect = html! {
             (DOCTYPE)
             meta http-equiv="refresh" content={ "0; url=" (FILE) };
             a href=(FILE) { (FILE) " shows this run" }
         };
-        let (redirect, scene) = (redirect.into_string(), self.scene().with_stalls(stalls));
+        let (redirect, scene) = (redirect.into_string(), self.scene(highlights));
         [
             (FILE, self.render(&scene, heading)),
             (explain::EXPLANATION_FILE, redirect.clone()),
@@ -84,11 +92,11 @@ impl RunPage<'_> {
 
     /// Renders `run.html`.
     pub fn html(&self) -> String {
-        self.render(&self.scene(), self.verdict())
+        self.render(&self.scene(Highlights::default()), self.verdict())
     }
 
-    fn scene(&self) -> Scene<'_> {
-        Scene::new(self.history, self.stories, self.sent.map(|sent| sent.journal))
+    fn scene<'a>(&'a self, highlights: Highlights<'a>) -> Scene<'a> {
+        Scene::new(self.history, self.stories, self.sent.map(|sent| sent.journal), highlights)
     }
 
     fn render(&self, scene: &Scene<'_>, heading: &str) -> String {

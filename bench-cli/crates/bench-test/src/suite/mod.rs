@@ -4,6 +4,7 @@
 mod case;
 mod disk;
 mod injections;
+mod performance;
 pub(crate) mod plan_file;
 mod problems;
 mod report;
@@ -84,6 +85,7 @@ impl TestSuite {
         let mut report = RunReport::new(case, &run);
         let discarded = report.directory.take_if(|_| !self.keep.keeps(report.verdict));
         report.write_plan();
+        report.write_routes();
         report.write_findings(&run);
         if discarded.is_none() && (report.verdict != Verdict::Passed || self.pages_for_passing_runs) {
             report.write_page(&run);

@@ -5,12 +5,10 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 
-use bench_harness::address::NodeId;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Claim;
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::{Fault, Settings};
-use simtime::StallEvent;
 
 use crate::config::TestConfig;
 use crate::judge::Cause;
@@ -18,7 +16,7 @@ use crate::runner::ExecutedRun;
 
 use crate::explain::{self, performer};
 use crate::output::wrap;
-use crate::page::{self, RunPage, Traffic};
+use crate::page::{self, Highlights, RunPage, Traffic};
 use crate::runner::{Measurements, TestResult, message_storm};
 
 /// Words that mark a line of a node's stderr as a likely error.
@@ -151,13 +149,13 @@ fn message_storm_warning(msgs_per_op: f64, nodes: usize) -> Option<String> {
 pub fn write_page(
     heading: &str,
     title: &str,
-    injections: &str,
-    stalls: &[(NodeId, StallEvent)],
+    preface: &str,
+    highlights: Highlights<'_>,
     result: &TestResult,
 ) -> io::Result<PathBuf> {
     let overlooked = result.overlooked.as_deref().unwrap_or_default();
     let problems =
-        [injections, &result.cause, &logged_errors(result), &result.diagnosis, overlooked].join("\n\n");
+        [preface, &result.cause, &logged_errors(result), &result.diagnosis, overlooked].join("\n\n");
     let page = RunPage {
         title,
         validity: result.validity,
@@ -166,7 +164,7 @@ pub fn write_page(
         sent: Some(&Traffic::of(&result.history, &result.journal)),
         problems: &problems,
     };
-    for (name, content) in page.files_with(heading, stalls) {
+    for (name, content) in page.files_with(heading, highlights) {
         std::fs::write(result.directory.join(name), content)?;
     }
     Ok(result.directory.join(page::FILE))

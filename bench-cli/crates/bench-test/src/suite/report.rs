@@ -7,16 +7,18 @@ use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
 use bench_harness::plan::Plan;
+use bench_harness::settings::WorkloadKind;
 use rustix::process::Signal;
 use serde::Serialize;
 
-use super::{TestCase, injections, problems};
+use super::{TestCase, injections, performance, problems};
 use crate::challenge::ChallengeVerdict;
 use crate::judge::{Cause, Class, Finding, Findings, Policy};
 
 use crate::error::RunError;
 use crate::options::usage::PROGRAM;
-use crate::page;
+use crate::page::{self, Highlights};
+use crate::routes::{self, Followed, ROUTES_FILE};
 use crate::runner::{ExecutedRun, FAILED_STATUS, PLAN_FILE, Repetition, TestResult};
 
 /// Maelstrom's exit status for a run that ended without results.
@@ -113,6 +115,9 @@ pub struct RunReport {
     pub fallback: Option<String>,
     /// A description of the thread stalls and message faults that took effect.
     injections: String,
+    /// The messages and latencies of a valid broadcast, and its routes if it misses a limit. May be empty.
+    performance: String,
+    routes: Option<Followed>,
     /// The file with the run's plan, if it followed one.
     plan_file: Option<PathBuf>,
     /// For a failed run, whether a second run with the same seed reproduced it.
@@ -160,6 +165,8 @@ impl RunReport {
             page: None,
             fallback: run.fallback.clone(),
             injections: String::new(),
+            performance: String::new(),
+            routes: None,
             plan_file: None,
             repetition: None,
             signal: None,
@@ -198,6 +205,16 @@ impl RunReport {
             self.findings.extend(verdict.finding());
             self.challenge = Some(verdict);
         }
+        let settings = &run.spec.settings;
+        if result.validity == Validity::Valid
+            && settings.workload == WorkloadKind::Broadcast
+            && settings.node_count > 1
+        {
+            let routes = routes::follow(&result.history, &result.journal);
+            self.performance =
+                performance::describe(settings, self.challenge.as_ref(), &run.measurements, &routes);
+            self.routes = Some(routes);
+        }
     }
 
     fn describe_injections(&mut self, plan: &Plan, run: &ExecutedRun) {
@@ -222,6 +239,21 @@ impl RunReport {
         match std::fs::write(&file, text) {
             Ok(()) => self.plan_file = Some(file),
             Err(error) => self.warnings.push(format!("WARN {} cannot be written: {error}", file.display())),
+        }
+    }
+
+    /// Returns the messages and latencies of a valid broadcast, with its routes if it misses a limit.
+    #[doc(hidden)]
+    pub fn performance(&self) -> Option<&str> {
+        Some(self.performance.as_str()).filter(|text| !text.is_empty())
+    }
+
+    /// Stores the routes in the run's folder, where a sweep reads them.
+    pub(super) fn write_routes(&mut self) {
+        let (Some(routes), Some(directory)) = (&self.routes, &self.directory) else { return };
+        let file = directory.join(ROUTES_FILE);
+        if let Err(error) = std::fs::write(&file, serde_json::json!(routes).to_string() + "\n") {
+            self.warnings.push(format!("WARN {} cannot be written: {error}", file.display()));
         }
     }
 
@@ -255,8 +287,11 @@ impl RunReport {
         let written = problems::write_page(
             &self.sentence(),
             &self.command(PROGRAM),
-            &self.injections,
-            &run.injections.stalls,
+            &[self.injections.as_str(), &self.performance].join("\n\n"),
+            Highlights {
+                stalls: &run.injections.stalls,
+                slowest: self.routes.iter().flatten().map(|routes| routes.slowest.value).next(),
+            },
             result,
         );
         self.page = Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));

@@ -1,0 +1,165 @@
+//! Finds the broadcast values in the messages of an unknown protocol.
+//!
+//! A number in a body may as well be a counter. So numbers are grouped by their *field*: the message's type and the
+//! path within the body. A field carries values if each of its numbers is a value that the sender had. The routes
+//! that follow from those fields count only if the clients' reads agree with them.
+
+use std::ops::Range;
+
+use bench_harness::address::{Address, NodeId};
+use bench_harness::history::{Element, History, OpType, OpValue};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::numbers::{Field, Scanned};
+use super::{Followed, Tracer};
+use crate::spacing::evenly_spaced;
+use crate::store::journal::Journal;
+
+/// Follows the values of a run of `broadcast`.
+pub(crate) fn follow(history: &History, journal: &Journal) -> Followed {
+    if !journal.is_complete() {
+        return Err("not all messages were recorded".to_owned());
+    }
+    let run = Deliveries::new(history, journal);
+    let plausible = run.plausible_fields();
+    // A counter that lags behind the values looks like a value that everyone has.
+    let current: FxHashSet<Field> = run.fields_with_late_values().intersection(&plausible).copied().collect();
+    let tracer = [current, plausible]
+        .iter()
+        .map(|fields| run.trace(fields))
+        .find(|tracer| run.agrees_with_reads(tracer));
+    let tracer = tracer.ok_or("the numbers in the messages between nodes do not explain the reads")?;
+    Ok(tracer.finish(history.nodes(), |value| run.numbers[value]).ok_or("no value was broadcast")?)
+}
+
+enum Event {
+    Request { value: usize },
+    Message { src: NodeId, sent: u64, kind: String, fields: Range<usize> },
+}
+
+/// The deliveries to nodes, with their bodies reduced to numbers.
+struct Deliveries<'a> {
+    history: &'a History,
+    /// The values, in the order of their broadcasts.
+    numbers: Vec<i64>,
+    /// Sorted by time.
+    events: Vec<(u64, NodeId, Event)>,
+    scanned: Scanned,
+}
+
+impl<'a> Deliveries<'a> {
+    fn new(history: &'a History, journal: &Journal) -> Deliveries<'a> {
+        #[derive(serde::Deserialize)]
+        struct Request {
+            message: i64,
+        }
+        let (mut scanned, mut numbers, mut events) = (Scanned::default(), Vec::new(), Vec::new());
+        for message in journal.others() {
+            if let (Address::Client(_), Address::Node(dest), Some(at)) =
+                (message.src, message.dest, message.delivered)
+                && let Ok(Request { message: number }) = serde_json::from_str(&message.body)
+            {
+                let value = *scanned.indices.entry(number).or_insert_with(|| {
+                    numbers.push(number);
+                    numbers.len() as u32 - 1
+                });
+                events.push((at, dest, Event::Request { value: value as usize }));
+            }
+        }
+        for message in journal.messages() {
+            let (Address::Node(dest), Some(at)) = (message.dest, message.delivered) else { continue };
+            let (kind, fields) = scanned.add(&message.body);
+            events.push((at, dest, Event::Message { src: message.src, sent: message.sent, kind, fields }));
+        }
+        events.sort_by_key(|(at, ..)| *at);
+        Deliveries { history, numbers, events, scanned }
+    }
+
+    fn fields(&self, range: Range<usize>) -> impl Iterator<Item = (Field, &[u32])> {
+        self.scanned.fields[range]
+            .iter()
+            .map(|(field, values)| (*field, &self.scanned.values[values.clone()]))
+    }
+
+    /// Returns the fields in which no node ever sent a number that it had not received as a value.
+    fn plausible_fields(&self) -> FxHashSet<Field> {
+        let mut tracer = Tracer::new(self.history.nodes().len());
+        let mut is_plausible: FxHashMap<Field, bool> = FxHashMap::default();
+        for &(at, dest, ref event) in &self.events {
+            match *event {
+                Event::Request { value } => tracer.inject(value, dest, at),
+                Event::Message { src, sent, ref fields, .. } => {
+                    for (field, values) in self.fields(fields.clone()) {
+                        let is_plausible = is_plausible.entry(field).or_insert(true);
+                        let had = |&value: &u32| {
+                            tracer.arrival(value as usize, src).is_some_and(|since| since <= sent)
+                        };
+                        *is_plausible = *is_plausible && values.iter().all(had);
+                        if *is_plausible {
+                            tracer.deliver(
+                                (src, dest),
+                                (sent, at),
+                                "",
+                                values.iter().map(|&value| value as usize),
+                            );
+                        }
+                    }
+                }
+            }
+        }
+        is_plausible.into_iter().filter_map(|(field, is_plausible)| is_plausible.then_some(field)).collect()
+    }
+
+    /// Returns the fields that had a value from the second half of the run.
+    fn fields_with_late_values(&self) -> FxHashSet<Field> {
+        let is_late = |&value: &u32| value as usize >= self.numbers.len() / 2;
+        let all = self.fields(0..self.scanned.fields.len());
+        all.filter_map(|(field, values)| values.iter().any(is_late).then_some(field)).collect()
+    }
+
+    fn trace(&self, carriers: &FxHashSet<Field>) -> Tracer {
+        let mut tracer = Tracer::new(self.history.nodes().len());
+        for &(at, dest, ref event) in &self.events {
+            match *event {
+                Event::Request { value } => tracer.inject(value, dest, at),
+                Event::Message { src, sent, ref kind, ref fields } => {
+                    let carried = self.fields(fields.clone()).filter(|(field, _)| carriers.contains(field));
+                    let values = carried.flat_map(|(_, values)| values).map(|&value| value as usize);
+                    tracer.deliver((src, dest), (sent, at), kind, values);
+                }
+            }
+        }
+        tracer
+    }
+
+    /// Returns whether each read of a sample has only values that had arrived, and all that had arrived well before.
+    fn agrees_with_reads(&self, tracer: &Tracer) -> bool {
+        const MAX_READS: usize = 200;
+        /// How long a node may take to store a value, in nanoseconds.
+        const SLACK: u64 = 50_000_000;
+        let history = self.history;
+        let index =
+            |element: Element| Some(*self.scanned.indices.get(&history.edn(element).as_int()?)? as usize);
+        let reads = history.events().iter().filter_map(|event| match event.value {
+            OpValue::Read(read) if event.kind == OpType::Ok => Some((event, read)),
+            _ => None,
+        });
+        let (last, earlier): (Vec<_>, Vec<_>) = reads.partition(|(event, _)| event.is_final);
+        let sample = evenly_spaced(earlier.len(), MAX_READS).into_iter().map(|index| earlier[index]);
+        last.into_iter().chain(sample).all(|(event, read)| {
+            let Some(node) = history.node_named(&history.node_of(event.process)) else { return false };
+            let mut is_read = vec![false; self.numbers.len()];
+            history
+                .values(read)
+                .iter()
+                .filter_map(|&element| index(element))
+                .for_each(|value| is_read[value] = true);
+            let began = history.event(event.invocation).time;
+            is_read.iter().enumerate().all(|(value, &is_read)| match tracer.arrival(value, node) {
+                Some(at) if is_read => at <= event.time,
+                Some(at) => at + SLACK > began,
+                None => !is_read,
+            })
+        })
+    }
+}

@@ -1,0 +1,42 @@
+//! The messages and latencies of a valid run of `broadcast`, in words.
+
+use bench_harness::settings::Settings;
+
+use crate::challenge::{ChallengeOutcome, ChallengeVerdict, EfficiencyLimits};
+use crate::routes::{self, Followed, Routes};
+use crate::runner::Measurements;
+
+/// Returns the figures of a run with a network latency, followed by its routes if it misses a limit of its
+/// challenge, or without a challenge one of 3d or 3e. Returns "" if the verdict's line has said it all.
+pub(super) fn describe(
+    settings: &Settings,
+    verdict: Option<&ChallengeVerdict>,
+    measured: &Measurements,
+    routes: &Followed,
+) -> String {
+    let (Some(messages), Some(ms)) = (measured.msgs_per_op(), measured.stable_latencies) else {
+        return String::new();
+    };
+    let misses = |limits: EfficiencyLimits| {
+        messages >= limits.msgs_per_op
+            || u128::from(ms.median) >= limits.median_latency.as_millis()
+            || u128::from(ms.max) >= limits.max_latency.as_millis()
+    };
+    let is_missed = match verdict {
+        Some(verdict) => !verdict.is_passed(),
+        None => {
+            !settings.latency.mean.is_zero()
+                && [EfficiencyLimits::CHALLENGE_3D, EfficiencyLimits::CHALLENGE_3E].into_iter().any(misses)
+        }
+    };
+    let figures = format!("{messages:.2} msgs/op, median {} ms, max {} ms", ms.median, ms.max);
+    let is_said =
+        verdict.is_some_and(|verdict| matches!(verdict.outcome, ChallengeOutcome::Efficiency { .. }));
+    if is_missed {
+        format!("{figures}\n{}", routes.as_ref().map_or_else(|why| routes::unknown(why), Routes::describe))
+    } else if is_said || settings.latency.mean.is_zero() {
+        String::new()
+    } else {
+        figures
+    }
+}
