@@ -1,6 +1,9 @@
 //! Methods of earlier releases. Nothing in this workspace may use them, and nothing new belongs here.
 
+use std::ops::RangeInclusive;
+
 use bench_test::options::shell;
+use bench_test::spacing::evenly_spaced;
 
 use crate::analysis::advice::{Assessed, Predicted};
 use crate::analysis::pareto::FrontLatency;
@@ -11,6 +14,9 @@ use crate::record::{Metrics, Outcome, RunRecord};
 use crate::spec::file::SpecFile;
 use crate::spec::template::ArgsTemplate;
 use crate::spec::{Grid, Limits, SweepSpec};
+use crate::stats::groups::Groups;
+use crate::stats::lack_of_fit::LackOfFit;
+use crate::stats::least_squares::Line;
 
 impl Assessed {
     #[doc(hidden)]
@@ -119,4 +125,36 @@ impl SimulatedRun {
     pub fn figures(&self) -> Metrics {
         self.metrics()
     }
+}
+
+/// The maximum number of distinct x that [`longest_fit`] uses, since the number of ranges is quadratic.
+/// Larger inputs are thinned out evenly.
+const MAX_XS: usize = 40;
+
+/// The share of the variance that lack of fit may cause in a part. It is small because the longest range tends to
+/// extend into the curved part of the data, which distorts the slope.
+const SMALL_SHARE_OF_PART: f64 = 0.005;
+
+/// Finds the range with the most distinct x (at least three) over which a line fits, and returns the range
+/// and its line. Ties go to the widest range. Returns `None` if there is no such range, or there are no
+/// repetitions.
+pub fn longest_fit(points: &[(f64, f64)]) -> Option<(RangeInclusive<f64>, Line)> {
+    let groups = Groups::of(points);
+    let groups = groups.as_slice();
+    let xs: Vec<f64> = evenly_spaced(groups.len(), MAX_XS).into_iter().map(|index| groups[index].x).collect();
+    let is_used = |p: &&(f64, f64)| xs.binary_search_by(|x| x.total_cmp(&p.0)).is_ok();
+    let points: Vec<(f64, f64)> = points.iter().filter(is_used).copied().collect();
+    let fits = |first: usize, last: usize| {
+        let inside = |p: &&(f64, f64)| (xs[first]..=xs[last]).contains(&p.0);
+        let part: Vec<(f64, f64)> = points.iter().filter(inside).copied().collect();
+        let line = Line::fit(&part).ok()?;
+        let test = LackOfFit::test(&part, &line)?;
+        let is_linear = test.is_linear(&line) && (test.accepts() || test.share(&line) <= SMALL_SHARE_OF_PART);
+        is_linear.then(|| (xs[first]..=xs[last], line))
+    };
+    (3..=xs.len()).rev().find_map(|count| {
+        let accepted = (0..=xs.len() - count).filter_map(|first| fits(first, first + count - 1));
+        let width = |range: &RangeInclusive<f64>| range.end() - range.start();
+        accepted.max_by(|a, b| width(&a.0).total_cmp(&width(&b.0)))
+    })
 }

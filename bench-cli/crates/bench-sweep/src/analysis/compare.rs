@@ -6,7 +6,8 @@
 //!
 //! Welch's t test, which does not assume equal variances, compares each metric at each shared timeout. Each
 //! metric is also tested over all shared timeouts at once, by comparing the mean difference of logarithms
-//! with the pooled variance. This test is more sensitive to a slowdown that affects every timeout.
+//! with the variances at each timeout, again as Welch does. This test is more
+//! sensitive to a slowdown that affects every timeout.
 //!
 //! P-values are corrected for multiple testing by Holm's method (Holm, *Scandinavian Journal of Statistics* 6
 //! (1979), 65–70). There is one primary test per series for each metric in [`CompareOptions`], over all
@@ -24,9 +25,8 @@ use super::metric::Metric;
 use super::series::{Point, Series};
 use crate::record::RunRecord;
 use crate::spec::Limits;
-use crate::stats::distribution::{t_quantile, t_two_sided};
+use crate::stats::distribution::{satterthwaite, t_quantile, t_two_sided};
 use crate::stats::groups::{Group, Groups};
-use crate::stats::least_squares::CONFIDENCE;
 
 /// The significance level: the accepted probability of any false positive in a family of tests. It is low
 /// because comparisons may run every night.
@@ -111,7 +111,8 @@ pub struct Difference {
     pub means: Option<(f64, f64)>,
     /// The change as a fraction of the baseline's value.
     pub relative: f64,
-    /// The half-width of the 95 % confidence interval of `relative`; `None` without repetitions.
+    /// The half-width of the confidence interval of `relative`, at the corrected level of the test: it excludes 0 if
+    /// and only if `p` is below [`SIGNIFICANCE`]. `None` without repetitions.
     pub margin: Option<f64>,
     /// The p-value after Holm's correction; `None` without repetitions.
     pub p: Option<f64>,
@@ -155,14 +156,15 @@ pub fn compare(
         });
         differences.collect()
     };
-    let mut differences: Vec<Vec<Difference>> = others.iter().map(against).collect();
+    let mut tested: Vec<Vec<Tested>> = others.iter().map(against).collect();
     for role in [Role::Primary, Role::Exploratory] {
-        holm_correct(differences.iter_mut().flatten().filter(|difference| difference.role == role));
+        holm_correct(tested.iter_mut().flatten().filter(|(difference, _)| difference.role == role));
     }
-    for difference in differences.iter_mut().flatten() {
+    let concluded = |(mut difference, _): Tested| {
         difference.conclude(options.threshold);
-    }
-    differences
+        difference
+    };
+    tested.into_iter().map(|of_sweep| of_sweep.into_iter().map(concluded).collect()).collect()
 }
 
 /// A configuration in which the node never failed in the baseline, but did fail in another sweep. Comparing
@@ -262,29 +264,34 @@ fn compare_metric(
     after: &Series<'_>,
     metric: Metric,
     options: &CompareOptions,
-) -> Vec<Difference> {
+) -> Vec<Tested> {
     let pairs = Pair::all(before, after, metric);
     let series = name(before, after);
-    let difference = |x, role, of: &[Pair], means, (relative, margin, p)| Difference {
-        series: series.clone(),
-        x,
-        figure: metric,
-        role,
-        runs: (
-            of.iter().map(|pair| pair.before.ys.len()).sum(),
-            of.iter().map(|pair| pair.after.ys.len()).sum(),
-        ),
-        means,
-        relative,
-        margin,
-        p,
-        conclusion: Conclusion::SingleRuns,
+    let difference = |x, role, of: &[Pair], means, (relative, test): Estimate| {
+        (
+            Difference {
+                series: series.clone(),
+                x,
+                figure: metric,
+                role,
+                runs: (
+                    of.iter().map(|pair| pair.before.ys.len()).sum(),
+                    of.iter().map(|pair| pair.after.ys.len()).sum(),
+                ),
+                means,
+                relative,
+                margin: None,
+                p: None,
+                conclusion: Conclusion::SingleRuns,
+            },
+            test,
+        )
     };
     let asked = if options.figures.contains(&metric) { Role::Primary } else { Role::Exploratory };
     // The primary test is the one over all timeouts or, if there is only one timeout, that timeout's test.
     let all = (pairs.len() > 1).then(|| overall(&pairs, metric));
     let of_each = if all.is_some() { Role::Exploratory } else { asked };
-    let mut differences: Vec<Difference> = Vec::new();
+    let mut differences: Vec<Tested> = Vec::new();
     differences
         .extend(all.map(|test| difference(None, asked, &pairs, Some(geometric_means(&pairs, metric)), test)));
     differences.extend(pairs.iter().map(|pair| {
@@ -306,66 +313,90 @@ fn geometric_means(pairs: &[Pair], metric: Metric) -> (f64, f64) {
     (mean(|pair| &pair.before), mean(|pair| &pair.after))
 }
 
-/// The relative change, the half-width of its confidence interval, and the uncorrected p-value.
-type Test = (f64, Option<f64>, Option<f64>);
-
-/// Runs Welch's t test. The variance is taken to be at least that of the rounding error, so that it does not
-/// vanish for a rounded metric whose repetitions are all equal.
-fn welch(pair: &Pair, metric: Metric) -> Test {
-    let (before, after) = (pair.before.mean(), pair.after.mean());
-    let change = after - before;
-    let before = metric.above_zero(before);
-    let relative = change / before;
-    let counts = [&pair.before, &pair.after].map(|group| group.ys.len() as f64);
-    if counts.iter().any(|&count| count < 2.0) {
-        return (relative, None, None);
-    }
-    let rounding = metric.resolution().powi(2) / 12.0;
-    let variance = |group: &Group, count: f64| (group.squares() / (count - 1.0)).max(rounding) / count;
-    let (a, b) = (variance(&pair.before, counts[0]), variance(&pair.after, counts[1]));
-    let error = (a + b).sqrt();
-    let degrees_of_freedom = (a + b).powi(2) / (a * a / (counts[0] - 1.0) + b * b / (counts[1] - 1.0));
-    t_test(relative, (change, error, degrees_of_freedom), 1.0 / before)
+/// A t test of whether a change differs from 0.
+#[derive(Clone, Copy)]
+struct TTest {
+    /// The standard error of the relative change.
+    error: f64,
+    degrees_of_freedom: f64,
 }
 
-/// Tests whether `change` differs from 0, given its standard error. `scale` converts the error to the scale
-/// of `relative`.
-fn t_test(relative: f64, (change, error, degrees_of_freedom): (f64, f64, f64), scale: f64) -> Test {
-    if error == 0.0 {
-        return (relative, Some(0.0), Some(if change == 0.0 { 1.0 } else { 0.0 }));
+/// A relative change with its test, which needs repetitions.
+type Estimate = (f64, Option<TTest>);
+type Tested = (Difference, Option<TTest>);
+
+impl TTest {
+    /// `terms` are the variances of the means, with their degrees of freedom. `scale` converts their unit to that of
+    /// the relative change.
+    fn new(terms: &[(f64, f64)], scale: f64) -> TTest {
+        let (variance, degrees_of_freedom) = satterthwaite(terms);
+        TTest { error: variance.sqrt() * scale, degrees_of_freedom }
     }
-    let margin = t_quantile(0.5 + CONFIDENCE / 2.0, degrees_of_freedom) * error * scale;
-    (relative, Some(margin), Some(t_two_sided(change / error, degrees_of_freedom)))
+
+    fn p(self, relative: f64) -> f64 {
+        match self.error {
+            0.0 => f64::from(relative == 0.0),
+            error => t_two_sided(relative / error, self.degrees_of_freedom),
+        }
+    }
 }
 
-/// Tests the mean of ln(after) − ln(before) over all timeouts, using the pooled variance of the logarithms.
-fn overall(pairs: &[Pair], metric: Metric) -> Test {
-    let log = |y: &f64| metric.above_zero(*y).ln();
-    let logs = |group: &Group| Group { x: group.x, ys: group.ys.iter().map(log).collect() };
-    let pairs: Vec<(Group, Group)> =
-        pairs.iter().map(|pair| (logs(&pair.before), logs(&pair.after))).collect();
-    let groups = || pairs.iter().flat_map(|(before, after)| [before, after]);
-    let degrees_of_freedom = groups().map(|group| group.ys.len() - 1).sum::<usize>() as f64;
+/// Returns the variance of a group's mean with its degrees of freedom, or `None` for a single run. The variance is at
+/// least that of rounding to `resolution`, so that it does not vanish if all repetitions are equal.
+fn variance_of_mean(group: &Group, resolution: f64) -> Option<(f64, f64)> {
+    let runs = group.ys.len() as f64;
+    Some((group.deviation()?.powi(2).max(resolution.powi(2) / 12.0) / runs, runs - 1.0))
+}
+
+/// Runs Welch's t test.
+fn welch(pair: &Pair, metric: Metric) -> Estimate {
+    let before = metric.above_zero(pair.before.mean());
+    let terms: Option<Vec<_>> = [&pair.before, &pair.after]
+        .into_iter()
+        .map(|group| variance_of_mean(group, metric.resolution()))
+        .collect();
+    ((pair.after.mean() - pair.before.mean()) / before, terms.map(|terms| TTest::new(&terms, 1.0 / before)))
+}
+
+/// Runs Welch's t test on the mean of ln(after) − ln(before) over all timeouts. A single run is taken to be as noisy
+/// as the noisiest repeated configuration.
+fn overall(pairs: &[Pair], metric: Metric) -> Estimate {
+    let logs = |group: &Group| Group {
+        x: group.x,
+        ys: group.ys.iter().map(|y| metric.above_zero(*y).ln()).collect(),
+    };
     let count = pairs.len() as f64;
-    let change = pairs.iter().map(|(before, after)| after.mean() - before.mean()).sum::<f64>() / count;
+    let change =
+        pairs.iter().map(|pair| logs(&pair.after).mean() - logs(&pair.before).mean()).sum::<f64>() / count;
     let relative = change.exp_m1();
-    if degrees_of_freedom == 0.0 {
-        return (relative, None, None);
-    }
-    let variance = groups().map(Group::squares).sum::<f64>() / degrees_of_freedom;
-    let error = (variance * groups().map(|group| 1.0 / group.ys.len() as f64).sum::<f64>()).sqrt() / count;
-    t_test(relative, (change, error, degrees_of_freedom), change.exp())
+    let groups = pairs.iter().flat_map(|pair| [&pair.before, &pair.after]);
+    let resolution = |group: &Group| metric.resolution() / group.mean().max(1.0);
+    let mut terms: Vec<_> =
+        groups.filter_map(|group| variance_of_mean(&logs(group), resolution(group))).collect();
+    let of_one_run = terms.iter().map(|&(variance, degrees)| (variance * (degrees + 1.0), degrees));
+    let Some((noisiest, degrees)) = of_one_run.max_by(|a, b| a.0.total_cmp(&b.0)) else {
+        return (relative, None);
+    };
+    terms.push((noisiest * (2 * pairs.len() - terms.len()) as f64, degrees));
+    // With this scale, the relative change is as many errors from 0 as its logarithm is.
+    let scale = if change == 0.0 { 1.0 } else { relative / change };
+    (relative, Some(TTest::new(&terms, scale / count)))
 }
 
-/// Applies Holm's correction to the p-values, in place.
-fn holm_correct<'a>(differences: impl Iterator<Item = &'a mut Difference>) {
-    let mut tested: Vec<&mut f64> = differences.filter_map(|one| one.p.as_mut()).collect();
-    tested.sort_by(|a, b| a.total_cmp(b));
+/// Sets the p-values after Holm's correction, and the margins at the level to which Holm's method holds each test.
+fn holm_correct<'a>(tested: impl Iterator<Item = &'a mut Tested>) {
+    let with_p =
+        |(difference, test): &'a mut Tested| test.map(|test| (test.p(difference.relative), test, difference));
+    let mut tested: Vec<_> = tested.filter_map(with_p).collect();
+    tested.sort_by(|a, b| a.0.total_cmp(&b.0));
     let count = tested.len();
-    let mut floor: f64 = 0.0;
-    for (rank, p) in tested.into_iter().enumerate() {
-        floor = floor.max(((count - rank) as f64 * *p).min(1.0));
-        *p = floor;
+    let (mut floor, mut rejected) = (0.0_f64, 0);
+    for (rank, (p, test, difference)) in tested.into_iter().enumerate() {
+        floor = floor.max(((count - rank) as f64 * p).min(1.0));
+        let level = SIGNIFICANCE / (count - rejected) as f64;
+        difference.p = Some(floor);
+        difference.margin = Some(t_quantile(1.0 - level / 2.0, test.degrees_of_freedom) * test.error);
+        rejected += usize::from(floor < SIGNIFICANCE);
     }
 }
 

@@ -1,14 +1,65 @@
 //! Fits a line to one latency quantile of a series, and checks how well the line fits.
 
+use std::fmt;
 use std::ops::RangeInclusive;
+use std::str::FromStr;
+
+use bench_test::options::durations::{DefaultUnit, milliseconds, parse_duration};
 
 use super::series::Series;
 use crate::model::LatencyModel;
 use crate::record::Quantile;
 use crate::stats::groups::Groups;
-use crate::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE, longest_fit};
+use crate::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE};
 use crate::stats::least_squares::{FitError, Line};
 use crate::stats::theil_sen::TheilSen;
+
+/// The values on the horizontal axis to which lines are fitted, with both ends. Durations are in milliseconds.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct FitRange {
+    from: f64,
+    to: f64,
+}
+
+impl FitRange {
+    pub const ALL: FitRange = FitRange { from: f64::NEG_INFINITY, to: f64::INFINITY };
+}
+
+impl FromStr for FitRange {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<FitRange, String> {
+        let end = |text: &str, open: f64| match text.trim() {
+            "" => Some(open),
+            text => text
+                .parse()
+                .ok()
+                .or_else(|| parse_duration(text, DefaultUnit::Milliseconds).ok().map(milliseconds)),
+        };
+        let ends = text.split_once("..").and_then(|(from, to)| {
+            Some((end(from, FitRange::ALL.from)?, end(to.trim_start_matches('='), FitRange::ALL.to)?))
+        });
+        match ends {
+            Some((from, to)) if from < to => Ok(FitRange { from, to }),
+            _ => Err("write FROM..TO with the smaller end first, such as 300..800; one end may be left out"
+                .to_owned()),
+        }
+    }
+}
+
+impl fmt::Display for FitRange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}..{}", self.from, self.to)
+    }
+}
+
+/// The x at which a line is furthest from the mean of the runs, relative to their size.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Furthest {
+    pub(super) x: f64,
+    pub(super) mean: f64,
+}
 
 /// The line fitted to one latency quantile of a series. All tables, plots and files show this same line.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,38 +68,57 @@ pub struct Fit {
     pub line: Line,
     /// The Theil–Sen line through the same runs, which is robust to outliers.
     pub robust: TheilSen,
-    /// The lack-of-fit test over all timeouts; `None` if there are too few timeouts or repetitions.
+    /// The lack-of-fit test within [`Fit::range`]; `None` if there are too few timeouts or repetitions.
     pub lack_of_fit: Option<LackOfFit>,
     /// Copies of [`Fit::range`] and `line`, or `None` unless a test found latency to be linear in that range.
     pub linear: Option<(RangeInclusive<f64>, Line)>,
     /// The line that theory predicts, for this repository's strategies.
     pub model: Option<LatencyModel>,
     range: RangeInclusive<f64>,
+    pub(super) furthest: Furthest,
     /// The least-squares and robust lines through all ok runs, including those outside `range`. They are
     /// needed to tell whether the timeout has any effect, because latency may be flat within `range` alone.
     overall: (Line, TheilSen),
 }
 
 impl Fit {
-    /// Fits `quantile` against the horizontal axis of `series`. If latency is not linear over all timeouts,
-    /// fits only the longest linear range, provided that this range contains at least half of the timeouts.
+    /// Fits `quantile` against the horizontal axis of `series`, over all its ok runs.
     ///
     /// # Errors
     /// Fails if [`Line::fit`] does.
     pub fn of(series: &Series<'_>, quantile: Quantile) -> Result<Fit, FitError> {
+        Fit::within(series, quantile, FitRange::ALL)
+    }
+
+    /// Like [`Fit::of`], for the runs within `range`.
+    #[doc(hidden)]
+    pub fn within(series: &Series<'_>, quantile: Quantile, range: FitRange) -> Result<Fit, FitError> {
         let mut points = series.points(quantile);
-        let overall = lines(&points)?;
-        let lack_of_fit = LackOfFit::test(&points, &overall.0);
-        let xs = || points.iter().map(|point| point.0);
-        let measured = xs().fold(f64::INFINITY, f64::min)..=xs().fold(f64::NEG_INFINITY, f64::max);
-        let linear = lack_of_fit.and_then(|test| {
-            if test.is_linear(&overall.0) { Some(measured.clone()) } else { linear_part(&points) }
-        });
-        let range = linear.clone().unwrap_or(measured);
-        points.retain(|point| range.contains(&point.0));
-        let (line, robust) = if points.len() == overall.0.count { overall } else { lines(&points)? };
-        let linear = linear.map(|range| (range, line));
-        Ok(Fit { line, robust, lack_of_fit, linear, model: series.latency_model(quantile), range, overall })
+        let robust = |points: &[(f64, f64)]| TheilSen::fit(points).ok_or(FitError::OneX);
+        let overall = (Line::fit(&points)?, robust(&points)?);
+        points.retain(|point| (range.from..=range.to).contains(&point.0));
+        let line = Line::fit_with_noise_per_x(&points)?;
+        let robust = if line.count == overall.0.count { overall.1 } else { robust(&points)? };
+        let groups = Groups::of(&points);
+        let groups = groups.as_slice();
+        let range = groups[0].x..=groups[groups.len() - 1].x;
+        let distance =
+            |&Furthest { x, mean }: &Furthest| (line.at(x) - mean).abs() / mean.max(line.at(x)).max(1.0);
+        let means = groups.iter().map(|group| Furthest { x: group.x, mean: group.mean() });
+        let furthest = means.max_by(|a, b| distance(a).total_cmp(&distance(b))).ok_or(FitError::OneX)?;
+        let lack_of_fit = LackOfFit::test(&points, &line);
+        let linear =
+            lack_of_fit.filter(|test| test.accepts() && test.is_linear(&line)).map(|_| (range.clone(), line));
+        Ok(Fit {
+            line,
+            robust,
+            lack_of_fit,
+            linear,
+            model: series.latency_model(quantile),
+            range,
+            furthest,
+            overall,
+        })
     }
 
     /// Returns the range on the horizontal axis that the line was fitted on.
@@ -103,19 +173,6 @@ impl Fit {
     }
 }
 
-fn lines(points: &[(f64, f64)]) -> Result<(Line, TheilSen), FitError> {
-    Ok((Line::fit(points)?, TheilSen::fit(points).ok_or(FitError::OneX)?))
-}
-
-/// Returns the longest range over which the points are linear. Returns `None` if it has fewer than half of
-/// the x values, since a few adjacent points often line up by chance.
-fn linear_part(points: &[(f64, f64)]) -> Option<RangeInclusive<f64>> {
-    let (range, _) = longest_fit(points)?;
-    let groups = Groups::of(points);
-    let inside = groups.as_slice().iter().filter(|group| range.contains(&group.x)).count();
-    (2 * inside >= groups.as_slice().len()).then_some(range)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -141,7 +198,10 @@ mod tests {
             .into_iter()
             .flat_map(|timeout| [0, 2].map(|n| run(timeout, n)))
             .collect();
-        let fit = Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap();
+        let series = &Series::group(&records)[0];
+        let all = Fit::of(series, Quantile::Max).unwrap();
+        assert_eq!((all.range(), all.is_linear(), all.furthest.x), (&(0.0..=500.0), Some(false), 0.0));
+        let fit = Fit::within(series, Quantile::Max, "0.2s..".parse().unwrap()).unwrap();
         assert_eq!((fit.range(), fit.left_out(), fit.is_linear()), (&(200.0..=500.0), 4, Some(true)));
         assert_eq!((fit.line.slope, fit.line.intercept, fit.robust.slope), (2.0, 1.0, 2.0));
         assert_eq!(fit.linear, Some((200.0..=500.0, fit.line)));
@@ -154,7 +214,21 @@ mod tests {
             .into_iter()
             .flat_map(|timeout| [0, 2].map(|n| run(timeout, n)))
             .collect();
-        let fit = Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap();
+        let fit =
+            Fit::within(&Series::group(&records)[0], Quantile::Max, "0..=300".parse().unwrap()).unwrap();
         assert!(fit.line.slope == 0.0 && !fit.is_flat(), "{fit:?}");
+    }
+
+    #[test]
+    fn a_range_has_ends_in_order_and_reads_back() {
+        for text in ["300..800", "-4..=2.5", "..1s", "50ms.."] {
+            let range: FitRange = text.parse().unwrap();
+            assert_eq!(range.to_string().parse(), Ok(range));
+        }
+        assert!(
+            ["800..300", "300", "300-800", "a..b", "nan..1"]
+                .iter()
+                .all(|text| text.parse::<FitRange>().is_err())
+        );
     }
 }

@@ -9,6 +9,7 @@
 //! | [`names`] | how a run is described, and how sweeps differ |
 //! | [`conditions`] | which models, limits and published results apply to runs |
 //! | [`fit`] | how a series' latency grows with the batch timeout |
+//! | [`breakdown`] | where that latency comes from |
 //! | [`advice`] | which timeouts reliably meet limits, and what to measure next |
 //! | [`compare`] | which differences between sweeps are significant |
 //! | [`threshold`] | whether a sweep crosses a threshold that fails it |
@@ -19,6 +20,8 @@
 //! | [`warning`] | what makes the results unreliable |
 
 pub mod advice;
+#[doc(hidden)]
+pub mod breakdown;
 pub mod compare;
 pub mod conditions;
 mod coverage;
@@ -37,6 +40,8 @@ pub use crate::stats::least_squares::{FitError, Line};
 pub use advice::Advice;
 pub use conditions::Conditions;
 pub use fit::Fit;
+#[doc(hidden)]
+pub use fit::FitRange;
 pub use metric::Metric;
 pub use series::Series;
 pub use threshold::Threshold;

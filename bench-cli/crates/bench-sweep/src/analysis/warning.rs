@@ -9,7 +9,7 @@ use bench_harness::plural::{count, were};
 use bench_test::options::durations::milliseconds;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 
-use super::fit::Fit;
+use super::fit::{Fit, FitRange, Furthest};
 use super::series::Series;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::{Node, Parameter};
@@ -44,6 +44,12 @@ impl Warning {
     /// Returns all warnings for `series`, in this order: lost values, timing problems, bad fits, missing
     /// fits.
     pub fn on(series: &[Series<'_>]) -> Vec<Warning> {
+        Warning::within(series, FitRange::ALL)
+    }
+
+    /// Like [`Warning::on`], for lines that are fitted to `range`.
+    #[doc(hidden)]
+    pub fn within(series: &[Series<'_>], range: FitRange) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
         warnings.extend(Warning::of_nodes(series));
@@ -58,7 +64,7 @@ impl Warning {
                 continue;
             }
             for quantile in Quantile::ALL {
-                let (fits, text) = match Fit::of(series, quantile) {
+                let (fits, text) = match Fit::within(series, quantile, range) {
                     Ok(fit) => (
                         &mut warnings,
                         misfit(&fit, series).map(|text| format!("{name}, {}: {text}", quantile.name())),
@@ -182,32 +188,24 @@ impl Warning {
 
 /// Explains why the line is a poor fit, or returns `None` if it fits.
 fn misfit(fit: &Fit, series: &Series<'_>) -> Option<String> {
-    let Some(test) = fit.lack_of_fit.filter(|_| fit.linear.is_none() || fit.left_out() > 0) else {
-        return fit.robust_disagrees().then(|| {
-            format!(
-                "the robust line (Theil–Sen: k = {:.3}, b = {:.0} ms) is outside the intervals of least squares; look \
-                 for outliers or a bend",
-                fit.robust.slope, fit.robust.intercept
-            )
-        });
+    let outliers = || {
+        format!(
+            "the robust line (Theil–Sen: k = {:.3}, b = {:.0} ms) is outside the intervals of least squares; look \
+             for outliers or a bend",
+            fit.robust.slope, fit.robust.intercept
+        )
     };
-    let outcome = match &fit.linear {
-        Some((range, _)) => {
-            let range = format!("{}–{} {}", range.start(), range.end(), series.axis_unit());
-            format!(
-                "the line is fitted on {} and leaves out {}",
-                range.trim_end(),
-                count(fit.left_out(), "run")
-            )
-        }
-        None => "the line only shows the trend".to_owned(),
-    };
-    let values = match &series.axis {
-        Parameter::BatchTimeout => "timeouts".to_owned(),
-        other => format!("values of {}", other.words()),
-    };
-    let p = if test.p < 0.001 { "p < 0.001".to_owned() } else { format!("p = {:.3}", test.p) };
-    Some(format!("not linear over all {values} (lack of fit: F = {:.1}, {p}); {outcome}", test.f))
+    bend(fit, series).or_else(|| fit.robust_disagrees().then(outliers))
+}
+
+/// Says where a line is furthest off, if the points bend.
+#[doc(hidden)]
+pub fn bend(fit: &Fit, series: &Series<'_>) -> Option<String> {
+    let Furthest { x, mean } = fit.furthest;
+    let label = series.axis.label(&series.at(x).next()?.run);
+    (fit.is_linear() == Some(false)).then(|| {
+        format!("not linear: at {label} the line gives {:.0} ms, the runs {mean:.0} ms", fit.line.at(x))
+    })
 }
 
 /// Counts the late runs on each host, highest count first. Empty if all runs were on one host.
@@ -350,13 +348,12 @@ mod tests {
     }
 
     #[test]
-    fn a_bend_is_reported_with_the_straight_range() {
+    fn a_bend_is_reported_where_the_line_is_furthest_off() {
         let warnings = messages(&swept(|timeout| if timeout < 600 { timeout + 200 } else { 3 * timeout }));
         assert!(
-            warnings[0].contains("the line is fitted on 50–400 ms and leaves out 6 runs"),
+            warnings == ["hub, max: not linear: at 50 ms the line gives 56 ms, the runs 255 ms"],
             "{warnings:?}"
         );
-        assert!(warnings[0].starts_with("hub, max: ") && warnings[0].contains("p < 0.001"), "{warnings:?}");
     }
 
     #[test]

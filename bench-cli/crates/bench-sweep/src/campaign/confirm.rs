@@ -86,3 +86,18 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
     );
     Ok(())
 }
+
+/// Returns the runs of `spec` whose configuration is recommended. The grid of `spec` also has their other combinations.
+#[doc(hidden)]
+pub fn runs_of(
+    spec: &SweepSpec,
+    sweep: &StoredSweep,
+    recommended: &[BestConfiguration],
+) -> anyhow::Result<Vec<RunSpec>> {
+    let series = Series::group(&sweep.records);
+    let wanted: Vec<_> = recommended.iter().filter_map(|best| best.assessed.runs(&series).pop()).collect();
+    let key = |run: &RunSpec| (run.strategy, run.batch_timeout, run.parameters.clone());
+    let mut runs = spec.runs()?;
+    runs.retain(|run| wanted.iter().any(|record| key(&record.run) == key(run)));
+    Ok(runs)
+}

@@ -1,21 +1,15 @@
-//! `latencies.csv`: all percentiles of each run's stable latencies. `sweep.csv` has only five quantiles.
-//!
-//! Each line has the columns of `sweep.csv` that identify the run, then `p0` to `p100` in milliseconds. If a
-//! run was retried, its last line counts.
+//! The stable latencies of a run in detail: all percentiles in `latencies.csv`, of which `sweep.csv` has only five,
+//! and the routes that explain them in `routes.csv`.
 
 use std::collections::HashMap;
-use std::fs::{File, OpenOptions};
 use std::io;
-use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use bench_test::text;
-use csv::StringRecord;
+use bench_test::routes::Followed;
 
-use super::layout::ColumnLayout;
 use super::parameter_columns::ParameterColumns;
-use super::table::Table;
-use super::{RunRecord, cell, columns};
+use super::side_table::{self, SideRow, SideTable};
+use super::{ROUTES_FILE, RunRecord, cell};
 use crate::spec::RunSpec;
 
 /// The name of the file in the folder of a sweep.
@@ -25,32 +19,63 @@ const PERCENTILES: usize = 101;
 
 /// The percentiles `p0` (minimum) to `p100` (maximum) of a run's stable latencies, in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Distribution(Vec<u64>);
+pub struct Distribution {
+    percentiles: Vec<u64>,
+    routes: Option<Box<Followed>>,
+}
 
 impl Distribution {
     /// Computes the percentiles of `sorted` latencies in milliseconds. Returns `None` if there are none.
     pub fn of(sorted: &[u64]) -> Option<Distribution> {
         let last = sorted.len().checked_sub(1)?;
         let at = |percent: usize| sorted[last.min(sorted.len() * percent / (PERCENTILES - 1))];
-        Some(Distribution((0..PERCENTILES).map(at).collect()))
+        Some(Distribution { percentiles: (0..PERCENTILES).map(at).collect(), routes: None })
     }
 
     /// Returns the percentiles in milliseconds, indexed by percent.
     pub fn percentiles(&self) -> &[u64] {
-        &self.0
+        &self.percentiles
     }
 
-    fn parse<'a>(fields: impl Iterator<Item = &'a str>) -> Option<Distribution> {
-        let percentiles: Vec<u64> =
-            fields.map(|field| cell::number(field).ok()?.parse().ok()).collect::<Option<_>>()?;
-        (percentiles.len() == PERCENTILES).then_some(Distribution(percentiles))
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_routes(self, routes: Option<Followed>) -> Distribution {
+        Distribution { routes: routes.map(Box::new), ..self }
+    }
+
+    pub(crate) fn routes(&self) -> Option<&Followed> {
+        self.routes.as_deref()
     }
 }
 
-/// A `latencies.csv` that is open for appending.
+impl SideRow for Distribution {
+    const FILE: &'static str = LATENCIES_FILE;
+    const MARK: &'static str = "p0";
+    const FOREIGN: &'static str = "it has no latency columns (p0 to p100)";
+
+    fn columns() -> Vec<String> {
+        (0..PERCENTILES).map(|percent| format!("p{percent}")).collect()
+    }
+
+    fn fields(&self) -> Vec<String> {
+        self.percentiles.iter().map(u64::to_string).collect()
+    }
+
+    fn parse(fields: &[&str]) -> Option<Distribution> {
+        let percentiles: Vec<u64> =
+            fields.iter().map(|field| cell::number(field).ok()?.parse().ok()).collect::<Option<_>>()?;
+        (percentiles.len() == PERCENTILES).then_some(Distribution { percentiles, routes: None })
+    }
+}
+
+/// A `latencies.csv` that is open for appending, with its `routes.csv`.
 #[derive(Debug)]
 pub struct LatencyFile {
-    file: File,
+    latencies: SideTable<Distribution>,
+    /// Created with its first row, since most workloads have none.
+    routes: Option<SideTable<Followed>>,
+    /// `None` if the folder's `routes.csv` is somebody else's file.
+    routes_folder: Option<PathBuf>,
     parameters: ParameterColumns,
 }
 
@@ -61,77 +86,47 @@ impl LatencyFile {
     /// # Errors
     /// On an I/O error, or if the file is not a table of latencies.
     pub fn open(folder: &Path, parameters: ParameterColumns, replace: bool) -> io::Result<LatencyFile> {
-        let path = folder.join(LATENCIES_FILE);
-        let file = OpenOptions::new().append(true).create(true).open(&path)?;
-        let percentiles = (0..PERCENTILES).map(|percent| format!("p{percent}"));
-        let names = columns::identity().map(|column| column.name.to_owned()).chain(parameters.names());
-        let header = names.chain(percentiles).collect::<Vec<_>>().join(",") + "\n";
-        let text = if replace { String::new() } else { text::read(&path)? };
-        if text.contains('\n') && Table::find(&text, &["p0"]).is_err() {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "it has no latency columns (p0 to p100)"));
+        let latencies = SideTable::open(folder, parameters.clone(), replace)?;
+        let routes = folder.join(ROUTES_FILE);
+        let is_foreign =
+            bench_test::text::read(&routes).is_ok_and(|text| side_table::is_foreign::<Followed>(&text));
+        if is_foreign {
+            log::warn!("{} is not a table of routes, and stays as it is", routes.display());
+        } else if replace && routes.exists() {
+            std::fs::remove_file(&routes)?;
         }
-        let mut latencies = LatencyFile { file, parameters };
-        if !text.starts_with(&header) || latencies.file.metadata()?.len() != text.len() as u64 {
-            latencies.file.set_len(0)?;
-            latencies.file.write_all(header.as_bytes())?;
-            latencies.write(lines(&text).0.iter().map(|(run, distribution)| (run, distribution)))?;
-        } else if !text.ends_with('\n') {
-            // End a partly written last line with a newline, so that the next line is not joined to it.
-            latencies.file.write_all(b"\n")?;
-        }
-        Ok(latencies)
+        Ok(LatencyFile {
+            latencies,
+            routes: None,
+            routes_folder: (!is_foreign).then(|| folder.to_owned()),
+            parameters,
+        })
     }
 
-    /// Appends the distributions of the records that have one, in a single write.
+    /// Appends the distributions of the records that have one, in a single write to each file.
     pub fn append(&mut self, records: &[RunRecord]) -> io::Result<()> {
-        self.write(
-            records.iter().filter_map(|record| Some((&record.run, record.measured.distribution.as_ref()?))),
-        )
-    }
-
-    fn write<'a>(&mut self, lines: impl Iterator<Item = (&'a RunSpec, &'a Distribution)>) -> io::Result<()> {
-        let mut writer = columns::writer();
-        for (run, distribution) in lines {
-            let identity = columns::identity_cells(run).chain(self.parameters.cells(run));
-            let percentiles = distribution.0.iter().map(u64::to_string);
-            writer.write_record(identity.map(|cell| cell.field()).chain(percentiles))?;
+        let distributions = || {
+            records.iter().filter_map(|record| Some((&record.run, record.measured.distribution.as_ref()?)))
+        };
+        self.latencies.append(distributions())?;
+        let mut routes =
+            distributions().filter_map(|(run, distribution)| Some((run, distribution.routes()?))).peekable();
+        if let (None, Some(folder), Some(_)) = (&self.routes, &self.routes_folder, routes.peek()) {
+            self.routes = Some(SideTable::open(folder, self.parameters.clone(), false)?);
         }
-        self.file.write_all(&writer.into_inner().map_err(|error| error.into_error())?)
+        self.routes.as_mut().map_or(Ok(()), |table| table.append(routes))
     }
 }
 
-/// Reads the distributions in `folder`, keyed by [`RunSpec::identity`], and counts the malformed lines.
+/// Reads the distributions in `folder`, keyed by [`RunSpec::identity`], and counts the malformed lines of
+/// `latencies.csv`.
 pub fn read(folder: &Path) -> (HashMap<RunSpec, Distribution>, usize) {
-    let text = text::read(&folder.join(LATENCIES_FILE)).unwrap_or_default();
-    let (lines, unread) = lines(&text);
-    (lines.into_iter().map(|(run, distribution)| (run.identity(), distribution)).collect(), unread)
-}
-
-/// Parses the file's contents. Malformed lines are skipped and counted, so that plots can show the rest.
-fn lines(text: &str) -> (Vec<(RunSpec, Distribution)>, usize) {
-    let Ok(table) = Table::find(text, &["p0"]) else { return (Vec::new(), 0) };
-    let mut rows = table.rows().map(|row| row.fields);
-    let names = rows.next().unwrap_or_default();
-    let place = |percent| names.iter().position(|name| name.eq_ignore_ascii_case(&format!("p{percent}")));
-    let percentiles: Vec<usize> = (0..PERCENTILES).filter_map(place).collect();
-    let others: Vec<usize> = (0..names.len()).filter(|place| !percentiles.contains(place)).collect();
-    let Ok(layout) = ColumnLayout::from_header(others.iter().map(|&place| &names[place])) else {
-        return (Vec::new(), 0);
-    };
-    let line = |fields: &StringRecord| {
-        let at = |places: &[usize]| places.iter().map(|&place| fields.get(place)).collect::<Option<Vec<_>>>();
-        let record = layout.read(&at(&others)?.into(), &table).ok()?;
-        Some((record.run, Distribution::parse(at(&percentiles)?.into_iter())?))
-    };
-    let (mut read, mut unread) = (Vec::new(), 0);
-    for fields in rows {
-        match line(&fields) {
-            Some(line) => read.push(line),
-            // A line with too few fields comes from an interrupted write, and is not counted as malformed.
-            None => unread += usize::from(fields.len() >= names.len()),
-        }
+    let (distributions, unread) = side_table::read(folder);
+    let mut distributions: HashMap<RunSpec, Distribution> = distributions.collect();
+    for (run, routes) in side_table::read(folder).0 {
+        distributions.entry(run).and_modify(|distribution| distribution.routes = Some(Box::new(routes)));
     }
-    (read, unread)
+    (distributions, unread)
 }
 
 #[cfg(test)]

@@ -2,7 +2,8 @@
 //!
 //! A [`RunRecord`] pairs a run's specification with what it [`Measured`]. [`results`] extracts metrics from a
 //! `results.edn`. [`csv_file`] stores records in `sweep.csv`, whose format is defined by [`columns`] and
-//! [`parameter_columns`]. [`distribution`] stores latency percentiles in `latencies.csv`.
+//! [`parameter_columns`]. [`distribution`] stores latency percentiles in `latencies.csv`, and routes in
+//! `routes.csv`.
 
 mod cell;
 pub mod columns;
@@ -13,6 +14,8 @@ mod localized;
 pub mod parameter_columns;
 pub mod results;
 pub(crate) mod results_edn;
+mod routes;
+mod side_table;
 mod table;
 
 use std::time::Duration;
@@ -33,6 +36,8 @@ use crate::spec::RunSpec;
 pub use bench_harness::checker::Validity;
 pub use distribution::Distribution;
 pub use results::Metrics;
+#[doc(hidden)]
+pub use routes::ROUTES_FILE;
 
 /// A run and what it measured: one line of `sweep.csv`.
 #[derive(Clone, Debug, PartialEq)]

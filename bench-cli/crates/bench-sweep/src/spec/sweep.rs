@@ -404,6 +404,20 @@ impl RunSpec {
             sweep
         })
     }
+
+    /// Like [`RunSpec::as_sweep`], but keeps a program's arguments and variables as they are. So the sweep can only be
+    /// repeated, not given other values.
+    #[doc(hidden)]
+    pub fn as_fixed_sweep(&self) -> Option<SweepSpec> {
+        let bare = RunSpec { args: Vec::new(), env: Vec::new(), parameters: Vec::new(), ..self.clone() }
+            .as_sweep()?;
+        let env = self
+            .env
+            .iter()
+            .map(|(name, value)| format!("{name}={value}").parse().ok())
+            .collect::<Option<_>>()?;
+        Some(SweepSpec { args: bare.args.extended(&self.args).ok()?, env, ..bare })
+    }
 }
 
 #[cfg(test)]

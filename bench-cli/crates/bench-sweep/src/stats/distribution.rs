@@ -24,6 +24,14 @@ pub fn f_tail(f: f64, (between, within): (f64, f64)) -> f64 {
     FisherSnedecor::new(between, within).expect("degrees of freedom are above 0").sf(f)
 }
 
+/// Sums independent estimates of variance, each with its degrees of freedom. Returns the sum, and its degrees of
+/// freedom by the equation of Welch and Satterthwaite.
+pub(crate) fn satterthwaite(terms: &[(f64, f64)]) -> (f64, f64) {
+    let sum: f64 = terms.iter().map(|(variance, _)| variance).sum();
+    let spread: f64 = terms.iter().map(|(variance, degrees)| variance.powi(2) / degrees).sum();
+    (sum, if spread > 0.0 { (sum.powi(2) / spread).max(1.0) } else { 1.0 })
+}
+
 fn students_t(degrees_of_freedom: f64) -> StudentsT {
     StudentsT::new(0.0, 1.0, degrees_of_freedom).expect("degrees of freedom are above 0")
 }

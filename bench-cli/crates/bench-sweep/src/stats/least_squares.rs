@@ -3,7 +3,8 @@
 //! Formulas as in Draper & Smith, *Applied Regression Analysis*, 3rd edition, chapter 1; checked against
 //! NIST's reference data set Norris.
 
-use super::distribution::t_quantile;
+use super::distribution::{satterthwaite, t_quantile};
+use super::groups::Groups;
 
 /// The confidence level of every interval and band.
 pub const CONFIDENCE: f64 = 0.95;
@@ -40,7 +41,10 @@ pub struct Line {
     /// The number of points.
     pub count: usize,
     mean_x: f64,
-    sum_xx: f64,
+    /// The variance of the line at `mean_x`, its covariance with the slope, and the variance of the slope.
+    covariance: [f64; 3],
+    /// The degrees of freedom of the slope's and of the intercept's error.
+    degrees_of_freedom: (f64, f64),
 }
 
 impl Line {
@@ -79,7 +83,52 @@ impl Line {
             residual_deviation: variance.sqrt(),
             count: points.len(),
             mean_x,
-            sum_xx,
+            covariance: [variance / count, 0.0, variance / sum_xx],
+            degrees_of_freedom: (count - 2.0, count - 2.0),
+        })
+    }
+
+    /// Fits the same line as [`Line::fit`], but estimates the noise at each x from the points there.
+    ///
+    /// The intervals are for the line that infinitely many repetitions at the same x would give, whether or not y is
+    /// linear. Both coefficients are weighted sums of the points, so their variances are sums too, with the degrees of
+    /// freedom of Welch and Satterthwaite. An x without repetitions has the variance of all points about the line.
+    pub(crate) fn fit_with_noise_per_x(points: &[(f64, f64)]) -> Result<Line, FitError> {
+        /// A run can fall into one of several modes, as when two timers lock in phase, and a few runs may all fall into
+        /// the same one. So the squares at each x are at least those of one run that is off by this share of the mean y.
+        const UNSEEN_MODE: f64 = 0.05;
+        let line = Line::fit(points)?;
+        let (count, mean_x) = (points.len() as f64, line.mean_x);
+        let sum_xx: f64 = points.iter().map(|p| (p.0 - mean_x).powi(2)).sum();
+        let unseen = (UNSEEN_MODE * line.at(mean_x)).powi(2);
+        let groups = Groups::of(points);
+        let variance_of = |weight: &dyn Fn(f64) -> f64| {
+            let (mut terms, mut unrepeated) = (Vec::new(), 0.0);
+            for group in groups.as_slice() {
+                let runs = group.ys.len() as f64;
+                let weight = runs * weight((group.x - mean_x) / sum_xx);
+                match group.deviation() {
+                    Some(deviation) => {
+                        terms.push((weight * deviation.powi(2).max(unseen / runs), runs - 1.0))
+                    }
+                    None => unrepeated += weight * line.residual_deviation.powi(2),
+                }
+            }
+            terms.push((unrepeated, count - 2.0));
+            satterthwaite(&terms)
+        };
+        let slope = variance_of(&|of_slope| of_slope.powi(2));
+        let intercept = variance_of(&|of_slope| (1.0 / count - mean_x * of_slope).powi(2));
+        Ok(Line {
+            slope_error: slope.0.sqrt(),
+            intercept_error: intercept.0.sqrt(),
+            covariance: [
+                variance_of(&|_| count.powi(-2)).0,
+                variance_of(&|of_slope| of_slope / count).0,
+                slope.0,
+            ],
+            degrees_of_freedom: (slope.1, intercept.1),
+            ..line
         })
     }
 
@@ -90,24 +139,25 @@ impl Line {
 
     /// Returns the half-width of the slope's [`CONFIDENCE`] interval.
     pub fn slope_margin(&self) -> f64 {
-        self.t() * self.slope_error
+        t(self.degrees_of_freedom.0) * self.slope_error
     }
 
     /// Returns the half-width of the intercept's [`CONFIDENCE`] interval.
     pub fn intercept_margin(&self) -> f64 {
-        self.t() * self.intercept_error
+        t(self.degrees_of_freedom.1) * self.intercept_error
     }
 
     /// Returns the half-width of the [`CONFIDENCE`] band for the mean of y at `x`.
     pub fn band_margin(&self, x: f64) -> f64 {
-        let spread = 1.0 / self.count as f64 + (x - self.mean_x).powi(2) / self.sum_xx;
-        self.t() * self.residual_deviation * spread.sqrt()
+        let ([centre, mixed, slope], offset) = (self.covariance, x - self.mean_x);
+        let variance = centre + 2.0 * offset * mixed + offset.powi(2) * slope;
+        t(self.degrees_of_freedom.0.min(self.degrees_of_freedom.1)) * variance.max(0.0).sqrt()
     }
+}
 
-    /// Returns the two-sided critical value of Student's t for the fit's degrees of freedom.
-    fn t(&self) -> f64 {
-        t_quantile(0.5 + CONFIDENCE / 2.0, self.count as f64 - 2.0)
-    }
+/// Returns the two-sided critical value of Student's t.
+fn t(degrees_of_freedom: f64) -> f64 {
+    t_quantile(0.5 + CONFIDENCE / 2.0, degrees_of_freedom)
 }
 
 #[cfg(test)]
@@ -209,5 +259,34 @@ mod tests {
         let line = Line::fit(&[(0.0, 1.0), (1.0, 3.0), (2.0, 5.0)]).unwrap();
         assert_eq!((line.slope, line.intercept, line.r_squared), (2.0, 1.0, 1.0));
         assert_eq!(line.band_margin(10.0), 0.0);
+    }
+
+    #[test]
+    fn noise_at_one_x_widens_the_interval_by_the_weight_of_that_x() {
+        let with_noise_at = |noisy: f64| {
+            let noise = |x: f64| if x == noisy { 60.0 } else { 0.0 };
+            let points: Vec<_> = [0.0, 1.0, 2.0]
+                .into_iter()
+                .flat_map(|x| [-1.0, 0.0, 1.0].map(|side| (x, x - 1.0 + side * noise(x))))
+                .collect();
+            Line::fit_with_noise_per_x(&points).unwrap()
+        };
+        // The slope is half the difference of the outer means, of which one has the variance 60² / 3.
+        let outer = with_noise_at(2.0);
+        close(outer.slope_error, 60.0 / 3_f64.sqrt() / 2.0);
+        assert!(
+            (outer.slope_margin() / outer.slope_error - 4.302652729749).abs() < 1e-8,
+            "2 degrees of freedom"
+        );
+        assert!((outer.band_margin(0.0) - outer.intercept_margin()).abs() < 1e-9);
+        assert!(with_noise_at(1.0).slope_margin() < 1e-9);
+    }
+
+    #[test]
+    fn without_repetitions_the_noise_is_that_about_the_line() {
+        let points = [(0.0, 0.0), (1.0, 1.0), (2.0, 3.0), (5.0, 4.0)];
+        let (own, pooled) = (Line::fit_with_noise_per_x(&points).unwrap(), Line::fit(&points).unwrap());
+        close(own.slope_margin(), pooled.slope_margin());
+        close(own.intercept_margin(), pooled.intercept_margin());
     }
 }

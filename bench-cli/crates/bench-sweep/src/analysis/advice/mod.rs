@@ -7,6 +7,7 @@ mod verdict;
 pub use next_sweep::NextSweep;
 pub use verdict::{Assessed, PROOF, Predicted, Verdict, assess, is_evidence};
 
+use super::compare::NEGLIGIBLE;
 use super::metric::Metric;
 use super::series::Series;
 use crate::spec::{Limits, Parameter};
@@ -70,12 +71,29 @@ impl Advice {
         AIMS.into_iter().filter_map(best).collect()
     }
 
-    /// Returns the passing configuration with the lowest mean of `metric`.
+    /// Returns the passing configuration with the lowest mean of `metric`. Among those whose messages differ only by
+    /// noise, it returns the one with the lowest latency.
     pub fn best(&self, metric: Metric) -> Option<&Assessed> {
-        let value = |assessed: &&Assessed| {
-            assessed.predicted(metric).map_or(f64::INFINITY, |predicted| predicted.mean)
-        };
-        self.meeting().min_by(|a, b| value(a).total_cmp(&value(b)))
+        let lowest = self.meeting().min_by(|a, b| a.mean(metric).total_cmp(&b.mean(metric)))?;
+        if metric != Metric::MsgsPerOp {
+            return Some(lowest);
+        }
+        let latency = |one: &Assessed| one.mean(Metric::P50) + one.mean(Metric::Max);
+        let tied = self.meeting().filter(|one| !lowest.has_fewer_messages_than(one));
+        tied.min_by(|a, b| latency(a).total_cmp(&latency(b)))
+    }
+
+    /// Returns the configuration that would be better in `metric` than the best passing one, if more runs made its
+    /// unclear verdict a pass. That can only happen if all its runs in `series` have met the limits.
+    #[doc(hidden)]
+    pub fn contender(&self, series: &[Series<'_>], metric: Metric) -> Option<&Assessed> {
+        let bar = self.best(metric)?.mean(metric) * (1.0 - NEGLIGIBLE);
+        let open = self.assessed.iter().filter(|one| {
+            one.verdict == Verdict::Unclear
+                && one.mean(metric) < bar
+                && one.runs(series).iter().all(|record| self.limits.are_met_by(record))
+        });
+        open.min_by(|a, b| a.mean(metric).total_cmp(&b.mean(metric)))
     }
 }
 
@@ -280,5 +298,17 @@ mod tests {
         assert_eq!(verdicts(&advice(&zeros)), [(0, Verdict::Pass)]);
         let both = [zeros.to_vec(), records(&[100])].concat();
         assert_eq!(verdicts(&advice(&both)), [(0, Verdict::Pass), (100, Verdict::Pass)]);
+    }
+
+    #[test]
+    fn a_tie_in_messages_goes_to_the_lower_latency_and_an_unclear_saving_is_named() {
+        let mut records = records(&[100, 300, 380]);
+        for (record, messages) in records.iter_mut().zip([2.60, 2.66, 2.72, 2.56, 2.62, 2.68, 1.5, 1.5, 1.6])
+        {
+            record.metrics_mut().msgs_per_op = Some(messages);
+        }
+        let (series, advice) = (Series::group(&records), advice(&records));
+        assert_eq!(advice.best(Metric::MsgsPerOp).unwrap().timeout_ms(), 100);
+        assert_eq!(advice.contender(&series, Metric::MsgsPerOp).unwrap().timeout_ms(), 380);
     }
 }

@@ -9,7 +9,7 @@
 //!   quiet. s is never less than the rounding error.
 //! - r is the number of runs at this timeout.
 //! - t is one-sided Student's t at 0.05 divided by the number of limits (Bonferroni), so that all limits
-//!   together are met with 95 % confidence.
+//!   together are met with 95 % confidence. The divisor is at least 2, so that `mean ± margin` holds 95 % too.
 //!
 //! Likewise, a timeout reliably misses the limits if a lower prediction bound reaches its limit. A timeout
 //! also fails if any run failed or every run reached a limit, since more runs would not help.
@@ -92,6 +92,20 @@ impl Assessed {
     pub fn predicted(&self, metric: Metric) -> Option<Predicted> {
         self.figures[metric as usize]
     }
+
+    /// Returns the mean of a metric, or infinity if no run has it.
+    pub(super) fn mean(&self, metric: Metric) -> f64 {
+        self.predicted(metric).map_or(f64::INFINITY, |predicted| predicted.mean)
+    }
+
+    /// Returns whether `other` has more messages, beyond the confidence interval of this configuration's mean.
+    pub(super) fn has_fewer_messages_than(&self, other: &Assessed) -> bool {
+        /// Two runs have so wide an interval that it would hide a real saving.
+        const MAX_TIE: f64 = 0.03;
+        let Some(Predicted { mean, margin }) = self.predicted(Metric::MsgsPerOp) else { return false };
+        let noise = margin.unwrap_or_default() / (self.runs as f64 + 1.0).sqrt();
+        other.mean(Metric::MsgsPerOp) > mean + noise.min(MAX_TIE * mean)
+    }
 }
 
 /// With at least this many runs, a timeout's variance is estimated without its neighbours.
@@ -130,7 +144,7 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
     });
     let evidence = Series { records: evidence.collect(), ..series.clone() };
     let samples = Metric::ALL.map(|metric| Groups::of(&evidence.values(metric)));
-    let tails = limits.bounds().len().max(1) as f64;
+    let tails = limits.bounds().len().max(2) as f64;
     series
         .by_x()
         .into_iter()

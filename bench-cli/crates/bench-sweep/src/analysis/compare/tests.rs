@@ -10,8 +10,9 @@ use crate::examples::{example, with_max};
 use crate::record::RunRecord;
 use crate::spec::Names;
 
-fn difference(p: f64) -> Difference {
-    Difference {
+/// Returns a change of 10 % whose test has the uncorrected p-value `p`.
+fn tested(p: f64) -> Tested {
+    let difference = Difference {
         series: String::new(),
         x: None,
         figure: Metric::Max,
@@ -20,9 +21,10 @@ fn difference(p: f64) -> Difference {
         means: None,
         relative: 0.1,
         margin: None,
-        p: Some(p),
+        p: None,
         conclusion: Conclusion::SingleRuns,
-    }
+    };
+    (difference, Some(TTest { error: 0.1 / t_quantile(1.0 - p / 2.0, 4.0), degrees_of_freedom: 4.0 }))
 }
 
 /// R: `t.test(after, before)`
@@ -30,7 +32,11 @@ fn difference(p: f64) -> Difference {
 fn welch_matches_r() {
     let before = Group { x: 1.0, ys: vec![812.0, 830.0, 799.0, 805.0, 820.0] };
     let after = Group { x: 1.0, ys: vec![893.0, 911.0, 902.0, 880.0, 915.0] };
-    let (relative, margin, p) = welch(&Pair { before, after }, Metric::Max);
+    let (relative, test) = welch(&Pair { before, after }, Metric::Max);
+    let (margin, p) = (
+        test.map(|test| t_quantile(0.975, test.degrees_of_freedom) * test.error),
+        test.map(|test| test.p(relative)),
+    );
     assert!((relative * 813.2 - 87.0).abs() < 1e-9);
     assert!((margin.unwrap() * 813.2 - (106.34580006071322 - 67.65419993928677) / 2.0).abs() < 1e-6);
     assert!((p.unwrap() / 7.311335806979552e-06 - 1.0).abs() < 1e-6, "{p:?}");
@@ -39,12 +45,32 @@ fn welch_matches_r() {
 /// R: `p.adjust(c(0.01, 0.02, 0.03, 0.04, 0.005), "holm")`
 #[test]
 fn holm_matches_r() {
-    let mut differences = [0.01, 0.02, 0.03, 0.04, 0.005].map(difference);
+    let mut differences = [0.01, 0.02, 0.03, 0.04, 0.005].map(tested);
     holm_correct(differences.iter_mut());
     let expected = [0.04, 0.06, 0.06, 0.06, 0.025];
-    for (difference, expected) in differences.iter().zip(expected) {
-        assert!((difference.p.unwrap() - expected).abs() < 1e-12, "{difference:?}");
+    for ((difference, _), expected) in differences.iter().zip(expected) {
+        assert!((difference.p.unwrap() - expected).abs() < 1e-9, "{difference:?}");
     }
+}
+
+#[test]
+fn an_interval_excludes_zero_exactly_if_its_test_is_significant() {
+    let mut differences = [0.0001, 0.0024, 0.004, 0.0045, 0.009].map(tested);
+    holm_correct(differences.iter_mut());
+    let verdicts =
+        differences.map(|(one, _)| (one.p.unwrap() < SIGNIFICANCE, one.margin.unwrap() < one.relative));
+    assert_eq!(
+        verdicts,
+        [true, true, false, false, false].map(|is_significant| (is_significant, is_significant))
+    );
+}
+
+/// Pooling would lend the one noisy timeout the degrees of freedom of all the quiet ones.
+#[test]
+fn the_test_over_all_timeouts_has_the_degrees_of_freedom_of_its_noise() {
+    let group = |spread: f64| Group { x: 0.0, ys: vec![1000.0 - spread, 1000.0, 1000.0 + spread] };
+    let pairs = [300.0, 1.0, 1.0, 1.0].map(|spread| Pair { before: group(1.0), after: group(spread) });
+    assert!((overall(&pairs, Metric::Max).1.unwrap().degrees_of_freedom - 2.0).abs() < 0.01);
 }
 
 /// Returns three runs at each of six timeouts, with latencies multiplied by `scale` and about 2 % noise.

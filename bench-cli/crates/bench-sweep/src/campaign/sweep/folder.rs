@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use super::extension::{self, EXTENSION_FILE};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::csv_file::Rows;
-use crate::record::{RunRecord, csv_file, distribution};
+use crate::record::{ROUTES_FILE, RunRecord, csv_file, distribution};
 use crate::spec::SweepSpec;
 use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::shard::Shard;
@@ -140,6 +140,7 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
                 EXTENSION_FILE,
                 ORIGIN_FILE,
                 distribution::LATENCIES_FILE,
+                ROUTES_FILE,
                 RUNS_FOLDER,
                 COPY_FOLDER,
             ];
@@ -239,7 +240,7 @@ pub(crate) fn write_spec(folder: &Path, spec: &SweepSpec, is_whole: bool) -> any
             "# The values of this sweep. To repeat its runs: bench-cli sweep --spec {SPEC_FILE} --out ANOTHER-FOLDER"
         )
     } else {
-        "# The values among which bench-cli tune chose the configurations to run; sweep.csv has the runs."
+        "# The values among which bench-cli tune or confirm chose the configurations to run; sweep.csv has the runs."
             .to_owned()
     };
     let text = format!("{heading}\n{}", SpecFile::from(spec).to_toml()?);

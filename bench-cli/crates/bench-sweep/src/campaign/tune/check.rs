@@ -10,7 +10,7 @@ use crate::analysis::advice::{Assessed, PROOF, Verdict, is_evidence};
 use crate::analysis::{Advice, Metric, Series, Warning};
 use crate::campaign::sweep::{self, Event, Observer, Options, StoredSweep, folder};
 use crate::record::RunRecord;
-use crate::spec::{Limits, SweepSpec};
+use crate::spec::{Limits, Names, SweepSpec};
 
 /// The number of runs in the first batch of a check.
 const FIRST_CHECK_RUNS: u32 = 4;
@@ -38,7 +38,8 @@ impl Tuner<'_> {
         let earlier = u64::from(sweep.grid.repetitions) * (self.checks.len() as u64 + 1);
         sweep.seed = sweep.seed.wrapping_sub(earlier);
         let options = Options { directory: self.check_folder(&sweep)?, ..self.options.clone() };
-        let keep = |records: &[RunRecord]| are_within(&self.spec.limits, records);
+        let limits = self.spec.limits;
+        let keep = |records: &[RunRecord]| are_within(&limits, records);
         // Start with a few runs and keep doubling, since a bad configuration usually fails early.
         let all = sweep.grid.repetitions;
         sweep.grid.repetitions = all.min(FIRST_CHECK_RUNS);
@@ -53,6 +54,16 @@ impl Tuner<'_> {
             sweep.grid.repetitions = all.min(2 * sweep.grid.repetitions);
             ended = sweep::run(&sweep, &options, observer)?;
         }
+        // If all runs met the limits, but too narrowly for their number, more runs decide sooner than another candidate.
+        let most = (PROOF as u32).min(self.unspent(0).try_into().unwrap_or(u32::MAX));
+        let is_unclear = |records: &[RunRecord]| {
+            are_within(&limits, records)
+                && assess(records, limits).is_some_and(|one| one.verdict == Verdict::Unclear)
+        };
+        while sweep.grid.repetitions < most && !ended.stopped && is_unclear(&ended.records) {
+            sweep.grid.repetitions = most.min(sweep.grid.repetitions + FIRST_CHECK_RUNS);
+            ended = sweep::run(&sweep, &options, observer)?;
+        }
         if ended.stopped {
             return Ok(Check::Interrupted);
         }
@@ -60,7 +71,8 @@ impl Tuner<'_> {
         for warning in Warning::timing(&Series::group(&ended.records)) {
             observer.on(Event::Warned(&format!("warning: {warning}")))?;
         }
-        let assessed = assess(self.race.records(), &ended.records, self.spec.limits);
+        let assessed = assess(&ended.records, limits);
+        let assessed = assessed.map(|one| named_as_searched(one, self.race.records(), &ended.records[0]));
         let is_proof = is_proof(&self.spec.limits, &ended.records);
         let missed = self.missed_by(&ended.records);
         let is_undecided = is_cut && keep(&ended.records);
@@ -136,23 +148,22 @@ fn is_proof(limits: &Limits, records: &[RunRecord]) -> bool {
     records.iter().filter(|record| is_evidence(record)).count() >= PROOF && are_within(limits, records)
 }
 
-/// Assesses whether a configuration meets the limits, from the runs of its check. The `searched` runs count
-/// as well, unless the check used another engine.
-fn assess<'a>(
+/// Assesses whether a configuration meets the limits. Only the runs of its check count: those of the search made it
+/// the winner, and so are luckier than the next run.
+fn assess(checked: &[RunRecord], limits: Limits) -> Option<Assessed> {
+    Advice::on(&Series::group(checked), limits).assessed.into_iter().next()
+}
+
+/// Names the configuration of a check by the parameters that varied in the search.
+fn named_as_searched<'a>(
+    assessed: Assessed,
     searched: impl Iterator<Item = &'a RunRecord>,
-    checked: &[RunRecord],
-    limits: Limits,
-) -> Option<Assessed> {
-    let run = &checked.first()?.run;
-    let searched = searched.filter(|record| record.run.engine == run.engine).cloned();
-    // The race and the check use different seeds, so no run is counted twice.
-    let records: Vec<RunRecord> = searched.chain(checked.iter().cloned()).collect();
-    Series::group(&records).into_iter().find_map(|series| {
-        let is_own = |record: &&RunRecord| record.run == *run;
-        let x = series.records.iter().copied().find(is_own).and_then(|own| series.x(own))?;
-        let assessed = Advice::on(std::slice::from_ref(&series), limits).assessed;
-        assessed.into_iter().find(|one| one.x == x)
-    })
+    checked: &'a RunRecord,
+) -> Assessed {
+    let searched = searched.map(|record| &record.run).filter(|run| run.engine == checked.run.engine);
+    let (run, names) = (&checked.run, Names::among(searched.chain([&checked.run]).collect::<Vec<_>>()));
+    let x = names.axis.number(run).unwrap_or(assessed.x);
+    Assessed { series: names.series(run), x, label: names.axis.label(run), ..assessed }
 }
 
 /// A check that is stored in the folder of a search.
@@ -160,7 +171,7 @@ fn assess<'a>(
 pub struct StoredCheck {
     /// The name of the check's folder.
     pub folder: String,
-    /// The configuration, with the predictions from the runs of the search and of the check.
+    /// The configuration, with the predictions from the runs of the check.
     pub configuration: Assessed,
     pub is_confirmed: bool,
 }
@@ -171,7 +182,7 @@ pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -
     let folders = (1..).map(folder_name).take_while(|name| directory.join(name).is_dir());
     let read = |folder: String| {
         let checked = StoredSweep::read(&directory.join(&folder)).ok()?.records;
-        let configuration = assess(searched.iter(), &checked, limits)?;
+        let configuration = named_as_searched(assess(&checked, limits)?, searched.iter(), &checked[0]);
         let is_confirmed = configuration.verdict == Verdict::Pass || is_proof(&limits, &checked);
         Some(StoredCheck { folder, configuration, is_confirmed })
     };

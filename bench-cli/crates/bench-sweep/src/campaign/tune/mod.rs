@@ -17,10 +17,12 @@
 //! | `reuse` | starts from the runs of an earlier sweep |
 //! | `progress` | reports the runs so far and the best result |
 //! | `check` | confirms or refutes the leader |
+//! | `edge` | notices a winner at the end of its range |
 //! | `budget` | tracks the runs or time that remain |
 
 mod budget;
 mod check;
+mod edge;
 mod progress;
 mod race;
 mod reuse;
@@ -40,6 +42,8 @@ use bench_test::parallel::cores;
 pub use self::budget::Budget;
 use self::check::Check;
 pub use self::check::{StoredCheck, stored_checks};
+#[doc(hidden)]
+pub use self::edge::Edge;
 use self::race::{Cost, Race};
 use self::space::Space;
 use super::sweep;
@@ -229,7 +233,9 @@ pub fn run_from(
     let mut ending = search.race(observer)?;
     let mut recommended = None;
     while ending != Ending::Interrupted && search.checks.len() < MAX_CHECKS {
-        let Some(leader) = search.race.leader() else { break };
+        // A small budget may end the race before any candidate has a verdict. The check then gives one.
+        let unproven = || search.race.best_so_far().filter(|_| ending == Ending::Budget);
+        let Some(leader) = search.race.leader().or_else(unproven) else { break };
         if search.unspent(0) == 0 {
             ending = Ending::Budget;
             break;

@@ -2,6 +2,7 @@
 
 use bench_harness::settings::node_names;
 use bench_test::judge::Findings;
+use bench_test::routes;
 use bench_test::store::maelstrom_log;
 use bench_test::store::maelstrom_log::crash_in;
 use std::cell::OnceCell;
@@ -178,7 +179,10 @@ pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distri
         return None;
     }
     let history = files.history().filter(|history| history.workload().is_set())?;
-    Distribution::of(&set_full::check(history).sorted_stable_latencies)
+    Some(
+        Distribution::of(&set_full::check(history).sorted_stable_latencies)?
+            .with_routes(routes::read(&files.store)),
+    )
 }
 
 /// Prepends the reason for a failure to the run's log, where a reader looks first.

@@ -4,7 +4,7 @@
 //! were answered, or no operation would have begun) and one request per operation leaves the nodes' replies.
 //!
 //! If there were replies and yet every operation timed out, Maelstrom lost them, and the run says nothing
-//! about the nodes. If there were none, the nodes may be to blame, so the run counts towards the pass rate.
+//! about the nodes. If there were none, the nodes may be to blame, so the run counts as failed.
 
 use bench_harness::edn::Value;
 use bench_harness::history::{History, OpType, Process};

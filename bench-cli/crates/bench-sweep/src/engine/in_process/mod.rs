@@ -55,16 +55,19 @@ pub(super) async fn execute(
 /// Simulates one run and reduces it to the result that a sweep records.
 fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     let RunSpec { settings, seed, .. } = spec;
-    let finished = match run(settings, config, seed.unwrap_or_default()) {
-        Ok(finished) => finished,
-        Err(error) => return Outcome::failed(Status::Crashed, error.to_string()).into(),
-    };
+    let mut simulation = Simulation::new(settings, config, seed.unwrap_or_default()).with_routes();
+    if let Err(error) = simulation.run_to_end() {
+        return Outcome::failed(Status::Crashed, error.to_string()).into();
+    }
+    let routes = simulation.take_routes();
+    let finished = simulation.finish(settings);
     let SimulatedRun { history, report, .. } = &finished;
     let findings = Findings::from_history(history, settings, report, &report.workload.stories, None);
     let outcome = Outcome::of(finished.metrics(), settings.recovery, || Some(0)).judged(&findings);
     if outcome.status() == Status::Ok {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
+        let distribution = distribution.map(|distribution| distribution.with_routes(routes.map(Ok)));
         return EngineResult { distribution, ..outcome.into() };
     }
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);

@@ -1,12 +1,13 @@
 //! Message bodies as typed values, so that the simulation needs no JSON encoding.
 
-use bench_harness::address::NodeId;
+use bench_harness::address::{Address, NodeId};
 use bench_harness::edn::Value as Edn;
 use bench_harness::history::{Element, History, LogId, OpValue, ReadValue};
 use bench_harness::json;
 use bench_harness::json::Object;
 use bench_harness::payload::{Call, Payload, Reply as Answer};
-use node::{PeerMessage, Reply, Value};
+use bench_test::routes::Tracer;
+use node::{PeerMessage, Reply, Time, Value};
 use serde_json::{Value as Json, json};
 
 /// The body of a message. Kept small because every message is moved through several queues.
@@ -34,6 +35,36 @@ impl TypedBody {
             Reply::InitOk | Reply::TopologyOk | Reply::BroadcastOk => Ok(None),
         };
         TypedBody::Reply { reply, in_reply_to }
+    }
+
+    /// Reports the delivery of this body. The workload numbers its values from 0, as the tracer needs.
+    pub(super) fn trace(
+        &self,
+        tracer: &mut Tracer,
+        (src, dest): (Address, NodeId),
+        (sent, now): (Time, Time),
+    ) {
+        let index =
+            |value: &Value| if let Value::Int(value) = value { usize::try_from(*value).ok() } else { None };
+        match (self, src) {
+            (TypedBody::Request { request: node::Request::Broadcast(value), .. }, _) => {
+                index(value).into_iter().for_each(|value| tracer.inject(value, dest, now.as_nanos()));
+            }
+            (TypedBody::Peer(message), Address::Node(src)) => {
+                let (kind, values): (&str, &[Value]) = match message {
+                    PeerMessage::TreeBatch { values, .. } => ("broadcast_internal", values),
+                    PeerMessage::TreeAck { .. } => ("broadcast_internal_ok", &[]),
+                    PeerMessage::Link(message) => ("batch", &message.values),
+                };
+                tracer.deliver(
+                    (src, dest),
+                    (sent.as_nanos(), now.as_nanos()),
+                    kind,
+                    values.iter().filter_map(index),
+                );
+            }
+            _ => {}
+        }
     }
 
     /// Encodes the body as JSON for the journal, looking up the values of a read in `history`.

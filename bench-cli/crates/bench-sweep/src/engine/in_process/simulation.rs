@@ -14,6 +14,7 @@ use bench_harness::results::Plots;
 use bench_harness::run::{ProcessAction, Run, RunPhase, SetupError};
 use bench_harness::settings::{Fault, Settings, node_names};
 use bench_harness::{checker, launch, results, verdict};
+use bench_test::routes::{Routes, Tracer};
 use bench_test::store::journal::Journal;
 use node::{Incarnation, Node, Recovery, Reply, ReplyTo, Start, Time, Transmit, Values};
 
@@ -89,6 +90,7 @@ pub struct Simulation {
     logs: Option<Vec<Values>>,
     /// All messages, if [`Simulation::with_journal`] was used.
     journal: Option<Journal>,
+    tracer: Option<Tracer>,
 }
 
 impl Simulation {
@@ -112,6 +114,7 @@ impl Simulation {
             values: vec![None; nodes],
             logs: settings.nemesis.faults.contains(Fault::Kill).then(|| vec![Values::default(); nodes]),
             journal: None,
+            tracer: None,
         }
     }
 
@@ -119,6 +122,16 @@ impl Simulation {
     #[must_use]
     pub fn with_journal(self) -> Simulation {
         Simulation { journal: Some(Journal::default()), ..self }
+    }
+
+    /// Follows the routes of values, if there are several nodes.
+    pub(super) fn with_routes(self) -> Simulation {
+        let nodes = self.values.len();
+        Simulation { tracer: (nodes > 1).then(|| Tracer::new(nodes)), ..self }
+    }
+
+    pub(super) fn take_routes(&mut self) -> Option<Routes> {
+        self.tracer.take()?.finish(&node_names(self.values.len()), |value| value as i64)
     }
 
     /// Selects whether the nodes' values survive a kill.
@@ -193,6 +206,9 @@ impl Simulation {
         self.run.handle_timeout(self.now);
         while let Some(Delivery { src, dest, payload, sent, .. }) = self.run.poll_delivery(self.now) {
             self.record_delivery((src, Address::Node(dest)), sent, &payload);
+            if let Some(tracer) = &mut self.tracer {
+                payload.trace(tracer, (src, dest), (sent, self.now));
+            }
             self.processes.deliver(self.now, dest, src, payload);
         }
         self.apply_process_actions();

@@ -1,0 +1,101 @@
+//! `routes.csv`: where the time and the messages of each run of `broadcast` went.
+
+use bench_test::routes::{Cost, Followed, MessageUses, Routes, Slowest};
+
+use super::cell::{self, Cell};
+use super::side_table::SideRow;
+
+/// The name of the file in the folder of a sweep.
+pub const ROUTES_FILE: &str = "routes.csv";
+
+const COLUMNS: [&str; 13] = [
+    "hops",
+    "waited_ms",
+    "network_ms",
+    "slowest_hops",
+    "slowest_waited_ms",
+    "slowest_network_ms",
+    "slowest_value",
+    "slowest_route",
+    "messages_new",
+    "messages_known",
+    "messages_empty",
+    "empty_type",
+    "not_followed",
+];
+
+impl SideRow for Followed {
+    const FILE: &'static str = ROUTES_FILE;
+    const MARK: &'static str = "waited_ms";
+    const FOREIGN: &'static str = "it has no column waited_ms";
+
+    fn columns() -> Vec<String> {
+        COLUMNS.map(str::to_owned).into()
+    }
+
+    fn fields(&self) -> Vec<String> {
+        let text = |text: &str| Cell::from(text).field();
+        let Routes { median, slowest, messages } = match self {
+            Ok(routes) => routes,
+            Err(why) => return [vec![String::new(); COLUMNS.len() - 1], vec![text(why)]].concat(),
+        };
+        let cost = |cost: &Cost| {
+            [cost.hops.into(), cost.waited_ms, cost.network_ms].map(|part: u64| part.to_string())
+        };
+        let mut fields = [cost(median), cost(&slowest.cost)].concat();
+        fields.extend([slowest.value.to_string(), text(&slowest.nodes.join(" "))]);
+        fields.extend([messages.new, messages.known, messages.empty].map(|count| count.to_string()));
+        fields.extend([text(&messages.empty_type), String::new()]);
+        fields
+    }
+
+    fn parse(fields: &[&str]) -> Option<Followed> {
+        let fields: &[&str; COLUMNS.len()] = fields.try_into().ok()?;
+        // R writes `NA` for a missing value.
+        let text = |index: usize| if fields[index] == "NA" { "" } else { cell::unescaped(fields[index]) };
+        if !text(12).is_empty() {
+            return Some(Err(text(12).to_owned()));
+        }
+        // pandas writes `5.0` in a column that has an empty field.
+        let number = |index: usize| cell::number(fields[index]).ok()?.parse::<f64>().ok();
+        let count = |index: usize| Some(number(index)? as u64);
+        let cost = |first: usize| {
+            Some(Cost {
+                hops: count(first)? as u32,
+                waited_ms: count(first + 1)?,
+                network_ms: count(first + 2)?,
+            })
+        };
+        let nodes = text(7).split_whitespace().map(str::to_owned).collect();
+        Some(Ok(Routes {
+            median: cost(0)?,
+            slowest: Slowest { value: number(6)? as i64, nodes, cost: cost(3)? },
+            messages: MessageUses {
+                new: count(8)?,
+                known: count(9)?,
+                empty: count(10)?,
+                empty_type: text(11).to_owned(),
+            },
+        }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_reads_back_and_its_text_is_no_formula() {
+        let cost = |hops| Cost { hops, waited_ms: 30, network_ms: 200 };
+        let routes = Routes {
+            median: cost(2),
+            slowest: Slowest { value: 17, nodes: vec!["n1".to_owned(), "n0".to_owned()], cost: cost(1) },
+            messages: MessageUses { new: 3, known: 4, empty: 5, empty_type: "=ack".to_owned() },
+        };
+        for row in [Ok(routes), Err("why".to_owned())] {
+            let fields = row.fields();
+            assert!(fields.iter().all(|field| !field.starts_with('=')), "{fields:?}");
+            assert_eq!(Followed::parse(&fields.iter().map(String::as_str).collect::<Vec<_>>()), Some(row));
+        }
+    }
+}
