@@ -159,7 +159,7 @@ test-wheel: ## Install the wheel of make dist into a new virtual environment, an
 	bench-cli/dist/test-wheel.sh
 
 .PHONY: statistical
-statistical: ## Run the slow tests: error rates of compare and tune, and a report of 20,000 runs
+statistical: ## Run the slow tests: error rates of intervals, compare and tune, and a report of 20,000 runs
 	$(CARGO) test --release --locked -p bench-cli --test it -- --ignored statistical:: sweep::large::
 	$(CARGO) test --release --locked -p bench-sweep --lib -- --ignored statistical_
 

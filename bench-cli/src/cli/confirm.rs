@@ -32,8 +32,7 @@ use super::sweep::read;
   bench-cli confirm results/reference-simulated --limit 3d --engine embedded
   bench-cli confirm results/mine --max-latency 1s --repetitions 10
 
-For each set of limits, confirm runs the configuration with the fewest messages and the one with the lowest latency, \
-and all combinations of their strategies and timeouts.
+For each set of limits, confirm runs the configuration with the fewest messages and the one with the lowest latency.
 
 Exit status: 0 if every run of the recommended configurations stays below its limits; 1 if one does not or nothing is \
 recommended; 2 if the flags are wrong; 130 if it was interrupted.")]
@@ -76,7 +75,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     (spec.engine, _) = args.engine.choose(Some(spec.engine), on_engine)?;
     spec.grid.repetitions = args.repetitions;
     spec.seed = seed_in(&directory, !args.force, random_seed)?;
-    let records = measure_derived(&spec, Some(&directory), args.force, &args.runs, &args.engine)?;
+    let chosen =
+        Some(confirm::runs_of(&spec, &recorded, &recommended)?).filter(|runs| runs.len() < spec.run_count());
+    let records = measure_derived(&spec, chosen, Some(&directory), args.force, &args.runs, &args.engine)?;
     let Some(records) = records else { return Ok(ExitCode::from(INTERRUPTED)) };
 
     let series = Series::group(&records);

@@ -135,6 +135,6 @@ impl ParityArgs {
             (None, Some(out)) => seed_in(out, !self.force, || spec.seed)?,
             (None, None) => spec.seed,
         };
-        measure_derived(&spec, self.out.as_deref(), self.force, &self.runs, &self.engine)
+        measure_derived(&spec, None, self.out.as_deref(), self.force, &self.runs, &self.engine)
     }
 }

@@ -8,13 +8,13 @@ use bench_harness::results::Plots;
 use bench_report::plot::page::Page;
 use bench_report::plot::rename::{self, Rename};
 use bench_report::plot::{Content, Recommended, page};
-use bench_report::{Sweep, plot};
-use bench_sweep::analysis::Series;
+use bench_report::{Sweep, markdown, plot};
+use bench_sweep::analysis::{FitRange, Series};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
 use bench_test::options::usage::UsageError;
-use bench_test::{errln, outln};
+use bench_test::{errln, out, outln};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
@@ -36,6 +36,8 @@ use super::{compare, output};
   bench-cli plot results/hub --limit 3d
   bench-cli plot results/gossip --x period
   bench-cli plot results/before results/after results/best
+  bench-cli plot results/hub --fit-range 300..800
+  bench-cli plot results/hub --format markdown
   bench-cli plot results/hub --format json
 
 Exit status: 0 if the plots are drawn; 1 if a sweep cannot be read or has no ok run; 2 if the flags are wrong; 3 as for \
@@ -118,7 +120,7 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
         UsageError::new("--fail-on-regression compares sweeps; give the CSV of a second one")
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
-    let page = args.paper.page()?;
+    let page = args.paper.page()?.fitted_to(args.formats.fit_range());
     if args.paper.given() && args.formats.given() {
         errln!("warning: --format has no effect on figures for a paper; give it in a command of its own");
     }
@@ -133,7 +135,13 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     let sweep = Sweep { records: &records, spec: spec.as_ref(), axis: axis.as_ref(), limits: &limits };
     let mut series = Series::group_on(axis.as_ref(), &records);
     rename::apply(&args.paper.rename, &mut series)?;
-    output::print(sweep, &outputs.folder, Extent::from_verbose(args.verbose));
+    let extent = Extent::from_verbose(args.verbose);
+    let is_table = args.formats.has_markdown() && !args.paper.given();
+    if is_table {
+        out!("{}", markdown::medians(&series, &limits));
+    } else {
+        output::print(sweep, args.formats.fit_range(), &outputs.folder, extent);
+    }
     ensure!(
         records.iter().any(RunRecord::is_ok),
         "there is nothing to draw: no run in {} is ok",
@@ -147,7 +155,13 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
             outln!("drew {}", file.display());
         }
         None if args.paper.given() => draw_figures(content, &outputs)?,
-        None => write_all(sweep, &outputs, &args.formats, Plots::Drawn)?,
+        None => {
+            let written = write_all(sweep, &outputs, &args.formats, Plots::Drawn)?;
+            // The table is all that is printed, so that it can be redirected into a file.
+            if !is_table {
+                written.print(extent);
+            }
+        }
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -176,9 +190,12 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf]) -> anyhow::Result<ExitCode> {
             "--plot and --format apply to one sweep; leave them out to compare sweeps, or plot each one by itself"
         )
     );
-    for (flag, is_given) in
-        [("--x", args.axis.x.is_some()), ("--verbose", args.verbose), ("--no-others", args.paper.no_others)]
-    {
+    for (flag, is_given) in [
+        ("--x", args.axis.x.is_some()),
+        ("--verbose", args.verbose),
+        ("--no-others", args.paper.no_others),
+        ("--fit-range", args.formats.fit_range() != FitRange::ALL),
+    ] {
         if is_given {
             super::flags::no_effect::warn(flag, "when several sweeps are compared");
         }

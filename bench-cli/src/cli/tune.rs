@@ -2,6 +2,7 @@
 //! runs.
 
 use bench_sweep::campaign::sweep::Watch;
+use bench_test::options::shell;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -9,12 +10,12 @@ use anyhow::bail;
 use bench_harness::plural::count;
 use bench_report::advice;
 use bench_report::advice::Described;
-use bench_sweep::analysis::advice::{Assessed, PROOF, Verdict, describe};
-use bench_sweep::analysis::compare::NEGLIGIBLE;
+use bench_sweep::analysis::advice::{Assessed, PROOF, describe};
+
 use bench_sweep::analysis::{Advice, Metric, Series, Warning};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, StoredSweep};
 use bench_sweep::campaign::tune;
-use bench_sweep::campaign::tune::{Budget, Ending, Recommendation, TuneResult, TuneSpec};
+use bench_sweep::campaign::tune::{Budget, Edge, Ending, Recommendation, TuneResult, TuneSpec};
 use bench_sweep::engine::Backend;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::file::SpecFile;
@@ -331,6 +332,7 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
     if let Some(recommendation) = &found.recommended {
         print_recommendation(recommendation, &found.searched.spec, &spec.limits);
         outln!("  all runs: {}", directory.join(CSV_FILE).display());
+        print_edge(recommendation, &found.searched.spec, spec, directory);
         print_near_miss(recommendation, &series, &found.searched.spec, spec);
         return ExitCode::SUCCESS;
     }
@@ -367,6 +369,37 @@ fn print_recommendation(recommendation: &Recommendation, searched: &SweepSpec, l
     }
 }
 
+/// Says if a recommended value is the highest or the lowest that was tried, with the command that searches beyond.
+fn print_edge(recommendation: &Recommendation, searched: &SweepSpec, spec: &TuneSpec, directory: &Path) {
+    for (parameter, chosen) in recommendation.sweep.grid.own_first() {
+        let Some(Edge { side, beyond }) =
+            Edge::find(parameter, &chosen[0], searched.grid.values(parameter), spec)
+        else {
+            continue;
+        };
+        print_sentence(&format!("the best value of {} is the {side} that was tried", parameter.words()));
+        let values = match parameter {
+            Parameter::User(name) => ["--param".to_owned(), format!("{name}={beyond}")],
+            _ => ["--batch-timeout".to_owned(), beyond],
+        };
+        let folder = directory.components().as_path().display().to_string();
+        let mut words = vec![
+            "tune".to_owned(),
+            "--spec".to_owned(),
+            folder.clone(),
+            "--out".to_owned(),
+            format!("{folder}-more"),
+        ];
+        words.extend(values);
+        if let Some((name, _)) =
+            MINIMIZE[1..].iter().find(|(_, metric)| *metric == spec.minimize && *metric != Metric::MsgsPerOp)
+        {
+            words.extend(["--minimize".to_owned(), (*name).to_owned()]);
+        }
+        outln!("  to go on: {} {}", invocation::program(), shell::join(&words));
+    }
+}
+
 /// Prints the best near miss: a configuration that beats the recommended one and met the limits in several
 /// runs, but by too small a margin to be confirmed.
 fn print_near_miss(
@@ -375,19 +408,10 @@ fn print_near_miss(
     searched: &SweepSpec,
     spec: &TuneSpec,
 ) {
-    let score =
-        |one: &Assessed| one.predicted(spec.minimize).map_or(f64::INFINITY, |predicted| predicted.mean);
-    let is_near_miss = |one: &&Assessed| {
-        one.verdict == Verdict::Unclear
-            && one.runs > 1
-            && one.configuration() != recommendation.configuration.configuration()
-            && score(one) < score(&recommendation.configuration) * (1.0 - NEGLIGIBLE)
-            && one.runs(series).iter().all(|record| spec.limits.are_met_by(record))
-    };
-    let assessed = Advice::on(series, spec.limits).assessed;
-    let Some(best) = assessed.iter().filter(is_near_miss).min_by(|a, b| score(a).total_cmp(&score(b))) else {
-        return;
-    };
+    let advice = Advice::on(series, spec.limits);
+    let is_near_miss =
+        |one: &&Assessed| one.runs > 1 && one.configuration() != recommendation.configuration.configuration();
+    let Some(best) = advice.contender(series, spec.minimize).filter(is_near_miss) else { return };
     let runs: Vec<&RunSpec> = best.runs(series).into_iter().map(|record| &record.run).collect();
     let Some(mut sweep) = SweepSpec::like(Some(searched), &runs) else { return };
     sweep.grid.repetitions = PROOF as u32;

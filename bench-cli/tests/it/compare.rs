@@ -110,7 +110,7 @@ fn differences_are_printed_as_json_markdown_and_text() {
     let rows = |flags: &[&str]| {
         let output = place.bench(&[&["compare", "one", "two"], flags].concat()).output().unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
-        stdout(&output).lines().filter(|line| line.contains(" ± ")).count()
+        stdout(&output).lines().filter(|line| line.contains(" ± ") && !line.contains("± is")).count()
     };
     // Four metrics, each at two batch timeouts and over both.
     assert_eq!((rows(&["--threshold", "500%"]), rows(&["--all"])), (3, 4 * 3));

@@ -36,7 +36,7 @@ fn recommended_configurations_are_run_again() {
     assert!(!report.contains(&common::called()));
     // The confirmation has only the recommended configurations.
     let rows = common::records(&place.path().join("out/confirm"));
-    assert_eq!(rows.len(), 2 * 2 * 4);
+    assert_eq!(rows.len(), 2 * 4);
     assert!(
         rows.iter()
             .all(|row| row.settings().node_count == 5 && [0, 100].contains(&row.batch_timeout_ms().unwrap()))

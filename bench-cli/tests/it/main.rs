@@ -23,6 +23,7 @@ mod parity;
 mod parsers;
 mod plot;
 mod printed_commands;
+mod routes;
 mod serve;
 mod simulate;
 mod soak;

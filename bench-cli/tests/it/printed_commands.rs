@@ -70,10 +70,12 @@ fn the_commands_of_tune_give_the_node_the_recommended_value() {
         let tune =
             format!("tune {SMALL} --bin './my node' {flags} --max-latency 9s --repetitions 2 --out best");
         let commands = printed_by(&place, &tune);
-        assert_eq!(commands.len(), 2, "{commands:?}");
-        for command in commands {
-            assert_eq!(timeouts_in(&place, &command, 0), [300], "{command}");
+        let [sweep, test, further] = &commands[..] else { panic!("{commands:?}") };
+        for command in [sweep, test] {
+            assert_eq!(timeouts_in(&place, command, 0), [300], "{command}");
         }
+        // The best value is the edge of the range, and the last command goes beyond it.
+        assert!(timeouts_in(&place, further, 0).contains(&1200), "{further}");
     }
 }
 

@@ -86,7 +86,11 @@ fn the_search_ends_when_no_run_could_improve_the_result() {
     for product in ["report.html", "frontier.png", "latency-fit.svg"] {
         assert!(place.path().join("out").join(product).is_file(), "{product}");
     }
-    assert!(std::fs::read_to_string(place.path().join("out/sweep.toml")).unwrap().contains("tune chose"));
+    assert!(
+        std::fs::read_to_string(place.path().join("out/sweep.toml"))
+            .unwrap()
+            .contains("tune or confirm chose")
+    );
 }
 
 /// The resumed search includes every run of a search without a budget.

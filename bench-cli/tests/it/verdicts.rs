@@ -76,7 +76,7 @@ fn row(fault: &str, words: &str, Statuses([test, strict, soak, sweep]): Statuses
 
     command(&format!("sweep --engine simulated {RUN} {ONE_RUN} --out simulated"), sweep);
     command(&format!("sweep --engine embedded {RUN} --recovery 1s {ONE_RUN} --out embedded"), sweep);
-let tune =
+    let tune =
         "--param k=1,2 --node-env K={k} --batch-timeout none --max-latency 9s --repetitions 2 --budget 6";
     command(&format!("tune --engine simulated {RUN} {tune} --skip-preflight --out tuned"), sweep);
     if !needs_runner {

@@ -4,9 +4,9 @@ use std::fmt;
 use std::time::Duration;
 
 use bench_sweep::analysis::advice::describe::describe;
-use bench_sweep::analysis::advice::{Assessed, NextSweep, Verdict};
+use bench_sweep::analysis::advice::{Assessed, NextSweep, PROOF, Verdict};
 use bench_sweep::analysis::warning::ignores_timeout;
-use bench_sweep::analysis::{Advice, Series};
+use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::campaign::tune::StoredCheck;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
@@ -51,6 +51,27 @@ pub fn answers(series: &[Series<'_>], limits: &[Limits], sweep: Option<Described
     limits.iter().flat_map(answers_for).collect()
 }
 
+/// Returns the one command that a brief summary suggests: for limits that no configuration meets yet, or else to
+/// decide a cheaper configuration that is unclear.
+#[doc(hidden)]
+pub fn next_command(
+    series: &[Series<'_>],
+    limits: &[Limits],
+    sweep: Option<Described<'_>>,
+) -> Option<String> {
+    let combinations = Series::by_settings(series);
+    let has_contender = |limits: &Limits| {
+        let of = |series: &Vec<Series<'_>>| {
+            Advice::on(series, *limits).contender(series, Metric::MsgsPerOp).is_some()
+        };
+        combinations.iter().map(of).collect::<Vec<bool>>()
+    };
+    let all = answers(series, limits, sweep).into_iter().zip(limits.iter().flat_map(has_contender));
+    let open =
+        all.filter(|(answer, has_contender)| (!answer.is_met || *has_contender) && !answer.next.is_empty());
+    open.min_by_key(|(answer, _)| answer.is_met).map(|(mut answer, _)| answer.next.remove(0).1)
+}
+
 impl Answer {
     /// Describes the checks of a `tune` search, the latest first. Returns `None` if there are none.
     pub fn from_checks(checks: &[StoredCheck], limits: &Limits) -> Option<Answer> {
@@ -75,7 +96,12 @@ impl Answer {
         if advice.recommended().iter().any(|best| ignores_timeout(series, &best.assessed.series)) {
             findings = vec![NO_RECOMMENDATION.to_owned()];
         }
+        let contender = advice.contender(series, Metric::MsgsPerOp);
+        findings.extend(contender.map(|one| format!("fewer messages, but unclear: {}", describe(one))));
         findings.extend(series.iter().map(|series| verdict_ranges(&advice, series)));
+        let decide = contender.and_then(|one| {
+            Some((format!("To decide {}", one.configuration()), deciding_command(one, series, sweep, asked)?))
+        });
         let next = advice.next.iter().filter_map(|next| {
             let series = series.iter().find(|series| series.name == next.series)?;
             Some((
@@ -91,7 +117,7 @@ impl Answer {
             question: format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}"),
             findings,
             is_met: advice.meeting().next().is_some(),
-            next: next.collect(),
+            next: decide.into_iter().chain(next).collect(),
         }
     }
 }
@@ -113,13 +139,32 @@ fn command(
         if existing < next.repetitions { next.repetitions } else { existing + next.repetitions };
     like.grid.set_timeouts(next.timeouts_ms.iter().copied().map(Duration::from_millis));
     like.grid.repetitions = u32::try_from(repetitions).unwrap_or(u32::MAX);
+    Some(in_folder(like, sweep, limits))
+}
+
+/// Returns the command that repeats an unclear configuration often enough for a verdict.
+fn deciding_command(
+    unclear: &Assessed,
+    series: &[Series<'_>],
+    sweep: Option<Described<'_>>,
+    limits: &[Limits],
+) -> Option<String> {
+    let runs: Vec<&RunSpec> = unclear.runs(series).into_iter().map(|record| &record.run).collect();
+    let mut like =
+        SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs).or_else(|| runs.first()?.as_fixed_sweep())?;
+    like.grid.repetitions = PROOF as u32;
+    Some(in_folder(like, sweep, limits))
+}
+
+/// Returns the command of the sweep `like`, which adds to the folder of `sweep` if their settings match.
+fn in_folder(mut like: SweepSpec, sweep: Option<Described<'_>>, limits: &[Limits]) -> String {
     like.limits = limits.to_vec();
-    Some(match sweep {
+    match sweep {
         Some(Described { spec, folder: Some(folder) }) if spec.grid.has_same_settings(&like.grid) => {
             like.command(Some((spec, folder)))
         }
         _ => like.command(None),
-    })
+    }
 }
 
 impl fmt::Display for Answer {

@@ -5,23 +5,18 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::advice::Verdict;
-use bench_sweep::analysis::advice::describe::expected;
-use bench_sweep::analysis::warning::{Subject, ignores_timeout};
-use bench_sweep::analysis::{Advice, Fit, Metric, Series, Warning};
+use bench_sweep::analysis::warning::Subject;
+use bench_sweep::analysis::{Advice, Fit, FitRange, Series, Warning};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
-use bench_sweep::stats::median::Spread;
 use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 use bench_test::spacing::evenly_spaced;
 
-use crate::advice::NO_RECOMMENDATION;
-use crate::equation::{equation, scope};
+use crate::headlines::{self, Lines};
 use crate::{Sweep, columns, failures, summary};
 
 const MAX_ROWS: usize = 10;
-const MAX_FITS: usize = 6;
 const MAX_FAILURE_REASONS: usize = 2;
 /// The maximum line width in columns, even on a wider terminal.
 pub const WIDEST: usize = 100;
@@ -29,7 +24,18 @@ pub const WIDEST: usize = 100;
 /// Formats the short summary for a terminal of `width` columns. It has the medians of up to ten
 /// configurations, the latency fits, a recommendation for each set of limits, and the failures. Log paths are
 /// prefixed with `directory`.
-pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, width: usize) -> String {
+pub fn text(sweep: Sweep<'_>, directory: &Path, width: usize) -> String {
+    text_within(sweep, FitRange::ALL, directory, width)
+}
+
+/// Like [`text`], with lines that are fitted to `range`.
+#[doc(hidden)]
+pub fn text_within(
+    Sweep { records, axis, limits, .. }: Sweep<'_>,
+    range: FitRange,
+    directory: &Path,
+    width: usize,
+) -> String {
     let series = Series::group_on(axis, records);
     let (mut sheet, all) = points(&series, limits);
     columns::narrow(&mut sheet, width.min(WIDEST));
@@ -38,27 +44,31 @@ pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, wi
     if shown < all {
         let _ = writeln!(text, "{shown} of {all} configurations; all are in summary.md, or with -v");
     }
-    let _ = writeln!(text, "medians over ok runs, latencies in ms");
-    fits(&mut text, &series, width);
+    let _ = writeln!(text, "medians, latencies in ms");
+    fits(&mut text, &series, range, width);
     let mut verdicts = String::new();
     for limits in limits {
-        recommendation(&mut verdicts, &Series::group(records), limits, width);
+        verdicts.extend(
+            headlines::recommendation(&Series::group(records), limits)
+                .iter()
+                .map(|line| wrapped(line, width)),
+        );
         if let Some(disclaimer) = limits.disclaimer(records.iter().map(RunRecord::settings)) {
             verdicts += &wrapped(&format!("  this is {disclaimer}"), width);
         }
     }
-    // If the limits are missed, print the verdict last. Output that ends with the pass rate would look like a
+    // If the limits are missed, print the verdict last. Output that ends with the number of ok runs would look like a
     // success.
     let is_missed = !limits.is_empty() && limits.iter().all(|limits| is_missed(records, limits));
     if !is_missed {
         text += &std::mem::take(&mut verdicts);
     }
-    warnings(&mut text, &series, width);
+    warnings(&mut text, &series, range, width);
     if is_missed {
         let valid = records.iter().filter(|record| record.is_ok()).count();
         let _ = writeln!(text, "{valid} of {} valid", count(records.len(), "run"));
-    } else if let Some(rate) = failures::pass_rates(&series).first() {
-        let _ = writeln!(text, "{rate}");
+    } else if let Some(all) = failures::ok_rates(&series).first() {
+        let _ = writeln!(text, "{all}");
     }
     failures::write(&mut text, records, directory, width, MAX_FAILURE_REASONS);
     text + &verdicts
@@ -73,10 +83,7 @@ fn is_missed(records: &[RunRecord], limits: &Limits) -> bool {
 
 /// Returns the table of medians, cut to [`MAX_ROWS`], and the number of rows before the cut.
 fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
-    let median = |spread: Option<Spread>, decimals: usize| {
-        spread.map_or_else(|| "–".to_owned(), |spread| format!("{:.decimals$}", spread.median))
-    };
-    let mut sheet = summary::points(series, limits, median);
+    let mut sheet = summary::points(series, limits, summary::median);
     sheet.remove(summary::ABOVE_MODEL);
     let names: Vec<String> = sheet.rows.iter().map(|row| row[0].clone()).collect();
     columns::split_parameters(&mut sheet, series);
@@ -100,59 +107,24 @@ fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
     (sheet, all)
 }
 
-/// Appends the fits of the median and the maximum latency, the two quantiles that limits apply to.
-fn fits(text: &mut String, series: &[Series<'_>], width: usize) {
-    let line = |one: &Series<'_>, quantile: Quantile| {
-        // Omit a fit whose slope is not significantly different from 0.
-        let fit = Fit::of(one, quantile).ok().filter(|fit| fit.line.slope.abs() > fit.line.slope_margin())?;
-        Some(format!("fit, {}: {}, {}", one.name, equation(one, quantile, &fit), scope(one, &fit)))
-    };
-    let lines =
-        series.iter().flat_map(|one| [Quantile::P50, Quantile::Max].map(|quantile| line(one, quantile)));
-    for line in lines.flatten().take(MAX_FITS) {
-        text.push_str(&wrapped(&line, width));
+/// Appends the fitted lines and their explanations.
+fn fits(text: &mut String, series: &[Series<'_>], range: FitRange, width: usize) {
+    for Lines { series: name, equations, remarks } in headlines::lines(series, range) {
+        let fit = if series.len() > 1 { format!("fit, {name}") } else { "fit".to_owned() };
+        text.extend(equations.iter().map(|equation| wrapped(&format!("{fit}: {equation}"), width)));
+        let subject =
+            if series.len() > 1 && equations.is_empty() { format!("{name}: ") } else { String::new() };
+        text.extend(remarks.iter().map(|remark| wrapped(&format!("{subject}{remark}"), width)));
     }
 }
 
-/// Appends the configuration that meets `limits` with the fewest messages, or says that none does.
-fn recommendation(text: &mut String, series: &[Series<'_>], limits: &Limits, width: usize) {
-    let advice = Advice::on(series, *limits);
-    let name = limits.short();
-    match advice.best(Metric::MsgsPerOp) {
-        Some(assessed) if ignores_timeout(series, &assessed.series) => {
-            let _ = writeln!(text, "{name}: passes; {NO_RECOMMENDATION}");
-        }
-        Some(assessed) => {
-            let _ = writeln!(text, "{name}: {} passes with the fewest messages:", assessed.configuration());
-            text.push_str(&wrapped(&format!("  {}", expected(assessed)), width));
-        }
-        None => {
-            let unclear = advice.assessed.iter().filter(|one| one.verdict == Verdict::Unclear).count();
-            let mut line = format!("{name}: no measured configuration passes");
-            if unclear > 0 {
-                line += &format!(
-                    " for certain; more --repetitions would decide {}",
-                    count(unclear, "unclear verdict")
-                );
-            }
-            text.push_str(&wrapped(&line, width));
-        }
-    }
-}
-
-/// Appends the warnings. If there are several about fitted lines, prints only their number, to save space.
-fn warnings(text: &mut String, series: &[Series<'_>], width: usize) {
-    let (serious, others): (Vec<Warning>, Vec<Warning>) =
-        Warning::on(series).into_iter().partition(|warning| warning.subject != Subject::Fit);
-    for warning in serious {
+/// Appends the warnings. Those about fitted lines are left to `-v`, unless they say why there is no line.
+fn warnings(text: &mut String, series: &[Series<'_>], range: FitRange, width: usize) {
+    let has_line = series.iter().any(|one| Fit::within(one, Quantile::P50, range).is_ok());
+    let (others, fits): (Vec<Warning>, Vec<Warning>) =
+        Warning::within(series, range).into_iter().partition(|warning| warning.subject != Subject::Fit);
+    for warning in others.iter().chain(fits.first().filter(|_| !has_line)) {
         text.push_str(&wrapped(&format!("warning: {warning}"), width));
-    }
-    match others.as_slice() {
-        [] => {}
-        [only] => text.push_str(&wrapped(&format!("warning: {only}"), width)),
-        several => {
-            let _ = writeln!(text, "{} warnings on the fits are in summary.md, or with -v", several.len());
-        }
     }
 }
 

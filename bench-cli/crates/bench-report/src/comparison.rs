@@ -94,7 +94,7 @@ impl Comparison<'_> {
         let significant = self.primary().filter(|one| one.is_significant()).count();
         let mut text = format!(
             "{significant} of {} {} significant (p < {SIGNIFICANCE} after Holm's correction, and more than {} %), {} of them \
-             for the worse. Values are means over runs.",
+             for the worse. Values are means over runs, and ± is the interval of that test.",
             count(primary, "primary difference"),
             are(if primary == 1 { 1 } else { significant }),
             self.question.threshold * 100.0,
@@ -118,7 +118,7 @@ impl Comparison<'_> {
     }
 
     fn columns(&self) -> [&str; COLUMNS] {
-        ["series", self.axis, "", self.first, self.other, "change (95 %)", "p", "verdict"]
+        ["series", self.axis, "", self.first, self.other, "change", "p", "verdict"]
     }
 }
 
@@ -220,7 +220,9 @@ pub(crate) fn json_value(comparison: &Comparison<'_>) -> serde_json::Value {
 
 fn cells(difference: &Difference) -> [String; COLUMNS] {
     let shown = |mean: f64| difference.figure.show(mean);
-    let margin = difference.margin.map(|margin| format!(" ± {:.1}", margin * 100.0)).unwrap_or_default();
+    let decimals = usize::from(difference.margin.is_none_or(|margin| margin < 0.1));
+    let margin =
+        difference.margin.map(|margin| format!(" ± {:.decimals$}", margin * 100.0)).unwrap_or_default();
     let role = if difference.is_primary() { "" } else { ", exploratory" };
     [
         difference.series.clone(),
@@ -228,9 +230,10 @@ fn cells(difference: &Difference) -> [String; COLUMNS] {
         difference.figure.label().to_owned(),
         difference.means.map(|(first, _)| shown(first)).unwrap_or_default(),
         difference.means.map(|(_, second)| shown(second)).unwrap_or_default(),
-        format!("{:+.1}{margin} %", difference.relative * 100.0),
+        format!("{:+.decimals$}{margin} %", difference.relative * 100.0),
         difference.p.map_or_else(|| "–".to_owned(), format_p_value),
         match difference.conclusion {
+            Conclusion::NotSignificant if is_negligible(difference) => format!("within the threshold{role}"),
             Conclusion::NotSignificant => {
                 format!("{} ({}){role}", verdict(difference), sample_sizes(difference.runs))
             }
@@ -256,6 +259,11 @@ fn format_p_value(p: f64) -> String {
 fn is_equal(difference: &Difference) -> bool {
     let same = difference.means.is_none_or(|(first, other)| first == other);
     difference.conclusion == Conclusion::SingleRuns && difference.relative == 0.0 && same
+}
+
+/// Returns whether a difference that does not count is nevertheless more than chance.
+fn is_negligible(difference: &Difference) -> bool {
+    difference.p.is_some_and(|p| p < SIGNIFICANCE)
 }
 
 fn verdict(difference: &Difference) -> &'static str {
@@ -289,6 +297,7 @@ fn ratio(difference: &Difference) -> String {
         percent
     };
     match difference.conclusion {
+        Conclusion::NotSignificant if is_negligible(difference) => format!("{change} (within the threshold)"),
         Conclusion::NotSignificant => {
             format!("{change} (not significant, {})", sample_sizes(difference.runs))
         }
@@ -337,12 +346,12 @@ mod tests {
             text,
             "### main → branch\n\n\
              - hub \\| 25 nodes: +50.0 % max latency, +50.0 % max latency (single runs)\n\n\
-             | series | timeout |  | main | branch | change (95 %) | p | verdict |\n\
+             | series | timeout |  | main | branch | change | p | verdict |\n\
              |---|---|---|---:|---:|---:|---:|---|\n\
-             | hub \\| 25 nodes | 50 | max | 100 ms | 150 ms | +50.0 ± 10.0 % | \\< 0.001 | worse |\n\
+             | hub \\| 25 nodes | 50 | max | 100 ms | 150 ms | +50 ± 10 % | \\< 0.001 | worse |\n\
              | hub \\| 25 nodes | all | max |  |  | +50.0 % | – | single runs |\n\n\
              1 of 2 primary differences is significant (p < 0.01 after Holm's correction, and more than 2 %), \
-             1 of them for the worse. Values are means over runs.\n"
+             1 of them for the worse. Values are means over runs, and ± is the interval of that test.\n"
         );
     }
 
@@ -387,6 +396,7 @@ mod tests {
         let named = |one: Difference| Difference {
             series: name.to_owned(),
             conclusion: Conclusion::NotSignificant,
+            p: Some(0.123),
             role: Role::Exploratory,
             ..one
         };
@@ -398,7 +408,7 @@ mod tests {
             let shown = table(&comparison, Shown::All, width);
             assert!(shown.lines().all(|line| line.chars().count() <= width), "{shown}");
             let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
-            let numbers = "50 max 100 ms 150 ms +50.0 ± 10.0 % < 0.001 not";
+            let numbers = "50 max 100 ms 150 ms +50 ± 10 % 0.123 not";
             assert_eq!(shown.lines().filter(|line| words(line).starts_with(numbers)).count(), 1, "{shown}");
             // The series name appears once, wrapped if necessary.
             assert_eq!(words(&shown).matches(name).count(), 1, "{shown}");
@@ -411,7 +421,7 @@ mod tests {
     fn changes_are_per_cent_as_in_the_table() {
         let said = |metric, relative: f64, conclusion, runs| {
             let [worse, _] = differences();
-            ratio(&Difference { figure: metric, relative, conclusion, runs, ..worse })
+            ratio(&Difference { figure: metric, relative, conclusion, runs, p: Some(0.5), ..worse })
         };
         let better = |metric, relative| said(metric, relative, Conclusion::Better, (3, 3));
         assert_eq!(better(Metric::MsgsPerOp, 1.0 / 8.8 - 1.0), "-88.6 % messages (8.8 × fewer)");

@@ -2,7 +2,7 @@
 //! `fits.csv` with a row per fitted line.
 
 use bench_sweep::analysis::pareto::{Fronts, Standing};
-use bench_sweep::analysis::{Fit, Series, pareto};
+use bench_sweep::analysis::{Fit, FitRange, Series, pareto};
 use bench_sweep::record::columns::{Cell, Column};
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{Quantile, RunRecord, columns};
@@ -57,8 +57,14 @@ pub fn summary(records: &[RunRecord]) -> anyhow::Result<String> {
 
 /// Renders `fits.csv`: the lines that the tables and plots show, unrounded. Returns `None` if there are none.
 pub fn fits(series: &[Series<'_>]) -> anyhow::Result<Option<String>> {
+    fits_within(series, FitRange::ALL)
+}
+
+/// Like [`fits`], with lines that are fitted to `range`.
+#[doc(hidden)]
+pub fn fits_within(series: &[Series<'_>], range: FitRange) -> anyhow::Result<Option<String>> {
     let row = |series: &Series<'_>, quantile: Quantile| {
-        let fit = Fit::of(series, quantile).ok()?;
+        let fit = Fit::within(series, quantile, range).ok()?;
         Some(vec![
             ("series", Cell::Text(series.name.clone())),
             ("quantile", quantile.name().into()),

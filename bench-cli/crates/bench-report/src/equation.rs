@@ -4,26 +4,58 @@ use bench_sweep::analysis::{Fit, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
 
-/// Formats the line as `max = (1.002 ± 0.010) · timeout + 104 ms`.
+/// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
 pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, Fit { line, .. }: &Fit) -> String {
     let axis = match series.axis {
         Parameter::BatchTimeout => "timeout".to_owned(),
         _ => series.axis.words(),
     };
-    let sign = if line.intercept.round() < 0.0 { '−' } else { '+' };
-    let (name, slope, margin) = (quantile.name(), line.slope, line.slope_margin());
-    format!("{name} = ({slope:.3} ± {margin:.3}) · {axis} {sign} {:.0} ms", line.intercept.abs())
+    let (slope, intercept) =
+        (interval(line.slope, line.slope_margin()), interval(line.intercept, line.intercept_margin()));
+    let (sign, intercept) = intercept.strip_prefix('-').map_or(('+', &*intercept), |rest| ('−', rest));
+    format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.name())
 }
 
-/// Describes the range that the line was fitted on, such as `fitted on 150–800 ms`. Mentions `not linear` if
-/// the line fits poorly even in that range.
-pub(crate) fn scope(series: &Series<'_>, fit: &Fit) -> String {
-    let range = format!("{} {}", range(fit), series.axis_unit());
-    let caveat = if fit.is_linear() == Some(false) { ", not linear" } else { "" };
-    format!("fitted on {}{caveat}", range.trim_end())
+/// Formats an estimate with only the digits that its margin supports, as in `2.4 ± 0.2`. The margin is rounded up,
+/// to one digit unless that would add more than a third.
+pub(crate) fn interval(value: f64, margin: f64) -> String {
+    // An exact line has a margin of 0, or of floating-point error.
+    let is_exact = margin <= 1e-9 * value.abs().max(1e-3);
+    let size = if is_exact { value.abs().max(1e-3) / 100.0 } else { margin / 1.5 };
+    let exponent = size.log10().floor() as i32;
+    let (step, decimals) = (10_f64.powi(exponent), (-exponent).max(0) as usize);
+    let margin = if is_exact { 0.0 } else { (margin / step - 1e-9).ceil() * step };
+    // Adding zero turns -0 into 0.
+    format!("{:.decimals$} ± {margin:.decimals$}", (value / step).round() * step + 0.0)
+}
+
+/// Returns what limits a line: the range that it was fitted on if that leaves out runs, and `not linear`.
+pub(crate) fn caveats(series: &Series<'_>, fit: &Fit) -> Vec<String> {
+    let range = || format!("fitted on {} {}", range(fit), series.axis_unit()).trim_end().to_owned();
+    let bend = (fit.is_linear() == Some(false)).then(|| "not linear".to_owned());
+    (fit.left_out() > 0).then(range).into_iter().chain(bend).collect()
 }
 
 /// Formats the fitted range without a unit. The ends are not rounded, since a parameter may be a fraction.
 pub(crate) fn range(fit: &Fit) -> String {
     format!("{}–{}", fit.range().start(), fit.range().end())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_interval_has_only_the_digits_that_it_supports() {
+        for (value, margin, shown) in [
+            (2.406, 0.194, "2.4 ± 0.2"),
+            (56.2, 79.6, "60 ± 80"),
+            (0.9993, 0.0121, "0.999 ± 0.013"),
+            (-0.4, 7.0, "0 ± 7"),
+            (-1234.0, 260.0, "-1200 ± 300"),
+            (0.5, 1e-17, "0.500 ± 0.000"),
+        ] {
+            assert_eq!(interval(value, margin), shown);
+        }
+    }
 }

@@ -1,4 +1,4 @@
-//! Failed runs grouped by reason, and pass rates.
+//! Failed runs grouped by reason, and how many runs are ok.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -85,10 +85,10 @@ impl FailureGroup<'_> {
     }
 }
 
-/// Returns the overall pass rate, then that of each configuration with a failed or retried run.
-pub(crate) fn pass_rates(series: &[Series<'_>]) -> Vec<String> {
+/// Says how many runs are ok: of all, and then of each configuration with a failed or retried run.
+pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
     let all: Vec<&RunRecord> = series.iter().flat_map(|series| series.records.iter().copied()).collect();
-    let mut sentences = vec![format!("pass rate: {}", rate(&all))];
+    let mut sentences = vec![rate(&all)];
     for series in series {
         for Point { x, label, .. } in series.by_x() {
             let records: Vec<&RunRecord> = series.at(x).collect();
@@ -100,7 +100,7 @@ pub(crate) fn pass_rates(series: &[Series<'_>]) -> Vec<String> {
     sentences
 }
 
-/// Formats a pass rate: `4 of 5 runs ok, 1 of them after a retry`.
+/// Formats a count such as `4 of 5 runs ok, 1 of them after a retry`.
 fn rate(records: &[&RunRecord]) -> String {
     let ok: Vec<&&RunRecord> = records.iter().filter(|record| record.is_ok()).collect();
     let mut text = format!("{} of {} ok", ok.len(), count(records.len(), "run"));
@@ -153,13 +153,13 @@ mod tests {
         let again = example(300, 1).with(|record| record.measured.attempts = 2);
         let records = [example(100, 1), example(200, 1), lost, again];
         assert_eq!(
-            pass_rates(&Series::group(&records)),
+            ok_rates(&Series::group(&records)),
             [
-                "pass rate: 3 of 4 runs ok, 1 of them after a retry",
+                "3 of 4 runs ok, 1 of them after a retry",
                 "hub 200 ms: 1 of 2 runs ok",
                 "hub 300 ms: 1 of 1 run ok, 1 of them after a retry",
             ]
         );
-        assert_eq!(pass_rates(&Series::group(&records[..2])), ["pass rate: 2 of 2 runs ok"]);
+        assert_eq!(ok_rates(&Series::group(&records[..2])), ["2 of 2 runs ok"]);
     }
 }

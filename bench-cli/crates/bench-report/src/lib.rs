@@ -9,10 +9,11 @@
 //! |---|---|
 //! | [`summary`] | the tables of a sweep, shared by the terminal, HTML and Markdown |
 //! | [`brief`] | the short summary that fits one terminal screen |
+//! | [`headlines`] | its sentences, with which `report.html` begins too |
 //! | [`advice`] | which configurations meet the limits, and what to measure next |
-//! | [`failures`] | failed runs grouped by reason, and pass rates |
+//! | [`failures`] | failed runs grouped by reason, and how many are ok |
 //! | [`plot`] | plots as SVG, PNG and PDF |
-//! | [`page`] | `report.html`, with plots from [`figure`], the table from [`runs`] and paths from [`location`] |
+//! | [`page`] | `report.html`, with its [`first_screen`], plots from [`figure`], the table from [`runs`] and paths from [`location`] |
 //! | [`markdown`] | `summary.md` |
 //! | [`data`] | `sweep.json`, `summary.csv` and `fits.csv` |
 //! | [`equation`] | a fitted line in words |
@@ -32,6 +33,8 @@ pub mod data;
 mod equation;
 mod failures;
 mod figure;
+mod first_screen;
+mod headlines;
 pub mod index;
 mod location;
 pub mod markdown;

@@ -2,8 +2,9 @@
 
 use std::fmt::Write as _;
 
-use bench_sweep::analysis::{Series, names};
+use bench_sweep::analysis::{FitRange, Series, names};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
 use bench_sweep::spec::names::distinct;
 use bench_test::output::html;
 use bench_test::output::sheet::Sheet;
@@ -19,9 +20,21 @@ pub fn summary(sweep: Sweep<'_>) -> String {
 }
 
 /// Like [`summary()`], with `first` before the other recommendations.
-pub fn summary_with(Sweep { records, axis, limits, .. }: Sweep<'_>, first: Option<&Answer>) -> String {
+pub fn summary_with(sweep: Sweep<'_>, first: Option<&Answer>) -> String {
+    summary_within(sweep, FitRange::ALL, first)
+}
+
+/// Like [`summary_with`], with lines that are fitted to `range`.
+#[doc(hidden)]
+pub fn summary_within(
+    Sweep { records, axis, limits, .. }: Sweep<'_>,
+    range: FitRange,
+    first: Option<&Answer>,
+) -> String {
     let mut text = String::from("# Summary of the sweep\n\n");
-    for Part { title, sheet, legend, remarks } in summary::parts(&Series::group_on(axis, records), limits) {
+    for Part { title, sheet, legend, remarks } in
+        summary::parts_within(&Series::group_on(axis, records), limits, range)
+    {
         let _ = writeln!(text, "## {title}\n");
         if !sheet.rows.is_empty() {
             let _ = writeln!(text, "{}\n{}\n", table(&sheet), escape(&legend));
@@ -57,6 +70,24 @@ pub fn summary_with(Sweep { records, axis, limits, .. }: Sweep<'_>, first: Optio
         escape(&names::settings(records).join(", "))
     );
     text
+}
+
+/// Formats the medians of each configuration as one table that fits the column of a blog post.
+#[doc(hidden)]
+pub fn medians(series: &[Series<'_>], limits: &[Limits]) -> String {
+    let mut sheet = summary::points(series, limits, summary::median);
+    let is_all_ok = series.iter().flat_map(|one| &one.records).all(|record| record.is_ok());
+    let omitted = [summary::ABOVE_MODEL, "p95", "p99"].into_iter().chain(is_all_ok.then_some("ok"));
+    omitted.chain((series.len() == 1).then_some("series")).for_each(|column| sheet.remove(column));
+    for title in &mut sheet.header {
+        match title.as_str() {
+            "p50" => "median (ms)".clone_into(title),
+            "timeout" | "max" => title.push_str(" (ms)"),
+            _ => {}
+        }
+    }
+    sheet.numbers = usize::from(series.len() > 1)..sheet.header.len() - limits.len();
+    table(&sheet)
 }
 
 /// Formats `sheet` as a Markdown table, with numeric columns aligned right.
@@ -96,7 +127,6 @@ pub(super) fn escape(text: &str) -> String {
 mod tests {
     use bench_sweep::examples::{example, failed, of_program, with_max, with_nodes};
     use bench_sweep::record::{RunRecord, Status};
-    use bench_sweep::spec::Limits;
 
     use super::*;
 
@@ -124,7 +154,7 @@ mod tests {
         records[0].measured.timer_p99 = Some(std::time::Duration::from_millis(5));
         records[0].measured.late = Some(true);
         let said = summary(Sweep { records: &records, spec: None, axis: None, limits: &[] });
-        for words in ["- Warning: hub: in 1 of 8 runs", "- Warning: hub, max: not linear over all timeouts"] {
+        for words in ["- Warning: hub: in 1 of 8 runs", "- Warning: hub, max: not linear: at"] {
             assert!(said.contains(words), "{words}\n{said}");
         }
     }

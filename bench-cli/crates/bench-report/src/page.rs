@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::warning::Subject;
-use bench_sweep::analysis::{Series, Warning, names};
+use bench_sweep::analysis::{FitRange, Series, Warning, names};
 use bench_sweep::record::{RunRecord, columns};
 use bench_sweep::spec::names::{distinct, first_names};
 use bench_sweep::spec::{Parameter, SweepSpec};
@@ -18,11 +18,11 @@ use crate::advice::{Answer, Described};
 use crate::failures::FailureGroup;
 use crate::location::Location;
 use crate::summary::Part;
-use crate::{Picture, RunsDone, Sweep, SweepReport, advice, failures, figure, runs, summary};
+use crate::{Picture, RunsDone, Sweep, SweepReport, advice, failures, figure, first_screen, runs, summary};
 
 const SCRIPT: &str = include_str!("script.js");
 /// The name of the plot that gets a section of its own, above the tables.
-const LEADING_PLOT: &str = "frontier";
+const FRONTIER: &str = "frontier";
 /// The maximum total size of the plots embedded in one section. Further plots are only linked.
 const MAX_PLOT_BYTES: usize = 2_000_000;
 /// How often the page of a running sweep reloads itself.
@@ -35,14 +35,22 @@ pub fn page(report: &SweepReport<'_>) -> String {
 
 /// Like [`page`], with `answer` before the other recommendations.
 pub fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
+    page_within(report, FitRange::ALL, answer)
+}
+
+/// Like [`page_with`], with lines that are fitted to `range`.
+#[doc(hidden)]
+pub fn page_within(report: &SweepReport<'_>, range: FitRange, answer: Option<&Answer>) -> String {
     let heading = heading(report.sweep.records);
-    let (first, others): (Vec<&Picture>, Vec<&Picture>) =
-        report.pictures.iter().partition(|picture| picture.name.ends_with(LEADING_PLOT));
+    let fit = first_screen::fit_plot(report);
+    let others: Vec<&Picture> = report.pictures.iter().filter(|picture| Some(*picture) != fit).collect();
+    let (frontier, others): (Vec<&Picture>, Vec<&Picture>) =
+        others.into_iter().partition(|picture| picture.name.ends_with(FRONTIER));
     let sections = [
         ("failed", "Failed runs", failed(report.sweep.records)),
         ("advice", "Recommendation", advice(report, answer)),
-        ("frontier", "Messages against latency", pictures(&first)),
-        ("figures", "Measurements", Some(measurements(report))),
+        ("frontier", "Messages against latency", pictures(&frontier)),
+        ("figures", "Measurements", Some(measurements(report, range))),
         ("pictures", "Plots", pictures(&others)),
         ("runs", "All runs", Some(runs::table(report.sweep.records, report.csv))),
         ("run", "What was run", Some(provenance(report))),
@@ -52,13 +60,14 @@ pub fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
     let body = html! {
         header {
             h1 { (heading) }
-            p class="lead" { (lead(report.sweep)) }
+            p class="lead" { (lead(report.sweep)) " " (prose(&names::settings(report.sweep.records).join(", "))) "." }
             @if let Some(done) = report.progress { (progress(done)) }
+        }
+        main {
+            (first_screen::section(report.sweep, range, answer, fit))
             nav aria-label="Sections" {
                 @for (id, name, _) in present() { a href={ "#" (id) } { (name) } " " }
             }
-        }
-        main {
             @for (id, name, body) in present() {
                 section aria-labelledby=(id) { h2 id=(id) { (name) } (body) }
             }
@@ -164,17 +173,29 @@ fn repeat_command(report: &SweepReport<'_>) -> Markup {
     }
 }
 
-fn measurements(report: &SweepReport<'_>) -> Markup {
+/// Renders the tables. Those that few readers need are folded away.
+fn measurements(report: &SweepReport<'_>, range: FitRange) -> Markup {
     let series = Series::group_on(report.sweep.axis, report.sweep.records);
-    html! {
-        @for Part { title, sheet, legend, remarks } in summary::parts(&series, report.sweep.limits) {
+    let shown = |Part { title, sheet, legend, remarks }: &Part| {
+        html! {
             @if !sheet.rows.is_empty() {
-                (html::sheet(title, &sheet))
-                p class="note" { (prose(&legend)) }
+                (html::sheet(title, sheet))
+                p class="note" { (prose(legend)) }
             }
-            @if !remarks.is_empty() { (html::list(&remarks)) }
+            @if !remarks.is_empty() { (html::list(remarks)) }
         }
-    }
+    };
+    let folded = |part: &Part| html! { details { summary { (part.title) } (shown(part)) } };
+    let render = |mut part: Part| match part.title {
+        summary::FRONT | summary::EFFECTS => folded(&part),
+        summary::FITS if !part.sheet.rows.is_empty() => {
+            let robust = Part { title: "Robust fits", remarks: Vec::new(), ..part.clone() };
+            ["robust k", "robust b"].into_iter().for_each(|column| part.sheet.remove(column));
+            html! { (shown(&part)) (folded(&robust)) }
+        }
+        _ => shown(&part),
+    };
+    html! { @for part in summary::parts_within(&series, report.sweep.limits, range) { (render(part)) } }
 }
 
 fn advice(report: &SweepReport<'_>, first: Option<&Answer>) -> Option<Markup> {
@@ -388,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_opens_with_failures_the_recommendation_and_the_frontier() {
+    fn the_page_opens_with_the_fit_and_then_failures_and_the_frontier() {
         let failed = failed(100, 2, Status::TimedOut);
         let records = [example(100, 1), failed, example(200, 1)];
         let picture = |name: &str| Picture {
@@ -396,14 +417,14 @@ mod tests {
             caption: name.to_owned(),
             svg: "<svg width=\"1\"></svg>".to_owned(),
         };
-        let pictures = ["latency-fit", "frontier"].map(picture);
+        let pictures = ["latency-fit", "msgs-per-op", "frontier"].map(picture);
         let limits = [Limits::CHALLENGES[0]];
         let page = page(&SweepReport { pictures: &pictures, ..report_with_limits(&records, &limits) });
         let offsets: Vec<usize> = ["failed", "advice", "frontier", "figures", "pictures", "runs", "run"]
             .iter()
             .map(|id| page.find(&format!("<h2 id=\"{id}\">")).unwrap())
             .collect();
-        assert!(offsets.is_sorted(), "{offsets:?}");
+        assert!(offsets.is_sorted() && page.find("./latency-fit.svg").unwrap() < offsets[0], "{offsets:?}");
         for link in [
             "<a href=\"./runs/hub-50ms-r1/log.txt\">log</a>",
             "<a href=\"./runs/hub-50ms-r1/store/latest/run.html\">messages</a>",

@@ -8,7 +8,7 @@ use bench_harness::plural::are;
 use bench_sweep::analysis::advice::{Assessed, assess};
 use bench_sweep::analysis::effects::Effects;
 use bench_sweep::analysis::pareto::Standing;
-use bench_sweep::analysis::{Fit, Series, Warning, pareto};
+use bench_sweep::analysis::{Fit, FitRange, Series, Warning, breakdown, pareto};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
@@ -16,6 +16,10 @@ use bench_test::output::sheet::Sheet;
 use bench_test::output::wrap::wrapped;
 
 use crate::{Sweep, equation, failures};
+
+pub(crate) const FRONT: &str = "Pareto front";
+pub(crate) const EFFECTS: &str = "Effects";
+pub(crate) const FITS: &str = "Fits";
 
 /// A table with its legend. The terminal, `report.html` and `summary.md` all show the same parts.
 #[derive(Clone, Debug)]
@@ -25,21 +29,31 @@ pub struct Part {
     pub sheet: Sheet,
     /// The explanation of the columns, shown below the table.
     pub legend: String,
-    /// Limits, warnings or pass rates, shown as a list below the legend.
+    /// Limits, warnings or counts of ok runs, shown as a list below the legend.
     pub remarks: Vec<String>,
 }
 
 /// Builds the tables of a sweep: medians, Pareto front, effects and fits. The last part holds the warnings
-/// and the pass rates instead of a table.
+/// and the counts of ok runs instead of a table.
 pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
+    parts_within(series, limits, FitRange::ALL)
+}
+
+pub(crate) fn parts_within(series: &[Series<'_>], limits: &[Limits], range: FitRange) -> Vec<Part> {
     let part = |title, sheet, legend| Part { title, sheet, legend, remarks: Vec::new() };
     let mut parts =
         vec![part("Medians over repetitions", points(series, limits, spread), points_legend(series, limits))];
     parts[0].remarks = limits.iter().map(Limits::to_string).collect();
     parts.extend(front(series));
-    parts.extend(effects(series).map(|sheet| part("Effects", sheet, EFFECTS_LEGEND.to_owned())));
-    let remarks = Warning::on(series).iter().map(sentence).chain(failures::pass_rates(series)).collect();
-    parts.push(part("Fits", fits(series), fits_legend(series)));
+    parts.extend(effects(series).map(|sheet| part(EFFECTS, sheet, EFFECTS_LEGEND.to_owned())));
+    let remarks =
+        Warning::within(series, range).iter().map(sentence).chain(failures::ok_rates(series)).collect();
+    let explained =
+        series.iter().filter_map(|one| Some(format!("{}: {}", one.name, breakdown::explain(one)?)));
+    parts.push(Part {
+        remarks: explained.collect(),
+        ..part(FITS, fits_within(series, range), fits_legend(series))
+    });
     parts.push(Part { remarks, ..part("Notes", Sheet::new(&[]), String::new()) });
     parts.retain(|part| !part.sheet.rows.is_empty() || !part.remarks.is_empty());
     parts
@@ -47,9 +61,20 @@ pub fn parts(series: &[Series<'_>], limits: &[Limits]) -> Vec<Part> {
 
 /// Formats the tables, warnings and failed runs of a sweep for a terminal of `width` columns. Log paths are
 /// joined to `directory`, the sweep's folder.
-pub fn text(Sweep { records, axis, limits, .. }: Sweep<'_>, directory: &Path, width: usize) -> String {
+pub fn text(sweep: Sweep<'_>, directory: &Path, width: usize) -> String {
+    text_within(sweep, FitRange::ALL, directory, width)
+}
+
+/// Like [`text`], with lines that are fitted to `range`.
+#[doc(hidden)]
+pub fn text_within(
+    Sweep { records, axis, limits, .. }: Sweep<'_>,
+    range: FitRange,
+    directory: &Path,
+    width: usize,
+) -> String {
     let mut text = String::new();
-    for Part { sheet, legend, remarks, .. } in parts(&Series::group_on(axis, records), limits) {
+    for Part { sheet, legend, remarks, .. } in parts_within(&Series::group_on(axis, records), limits, range) {
         if !sheet.rows.is_empty() {
             text.extend([&sheet.text(0, width), "\n", &wrapped(&legend, width)]);
         }
@@ -85,9 +110,7 @@ fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
 pub fn fits_legend(series: &[Series<'_>]) -> String {
     let axis = series.first().map_or_else(String::new, |series| series.axis.words());
     let latency = Series::latency_name(series);
-    format!(
-        "{latency} = k · {axis} + b (least squares over the fitted range, 95 % intervals; robust: Theil–Sen)"
-    )
+    format!("{latency} = k · {axis} + b (least squares, 95 % intervals; robust: Theil–Sen)")
 }
 
 /// The title of the column that compares measured messages with the message model.
@@ -138,7 +161,7 @@ fn front(series: &[Series<'_>]) -> Option<Part> {
     let legend = front_legend(&standings);
     let is_on_a_front = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
     let mut front: Vec<Standing<'_>> = standings.into_iter().filter(is_on_a_front).collect();
-    let title = "Pareto front";
+    let title = FRONT;
     if front.len() == compared {
         let remark = format!(
             "All {compared} configurations with results are on the Pareto front of messages against median or \
@@ -227,6 +250,10 @@ pub fn axis_title(series: &[Series<'_>]) -> String {
     }
 }
 
+pub(crate) fn median(spread: Option<Spread>, decimals: usize) -> String {
+    spread.map_or_else(|| "–".to_owned(), |spread| format!("{:.decimals$}", spread.median))
+}
+
 /// Formats a median as `176 (171–180)`. The range is omitted if it rounds to the median.
 pub fn spread(spread: Option<Spread>, decimals: usize) -> String {
     match spread {
@@ -241,6 +268,10 @@ pub fn spread(spread: Option<Spread>, decimals: usize) -> String {
 
 /// Builds the table of linear fits, one row per series and quantile. A [`Warning`] explains each missing fit.
 pub fn fits(series: &[Series<'_>]) -> Sheet {
+    fits_within(series, FitRange::ALL)
+}
+
+fn fits_within(series: &[Series<'_>], range: FitRange) -> Sheet {
     let header = [
         "series",
         "",
@@ -261,7 +292,7 @@ pub fn fits(series: &[Series<'_>]) -> Sheet {
     }
     for series in series {
         for quantile in Quantile::ALL {
-            if let Ok(fit) = Fit::of(series, quantile) {
+            if let Ok(fit) = Fit::within(series, quantile, range) {
                 let mut cells = vec![series.name.clone(), quantile.name().to_owned()];
                 cells.extend(fit_cells(&fit));
                 sheet.rows.push(cells);
@@ -280,9 +311,9 @@ fn fit_cells(fit: &Fit) -> [String; 10] {
     let Fit { line, robust, model, .. } = fit;
     let model = model.as_ref();
     [
-        format!("{:.3} ± {:.3}", line.slope, line.slope_margin()),
+        equation::interval(line.slope, line.slope_margin()),
         model.map_or_else(String::new, |model| range(&model.slope, 2)),
-        format!("{:.0} ± {:.0}", line.intercept, line.intercept_margin()),
+        equation::interval(line.intercept, line.intercept_margin()),
         model.map_or_else(String::new, |model| range(&model.intercept_ms, 0)),
         format!("{:.4}", line.r_squared),
         format!("{:.3}", robust.slope),

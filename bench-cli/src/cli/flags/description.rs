@@ -192,6 +192,7 @@ impl DescriptionArgs {
         let challenge = self.challenge.clone().unwrap_or_default();
         let (described, flags) = (file, self.flags(settings, limits)?);
         let mut file = described.clone().overlaid(challenge).overlaid(flags.clone());
+        no_effect::of_respellings(&file);
         no_effect::of_inherited(&described, &flags.node, &file.node);
         let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
         let (engine, reason) =

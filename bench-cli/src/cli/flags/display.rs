@@ -1,19 +1,25 @@
 //! The flags that control output: file formats, the horizontal axis, and verbosity.
 
 use bench_harness::results::Plots;
+use bench_sweep::analysis::FitRange;
 use bench_sweep::spec::{Parameter, RunSpec};
 use bench_test::options::usage::UsageError;
 use clap::{ArgAction, Args, ValueEnum};
 
-/// The formats in which a sweep's results are written.
+/// How a sweep's results are written.
 #[derive(Clone, Debug, Default, Args)]
 pub struct FormatArgs {
     /// Formats of the results: json adds sweep.json
     ///
     /// csv and markdown are always written, to sweep.csv and summary.md. From then on, sweep.json is kept up
-    /// to date.
+    /// to date. With markdown, `plot` prints one narrow table instead of its summary.
     #[arg(long, value_name = "LIST", value_enum, value_delimiter = ',', action = ArgAction::Set, hide_short_help = true)]
     format: Vec<ResultFormat>,
+    /// Fit lines only to these batch timeouts, such as 300..800 [default: all]
+    ///
+    /// With --x, these are values of that parameter. Both ends count, and one may be left out.
+    #[arg(long, value_name = "FROM..TO", allow_hyphen_values = true, hide_short_help = true)]
+    fit_range: Option<FitRange>,
 }
 
 impl FormatArgs {
@@ -26,11 +32,23 @@ impl FormatArgs {
         self.format.contains(&ResultFormat::Json)
     }
 
+    pub(crate) fn has_markdown(&self) -> bool {
+        self.format.contains(&ResultFormat::Markdown)
+    }
+
+    pub(crate) fn fit_range(&self) -> FitRange {
+        self.fit_range.unwrap_or(FitRange::ALL)
+    }
+
     /// Returns the arguments that pass these formats on to another `bench-cli` process.
     pub(crate) fn words(&self) -> Vec<String> {
         // CSV and Markdown are always written.
         let json = self.has_json().then_some(["--format", "json"]);
-        json.into_iter().flatten().map(str::to_owned).collect()
+        json.into_iter()
+            .flatten()
+            .map(str::to_owned)
+            .chain(self.fit_range.map(|range| format!("--fit-range={range}")))
+            .collect()
     }
 }
 
@@ -105,7 +123,7 @@ impl Extent {
 pub enum Detail {
     /// No progress.
     Quiet,
-    /// A line for each finished run.
+    /// A bar on a terminal, with a line for each run that is not ok. Elsewhere, a line for each finished run.
     #[default]
     Runs,
     /// Also a line for each phase of a run, unless progress bars show the phases.

@@ -157,7 +157,7 @@ fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(
     };
     let [simulated, embedded] = [EngineKind::Simulated, EngineKind::Embedded].map(&accepted);
     let why = match Places::of_process(None).find()? {
-        None => "there is no Maelstrom in MAELSTROM, on PATH or in ./maelstrom".to_owned(),
+        None => "Maelstrom not found".to_owned(),
         // No engine supports the sweep. Return Maelstrom anyway; validation reports the problem later.
         Some(launcher) if simulated.is_none() && embedded.is_none() => {
             return Ok((EngineKind::Maelstrom, launcher.shown));

@@ -11,6 +11,7 @@ use bench_sweep::spec::parameter::BATCH_TIMEOUT;
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::errln;
 use bench_test::flags::settings_args::SettingsArgs;
+use bench_test::options::list;
 use bench_test::options::setting_table::SettingDef;
 use bench_test::options::shell;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
@@ -71,5 +72,14 @@ pub(crate) fn of_other_node(spec: &SweepSpec, stored_at: &Path) {
             program.display(),
             shell::path(&there)
         );
+    }
+}
+
+/// Warns about each value of a parameter that is dropped because it equals an earlier one.
+pub(crate) fn of_respellings(file: &SpecFile) {
+    for (name, values) in &file.parameters {
+        for (first, second) in list::respellings(&values.0) {
+            errln!("warning: {first} and {second} count as one value of {name}; only {first} is run");
+        }
     }
 }

@@ -5,6 +5,7 @@ use std::{fs, io};
 
 use anyhow::{Context as _, bail};
 use bench_report::plot;
+pub(crate) use bench_report::plot::LATENCY_FIT;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
 
@@ -26,8 +27,7 @@ pub(crate) const PARITY_TEXT: &str = "parity.txt";
 pub(crate) const PARITY_CSV: &str = "parity.csv";
 /// The plot that overlays several sweeps. It is written into the last sweep's folder.
 pub(crate) const COMPARISON: &str = "comparison.svg";
-/// The file stem of the latency plot. A plot that shows only one series has `-SERIES` appended to the stem.
-pub(crate) const LATENCY_FIT: &str = "latency-fit";
+
 /// The file formats in which every plot is written.
 pub(crate) const PICTURE_FORMATS: [&str; 2] = ["svg", "png"];
 

@@ -1,29 +1,32 @@
 //! Writes the plots and reports of a sweep next to its CSV.
 
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_harness::results::Plots;
 use bench_report;
 use bench_report::advice::Answer;
+use bench_report::plot::page::Page;
 use bench_report::plot::{Content, Recommended};
 use bench_report::{Picture, Sweep, SweepReport, data, markdown, page, plot};
-use bench_sweep::analysis::Series;
+use bench_sweep::analysis::breakdown::Breakdown;
+use bench_sweep::analysis::{FitRange, Series};
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::folder::replace_file;
 use bench_sweep::campaign::tune;
-use bench_sweep::record::RunRecord;
 use bench_sweep::record::distribution::LATENCIES_FILE;
+use bench_sweep::record::{ROUTES_FILE, RunRecord};
 use bench_sweep::spec::names::plain_name;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_test::output::wrap;
-use bench_test::{out, outln};
+use bench_test::{errln, out, outln};
 
 use super::artifacts::{
     FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, LATENCY_FIT, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
 };
 use super::{absolute, artifacts, width};
-use crate::cli::flags::display::FormatArgs;
+use crate::cli::flags::display::{Extent, FormatArgs};
 
 /// The location of the files derived from a CSV.
 ///
@@ -74,21 +77,21 @@ fn folder_name(folder: &Path) -> String {
     folder.file_name().map_or_else(|| "Sweep".to_owned(), |name| name.to_string_lossy().into_owned())
 }
 
-/// Writes the plots, the report and the requested `formats`, and prints the file names. An existing
+/// Writes the plots, the report and the requested `formats`. An existing
 /// `sweep.json` is rewritten even if it was not requested, so that it does not go stale.
 pub fn write_all(
     sweep: Sweep<'_>,
     outputs: &Outputs,
     formats: &FormatArgs,
     plots: Plots,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Written> {
     let records = sweep.records;
     let pictures = if plots == Plots::Skipped {
         // Plots from before the sweep was resumed would not show its new runs.
         artifacts::remove_plots(&outputs.folder)?;
         Vec::new()
     } else if records.iter().any(RunRecord::is_ok) {
-        draw_all(&Series::group_on(sweep.axis, records), sweep.limits, outputs)?
+        draw_all(&Series::group_on(sweep.axis, records), sweep.limits, formats.fit_range(), outputs)?
     } else {
         Vec::new()
     };
@@ -98,14 +101,38 @@ pub fn write_all(
     write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
     let written = write_texts(&report, outputs, formats)?;
     let has_latencies = records.iter().any(|record| record.measured.distribution.is_some());
-    let latencies = has_latencies.then(|| LATENCIES_FILE.to_owned());
-    let written: Vec<String> = written.into_iter().chain([csv.clone()]).chain(latencies).collect();
-    let files = format!("in {}: {}", outputs.folder.display(), written.join(", "));
-    out!("\n{}", wrap::wrapped(&files, width()));
-    if !pictures.is_empty() {
-        out!("{}", wrap::wrapped(&format!("plots: {}", listed(&pictures, &PICTURE_FORMATS)), width()));
+    let of_runs = [LATENCIES_FILE, ROUTES_FILE]
+        .into_iter()
+        .filter(|name| has_latencies && outputs.folder.join(name).exists());
+    Ok(Written {
+        folder: outputs.folder.clone(),
+        files: written.into_iter().chain([csv.clone()]).chain(of_runs.map(str::to_owned)).collect(),
+        pictures,
+    })
+}
+
+/// The files of a sweep, of which the report is the first.
+pub struct Written {
+    folder: PathBuf,
+    files: Vec<String>,
+    pictures: Vec<Picture>,
+}
+
+impl Written {
+    /// Lists the files. A brief summary on a terminal names only the report, which has all the rest.
+    pub fn print(&self, extent: Extent) {
+        if extent == Extent::Brief && std::io::stdout().is_terminal() {
+            return out!("\nreport: {}\n", self.folder.join(&self.files[0]).display());
+        }
+        let files = format!("in {}: {}", self.folder.display(), self.files.join(", "));
+        out!("\n{}", wrap::wrapped(&files, width()));
+        if !self.pictures.is_empty() {
+            out!(
+                "{}",
+                wrap::wrapped(&format!("plots: {}", listed(&self.pictures, &PICTURE_FORMATS)), width())
+            );
+        }
     }
-    Ok(())
 }
 
 /// Writes the report, the summaries and, if needed, `sweep.json`. Returns the file names.
@@ -122,10 +149,11 @@ fn write_texts(
             &limits.at(records.iter().map(RunRecord::settings)),
         )
     });
-    let mut files = vec![(REPORT, page::page_with(report, checked.as_ref()))];
-    files.push((SUMMARY, markdown::summary_with(report.sweep, checked.as_ref())));
+    let range = formats.fit_range();
+    let mut files = vec![(REPORT, page::page_within(report, range, checked.as_ref()))];
+    files.push((SUMMARY, markdown::summary_within(report.sweep, range, checked.as_ref())));
     files.push((SUMMARY_CSV, data::summary(records)?));
-    match data::fits(&Series::group_on(report.sweep.axis, records))? {
+    match data::fits_within(&Series::group_on(report.sweep.axis, records), range)? {
         Some(fits) => files.push((FITS_CSV, fits)),
         // There are no fits for this axis. Remove any file left from fits against another axis, since it
         // would be stale. The file usually does not exist, so ignore errors.
@@ -173,6 +201,7 @@ fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
         let applies = match name {
             plot::EFFECTS => has_effects,
             plot::DISTRIBUTION => has_distribution,
+            plot::BREAKDOWN => content.series.iter().any(|one| !Breakdown::all(one).is_empty()),
             plot::HEAT_MAP => plot::has_heat_map(content.series),
             _ => true,
         };
@@ -182,7 +211,7 @@ fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
         match draw(content) {
             Ok(svg) => pictures.push(outputs.picture(name, caption, svg)),
             // One failed plot should not prevent the other files.
-            Err(reason) => outln!("left out {name}: {reason}"),
+            Err(reason) => errln!("left out {name}: {reason}"),
         }
     }
     pictures
@@ -193,9 +222,14 @@ const MAX_SEPARATE_PLOTS: usize = 24;
 
 /// Draws every plot of a sweep. If there are several series, each one with at least two points also gets a
 /// separate latency plot, because a slow series squashes the others on a shared axis.
-fn draw_all(series: &[Series<'_>], limits: &[Limits], outputs: &Outputs) -> anyhow::Result<Vec<Picture>> {
+fn draw_all(
+    series: &[Series<'_>],
+    limits: &[Limits],
+    range: FitRange,
+    outputs: &Outputs,
+) -> anyhow::Result<Vec<Picture>> {
     let recommended = Recommended::all(series, limits);
-    let content = Content { limits, recommended: &recommended, ..Content::of(series) };
+    let content = Content { series, limits, recommended: &recommended, page: Page::SCREEN.fitted_to(range) };
     let mut pictures = draw_each(content, outputs);
     let points = |one: &Series<'_>| one.by_x().iter().filter(|point| point.ok > 0).count();
     let has_own = (2..=MAX_SEPARATE_PLOTS).contains(&series.len());

@@ -11,7 +11,7 @@ use std::path::{Component, Path};
 use bench_harness::results::Plots;
 use bench_report::advice::{Answer, Described};
 use bench_report::{Sweep, advice, brief, summary};
-use bench_sweep::analysis::Series;
+use bench_sweep::analysis::{FitRange, Series};
 use bench_sweep::campaign::sweep::{CSV_FILE, SweepResult};
 use bench_test::output::{terminal, wrap};
 use bench_test::{out, outln};
@@ -43,19 +43,20 @@ pub fn write_reports(
     }
     let limits = limits.for_series(&Series::group(records), Some(spec));
     let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
-    print(sweep, directory, extent);
-    write_all(sweep, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)
+    print(sweep, formats.fit_range(), directory, extent);
+    write_all(sweep, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)?.print(extent);
+    Ok(())
 }
 
 /// Prints the tables of a sweep, and which configurations meet the limits.
-pub fn print(sweep: Sweep<'_>, folder: &Path, extent: Extent) {
+pub fn print(sweep: Sweep<'_>, range: FitRange, folder: &Path, extent: Extent) {
     let Sweep { records, spec, limits, .. } = sweep;
     let series = Series::group(records);
     let why_no_verdict = limits::why_no_verdict(&series).filter(|_| limits.is_empty());
     match extent {
         Extent::Files => return,
-        Extent::Brief => out!("{}", brief::text(sweep, folder, width())),
-        Extent::Full => outln!("{}", summary::text(sweep, folder, prose_width()).trim_end()),
+        Extent::Brief => out!("{}", brief::text_within(sweep, range, folder, width())),
+        Extent::Full => outln!("{}", summary::text_within(sweep, range, folder, prose_width()).trim_end()),
     }
     let here = std::env::current_dir().ok();
     let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
@@ -64,16 +65,13 @@ pub fn print(sweep: Sweep<'_>, folder: &Path, extent: Extent) {
     let is_named = folder.components().any(|part| matches!(part, Component::Normal(_)));
     let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
-    let mut answers = advice::answers(&series, limits, described);
     if extent == Extent::Brief {
-        // The brief summary suggests a next step only for limits that no configuration meets yet.
-        let unmet = answers.iter_mut().find(|answer| !answer.is_met && !answer.next.is_empty());
-        if let Some((_, command)) = unmet.map(|answer| answer.next.remove(0)) {
+        if let Some(command) = advice::next_command(&series, limits, described) {
             outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
         }
         return why_no_verdict.iter().for_each(|why| out!("{}", wrap::wrapped(why, width())));
     }
-    for answer in answers {
+    for answer in advice::answers(&series, limits, described) {
         outln!("\n{}", format_advice(answer, start.as_deref()));
     }
     why_no_verdict.iter().for_each(|why| outln!("\n{why}"));

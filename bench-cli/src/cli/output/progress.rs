@@ -114,7 +114,8 @@ impl Screen {
         if done > 0 {
             self.note(&format!("{done} of {} runs {} done already", done + runs, are(done)));
         }
-        let all = self.estimate(plan).filter(|_| jobs.now.is_some() || runs == 1);
+        let is_worth_saying = (jobs.now.is_some() || runs == 1) && plan.duration() >= Duration::from_secs(1);
+        let all = self.estimate(plan).filter(|_| is_worth_saying);
         let about = all.map(|all| format!(", about {all}")).unwrap_or_default();
         self.note(&format!(
             "{}, {}{about}; into {directory}",
@@ -158,7 +159,9 @@ impl Screen {
         let left = Some(left).filter(|left| *left >= Duration::from_secs(1) && !self.has_bars());
         let left = left.map(|left| format!("; about {} left", rounded(left))).unwrap_or_default();
         let (start, timing) = (format!("[{done}/{all}] {name}"), format!(" ({seconds:.0} s{left})"));
-        self.note(&result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX)));
+        if !(record.is_ok() && self.has_bars() && self.detail == Detail::Runs) {
+            self.note(&result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX)));
+        }
         // A failed update is not fatal: the final report is written when the sweep ends.
         if let Some(Err(error)) = self.live.as_mut().map(LiveReport::update) {
             log::warn!("the report is not up to date: {error:#}");

@@ -45,6 +45,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     }
     let style = ProgressStyle::with_template("runs: {pos}, {elapsed}{wide_msg}");
     let bar = ProgressBar::no_length().with_style(style.expect("the template is well-formed"));
+    bar.enable_steady_tick(Duration::from_millis(500));
     let started = Instant::now();
     let ended = explorer.run(&mut |progress| match progress {
         Progress::Stage(SearchStage::Search) => bar.inc(1),

@@ -5,22 +5,24 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::SweepSpec;
+use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_test::errln;
 use bench_test::options::usage::UsageError;
 
-use super::{Watched, measure};
+use super::{Runs, measure};
 use crate::cli::flags::engine::EngineArgs;
 use crate::cli::flags::runs::RunArgs;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
 use crate::cli::signals;
 
-/// Executes a derived sweep and returns its records. Without `out`, it uses a temporary folder.
+/// Executes a derived sweep, or only its `chosen` runs, and returns the records.
+/// Without `out`, it uses a temporary folder.
 ///
 /// If interrupted, prints how to resume and returns `None`.
 pub(crate) fn measure_derived(
     spec: &SweepSpec,
+    chosen: Option<Vec<RunSpec>>,
     out: Option<&Path>,
     force: bool,
     runs: &RunArgs,
@@ -32,7 +34,7 @@ pub(crate) fn measure_derived(
     let options = runs.options(directory, existing, engine, signals::STOPPING)?;
     runs.warn_if_in_process(spec);
     let commands = Commands::new(std::env::args_os(), directory);
-    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands, Watched::No)?;
+    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands, Runs::Derived(chosen))?;
     if ended.stopped {
         match out {
             Some(_) => errln!("interrupted; to resume:\n  {}", commands.resume),

@@ -5,8 +5,9 @@ use std::process::ExitCode;
 use bench_harness::plural::count;
 use bench_sweep::campaign::sweep;
 use bench_sweep::campaign::sweep::{Existing, Options, StoredSweep};
-use bench_sweep::engine::Engine;
+use bench_sweep::engine::{Backend, Engine};
 use bench_sweep::spec::{RunSpec, SweepSpec};
+use bench_test::options::engine::ClockKind;
 use bench_test::{errln, outln};
 
 use crate::cli::output::progress::{describe_parallelism, rounded};
@@ -59,11 +60,14 @@ pub(super) fn print_plan(
     if runs.len() < all {
         errln!("these are the first {} runs", runs.len());
     }
-    errln!(
-        "{}, {}, would take about {}; nothing was done",
-        count(all, "run"),
-        describe_parallelism(jobs, all),
-        rounded(duration)
-    );
+    // In simulated time, programs differ in speed by a factor of ten.
+    let is_measured = records.iter().any(|record| record.is_ok() && record.run.engine == spec.engine);
+    let time = match spec.backend() {
+        Backend::Runner(ClockKind::Simulated) if !is_measured => {
+            "; the time depends on the node's speed".to_owned()
+        }
+        _ => format!(", would take about {}", rounded(duration)),
+    };
+    errln!("{}, {}{time}; nothing was done", count(all, "run"), describe_parallelism(jobs, all));
     Ok(ExitCode::SUCCESS)
 }

@@ -20,7 +20,7 @@ use bench_sweep::campaign::sweep::{
 };
 use bench_sweep::engine::Backend;
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::SweepSpec;
+use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
@@ -115,7 +115,7 @@ pub struct SweepArgs {
     retry_failed: bool,
     /// Print what would run, and run nothing
     ///
-    /// These are the commands of all runs that are not done yet, and how long they would take.
+    /// These are the commands of all runs that are not done yet, and how long they would take if that is known.
     #[arg(long)]
     pub(super) dry_run: bool,
     /// Fail if this is true, such as 'msgs_per_op > 2'
@@ -185,7 +185,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if shard.is_some() && !shard::wait_for_predecessor(&directory.join(CSV_FILE), &options.stop, &screen) {
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    let ended = match measure(&spec, &options, &mut screen, &commands, Watched::Yes) {
+    let ended = match measure(&spec, &options, &mut screen, &commands, Runs::UnlessFutile) {
         Ok(ended) => ended,
         Err(error) if is_futile(&error) => return end_unrecommended(args, &error, spec, &directory),
         Err(error) => return Err(error),
@@ -240,9 +240,9 @@ fn end_unrecommended(
     let StoredSweep { csv, records, .. } = StoredSweep::read(directory)?;
     let sweep =
         bench_report::Sweep { records: &records, spec: Some(&spec), axis: spec.axis.as_ref(), limits: &[] };
-    write_all(sweep, &Outputs::next_to(&csv), &args.formats, args.plots.plots())?;
+    write_all(sweep, &Outputs::next_to(&csv), &args.formats, args.plots.plots())?.print(args.runs.extent());
     if why.is::<FailedAlike>() {
-        output::print(sweep, directory, args.runs.extent());
+        output::print(sweep, args.formats.fit_range(), directory, args.runs.extent());
     }
     errln!("warning: {why}");
     errln!(
@@ -274,11 +274,12 @@ pub(super) fn exit_status(args: &SweepArgs, ended: &SweepResult) -> ExitCode {
     }
 }
 
-/// Whether a sweep stops if its node ignores a parameter, or its first runs all fail alike.
-#[derive(Clone, Copy)]
-pub(super) enum Watched {
-    Yes,
-    No,
+/// Which runs of a sweep are executed.
+pub(super) enum Runs {
+    /// All, unless the node ignores a parameter, or the first runs all fail alike.
+    UnlessFutile,
+    /// All, or else the given ones, whatever they show.
+    Derived(Option<Vec<RunSpec>>),
 }
 
 /// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.
@@ -287,18 +288,18 @@ pub(super) fn measure(
     options: &Options,
     screen: &mut Screen,
     commands: &Commands,
-    watched: Watched,
+    runs: Runs,
 ) -> anyhow::Result<SweepResult> {
     artifacts::ensure_no_foreign_files(&options.directory)?;
     if spec.backend() == Backend::Runner(ClockKind::Simulated) {
         screen.await_measurement();
     }
-    let result = match watched {
-        Watched::Yes => {
+    let result = match runs {
+        Runs::UnlessFutile => {
             let mut watch = Watch::new(spec, options, screen);
             sweep::run(spec, options, &mut StopIfAlike::new(spec, options, &mut watch))
         }
-        Watched::No => sweep::run(spec, options, screen),
+        Runs::Derived(chosen) => sweep::run_chosen(spec, chosen, options, screen),
     };
     result.map_err(|error| {
         if screen.has_begun() && !error.is::<CannotResume>() && !is_futile(&error) {

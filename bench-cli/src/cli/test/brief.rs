@@ -113,6 +113,9 @@ impl Printer {
     fn print_pass(&mut self, report: &RunReport, run: &ExecutedRun) {
         let screen = Screen { columns: terminal::columns().unwrap_or(usize::MAX) };
         let mut lines = screen.wrapped(&report.sentence());
+        lines.extend(
+            report.performance().filter(|_| !self.is_quiet).into_iter().flat_map(|text| screen.wrapped(text)),
+        );
         let mut footer = Vec::new();
         if !self.is_quiet && self.cases_left == 0 {
             self.notes.extend(text::ranking(report));
@@ -153,6 +156,7 @@ impl Printer {
         if report.verdict == Verdict::Interrupted {
             return print_interrupted(run);
         }
+        report.performance().iter().for_each(|text| outln!("{text}"));
         let explanation = text::explanation(report);
         let details = without_prefix(&explanation, &report.headline);
         if !details.is_empty() {

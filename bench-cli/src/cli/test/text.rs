@@ -172,6 +172,7 @@ fn print_results(report: &RunReport, result: &TestResult) {
         outln!("\n{}", report.explanation);
     }
     print_page(report);
+    report.performance().iter().for_each(|text| outln!("\n{text}"));
     for paragraph in traffic(result).iter().chain(&report.warnings) {
         outln!("\n{paragraph}");
     }

@@ -128,7 +128,7 @@ fn progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
             ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--node-count", "3"];
         let said = on_terminal(&place, columns, &[&sweep[..], &["--batch-timeouts", "50,100,200"]].concat());
         assert!(!said.contains("panicked"), "{said}");
-        assert!(said.contains("pass rate: 9 of 9 runs ok"), "{said}");
+        assert!(said.matches(" 3/3").count() >= 3, "{said}");
         // Progress bars must not share a line with a log record.
         let starts: Vec<&str> = said.lines().filter(|line| line.contains("scheduler: run ")).collect();
         assert_eq!(starts.len(), 18, "{said}");
@@ -143,6 +143,25 @@ fn progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
             assert!(record.contains("INFO  bench_cli::campaign::sweep::scheduler: run hub "), "{line:?}");
         }
     }
+}
+
+#[test]
+fn the_default_sweep_prints_at_most_200_words() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let said = on_terminal(&Place::new(), 100, &["sweep", "--no-plots", "--seed", "1", "--name", "x"]);
+    // Skip the progress bar, which the last escape sequence of a line has cleared.
+    let shown = |line| {
+        str::rsplit_once(line, '\u{1b}')
+            .map_or(line, |(_, rest)| rest.split_once(char::is_alphabetic).unwrap().1)
+    };
+    let lines = said.lines().filter(|line| !line.contains(" INFO ")).map(shown);
+    let words = lines.flat_map(str::split_whitespace).count();
+    assert!(
+        words <= 200 && said.contains("The median value takes 2 hops") && !said.contains("#1: ok"),
+        "{words} words: {said}"
+    );
 }
 
 /// A terminal would wrap longer lines inside words. Commands are exempt, so that they can be pasted.

@@ -20,13 +20,19 @@ fn bent_sweep() -> Place {
 #[test]
 fn one_line_is_drawn_printed_and_exported() {
     let place = bent_sweep();
-    let said = stdout(&place.bench(&["plot", "out"]).output().unwrap());
+    let whole = stdout(&place.bench(&["plot", "out", "-o", "whole.svg"]).output().unwrap());
+    assert!(
+        whole.contains("max is not linear: at 10 ms the line gives 291 ms, the runs 401 ms.")
+            && !whole.contains("fitted on"),
+        "{whole}"
+    );
+    let said = stdout(&place.bench(&["plot", "out", "--fit-range", "200..500"]).output().unwrap());
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
-    for text in ["max = (2.000 ± 0.009) · timeout + 1 ms", "fitted on 200–500 ms"] {
+    for text in ["max = (2.0 ± 0.3) · timeout + (0 ± 120) ms", "fitted on 200–500 ms"] {
         assert!(said.contains(text) && read("latency-fit.svg").contains(text), "{text}\n{said}");
     }
     let summary = read("summary.md");
-    let row = summary.lines().find(|line| line.starts_with("| hub | max | 2.000 ± 0.009 |")).unwrap();
+    let row = summary.lines().find(|line| line.starts_with("| hub | max | 2.0 ± 0.3 |")).unwrap();
     assert!(row.ends_with("| 200–500 | yes | 8 |"), "{row}");
     let fits = read("fits.csv");
     assert!(
@@ -38,6 +44,20 @@ fn one_line_is_drawn_printed_and_exported() {
         read("report.html").contains("<td class=\"pass\">")
             && read("report.html").contains("<td class=\"fail\">")
     );
+}
+
+#[test]
+fn markdown_is_one_narrow_table_with_units() {
+    let said = stdout(
+        &bent_sweep().bench(&["plot", "out", "--format", "markdown", "--limit", "3d"]).output().unwrap(),
+    );
+    assert!(
+        said.starts_with(
+            "| timeout (ms) | msgs/op | median (ms) | max (ms) | 3d |\n|---:|---:|---:|---:|---|\n"
+        ),
+        "{said}"
+    );
+    assert!(said.lines().count() == 8 && said.lines().all(|line| line.starts_with('|')), "{said}");
 }
 
 #[test]

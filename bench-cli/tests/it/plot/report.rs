@@ -156,7 +156,7 @@ fn the_report_works_in_a_browser_without_console_errors() {
     assert_eq!(seen["sorted"][1], serde_json::json!(texts(&timeouts)));
     assert_eq!(seen["sorted"][2][0], "hub");
     assert_eq!(seen["wider"], false, "the page scrolls sideways");
-    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 8]));
+    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 9]));
 }
 
 #[test]
@@ -192,5 +192,5 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
 
     let paper = fs::read(paper).unwrap();
     let pages = String::from_utf8_lossy(&paper).matches("/Type /Page\n").count();
-    assert_eq!(pages, 5);
+    assert_eq!(pages, 6);
 }

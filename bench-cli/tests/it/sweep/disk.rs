@@ -78,7 +78,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
     let place = Place::new();
     fs::create_dir(place.path("out")).unwrap();
     // The tmpfs fills up while rows are written. Its files are copied out before the mount namespace ends.
-    let script = "mount -t tmpfs -o size=32k none out && \"$0\" \"$@\"; status=$?; cp out/sweep.csv kept.csv; cp out/sweep.toml kept.toml; cp out/latencies.csv .; exit $status";
+    let script = "mount -t tmpfs -o size=40k none out && \"$0\" \"$@\"; status=$?; cp out/sweep.csv kept.csv; cp out/sweep.toml kept.toml; cp out/latencies.csv .; exit $status";
     let sweep = ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--node-count", "3"];
     let many = ["--repetitions", "100", "--batch-timeouts", "50", "--seed", "1"];
     let output = Command::new("unshare")
@@ -92,7 +92,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
     let is_named = |file| said.contains(&format!("cannot write to out/{file}: No space left on device"));
-    assert!(is_named("sweep.csv") || is_named("latencies.csv"), "{said}");
+    assert!(["sweep.csv", "latencies.csv", "routes.csv"].into_iter().any(is_named), "{said}");
     assert!(said.contains("to resume it: "), "{said}");
     let read = csv_file::read(&place.path("kept.csv")).unwrap();
     assert_eq!(read.torn_line, None);

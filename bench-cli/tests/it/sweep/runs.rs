@@ -44,14 +44,14 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
         assert!(fs::metadata(place.path("out").join(name)).unwrap().len() > 10_000, "{name}");
     }
     let said = stdout(&output);
-    assert!(said.contains("max = (4.542 ± ") && said.contains(" · timeout + 342 ms"), "{said}");
+    assert!(said.contains("max = (4.5 ± 0.3) · timeout + (340 ± 100) ms"), "{said}");
     // Commands are not wrapped.
     let mut prose = said.lines().filter(|line| !line.starts_with("next: "));
     assert!(said.lines().count() < 24 && prose.all(|line| line.chars().count() <= 100), "{said}");
     let said = stdout(&place.bench(&["plot", "out", "-v"]).output().unwrap());
     // The expected fit was computed with Python's statistics.linear_regression.
     let max = said.lines().rfind(|line| line.split_whitespace().nth(1) == Some("max")).unwrap();
-    assert!(max.contains("4.542 ±") && max.contains("342 ±") && max.contains("0.9951"), "{max}");
+    assert!(max.contains("4.5 ±") && max.contains("340 ±") && max.contains("0.9951"), "{max}");
     // Standard error is not a terminal here: progress is one line for each run.
     assert_eq!(stderr(&output).lines().filter(|line| line.starts_with('[')).count(), 12);
 }
@@ -120,8 +120,8 @@ fn a_plot_without_data_is_left_out_and_the_others_are_drawn() {
     let args =
         ["sweep", "--engine", "simulated", "--out", "out", "--node-count", "1", "--batch-timeouts", "50"];
     let output = place.bench(&args).args(["--time-limit", "1s"]).output().unwrap();
-    let said = stdout(&output);
-    assert!(output.status.success(), "{}", stderr(&output));
+    let said = stderr(&output);
+    assert!(output.status.success(), "{said}");
     assert!(
         said.contains("left out frontier: there is nothing to draw: none of the 3 ok runs has"),
         "{said}"

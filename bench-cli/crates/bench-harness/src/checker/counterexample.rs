@@ -211,7 +211,10 @@ pub fn error_in_words(error: &Value) -> String {
 /// Returns a counterexample for each type of operation, such as `read`, that never succeeded. Each
 /// counterexample shows up to three operations that failed with different errors.
 pub fn never_successful(history: &History, stats: &Stats) -> Vec<Counterexample> {
-    stats.never_successful().map(|&(function, _)| Counterexample::never_successful(history, function)).collect()
+    stats
+        .never_successful()
+        .map(|&(function, _)| Counterexample::never_successful(history, function))
+        .collect()
 }
 
 impl Counterexample {

@@ -170,14 +170,16 @@ impl Stats {
     }
 
     /// Returns the types of operation that never succeeded. `crash` is exempt, since it cannot.
-pub fn never_successful(&self) -> impl Iterator<Item = &(Function, Outcomes)> {
-    self.by_function.iter().filter(|(function, outcomes)| *function != Function::Crash && outcomes.ok == 0)
-}
+    pub fn never_successful(&self) -> impl Iterator<Item = &(Function, Outcomes)> {
+        self.by_function
+            .iter()
+            .filter(|(function, outcomes)| *function != Function::Crash && outcomes.ok == 0)
+    }
 
-/// Returns `Valid` if every type of operation succeeded at least once.
-pub fn validity(&self) -> Validity {
-    Validity::of(self.never_successful().next().is_none())
-}
+    /// Returns `Valid` if every type of operation succeeded at least once.
+    pub fn validity(&self) -> Validity {
+        Validity::of(self.never_successful().next().is_none())
+    }
 }
 
 /// The share of operations that succeeded.

@@ -73,6 +73,18 @@ impl Axis {
         Axis::new(Scale::Linear, (0.0, end), even_ticks(0.0, end))
     }
 
+    /// Creates a linear axis that covers 0 and all `values`, negative ones too.
+    pub(super) fn spanning(values: impl IntoIterator<Item = f64>) -> Axis {
+        let (low, high) = values
+            .into_iter()
+            .fold((0.0_f64, 0.0_f64), |(low, high), value| (low.min(value), high.max(value)));
+        if low == 0.0 {
+            return Axis::linear(high);
+        }
+        let padding = 0.05 * (high - low);
+        Axis::new(Scale::Linear, (low - padding, high + padding), even_ticks(low - padding, high + padding))
+    }
+
     /// Creates a logarithmic axis around the positive `values`, or around 1 to 10 if there are none. The
     /// lowest tick is at or below the smallest value, so that every value can be read off.
     pub fn logarithmic(values: impl IntoIterator<Item = f64>) -> Axis {
@@ -159,7 +171,10 @@ type Context<'a> = ChartContext<'a, SvgBackend, Cartesian2d<AxisCoord<'a>, AxisC
 
 /// Returns up to eight evenly spaced tick values between `start` and `end`, all of them round numbers.
 fn even_ticks(start: f64, end: f64) -> Vec<f64> {
-    RangedCoordf64::from(start..end).key_points(8)
+    // plotters rounds its ticks for ranges of ordinary size, so a tiny one is scaled up.
+    let scale = 10_f64.powi((-(end - start).log10().floor()).max(0.0) as i32);
+    let ticks = RangedCoordf64::from(start * scale..end * scale).key_points(8);
+    ticks.into_iter().map(|tick| (tick * 1e9).round() / 1e9 / scale).collect()
 }
 
 /// Returns the candidates for the ticks of a logarithmic axis in ascending order, beginning at or below
@@ -186,8 +201,13 @@ fn round_values(start: f64, end: f64) -> Vec<f64> {
 
 fn format_tick(value: f64) -> String {
     // Remove floating-point error, as in 0.30000000000000004.
-    let value = (value * 1e6).round() / 1e6;
-    if value.fract() == 0.0 { group_thousands(value) } else { format!("{value}") }
+    let value: f64 = format!("{value:.9e}").parse().unwrap_or(value);
+    match value {
+        ..0.0 => format!("−{}", format_tick(-value)),
+        _ if value.fract() == 0.0 => group_thousands(value.abs()),
+        ..1e-4 => format!("{value:e}"),
+        _ => format!("{value}"),
+    }
 }
 
 /// Formats an integer, with thin spaces between thousands if it has five or more digits.
@@ -412,5 +432,12 @@ mod tests {
     fn a_logarithmic_axis_says_so() {
         assert_eq!(Axis::logarithmic([1.0]).titled("latency (ms)").title, "latency (ms), log scale");
         assert_eq!(Axis::linear(1.0).titled("latency (ms)").title, "latency (ms)");
+    }
+
+    #[test]
+    fn negative_and_tiny_values_are_covered_and_have_distinct_ticks() {
+        assert_eq!(labels(&Axis::spanning([-4.0, 4.0])), ["−4", "−2", "0", "2", "4"]);
+        assert_eq!(labels(&Axis::spanning([1e-7, 4e-7])), ["0", "1e-7", "2e-7", "3e-7", "4e-7"]);
+        assert!(Axis::spanning([-30.0, -10.0]).contains(-30.0));
     }
 }

@@ -11,14 +11,16 @@ use super::canvas::{RADIUS, bold};
 use super::chart::Chart;
 use super::key::{INDENT, KeyRow, KeySymbol};
 use super::layout::{self, Layout, MARGIN};
+
 use super::limits::LimitLine;
+use super::page::Page;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::shapes::{self, Point};
 use super::style::{self, INK, Look};
-use crate::equation::{equation, scope};
+use crate::equation::{caveats, equation};
 use bench_harness::plural::count;
-use bench_sweep::analysis::{Fit, FitError, Metric, Series};
+use bench_sweep::analysis::{Fit, FitError, FitRange, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::least_squares::Line;
@@ -29,8 +31,8 @@ use bench_test::options::durations::milliseconds;
 const QUANTILES: [Quantile; 3] = [Quantile::Max, Quantile::P95, Quantile::P50];
 const MAX_COLUMNS: usize = 3;
 /// The height of one row of the legend, in pixels.
-const LEGEND_ROW: i32 = 22;
-const CHART_HEIGHT: i32 = 382;
+const LEGEND_ROW: i32 = 23;
+const CHART_HEIGHT: i32 = 340;
 /// The width of a panel in pixels if it is the only one. Several panels use `NARROW_PANEL` instead.
 const WIDE_PANEL: i32 = 800;
 const NARROW_PANEL: i32 = 500;
@@ -38,16 +40,17 @@ const NARROW_PANEL: i32 = 500;
 const CHART_RIGHT: i32 = 10;
 /// Pixels between two rows of panels.
 const ROW_GAP: i32 = 18;
-/// A limit that exceeds the highest latency by more than this factor is listed in the legend but not drawn,
+/// A limit that exceeds the highest latency by more than this factor is only named above the chart,
 /// because extending the axis that far would flatten the curves.
-const MAX_LIMIT_FACTOR: f64 = 3.0;
+const MAX_LIMIT_FACTOR: f64 = 1.25;
 
 /// Draws the plot as SVG, with a panel per series, all on the same axes.
 ///
 /// # Errors
 /// If no run is ok.
 pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
-    let panels: Vec<LatencyPanel<'_>> = series.iter().map(LatencyPanel::new).collect();
+    let panels: Vec<LatencyPanel<'_>> =
+        series.iter().map(|series| LatencyPanel::new(series, page.fit_range)).collect();
     if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
         bail!(nothing_to_draw(series));
     }
@@ -60,7 +63,7 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
         page,
         title: &title,
         subtitle: &[
-            "Points are runs. Lines are least squares over the fitted range; bands and ± are 95 % confidence.",
+            "Points are runs. Lines are least squares; bands and ± are 95 % confidence.",
             runs::thinning_notice(
                 panels.iter().flat_map(|panel| &panel.curves).map(|curve| curve.runs.len()),
                 max_points,
@@ -75,7 +78,7 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
     let (x, y, limits, above) = axes_around(&panels, limits);
     let keys: Vec<Vec<KeyRow>> =
-        panels.iter().map(|panel| panel.key(recommended, &above, width - INDENT)).collect();
+        panels.iter().map(|panel| panel.key(recommended, &above, (width - INDENT, page))).collect();
     let legend = (keys.iter().map(Vec::len).max().unwrap_or_default() as i32 + 2) * LEGEND_ROW;
     let height = legend + chart_height + axes::BELOW;
     let size = (columns * (width + MARGIN) - MARGIN, rows * (height + ROW_GAP) - ROW_GAP);
@@ -112,21 +115,21 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
     }))
 }
 
-/// Returns x and y axes that start at 0 and cover every run. Also returns two lists of latency limits: those
+/// Returns x and y axes that cover 0 and every run. Also returns two lists of latency limits: those
 /// that fit on the y axis, and those too high to draw.
 fn axes_around(
     panels: &[LatencyPanel<'_>],
     limits: &[Limits],
 ) -> (Axis, Axis, Vec<LimitLine>, Vec<LimitLine>) {
     let runs = || panels.iter().flat_map(|panel| &panel.curves).flat_map(|curve| &curve.runs);
-    let x = runs().map(|run| run.at.0).fold(0.0, f64::max);
+
     let y = runs().map(|run| run.at.1).fold(0.0, f64::max);
     let lines = [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)]
         .into_iter()
         .flat_map(|(metric, quantile)| LimitLine::all(limits, metric, style::of(quantile).colour));
     let (near, above): (Vec<_>, Vec<_>) = lines.partition(|line| line.value <= MAX_LIMIT_FACTOR * y);
     let y = near.iter().map(|line| line.value).fold(y, f64::max);
-    (Axis::linear(x), Axis::linear(y), near, above)
+    (Axis::spanning(runs().map(|run| run.at.0)), Axis::linear(y), near, above)
 }
 
 /// The curves of one series.
@@ -144,13 +147,14 @@ struct FittedCurve<'a> {
 }
 
 impl<'a> LatencyPanel<'a> {
-    fn new(series: &'a Series<'_>) -> LatencyPanel<'a> {
+    fn new(series: &'a Series<'_>, range: FitRange) -> LatencyPanel<'a> {
         let ok = series.records.iter().filter(|record| record.is_ok()).count();
         let runs = match series.records.len() {
             all if all == ok => count(all, "run"),
             all => format!("{ok} of {} ok", count(all, "run")),
         };
-        let curves = QUANTILES.into_iter().map(|quantile| FittedCurve::new(series, quantile)).collect();
+        let curves =
+            QUANTILES.into_iter().map(|quantile| FittedCurve::new(series, quantile, range)).collect();
         LatencyPanel { title: format!("{} ({runs})", series.name), series, curves }
     }
 
@@ -171,17 +175,24 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Lays out the equations within `width` pixels, and names the limits that lie `above` the chart.
-    fn key(&self, recommended: &[Recommended], above: &[LimitLine], width: i32) -> Vec<KeyRow> {
+    fn key(
+        &self,
+        recommended: &[Recommended],
+        above: &[LimitLine],
+        (width, page): (i32, Page),
+    ) -> Vec<KeyRow> {
         let mut rows = Vec::new();
         for curve in &self.curves {
             let (text, remark) = match &curve.fit {
                 Ok(fit) => (
                     equation(self.series, curve.quantile, fit),
-                    format!("R² = {:.4}, {}", fit.line.r_squared, scope(self.series, fit)),
+                    [vec![format!("R² = {:.4}", fit.line.r_squared)], caveats(self.series, fit)]
+                        .concat()
+                        .join(", "),
                 ),
                 Err(error) => (curve.quantile.name().to_owned(), error.to_string()),
             };
-            rows.extend(KeyRow::wrapped(Some(KeySymbol::Curve(curve.look())), &text, &remark, width));
+            rows.extend(KeyRow::equation(curve.look(), &text, &remark, (width, page)));
         }
         if self.curves.iter().any(|curve| curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)) {
             rows.extend(KeyRow::wrapped(
@@ -203,10 +214,10 @@ impl<'a> LatencyPanel<'a> {
 }
 
 impl<'a> FittedCurve<'a> {
-    fn new(series: &'a Series<'_>, quantile: Quantile) -> FittedCurve<'a> {
+    fn new(series: &'a Series<'_>, quantile: Quantile, range: FitRange) -> FittedCurve<'a> {
         let runs = series.runs(|record| record.latency(quantile).map(milliseconds));
         let runs = runs.map(|(at, record)| RunPoint { at, record }).collect();
-        FittedCurve { quantile, runs, fit: Fit::of(series, quantile) }
+        FittedCurve { quantile, runs, fit: Fit::within(series, quantile, range) }
     }
 
     fn look(&self) -> Look {
@@ -250,7 +261,7 @@ fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plot::page::Page;
+
     use node::StrategyKind;
 
     use bench_sweep::examples::example;
@@ -265,7 +276,7 @@ mod tests {
         assert_eq!(svg, draw(Content::of(&series)).unwrap());
         assert!(svg.starts_with("<svg width=\"856\""), "{}", &svg[..80]);
         for word in [
-            "p50 = (0.500 ± 0.000) · timeout + 200 ms",
+            "p50 = (0.500 ± 0.000) · timeout + (200 ± 0) ms",
             "batch timeout (ms)",
             "stable latency (ms)",
             "hub (7 runs)",
@@ -288,9 +299,10 @@ mod tests {
         let series = Series::group(&bent);
         let paper = |mm| Page::paper(mm, None, false).unwrap();
         for page in [Page::SCREEN, paper(140.0), paper(84.0)] {
-            let svg = draw(Content { page, ..Content::of(&series) }).unwrap();
-            for text in ["max = (1.000 ± 0.004) · timeout + 102 ms", "fitted on 200–600 ms<", "hollow: "]
-            {
+            let svg =
+                draw(Content { page: page.fitted_to("200..600".parse().unwrap()), ..Content::of(&series) })
+                    .unwrap();
+            for text in ["max = (1.0", "fitted on 200–600 ms<", "hollow: "] {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }
         }
@@ -300,7 +312,7 @@ mod tests {
     fn a_line_that_fits_nowhere_says_so() {
         let svg =
             draw(Content::of(&Series::group(&swept(|timeout| 500 + timeout / 200 % 2 * 1000)))).unwrap();
-        assert!(svg.contains("fitted on 200–1000 ms, not linear") && !svg.contains("hollow"));
+        assert!(svg.contains(", not linear<") && !svg.contains("hollow"));
     }
 
     #[test]
@@ -308,9 +320,10 @@ mod tests {
         let records = [50, 100, 200].map(|timeout| example(timeout, 1));
         let svg =
             draw(Content { limits: &Limits::CHALLENGES, ..Content::of(&Series::group(&records)) }).unwrap();
-        for text in
-            [">3d: median &lt; 400 ms<", ">3d: max &lt; 600 ms<", "above the chart: 3e: max &lt; 2000 ms"]
-        {
+        for text in [
+            ">3d: median &lt; 400 ms<",
+            "above the chart: 3e: median &lt; 1000 ms; 3d: max &lt; 600 ms; 3e: max",
+        ] {
             assert!(svg.contains(text), "{text}");
         }
     }

@@ -90,7 +90,7 @@ fn axes_around(curves: &[&MessageCurve<'_>], limits: &[LimitLine], title: String
     let models = curves.iter().filter_map(|curve| Some(predict(curve.model.as_ref()?, longest)));
     let messages =
         Axis::logarithmic(runs().map(|at| at.1).chain(models).chain(limits.iter().map(|limit| limit.value)));
-    (Axis::linear(longest).titled(title), messages.titled(axes::MESSAGES))
+    (Axis::spanning(runs().map(|at| at.0)).titled(title), messages.titled(axes::MESSAGES))
 }
 
 /// Returns the model's messages per operation at a batch timeout in milliseconds.

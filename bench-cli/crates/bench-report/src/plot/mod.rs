@@ -1,6 +1,6 @@
 //! Plots of a sweep, drawn by plotters from the recorded runs.
 //!
-//! [`latency`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep,
+//! [`latency`], [`breakdown`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep,
 //! [`overlay`] compares several, and [`store`] plots a single run. They are built from these parts:
 //!
 //! | module | part |
@@ -30,6 +30,7 @@
 
 pub mod axes;
 mod backend;
+mod breakdown;
 pub mod canvas;
 mod chart;
 pub mod distribution;
@@ -84,6 +85,14 @@ impl<'a> Content<'a> {
 /// A plot's file name without the extension, its caption, and the function that draws it.
 pub type PlotKind = (&'static str, &'static str, fn(Content<'_>) -> anyhow::Result<String>);
 
+/// The file name of the plot with the fitted lines. A plot of only one series has `-SERIES` appended.
+#[doc(hidden)]
+pub const LATENCY_FIT: &str = "latency-fit";
+
+/// The file name of the plot of waiting and network time, which needs the routes in `routes.csv`.
+#[doc(hidden)]
+pub const BREAKDOWN: &str = "latency-breakdown";
+
 /// The file name of the effects plot, which needs two varying parameters.
 pub const EFFECTS: &str = "effects";
 
@@ -95,10 +104,11 @@ pub const HEAT_MAP: &str = "heat-map";
 
 /// Every plot of a sweep. New plots are added at the end.
 pub const PLOTS: &[PlotKind] = &[
-    ("latency-fit", "Latency with fitted lines", latency::draw),
+    (LATENCY_FIT, "Latency with fitted lines", latency::draw),
     ("msgs-per-op", "Messages per operation", messages::draw),
     ("frontier", "Messages per operation against latency", frontier::draw),
     (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
     (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),
     (HEAT_MAP, "Messages and latency of each configuration, and where the limits are met", heat_map::draw),
+    (BREAKDOWN, "Where the median value spends its time", breakdown::draw),
 ];

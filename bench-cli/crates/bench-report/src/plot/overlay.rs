@@ -44,7 +44,7 @@ pub fn draw_on(
     let curves: Vec<SweepCurve<'_>> = rename::across_sweeps(renames, sweeps)?
         .into_iter()
         .zip(all())
-        .zip(style::of_series(all()))
+        .zip(looks(sweeps))
         .map(|((name, series), look)| SweepCurve::new(name, series, look))
         .collect();
     if curves.iter().all(|curve| curve.charts.iter().all(Vec::is_empty)) {
@@ -83,8 +83,28 @@ pub fn draw_on(
     }))
 }
 
+/// Gives a series the same colour and marker in all sweeps, and a sweep the same line in all series. The first sweep
+/// is dashed, and the last is solid.
+fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
+    const EARLIER: [(i32, i32); 4] = [(6, 4), (2, 3), (14, 4), (3, 8)];
+    let mut distinct: Vec<&Series<'_>> = Vec::new();
+    for series in sweeps.iter().flat_map(|(_, series)| series) {
+        if distinct.iter().all(|other| other.name != series.name) {
+            distinct.push(series);
+        }
+    }
+    let of_series = style::of_series(distinct.iter().copied());
+    let look = |index: usize, series: &Series<'_>| {
+        let own = distinct.iter().position(|other| other.name == series.name).unwrap_or_default();
+        Look { dash: (index + 1 < sweeps.len()).then_some(EARLIER[index % EARLIER.len()]), ..of_series[own] }
+    };
+    let all =
+        sweeps.iter().enumerate().flat_map(|(index, (_, series))| series.iter().map(move |one| (index, one)));
+    all.map(|(index, series)| look(index, series)).collect()
+}
+
 /// Returns the title and axes of each chart. The two latency charts share a y range, so that they can be
-/// compared. The y axes are logarithmic, so that one slow series does not flatten the others.
+/// compared.
 fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); METRICS.len()] {
     let values = |metrics: &[Metric]| -> Vec<(f64, f64)> {
         let indices = (0..METRICS.len()).filter(|&index| metrics.contains(&METRICS[index]));
@@ -93,8 +113,8 @@ fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); ME
             .map(|run| run.at)
             .collect()
     };
-    let longest = values(&METRICS).iter().map(|at| at.0).fold(0.0, f64::max);
-    let y = |metrics: &[Metric]| Axis::logarithmic(values(metrics).into_iter().map(|at| at.1));
+    let x = Axis::spanning(values(&METRICS).into_iter().map(|at| at.0)).titled(x_title);
+    let y = |metrics: &[Metric]| Axis::spanning(values(metrics).into_iter().map(|at| at.1));
     let name = Series::latency_name(std::slice::from_ref(curves[0].series));
     std::array::from_fn(|index| {
         let (title, y) = match METRICS[index] {
@@ -106,7 +126,7 @@ fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); ME
                 y(&[Metric::P50, Metric::Max]).titled(format!("{name} (ms)")),
             ),
         };
-        (title, Axis::linear(longest).titled(x_title), y)
+        (title, x.clone(), y)
     })
 }
 

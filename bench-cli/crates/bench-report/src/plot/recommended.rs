@@ -15,7 +15,7 @@ use bench_sweep::spec::Limits;
 const STAR_RADIUS: f64 = 9.0;
 const LABEL_SIZE: i32 = 13;
 
-/// The configuration with the fewest messages among those that meet the limits.
+/// The configuration with the fewest messages among those that meet the limits, or a cheaper one that may meet them.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Recommended {
     /// The name of the configuration's series.
@@ -24,6 +24,7 @@ pub struct Recommended {
     x: f64,
     /// The x value and the challenges that it is recommended for, such as `300 ms for 3d`.
     label: String,
+    is_unclear: bool,
 }
 
 impl Recommended {
@@ -37,15 +38,25 @@ impl Recommended {
                 if ignores_timeout(&series, &best.series) {
                     continue;
                 }
-                let same = all.iter_mut().find(|one| one.series == best.series && one.x == best.x);
-                match (same, limits.name) {
-                    (Some(_), "") => {}
-                    (Some(same), name) => same.label += &format!(", {name}"),
-                    (None, name) => {
-                        // Custom limits have no name.
-                        let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
-                        let label = format!("{}{name}", best.label);
-                        all.push(Recommended { series: best.series.clone(), x: best.x, label });
+                let contender = advice.contender(&series, Metric::MsgsPerOp);
+                for (one, is_unclear) in [(best, false)].into_iter().chain(contender.map(|one| (one, true))) {
+                    let same = all.iter_mut().find(|other| other.series == one.series && other.x == one.x);
+                    match (same, limits.name) {
+                        (Some(same), name) if name.is_empty() || is_unclear && !same.is_unclear => {}
+                        (Some(same), name) if same.is_unclear == is_unclear => {
+                            same.label += &format!(", {name}")
+                        }
+                        (same, name) => {
+                            // Custom limits have no name.
+                            let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
+                            let label =
+                                format!("{}{}{name}", one.label, if is_unclear { ": unclear" } else { "" });
+                            let new = Recommended { series: one.series.clone(), x: one.x, label, is_unclear };
+                            match same {
+                                Some(unclear) => *unclear = new,
+                                None => all.push(new),
+                            }
+                        }
                     }
                 }
             }
@@ -56,7 +67,11 @@ impl Recommended {
     /// Returns the legend entry, if any of `series` has a recommended configuration.
     pub fn entry<'a>(all: &[Recommended], series: impl IntoIterator<Item = &'a Series<'a>>) -> Option<Entry> {
         let has_any = series.into_iter().any(|series| all.iter().any(|one| one.series == series.name));
-        has_any.then(|| Entry::new(Symbol::Recommended, "recommended: passes with fewest messages"))
+        let text = match all.iter().any(|one| one.is_unclear) {
+            true => "passes with fewest messages; hollow: fewer, but unclear",
+            false => "recommended: passes with fewest messages",
+        };
+        has_any.then(|| Entry::new(Symbol::Recommended, text))
     }
 
     /// Finds the recommendation for a series at an x value.
@@ -91,6 +106,7 @@ pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)],
         }
     }
     chart.draw(stars.iter().map(|&(_, at)| shapes::star(at)));
+    chart.draw(stars.iter().filter(|(one, _)| one.is_unclear).map(|&(_, at)| shapes::star_hole(at)));
 }
 
 /// Draws a star for each recommended configuration, at the median of its runs. If a series occurs in `groups`
@@ -116,7 +132,7 @@ pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plot::{Content, EFFECTS, HEAT_MAP, PLOTS};
+    use crate::plot::{BREAKDOWN, Content, EFFECTS, HEAT_MAP, PLOTS};
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::{Distribution, RunRecord};
 
@@ -136,7 +152,7 @@ mod tests {
         let records = swept(&[100, 200, 300, 1000]);
         let series = Series::group(&records);
         let draw = |limits: &[Limits]| {
-            let pictures = PLOTS.iter().filter(|(name, ..)| ![EFFECTS, HEAT_MAP].contains(name));
+            let pictures = PLOTS.iter().filter(|(name, ..)| ![BREAKDOWN, EFFECTS, HEAT_MAP].contains(name));
             let recommended = Recommended::all(&series, limits);
             let content = Content { limits, recommended: &recommended, ..Content::of(&series) };
             pictures.map(|(name, _, draw)| (name, draw(content).unwrap())).collect::<Vec<_>>()

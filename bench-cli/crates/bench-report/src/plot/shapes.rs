@@ -87,14 +87,22 @@ pub(super) fn wide_ring(at: Point) -> Element {
     (EmptyElement::at(at) + Circle::new(CENTRE, to_units(11.5), stroke(INK, 1.2))).into_dyn()
 }
 
-/// Builds the star that marks a recommended configuration.
-pub(super) fn star(at: Point) -> Element {
-    let outline: [Point; 10] = std::array::from_fn(|index| {
+fn star_outline() -> [Point; 10] {
+    std::array::from_fn(|index| {
         let radius = if index % 2 == 0 { 1.0 } else { 0.45 };
         let (sine, cosine) = (index as f64 * PI / 5.0).sin_cos();
         (radius * sine, -radius * cosine)
-    });
-    rimmed_polygon(at, &outline, INK, 9.0, 3.0)
+    })
+}
+
+/// Builds the star that marks a recommended configuration.
+pub(super) fn star(at: Point) -> Element {
+    rimmed_polygon(at, &star_outline(), INK, 9.0, 3.0)
+}
+
+/// Builds the white centre of the star that marks a cheaper configuration with an unclear verdict.
+pub(super) fn star_hole(at: Point) -> Element {
+    rimmed_polygon(at, &star_outline(), WHITE, 5.5, 0.0)
 }
 
 /// Builds the cross that marks a result published by someone else.

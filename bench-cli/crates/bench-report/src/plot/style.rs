@@ -75,6 +75,8 @@ const GREEN: Colour = Colour(0x00, 0x9e, 0x73);
 pub(super) const VERMILION: Colour = Colour(0xd5, 0x5e, 0x00);
 const ORANGE: Colour = Colour(0xe6, 0x9f, 0x00);
 const SKY: Colour = Colour(0x56, 0xb4, 0xe9);
+const PINK: Colour = Colour(0xcc, 0x79, 0xa7);
+const TEAL: Colour = Colour(0x11, 0x4b, 0x4b);
 const BROWN: Colour = Colour(0x7f, 0x4f, 0x24);
 
 /// Returns the look of a quantile: darker for higher quantiles, in a hue that no series uses. Lines are solid
@@ -116,7 +118,7 @@ pub const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
 }
 
 fn of_other(index: usize) -> Look {
-    const COLOURS: [Colour; 3] = [ORANGE, SKY, BROWN];
+    const COLOURS: [Colour; 5] = [ORANGE, SKY, BROWN, PINK, TEAL];
     const MARKERS: [Marker; 4] = [Marker::Diamond, Marker::Triangle, Marker::Square, Marker::Circle];
     const DASHES: [Option<(i32, i32)>; 4] = [Some((2, 3)), Some((12, 4)), Some((5, 4)), None];
     let of_four = index % MARKERS.len();

@@ -1,0 +1,55 @@
+//! The top of `report.html`: the recommendation and the fitted lines, next to their plot.
+
+use bench_sweep::analysis::{FitRange, Series};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Limits;
+use bench_test::output::html::prose;
+use maud::{Markup, html};
+
+use crate::advice::Answer;
+use crate::headlines::{self, Lines};
+use crate::plot::LATENCY_FIT;
+use crate::{Picture, Sweep, SweepReport, figure};
+
+/// Chooses the plot: that of the first series alone if there is one, since several panels would be too small.
+pub(crate) fn fit_plot<'a>(report: &SweepReport<'a>) -> Option<&'a Picture> {
+    let of_one_series =
+        report.pictures.iter().find(|picture| picture.name.contains(&format!("{LATENCY_FIT}-")));
+    of_one_series.or_else(|| report.pictures.iter().find(|picture| picture.name.ends_with(LATENCY_FIT)))
+}
+
+/// Renders the section. `checked` is the answer of `tune`, which replaces the recommendation of its search.
+pub(crate) fn section(
+    sweep: Sweep<'_>,
+    range: FitRange,
+    checked: Option<&Answer>,
+    plot: Option<&Picture>,
+) -> Markup {
+    let Sweep { records, axis, limits, .. } = sweep;
+    let (series, by_timeout) = (Series::group_on(axis, records), Series::group(records));
+    let recommendation = |limits| {
+        let disclaimer = limits_disclaimer(limits, records);
+        headlines::recommendation(&by_timeout, limits).into_iter().chain(disclaimer)
+    };
+    let recommendations: Vec<String> = match checked {
+        Some(answer) => answer.findings[..1].to_vec(),
+        None => limits.iter().flat_map(recommendation).collect(),
+    };
+    html! {
+        section class="first" aria-label="Summary" {
+            div {
+                @for sentence in &recommendations { p class="answer" { (prose(sentence)) } }
+                @for Lines { series: name, equations, remarks } in headlines::lines(&series, range) {
+                    h3 { (name) }
+                    @for equation in &equations { p class="equation" { (prose(equation)) } }
+                    @for remark in &remarks { p { (prose(remark)) } }
+                }
+            }
+            @if let Some(plot) = plot { (figure::picture(plot, true)) }
+        }
+    }
+}
+
+fn limits_disclaimer(limits: &Limits, records: &[RunRecord]) -> Option<String> {
+    Some(format!("This is {}.", limits.disclaimer(records.iter().map(RunRecord::settings))?))
+}

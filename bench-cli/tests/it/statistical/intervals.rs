@@ -1,0 +1,95 @@
+//! How often each printed 95 % interval and test holds, over 300 default sweeps of `hub` and of `tree`.
+
+use bench_sweep::analysis::advice::assess;
+use bench_sweep::analysis::compare::{CompareOptions, Difference, compare};
+use bench_sweep::analysis::{Advice, Fit, Metric, Series};
+use bench_sweep::record::{Quantile, RunRecord};
+use bench_sweep::spec::Limits;
+
+use crate::common::{self, bench};
+
+const SWEEPS: usize = 300;
+const REPETITIONS: usize = 3;
+const MIN_COVERAGE: f64 = 0.92;
+
+/// Prints the share of cases in which a statement holds, and returns whether that is enough.
+fn holds(what: &str, cases: impl Iterator<Item = bool>) -> bool {
+    let cases: Vec<bool> = cases.collect();
+    let share = cases.iter().filter(|holds| **holds).count() as f64 / cases.len() as f64;
+    println!("{what}: {:.1} % of {}", 100.0 * share, cases.len());
+    share >= MIN_COVERAGE
+}
+
+fn check(strategy: &str) {
+    let place = tempfile::tempdir().unwrap();
+    let runs = SWEEPS * REPETITIONS;
+    let args =
+        format!("sweep --engine simulated --strategy {strategy} --repetitions {runs} --seed 1 --out all -q");
+    assert!(bench(place.path(), &args).status.success());
+    let all = common::records(&place.path().join("all"));
+    let mut sweeps: Vec<Vec<RunRecord>> = vec![Vec::new(); SWEEPS];
+    all.iter().for_each(|run| sweeps[(run.run.repetition as usize - 1) / REPETITIONS].push(run.clone()));
+    let sweeps: Vec<Vec<Series<'_>>> = sweeps.iter().map(|sweep| Series::group(sweep)).collect();
+    // Each sweep is judged by the runs of the next one.
+    let pairs = || sweeps.iter().zip(sweeps.iter().cycle().skip(1));
+    let (all, mut results) = (Series::group(&all), Vec::new());
+
+    for quantile in Quantile::ALL {
+        let truth = Fit::of(&all[0], quantile).unwrap().line;
+        let lines = || sweeps.iter().map(|sweep| Fit::of(&sweep[0], quantile).unwrap().line);
+        let slopes = lines().map(|line| (line.slope - truth.slope).abs() <= line.slope_margin());
+        results.push(holds(&format!("{strategy}, slope of {}", quantile.name()), slopes));
+        let intercepts =
+            lines().map(|line| (line.intercept - truth.intercept).abs() <= line.intercept_margin());
+        results.push(holds(&format!("{strategy}, intercept of {}", quantile.name()), intercepts));
+    }
+
+    for metric in Metric::LIMITED {
+        // Fewer limits than three give the narrowest intervals.
+        let predictions = pairs().flat_map(|(own, next)| {
+            assess(&own[0], &Limits::default()).into_iter().flat_map(move |one| {
+                let predicted = one.predicted(metric).unwrap();
+                let further = next[0].at(one.x).map(move |run| metric.of(run).unwrap());
+                further.map(move |value| (value - predicted.mean).abs() <= predicted.margin.unwrap())
+            })
+        });
+        results.push(holds(&format!("{strategy}, prediction of {}", metric.label()), predictions));
+    }
+
+    // A limit that a tenth of the runs at some timeout miss is where a pass is most often wrong.
+    let close_limits = all[0].by_x().into_iter().map(|point| {
+        let mut maxima: Vec<_> = all[0].at(point.x).filter_map(|run| run.latency(Quantile::Max)).collect();
+        maxima.sort_unstable();
+        Limits { max: Some(maxima[maxima.len() * 9 / 10]), ..Limits::default() }
+    });
+    let passes = close_limits.chain(Limits::CHALLENGES).flat_map(|limits| {
+        pairs().filter_map(move |(own, next)| {
+            let x = Advice::on(own, limits).best(Metric::MsgsPerOp)?.x;
+            Some(next[0].at(x).map(move |run| limits.are_met_by(run)))
+        })
+    });
+    results.push(holds(&format!("{strategy}, recommended pass"), passes.flatten()));
+
+    let differences = || {
+        pairs()
+            .map(|(own, next)| compare(&CompareOptions::default(), own, std::slice::from_ref(next)).remove(0))
+    };
+    let is_quiet = |one: &Difference| !one.is_primary() || one.relative.abs() <= one.margin.unwrap();
+    results.push(holds(
+        &format!("{strategy}, compare finds no difference"),
+        differences().map(|all| all.iter().all(is_quiet)),
+    ));
+    assert!(results.iter().all(|holds| *holds));
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn the_intervals_of_hub_hold() {
+    check("hub");
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn the_intervals_of_tree_hold() {
+    check("tree");
+}
