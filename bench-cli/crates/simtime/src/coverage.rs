@@ -24,9 +24,28 @@ struct State {
     /// The sites of each executable or library.
     modules: Vec<Arc<[Site]>>,
     reached: HashSet<Location>,
+    included: Vec<String>,
+    main_library: Option<String>,
 }
 
 impl Coverage {
+    /// Returns a coverage that extends to some dependencies; see [`Machine::include`](crate::Machine::include).
+    #[doc(hidden)]
+    pub fn including(included: Vec<String>) -> Coverage {
+        Coverage(Arc::new(Mutex::new(State { included, ..State::default() })))
+    }
+
+    #[doc(hidden)]
+    pub fn included(&self) -> Vec<String> {
+        self.state().included.clone()
+    }
+
+    /// Returns the name of a dependency that has no sites, and more code than all functions with sites.
+    #[doc(hidden)]
+    pub fn main_library(&self) -> Option<String> {
+        self.state().main_library.clone()
+    }
+
     /// Returns all sites, sorted by location, and whether each was reached.
     pub fn sites(&self) -> Vec<(Site, bool)> {
         let state = self.state();
@@ -53,8 +72,11 @@ impl Coverage {
     }
 
     /// Adds the sites of a module. Returns for each whether it has yet to be reached.
-    pub(crate) fn add_module(&self, sites: &Arc<[Site]>) -> Vec<bool> {
+    pub(crate) fn add_module(&self, sites: &Arc<[Site]>, main_library: Option<&str>) -> Vec<bool> {
         let mut state = self.state();
+        if let Some(name) = main_library {
+            state.main_library = Some(name.to_owned());
+        }
         if !state.modules.iter().any(|known| Arc::ptr_eq(known, sites)) {
             state.modules.push(Arc::clone(sites));
         }

@@ -50,6 +50,8 @@ use std::time::Duration;
 
 #[cfg_attr(not(simulated), allow(dead_code))]
 mod coverage;
+#[cfg_attr(not(simulated), allow(dead_code))]
+mod disk;
 mod inheritance;
 #[cfg_attr(not(simulated), allow(dead_code))]
 mod machine;
@@ -68,6 +70,8 @@ mod stall;
 mod trace_folder;
 
 pub use coverage::Coverage;
+#[doc(hidden)]
+pub use disk::PowerLoss;
 #[doc(hidden)]
 pub use inheritance::inherit_only_stdio;
 pub use machine::{Machine, Schedule};
@@ -182,4 +186,12 @@ pub enum Error {
     /// This system does not allow tracing, or the program does something that is not simulated.
     #[error("{0}")]
     NotSimulated(String),
+}
+
+/// Hashes a value with SplitMix64's finalizer. Scheduling decisions hash the seed and the time instead of
+/// drawing from a generator, so an extra decision does not change those at later times.
+fn mix(value: u64) -> u64 {
+    let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    value ^ (value >> 31)
 }

@@ -3,10 +3,11 @@
 use std::collections::{HashMap, HashSet};
 use std::fs::{File, Metadata};
 use std::io::{self, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+use crate::disk::{Disk, PowerLoss};
 use crate::paths::{Intent, PathTable, PathUse};
 use crate::shortcut::{self, Shortcut};
 use crate::trace_folder::TraceFolder;
@@ -40,6 +41,9 @@ struct Shared {
     /// The real time at which the first program started, in nanoseconds since the epoch.
     boot_time: OnceLock<i128>,
     tables: Mutex<Tables>,
+    disk: OnceLock<Mutex<Disk>>,
+    /// See [`Machine::include`].
+    dependencies: OnceLock<Vec<String>>,
 }
 
 #[derive(Default)]
@@ -151,6 +155,34 @@ impl Machine {
         if let Ok(Some(mut file)) = self.open_trace(program) {
             let _ = writeln!(file, "# {comment}");
         }
+    }
+
+    /// Keeps track of what programs have not synced below `directory`. Call this before any program starts.
+    #[doc(hidden)]
+    pub fn track_disk(&self, directory: &Path) -> io::Result<()> {
+        let root = directory.canonicalize()?;
+        self.0.disk.get_or_init(|| Mutex::new(Disk::new(root)));
+        Ok(())
+    }
+
+    /// Takes from the tracked files of a killed program some of what it had not synced, as `seed` decides.
+    #[doc(hidden)]
+    pub fn lose_power(&self, program: usize, seed: u64) -> io::Result<PowerLoss> {
+        self.disk().map_or_else(|| Ok(PowerLoss::default()), |mut disk| disk.lose_power(program, seed))
+    }
+
+    /// Adds sites in the dependencies whose source paths contain one of `names`. Call this before any program starts.
+    #[doc(hidden)]
+    pub fn include(&self, names: Vec<String>) {
+        self.0.dependencies.get_or_init(|| names);
+    }
+
+    pub(crate) fn dependencies(&self) -> &[String] {
+        self.0.dependencies.get().map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn disk(&self) -> Option<MutexGuard<'_, Disk>> {
+        self.0.disk.get().map(|disk| disk.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn open_trace(&self, program: usize) -> io::Result<Option<File>> {

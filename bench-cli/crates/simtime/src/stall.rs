@@ -6,16 +6,36 @@ use std::str::FromStr;
 
 /// A place in a program's code.
 ///
-/// It is written as `main.go:30` (a unique suffix of the source path), `node+0x1a2b` (a module and an offset),
-/// or `PyThread_release_lock` (a symbol).
+/// It is written as `main.go:30` (a unique suffix of the source path), `main.go:30+map` (inside that line's write
+/// to a Go map), `node+0x1a2b` (a module and an offset), or `PyThread_release_lock` (a symbol).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Location(pub(crate) Place);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum Place {
     Line { path: String, line: u32 },
+    MapWrite { path: String, line: u32 },
     Offset { module: String, offset: u64 },
     Symbol(String),
+}
+
+const MAP_SUFFIX: &str = "+map";
+
+impl Location {
+    /// Returns the path, as it is written, and the line.
+    #[doc(hidden)]
+    pub fn line(&self) -> Option<(&str, u32)> {
+        match &self.0 {
+            Place::Line { path, line } | Place::MapWrite { path, line } => Some((path, *line)),
+            Place::Offset { .. } | Place::Symbol(_) => None,
+        }
+    }
+
+    /// Returns whether the location is inside a write to a Go map.
+    #[doc(hidden)]
+    pub fn is_map_write(&self) -> bool {
+        matches!(self.0, Place::MapWrite { .. })
+    }
 }
 
 /// Text that is not a [`Location`].
@@ -27,6 +47,7 @@ impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Place::Line { path, line } => write!(f, "{path}:{line}"),
+            Place::MapWrite { path, line } => write!(f, "{path}:{line}{MAP_SUFFIX}"),
             Place::Offset { module, offset } => write!(f, "{module}+{offset:#x}"),
             Place::Symbol(name) => f.write_str(name),
         }
@@ -40,7 +61,10 @@ impl FromStr for Location {
         let split = |separator: &str| text.rsplit_once(separator).filter(|(name, _)| !name.is_empty());
         let line = || {
             let (path, line) = split(":")?;
-            Some(Place::Line { path: path.to_owned(), line: line.parse().ok().filter(|line| *line > 0)? })
+            let in_map = line.strip_suffix(MAP_SUFFIX);
+            let (path, line) =
+                (path.to_owned(), in_map.unwrap_or(line).parse().ok().filter(|line| *line > 0)?);
+            Some(if in_map.is_some() { Place::MapWrite { path, line } } else { Place::Line { path, line } })
         };
         let offset = || {
             let (module, offset) = split("+0x")?;
@@ -107,7 +131,14 @@ mod tests {
 
     #[test]
     fn a_location_prints_as_it_was_parsed() {
-        for text in ["main.go:30", "a:b/c+0x1.rs:7", "node+0x1a2b", "c++:1+0x10", "PyThread_release_lock"] {
+        for text in [
+            "main.go:30",
+            "main.go:30+map",
+            "a:b/c+0x1.rs:7",
+            "node+0x1a2b",
+            "c++:1+0x10",
+            "PyThread_release_lock",
+        ] {
             assert_eq!(text.parse::<Location>().unwrap().to_string(), text);
         }
         for text in ["", "30", "main.go", "main.go:", "main.go:0", ":3", "node+0xg", "+0x1"] {

@@ -13,6 +13,7 @@ use super::memory::Memory;
 use super::procfs;
 use super::sites::SiteTable;
 use crate::Coverage;
+use crate::platform::tracee::TraceError;
 
 #[derive(Clone)]
 pub struct Breakpoints {
@@ -27,8 +28,12 @@ pub struct Breakpoints {
 
 impl Breakpoints {
     /// Returns the breakpoints of a process that has just called `execve`, unless it has no sites.
-    pub fn from_executable(pid: Pid, coverage: Option<&Coverage>) -> nix::Result<Option<Breakpoints>> {
-        let table = SiteTable::from_file(Path::new(&format!("/proc/{pid}/exe")));
+    pub fn from_executable(
+        pid: Pid,
+        coverage: Option<&Coverage>,
+        included: &[String],
+    ) -> nix::Result<Option<Breakpoints>> {
+        let table = SiteTable::from_file(Path::new(&format!("/proc/{pid}/exe")), included);
         let found = table.zip(procfs::auxiliary_vector(pid)(nix::libc::AT_ENTRY));
         let new = |(table, entry): (Arc<SiteTable>, u64)| {
             Breakpoints::new(pid, entry.wrapping_sub(table.entry), table, coverage)
@@ -43,7 +48,10 @@ impl Breakpoints {
         coverage: Option<&Coverage>,
     ) -> nix::Result<Breakpoints> {
         let count = table.sites.len();
-        let is_uncovered = coverage.map_or_else(|| vec![false; count], |all| all.add_module(&table.sites));
+        let is_uncovered = coverage.map_or_else(
+            || vec![false; count],
+            |all| all.add_module(&table.sites, table.main_library.as_deref()),
+        );
         let new = Breakpoints { table, armed_for: None, bias, is_uncovered, armed: BTreeSet::new() };
         new.update(tid, (0..count).filter(|site| new.is_uncovered[*site]))?;
         Ok(new)
@@ -59,7 +67,7 @@ impl Breakpoints {
         };
         let mut libraries = procfs::modules(tid).into_iter().filter(|(path, _)| is_python(path));
         if let Some((table, base)) =
-            libraries.find_map(|(path, base)| Some((SiteTable::from_file(&path)?, base)))
+            libraries.find_map(|(path, base)| Some((SiteTable::from_file(&path, &[])?, base)))
         {
             *self = Breakpoints::new(tid, base, table, coverage)?;
         }
@@ -94,6 +102,12 @@ impl Breakpoints {
         self.arm(tid, &armed - &BTreeSet::from([site]))?;
         let result = action();
         self.arm(tid, armed).map(|()| result)
+    }
+
+    /// Moves a thread from the breakpoint of a map's site into the write. Returns whether it has got there.
+    pub fn enter_map_write(&mut self, tid: Pid, site: usize) -> Result<bool, TraceError> {
+        let (table, bias) = (Arc::clone(&self.table), self.bias);
+        self.without(tid, site, || table.maps.enter_write(tid, bias))?
     }
 
     /// Writes breakpoints or the original instructions, as each site needs.

@@ -58,8 +58,9 @@ pub fn write(profile: Profile, memory: Memory, address: u64) -> nix::Result<[u64
 /// Returns the seccomp filter for a profile. The filter stops the thread at every system call that the table
 /// does not pass through, including unknown ones.
 fn program(profile: Profile) -> &'static [Instruction] {
-    static PROGRAMS: [OnceLock<Vec<Instruction>>; 4] = [const { OnceLock::new() }; 4];
-    PROGRAMS[2 * usize::from(profile.is_go) + usize::from(profile.counts_outputs)]
+    static PROGRAMS: [OnceLock<Vec<Instruction>>; 8] = [const { OnceLock::new() }; 8];
+    let Profile { is_go, counts_outputs, tracks_disk } = profile;
+    PROGRAMS[4 * usize::from(tracks_disk) + 2 * usize::from(is_go) + usize::from(counts_outputs)]
         .get_or_init(|| compile(profile))
 }
 

@@ -136,9 +136,15 @@ fn descriptor_info(tid: Pid, fd: i32) -> String {
 }
 
 pub fn is_nonblocking(tid: Pid, fd: i32) -> bool {
-    let flags =
-        field(&descriptor_info(tid, fd), "flags:").and_then(|flags| i32::from_str_radix(flags, 8).ok());
-    flags.is_some_and(|flags| flags & nix::libc::O_NONBLOCK != 0)
+    position_and_flags(tid, fd).1 & nix::libc::O_NONBLOCK != 0
+}
+
+/// Returns a descriptor's file offset and status flags, or zeros if it is not open.
+pub fn position_and_flags(tid: Pid, fd: i32) -> (u64, i32) {
+    let info = descriptor_info(tid, fd);
+    let position = field(&info, "pos:").and_then(|position| position.parse().ok());
+    let flags = field(&info, "flags:").and_then(|flags| i32::from_str_radix(flags, 8).ok());
+    (position.unwrap_or(0), flags.unwrap_or(0))
 }
 
 /// Returns the `data` with which `fd` is registered with an epoll instance.

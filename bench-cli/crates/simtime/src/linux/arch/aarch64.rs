@@ -125,6 +125,11 @@ impl Registers {
         self.number.into()
     }
 
+    /// Returns the second argument of a call of a Go function.
+    pub fn second_go_argument(&self) -> u64 {
+        self.general.x[1]
+    }
+
     pub fn arguments(&self) -> [u64; 6] {
         std::array::from_fn(|index| self.general.x[index])
     }

@@ -23,7 +23,11 @@ impl<'a> Disassembler<'a> {
         let is_site =
             |address, word| is_atomic(word) || callee(address, word).is_some_and(|to| self.is_helper(to));
         words()
-            .map(|(address, word)| Instruction { address, is_atomic: has_sites && is_site(address, word) })
+            .map(|(address, word)| Instruction {
+                address,
+                is_atomic: has_sites && is_site(address, word),
+                target: target(address, word),
+            })
             .collect()
     }
 
@@ -44,6 +48,18 @@ impl<'a> Disassembler<'a> {
 fn callee(address: u64, word: u32) -> Option<u64> {
     let distance = i64::from((word << 6) as i32 >> 4);
     (word & 0x7c00_0000 == 0x1400_0000).then(|| address.wrapping_add_signed(distance))
+}
+
+/// Returns the target of any direct branch.
+fn target(address: u64, word: u32) -> Option<u64> {
+    let bits = match word {
+        // `b.cond`, `cbz` and `cbnz`
+        _ if word & 0xff00_0000 == 0x5400_0000 || word & 0x7e00_0000 == 0x3400_0000 => 19,
+        // `tbz` and `tbnz`
+        _ if word & 0x7e00_0000 == 0x3600_0000 => 14,
+        _ => return callee(address, word),
+    };
+    Some(address.wrapping_add_signed(4 * i64::from((word << (27 - bits)) as i32 >> (32 - bits))))
 }
 
 /// Returns whether a word starts an atomic read-modify-write.
@@ -91,5 +107,12 @@ mod tests {
             [atomics(100..128), atomics(100..132), atomics(132..152)],
             [vec![100, 112, 120], vec![], vec![]]
         );
+    }
+
+    #[test]
+    fn the_targets_of_all_direct_branches_are_found() {
+        // b.ne .-8; cbz w16, .+12; tbnz w0, #1, .-4; b .+16; ret
+        let words = [0x54ff_ffc1, 0x3400_0070, 0x370f_ffe0, 0x1400_0004, 0xd65f_03c0];
+        assert_eq!(words.map(|word| target(100, word)), [Some(92), Some(112), Some(96), Some(116), None]);
     }
 }

@@ -40,6 +40,8 @@ pub struct Instruction {
     pub address: u64,
     /// Whether it reads and writes memory atomically.
     pub is_atomic: bool,
+    /// The destination of a direct jump or call.
+    pub target: Option<u64>,
 }
 
 #[cfg(test)]

@@ -71,6 +71,11 @@ impl Registers {
         self.0.orig_rax as i64
     }
 
+    /// Returns the second argument of a call of a Go function.
+    pub fn second_go_argument(&self) -> u64 {
+        self.0.rbx
+    }
+
     pub fn arguments(&self) -> [u64; 6] {
         let user_regs_struct { rdi, rsi, rdx, r10, r8, r9, .. } = self.0;
         [rdi, rsi, rdx, r10, r8, r9]

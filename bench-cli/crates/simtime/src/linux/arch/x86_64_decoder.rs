@@ -35,6 +35,7 @@ impl<'a> Disassembler<'a> {
             instructions.push(Instruction {
                 address: decoded.ip(),
                 is_atomic: decoded.has_lock_prefix() || is_exchange,
+                target: (decoded.op0_kind() == OpKind::NearBranch64).then(|| decoded.near_branch64()),
             });
         }
         instructions

@@ -125,7 +125,8 @@ impl Kernel {
         let stdio = Stdio::new(&mut command).map_err(Error::Start)?;
         let is_go = options.machine.allows(Shortcut::GoStdin)
             && runtimes::is_known_go(command.get_program().as_ref());
-        let profile = Profile { is_go, counts_outputs: options.counts_outputs };
+        let tracks_disk = options.machine.disk().is_some();
+        let profile = Profile { is_go, counts_outputs: options.counts_outputs, tracks_disk };
         runtimes::set_environment(&mut command, &options);
         crate::inherit_only_stdio(&mut command);
         sys::trace(&mut command);

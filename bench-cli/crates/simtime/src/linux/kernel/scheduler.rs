@@ -6,6 +6,7 @@ use rustix::event::PollFlags;
 use super::Kernel;
 use super::thread::{Resume, State, Thread, Wait};
 use super::trace::Trace;
+use crate::mix;
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::{self, Watch};
 use crate::platform::runtimes;
@@ -235,12 +236,4 @@ impl Kernel {
 pub(super) fn output_time(now: u64, clock: u64) -> u64 {
     let ahead = clock.saturating_sub(now);
     now + ahead - ahead % OUTPUT_RESOLUTION
-}
-
-/// Hashes a value with SplitMix64's finalizer. Scheduling decisions hash the seed and the time instead of
-/// drawing from a generator, so an extra decision does not change those at later times.
-pub(super) fn mix(value: u64) -> u64 {
-    let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    value ^ (value >> 31)
 }

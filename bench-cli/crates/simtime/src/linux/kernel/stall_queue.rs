@@ -1,8 +1,8 @@
 //! The stalls of a program that have not begun, and the limit on their total.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
-use super::scheduler::mix;
+use crate::mix;
 use crate::platform::clock::SECOND;
 use crate::stall::{Location, Place, Stall};
 
@@ -17,7 +17,9 @@ const MAX_PASSES: u64 = 32;
 pub struct StallQueue {
     /// By start time, and then in the order of their addition.
     future: BTreeMap<u64, Vec<Entry>>,
-    due: Vec<Entry>,
+    due: BTreeMap<Location, Due>,
+    /// The number of stalls that have become due.
+    count: u64,
     /// The end and the duration of the stalls that count towards [`MAX_STALLED`].
     recent: Vec<(u64, u64)>,
     /// No stall begins before this time.
@@ -29,21 +31,32 @@ pub struct StallQueue {
 struct Entry {
     index: usize,
     stall: Stall,
-    passes: u64,
+}
+
+/// The stalls that are due at one location.
+#[derive(Default)]
+struct Due {
+    hits: u64,
+    /// Each with its rank among all due stalls, and the number of hits from which on it may begin.
+    entries: VecDeque<(u64, u64, Entry)>,
 }
 
 impl StallQueue {
     pub fn add(&mut self, index: usize, mut stall: Stall) {
         stall.duration = stall.duration.min(MAX_STALLED);
-        let passes =
-            if matches!(stall.location.0, Place::Symbol(_)) { mix(stall.from) % MAX_PASSES } else { 0 };
-        self.future.entry(stall.from).or_default().push(Entry { index, stall, passes });
+        self.future.entry(stall.from).or_default().push(Entry { index, stall });
     }
 
     /// Arms the stalls whose time has come. Returns the version of the queue.
     pub fn advance_to(&mut self, now: u64) -> u64 {
         while let Some(first) = self.future.first_entry().filter(|first| *first.key() <= now) {
-            self.due.extend(first.remove());
+            for entry in first.remove() {
+                let Stall { location, from, .. } = &entry.stall;
+                let passes = if matches!(location.0, Place::Symbol(_)) { mix(*from) % MAX_PASSES } else { 0 };
+                let due = self.due.entry(location.clone()).or_default();
+                due.entries.push_back((self.count, due.hits + passes, entry));
+                self.count += 1;
+            }
             self.version += 1;
         }
         self.version += u64::from(self.paused_until.take_if(|until| *until <= now).is_some());
@@ -51,20 +64,18 @@ impl StallQueue {
     }
 
     pub fn armed(&self) -> impl Iterator<Item = &Location> {
-        self.due.iter().filter(|_| self.paused_until.is_none()).map(|entry| &entry.stall.location)
+        self.due.keys().filter(|_| self.paused_until.is_none())
     }
 
     /// Handles a thread at an armed location. Returns the index and the duration of the stall that begins.
     pub fn take(&mut self, now: u64, is_here: impl Fn(&Location) -> bool) -> Option<(usize, u64)> {
-        let mut ready = None;
-        for (position, entry) in self.due.iter_mut().enumerate() {
-            if is_here(&entry.stall.location) {
-                ready = ready.or((entry.passes == 0).then_some(position));
-                entry.passes = entry.passes.saturating_sub(1);
-            }
-        }
-        let position = ready?;
-        let duration = self.due[position].stall.duration;
+        let ready = self.due.iter_mut().filter(|(location, _)| is_here(location)).filter_map(|(_, due)| {
+            due.hits += 1;
+            let position = due.entries.iter().position(|(_, hits, _)| *hits < due.hits)?;
+            Some((due, position))
+        });
+        let (due, position) = ready.min_by_key(|(due, position)| due.entries[*position].0)?;
+        let duration = due.entries[position].2.stall.duration;
         self.version += 1;
         self.recent.retain(|(end, _)| end + SECOND > now);
         if self.recent.iter().map(|(_, duration)| duration).sum::<u64>() + duration > MAX_STALLED {
@@ -72,7 +83,11 @@ impl StallQueue {
             return None;
         }
         self.recent.push((now + duration, duration));
-        Some((self.due.remove(position).index, duration))
+        let (.., entry) = due.entries.remove(position)?;
+        if due.entries.is_empty() {
+            self.due.remove(&entry.stall.location);
+        }
+        Some((entry.index, duration))
     }
 }
 

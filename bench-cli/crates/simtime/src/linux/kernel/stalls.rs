@@ -31,7 +31,11 @@ impl Kernel {
     /// Finds the sites of a process that has called `execve`, and sets the breakpoints for coverage.
     pub(super) fn load_breakpoints(&mut self, pid: Pid) -> Result<(), TraceError> {
         if self.options.has_stalls || self.options.coverage.is_some() {
-            let breakpoints = Breakpoints::from_executable(pid, self.options.coverage.as_ref())?;
+            let breakpoints = Breakpoints::from_executable(
+                pid,
+                self.options.coverage.as_ref(),
+                self.options.machine.dependencies(),
+            )?;
             self.process(pid).breakpoints = breakpoints.map(|new| Rc::new(RefCell::new(new)));
         }
         Ok(())
@@ -77,7 +81,8 @@ impl Kernel {
         };
         self.undo_fault(tid, libc::SIGTRAP, registers)?;
         breakpoints.on_hit(tid, site, self.options.coverage.as_ref())?;
-        if !breakpoints.is_armed(site) {
+        let is_map_write = breakpoints.table.sites[site].location.is_map_write();
+        if !breakpoints.is_armed(site) || is_map_write && !breakpoints.enter_map_write(tid, site)? {
             return Ok(Trap::Passed);
         }
         let (at, table) = (self.clock.now(), &breakpoints.table);

@@ -238,6 +238,10 @@ pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
 /// would go unnoticed until the next watchdog tick.
 fn trace_stdin_reads(call: &mut Call) -> Result<(), SyscallError> {
     let address = call.tracee.scratch::<u8>(&[])?.0;
-    let arguments = filter::write(Profile { is_go: false, counts_outputs: false }, call.memory(), address)?;
+    let arguments = filter::write(
+        Profile { is_go: false, counts_outputs: false, tracks_disk: false },
+        call.memory(),
+        address,
+    )?;
     call.inject(Sysno::seccomp, arguments).map(drop)
 }

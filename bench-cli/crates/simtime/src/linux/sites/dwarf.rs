@@ -24,7 +24,7 @@ const FOREIGN: [&str; 9] = [
 ];
 
 /// Returns the rows that begin a statement. Compressed sections count as missing.
-pub(super) fn read(elf: &Elf) -> Vec<Row> {
+pub(super) fn read(elf: &Elf, included: &[String]) -> Vec<Row> {
     let load = |id: SectionId| {
         let data = elf.section_by_name(id.name()).and_then(|section| section.compressed_data().ok());
         let data = data.filter(|data| data.format == CompressionFormat::None);
@@ -35,13 +35,13 @@ pub(super) fn read(elf: &Elf) -> Vec<Row> {
     let mut headers = dwarf.units();
     while let Ok(Some(header)) = headers.next() {
         if let Ok(unit) = dwarf.unit(header) {
-            read_unit(&dwarf, &unit, &mut rows);
+            read_unit(&dwarf, &unit, included, &mut rows);
         }
     }
     rows
 }
 
-fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, rows: &mut Vec<Row>) {
+fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, included: &[String], rows: &mut Vec<Row>) {
     let Some(program) = &unit.line_program else { return };
     let header = program.header();
     let text = |slice: Slice| String::from_utf8_lossy(slice.slice()).into_owned();
@@ -53,7 +53,9 @@ fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, rows: &mut Ve
         }
         path.push(text(dwarf.attr_string(unit, file.path_name()).ok()?));
         let path = normalize(&path);
-        is_own(&path.to_string_lossy()).then(|| Rc::<Path>::from(path))
+        let name = path.to_string_lossy();
+        let is_included = !name.starts_with("/rustc/") && super::dependencies::is_included(&name, included);
+        (is_own(&name) || is_included).then(|| Rc::<Path>::from(path))
     };
     // Indices start at 1 before DWARF 5.
     let paths: Vec<Option<Rc<Path>>> = (0..=header.file_names().len() as u64).map(own_path).collect();
@@ -63,7 +65,13 @@ fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, rows: &mut Ve
     read_inlined_calls(dwarf, unit, &paths, rows);
     let mut machine = program.clone().rows();
     let (mut sequence_start, mut previous) = (None, None);
+    // The index and the position of the row whose end is not yet known.
+    let mut open: Option<(usize, _)> = None;
     while let Ok(Some((_, row))) = machine.next_row() {
+        let position = (row.file_index(), row.line());
+        if let Some((index, _)) = open.take_if(|(_, open)| *open != position || row.end_sequence()) {
+            rows[index].end = row.address();
+        }
         if row.end_sequence() {
             (sequence_start, previous) = (None, None);
             continue;
@@ -74,7 +82,13 @@ fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, rows: &mut Ve
             && previous.replace((row.file_index(), line)) != Some((row.file_index(), line))
             && let Some(Some(path)) = paths.get(row.file_index() as usize)
         {
-            rows.push(Row { address: row.address(), path: Rc::clone(path), line: line.get() as u32 });
+            open = Some((rows.len(), position));
+            rows.push(Row {
+                address: row.address(),
+                end: row.address(),
+                path: Rc::clone(path),
+                line: line.get() as u32,
+            });
         }
     }
 }
@@ -99,7 +113,7 @@ fn read_inlined_calls<'a>(
                 entry.attr_value(gimli::DW_AT_call_line).and_then(|line| line.udata_value())
             && let Some(address) = start()
         {
-            rows.push(Row { address, path: Rc::clone(path), line: line as u32 });
+            rows.push(Row { address, end: address, path: Rc::clone(path), line: line as u32 });
         }
     }
 }

@@ -13,7 +13,7 @@ use crate::platform::runtimes::pclntab::Pclntab;
 const MAX_INLINE_DEPTH: usize = 32;
 
 /// Returns the functions and the rows, or `None` if the executable is not written in Go.
-pub(super) fn read(elf: &Elf) -> Option<(Vec<Function>, Vec<Row>)> {
+pub(super) fn read(elf: &Elf, included: &[String]) -> Option<(Vec<Function>, Vec<Row>)> {
     let table = Pclntab::new(elf)?;
     let trees = InlineTrees::new(elf, &table);
     let file_of = |name: &str| {
@@ -23,16 +23,21 @@ pub(super) fn read(elf: &Elf) -> Option<(Vec<Function>, Vec<Row>)> {
     let (runtime, main) = (file_of("runtime.main")?, file_of("main.main").unwrap_or_default());
     let goroot = runtime.strip_suffix("runtime/proc.go")?;
     let mut paths: HashMap<&[u8], Option<Rc<Path>>> = HashMap::new();
-    let (mut functions, mut rows) = (Vec::new(), Vec::new());
+    let (mut functions, mut rows) = (Vec::new(), Vec::<Row>::new());
     for function in table.functions() {
         let files = table.files(&function).into_iter().filter_map(|(range, file)| {
             let path = paths.entry(file).or_insert_with(|| {
                 let path = String::from_utf8_lossy(file);
-                is_own(&path, goroot, &main).then(|| Path::new(path.trim_start_matches("./")).into())
+                is_own(&path, goroot, &main, included)
+                    .then(|| Path::new(path.trim_start_matches("./")).into())
             });
             Some((range, path.clone()?))
         });
         let files: Vec<_> = files.collect();
+        functions.push(Function {
+            name: String::from_utf8_lossy(function.name).into(),
+            range: function.range.clone(),
+        });
         if files.is_empty() {
             continue;
         }
@@ -47,14 +52,16 @@ pub(super) fn read(elf: &Elf) -> Option<(Vec<Function>, Vec<Row>)> {
             let mut callers =
                 std::iter::successors(Some(address), |inner| call_site(*inner)).take(MAX_INLINE_DEPTH);
             let position = callers.find_map(|at| Some((value_at(&files, at)?, *value_at(&lines, at)?)));
-            if std::mem::replace(&mut previous, position) != position
-                && let Some((path, line @ 1..)) = position
-            {
-                rows.push(Row { address, path: Rc::clone(path), line: line as u32 });
+            if std::mem::replace(&mut previous, position) == position {
+                continue;
+            }
+            if let Some(last) = rows.last_mut() {
+                last.end = last.end.min(address);
+            }
+            if let Some((path, line @ 1..)) = position {
+                rows.push(Row { address, end: function.range.end, path: Rc::clone(path), line: line as u32 });
             }
         }
-        functions
-            .push(Function { name: String::from_utf8_lossy(function.name).into(), range: function.range });
     }
     Some((functions, rows))
 }
@@ -65,7 +72,7 @@ fn value_at<T>(stretches: &[(Range<u64>, T)], address: u64) -> Option<&T> {
 }
 
 /// `goroot` is the prefix of the standard library's paths, and `main` the file of `main.main`.
-fn is_own(path: &str, goroot: &str, main: &str) -> bool {
+fn is_own(path: &str, goroot: &str, main: &str, included: &[String]) -> bool {
     let is_standard = if goroot.is_empty() {
         // With -trimpath, paths start with the import path. Those of the standard library have no domain.
         let root = path.split('/').next().unwrap_or_default();
@@ -75,7 +82,9 @@ fn is_own(path: &str, goroot: &str, main: &str) -> bool {
     };
     let is_dependency =
         ["@v", "/vendor/", "/usr/share/gocode/", "_cgo_"].iter().any(|part| path.contains(part));
-    path.ends_with(".go") && !is_standard && !is_dependency
+    path.ends_with(".go")
+        && !is_standard
+        && (!is_dependency || super::dependencies::is_included(path, included))
 }
 
 #[cfg(test)]
@@ -95,7 +104,7 @@ mod tests {
             ("sync/mutex.go", "", false),
             ("github.com/b/c@v1.0.0/c.go", "", false),
         ] {
-            assert_eq!(is_own(path, goroot, "node/main.go"), expected, "{path}");
+            assert_eq!(is_own(path, goroot, "node/main.go", &[]), expected, "{path}");
         }
     }
 }

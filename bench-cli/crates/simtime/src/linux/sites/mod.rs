@@ -3,12 +3,15 @@
 //! They are the lines of the user's own code if there is a line table, else atomic instructions. An interpreter
 //! has no code of the user, so Python's only site is its unlock function, and other runtimes have none.
 
+mod dependencies;
 mod dwarf;
 mod functions;
 mod go;
+mod go_maps;
+mod lines;
 mod python;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt as _;
@@ -18,6 +21,8 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use object::{Object as _, ObjectSection as _, ObjectSymbol as _, ReadCache};
 
+use self::go_maps::MapCode;
+use self::lines::Lines;
 use super::arch::{BREAKPOINT, Disassembler};
 use crate::stall::{Location, Place, Site};
 
@@ -47,6 +52,9 @@ pub struct SiteTable {
     pub instructions: Vec<Vec<(u64, Original)>>,
     /// Whether the sites are in `libpython`.
     pub needs_libpython: bool,
+    pub maps: MapCode,
+    /// The dependency without sites that has more code than the user's own, if any.
+    pub main_library: Option<String>,
     by_address: HashMap<u64, usize>,
     by_number: HashMap<u64, Vec<usize>>,
 }
@@ -56,9 +64,10 @@ struct Function {
     range: Range<u64>,
 }
 
-/// A row of a debug line table: the code at `address` was compiled from this source line.
+/// A row of a debug line table: the code from `address` to `end` was compiled from this source line.
 struct Row {
     address: u64,
+    end: u64,
     path: Rc<Path>,
     line: u32,
 }
@@ -70,18 +79,20 @@ struct Text<'a> {
 }
 
 impl SiteTable {
-    /// Reads a file once for all programs. `path` may be a link in `/proc`.
-    pub fn from_file(path: &Path) -> Option<Arc<SiteTable>> {
-        /// Path, inode number and change time.
-        type Version = (PathBuf, u64, i64, i64);
+    /// Reads a file once for all programs. `path` may be a link in `/proc`. The dependencies
+    /// `included` get sites, too.
+    pub fn from_file(path: &Path, included: &[String]) -> Option<Arc<SiteTable>> {
+        /// Path, inode number, change time and dependencies.
+        type Version = (PathBuf, u64, i64, i64, Vec<String>);
         static CACHE: LazyLock<Mutex<HashMap<Version, Option<Arc<SiteTable>>>>> =
             LazyLock::new(Mutex::default);
         let file = File::open(path).ok()?;
         let metadata = file.metadata().ok()?;
         let path = std::fs::read_link(path).unwrap_or_else(|_| path.to_owned());
-        let version = (path.clone(), metadata.ino(), metadata.ctime(), metadata.ctime_nsec());
+        let version =
+            (path.clone(), metadata.ino(), metadata.ctime(), metadata.ctime_nsec(), included.to_vec());
         let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-        cache.entry(version).or_insert_with(|| parse(file, &path).map(Arc::new)).clone()
+        cache.entry(version).or_insert_with(|| parse(file, &path, included).map(Arc::new)).clone()
     }
 
     fn new(entry: u64, text: &Text, found: Vec<(Site, Vec<u64>)>) -> SiteTable {
@@ -115,9 +126,11 @@ impl SiteTable {
     pub fn find(&self, location: &Location) -> Option<usize> {
         let candidates = self.by_number.get(&number(location))?.iter().copied();
         candidates.clone().find(|index| self.sites[*index].location == *location).or_else(|| {
-            let Place::Line { path, .. } = &location.0 else { return None };
+            let (path, _) = location.line()?;
             candidates.clone().find(|index| {
-                self.sites[*index].source.as_ref().is_some_and(|(full, _)| full.ends_with(path))
+                let site = &self.sites[*index];
+                site.location.is_map_write() == location.is_map_write()
+                    && site.source.as_ref().is_some_and(|(full, _)| full.ends_with(path))
             })
         })
     }
@@ -126,13 +139,13 @@ impl SiteTable {
 /// Returns the part of a location that does not depend on how its path is abbreviated.
 fn number(location: &Location) -> u64 {
     match location.0 {
-        Place::Line { line, .. } => line.into(),
+        Place::Line { line, .. } | Place::MapWrite { line, .. } => line.into(),
         Place::Offset { offset, .. } => offset,
         Place::Symbol(_) => 0,
     }
 }
 
-fn parse(file: File, path: &Path) -> Option<SiteTable> {
+fn parse(file: File, path: &Path, included: &[String]) -> Option<SiteTable> {
     let name = path.file_name()?.to_string_lossy();
     let name = name.trim_end_matches(" (deleted)");
     let cache = ReadCache::new(file);
@@ -141,6 +154,7 @@ fn parse(file: File, path: &Path) -> Option<SiteTable> {
     let section = section.filter(|_| !LAUNCHERS.contains(&name))?;
     let text = Text { address: section.address(), bytes: section.data().ok()? };
     let symbol = |name| elf.dynamic_symbols().find(|symbol| symbol.name() == Ok(name));
+    let (mut maps, mut main_library) = (MapCode::default(), None);
     let found = if let Some(unlock) = symbol(PYTHON_UNLOCK).filter(|symbol| symbol.is_definition()) {
         let addresses = python::release_methods(&elf).unwrap_or_else(|| vec![unlock.address()]);
         let location = Location(Place::Symbol(PYTHON_UNLOCK.to_owned()));
@@ -149,71 +163,21 @@ fn parse(file: File, path: &Path) -> Option<SiteTable> {
         return Some(SiteTable { needs_libpython: true, ..SiteTable::default() });
     } else if SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder)) {
         return None;
-    } else if let Some((functions, rows)) = go::read(&elf) {
-        lines(&text, &functions, rows)
     } else {
-        let functions = functions::read(&elf);
-        let lines = lines(&text, &functions, dwarf::read(&elf));
-        if lines.is_empty() { atomics(&text, &functions, name) } else { lines }
+        let go = go::read(&elf, included);
+        let is_go = go.is_some();
+        let (functions, rows) = go.unwrap_or_else(|| (functions::read(&elf), dwarf::read(&elf, included)));
+        functions
+            .iter()
+            .filter(|_| is_go)
+            .for_each(|Function { name, range }| maps.add_function(name, range));
+        let lines = Lines::new(&functions, rows);
+        main_library = lines.main_library();
+        let sites = lines.sites(&text, &maps, included);
+        if sites.is_empty() && !is_go { atomics(&text, &functions, name) } else { sites }
     };
-    Some(SiteTable::new(elf.entry(), &text, found)).filter(|table| !table.sites.is_empty())
-}
-
-/// Groups rows by line. Drops those that are not at the start of an instruction.
-fn lines(text: &Text, functions: &[Function], mut rows: Vec<Row>) -> Vec<(Site, Vec<u64>)> {
-    struct Line<'a> {
-        function: &'a str,
-        /// The number of lines since the start of the function.
-        distance: u32,
-        addresses: Vec<u64>,
-    }
-    rows.sort_by_key(|row| row.address);
-    // Of several rows for an address, the last one describes the instruction.
-    rows.dedup_by(|later, earlier| {
-        let is_same = later.address == earlier.address;
-        if is_same {
-            std::mem::swap(later, earlier);
-        }
-        is_same
-    });
-    let mut disassembler = Disassembler::new(text.bytes, text.address);
-    let mut lines: BTreeMap<(&Path, u32), Line> = BTreeMap::new();
-    for Function { name, range } in functions {
-        let index = |address| rows.partition_point(|row| row.address < address);
-        let rows = &rows[index(range.start)..index(range.end.max(range.start))];
-        let Some(first) = rows.first() else { continue };
-        let instructions = disassembler.instructions(range.clone());
-        for row in rows {
-            if instructions.binary_search_by_key(&row.address, |instruction| instruction.address).is_err() {
-                continue;
-            }
-            // An inlined line is in several functions. Its own is the one that starts closest above it.
-            let is_own = first.address == range.start && first.path == row.path;
-            let distance = row.line.checked_sub(first.line).filter(|_| is_own).unwrap_or(u32::MAX);
-            let new = Line { function: name, distance, addresses: Vec::new() };
-            let line = lines.entry((&row.path, row.line)).or_insert(new);
-            if distance < line.distance {
-                (line.function, line.distance) = (name, distance);
-            }
-            line.addresses.push(row.address);
-        }
-    }
-    let paths: BTreeSet<&Path> = lines.keys().map(|(path, _)| *path).collect();
-    let suffixes: HashMap<_, _> = paths.iter().map(|path| (*path, unique_suffix(path, &paths))).collect();
-    let sites = lines.into_iter().map(|((path, line), Line { function, addresses, .. })| {
-        let location = Location(Place::Line { path: suffixes[path].clone(), line });
-        let function = functions::demangle(function);
-        (Site { location, source: Some((path.to_owned(), line)), function }, addresses)
-    });
-    sites.collect()
-}
-
-/// Returns the fewest last components of `path` with which no other path ends.
-fn unique_suffix(path: &Path, paths: &BTreeSet<&Path>) -> String {
-    let suffixes = path.ancestors().skip(1).filter_map(|folder| path.strip_prefix(folder).ok());
-    let mut unique =
-        suffixes.filter(|suffix| paths.iter().filter(|path| path.ends_with(suffix)).count() == 1);
-    unique.next().unwrap_or(path).to_string_lossy().into_owned()
+    Some(SiteTable { maps, main_library, ..SiteTable::new(elf.entry(), &text, found) })
+        .filter(|table| !table.sites.is_empty())
 }
 
 fn atomics(text: &Text, functions: &[Function], module: &str) -> Vec<(Site, Vec<u64>)> {
@@ -228,16 +192,4 @@ fn atomics(text: &Text, functions: &[Function], module: &str) -> Vec<(Site, Vec<
         }
     }
     sites.into_values().collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_path_is_abbreviated_as_far_as_it_stays_unique() {
-        let paths = ["/a/main.go", "/a/raft/log.go", "/a/kv/log.go", "kv/log.go"].map(Path::new);
-        let suffixes = paths.map(|path| unique_suffix(path, &paths.into()));
-        assert_eq!(suffixes, ["main.go", "raft/log.go", "a/kv/log.go", "kv/log.go"]);
-    }
 }

@@ -12,7 +12,8 @@ use nix::unistd::Pid;
 use syscalls::Sysno;
 
 use super::types::{Flock, Stat, Statx, Timespec};
-use super::{Action, Call, Restart, SyscallError, SyscallResult, fifo, unsupported};
+use super::{Action, Call, Restart, SyscallError, SyscallResult, disk, fifo, unsupported};
+use crate::disk::Edit;
 use crate::machine::{Access, FileId};
 use crate::paths::Intent;
 use crate::platform::clock::{NEVER, REALTIME_OFFSET, SECOND};
@@ -42,7 +43,10 @@ pub fn count_output(call: &mut Call) -> SyscallResult {
 pub fn modify(call: &mut Call, fd: i32) -> SyscallResult {
     let Some(file) = procfs::regular_file(call.tid, fd) else { return Ok(Action::Native) };
     call.kernel.options.machine.modify_file(file, call.now());
-    count_output(call)
+    match count_output(call)? {
+        Action::Native => disk::modify(call, fd),
+        gone => Ok(gone),
+    }
 }
 
 pub fn copy_file_range(call: &mut Call, _fd_in: i32, _off_in: u64, fd_out: i32) -> SyscallResult {
@@ -98,7 +102,7 @@ fn is_virtual(path: &[u8]) -> bool {
 }
 
 /// Returns the path by which the tracer reaches a file of the process.
-fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
+pub(super) fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
     let directory = match dirfd {
         libc::AT_FDCWD => format!("/proc/{}/cwd", call.tid).into(),
         _ => procfs::descriptor_path(call.tid, dirfd),
@@ -183,7 +187,14 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
     }
     let creates =
         flags & libc::O_TMPFILE == libc::O_TMPFILE || (flags & libc::O_CREAT != 0 && existing.is_none());
+    let on_disk = if creates { None } else { disk::watch(call, &resolve(call, dirfd, &path)) };
     let fd = execute_with_path(call, index)?;
+    if creates {
+        let opened = procfs::descriptor_path(call.tid, fd as i32);
+        disk::with_disk(call, |disk, program| disk.create(program, &opened, call.now()));
+    } else if let Some(file) = on_disk.filter(|_| truncates) {
+        disk::record(call, file, Edit::Resize(0));
+    }
     if !is_virtual && let Some(file) = procfs::regular_file(call.tid, fd as i32) {
         let machine = &call.kernel.options.machine;
         if creates {
@@ -225,6 +236,9 @@ pub fn mkdirat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult 
     let has_entries = resolved.read_dir().is_ok_and(|mut entries| entries.next().is_some());
     let intent = Intent { looks: true, writes: !has_entries, truncates: false };
     record_path(call, dirfd, &path, resolved.metadata().ok().as_ref(), intent);
+    if disk::entry(call, dirfd, pathname).is_some_and(|path| !path.exists()) {
+        disk::commit(call)?;
+    }
     utimensat(call, dirfd, pathname)
 }
 

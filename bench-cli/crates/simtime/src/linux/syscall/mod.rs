@@ -5,6 +5,7 @@
 //! a handler lets the real kernel do the work, in a form that cannot block.
 
 mod call;
+mod disk;
 mod fifo;
 mod file;
 pub mod format;

@@ -6,7 +6,7 @@ use nix::libc;
 use syscalls::Sysno::{self, *};
 
 use super::{
-    Call, SyscallResult, file, futex, io, poll, process, random, signal, socket, splice, time, timer,
+    Call, SyscallResult, disk, file, futex, io, poll, process, random, signal, socket, splice, time, timer,
     unsupported,
 };
 use crate::platform::memory::Ptr;
@@ -17,6 +17,8 @@ pub struct Profile {
     /// Whether the program is in a known version of Go, and gets a non-blocking stdin.
     pub is_go: bool,
     pub counts_outputs: bool,
+    /// Whether the machine can lose power.
+    pub tracks_disk: bool,
 }
 
 /// When the seccomp filter lets a system call run untraced. A condition holds the index of an argument, and
@@ -57,7 +59,11 @@ fn standard_output(profile: Profile) -> Pass {
 }
 
 fn unless_counted(profile: Profile) -> Pass {
-    if profile.counts_outputs { Pass::Never } else { Pass::Always }
+    if profile.counts_outputs { Pass::Never } else { unless_tracked(profile) }
+}
+
+fn unless_tracked(profile: Profile) -> Pass {
+    if profile.tracks_disk { Pass::Never } else { Pass::Always }
 }
 
 /// Lets a Go program read stdin untraced, since its stdin is made non-blocking; see
@@ -183,7 +189,13 @@ impl Table {
         self.emulate(&[utimensat], file::utimensat);
         self.emulate(&[pwrite64, pwritev, ftruncate], file::modify);
         self.emulate(&[copy_file_range], file::copy_file_range);
-        self.emulate_unless(&[renameat, renameat2, truncate, unlinkat], file::count_output, unless_counted);
+        self.emulate_unless(&[renameat, renameat2], disk::renameat, unless_counted);
+        self.emulate_unless(&[truncate], disk::truncate, unless_counted);
+        self.emulate_unless(&[unlinkat], disk::unlinkat, unless_counted);
+        self.emulate_unless(&[fallocate], disk::fallocate, unless_tracked);
+        self.emulate_unless(&[fsync, fdatasync], disk::fsync, unless_tracked);
+        self.emulate_unless(&[sync, syncfs], disk::sync, unless_tracked);
+        self.emulate_unless(&[linkat, symlinkat], disk::commit, unless_tracked);
         self.emulate(&[close], io::close);
         self.emulate(&[close_range], io::close_range);
         self.emulate(&[dup3], io::dup3);
@@ -205,10 +217,10 @@ impl Table {
         ]);
         // These file system calls run untraced.
         self.pass(&[
-            chdir, fadvise64, fallocate, fchdir, fchmod, fchmodat, fchmodat2, fchown, fchownat, fdatasync,
-            fgetxattr, flistxattr, fremovexattr, fsetxattr, fstatfs, fsync, getcwd, getdents64, getxattr, lgetxattr,
-            linkat, listxattr, llistxattr, lremovexattr, lsetxattr, mknodat, name_to_handle_at, readahead,
-            removexattr, setxattr, statfs, symlinkat, sync, sync_file_range, syncfs, umask,
+            chdir, fadvise64, fchdir, fchmod, fchmodat, fchmodat2, fchown, fchownat,
+            fgetxattr, flistxattr, fremovexattr, fsetxattr, fstatfs, getcwd, getdents64, getxattr, lgetxattr,
+            listxattr, llistxattr, lremovexattr, lsetxattr, mknodat, name_to_handle_at, readahead,
+            removexattr, setxattr, statfs, sync_file_range, umask,
         ]);
         // Calls that affect only the caller run untraced. A ptrace event still reports `execve`.
         self.pass(&[
@@ -237,11 +249,13 @@ impl Table {
         self.emulate(&[access, readlink], file::with_path::<0>);
         self.emulate(&[mkdir], file::mkdir);
         self.emulate(&[utime, utimes], file::utimes);
-        self.emulate_unless(&[rename, unlink], file::count_output, unless_counted);
+        self.emulate_unless(&[rename], disk::rename, unless_counted);
+        self.emulate_unless(&[unlink], disk::unlink, unless_counted);
+        self.emulate_unless(&[link, rmdir, symlink], disk::commit, unless_tracked);
         self.emulate(&[dup2], io::dup3);
         self.pass(&[
             arch_prctl, chmod, chown, epoll_create, eventfd, fork, futimesat, getdents, inotify_init, lchown,
-            link, map_shadow_stack, mknod, pipe, rmdir, symlink, vfork,
+            map_shadow_stack, mknod, pipe, vfork,
         ]);
     }
 
