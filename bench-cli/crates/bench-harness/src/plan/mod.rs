@@ -10,7 +10,7 @@
 //! # Text format
 //!
 //! ```text
-//! # Comments begin with '#'. Lines that begin with "test " are skipped.
+//! # Comments begin with '#'. Lines that begin with `test` or `source` are skipped.
 //! 12ms  client 0  write [0 3]
 //! 40ms  stall n1 at main.go:30 for 4ms
 //! 1s  partition n0 n2 for 500ms
@@ -47,6 +47,7 @@
 //! | `cut from TARGET to TARGET for DURATION` | cuts one link in one direction |
 //! | `slow from TARGET to TARGET by DELAY for DURATION` | delays the messages of one link in one direction |
 //! | `kill TARGET for DURATION` | kills the node, and restarts it after the duration |
+//! | `power off TARGET for DURATION` | the same, and the node may lose what it has not synced |
 //! | `pause TARGET for DURATION` | suspends the node |
 //! | `clock TARGET +DURATION`, `clock TARGET -DURATION` | offsets the node's wall clock |
 //! | `delay the message by DURATION` | delays a message between two nodes, or a node and a service |
@@ -187,7 +188,7 @@ pub enum FaultAction {
     Cut { src: Target, dest: Target, duration: Duration },
     /// Adds `delay` to the latency of one link in one direction.
     Slow { src: Target, dest: Target, delay: Duration, duration: Duration },
-    /// Kills a node, and restarts it after `duration`.
+    /// Kills a node, and restarts it after `duration`. A power loss is a kill with a marked duration; see [`Outage`].
     Kill { node: Target, duration: Duration },
     /// Suspends a node's process.
     Pause { node: Target, duration: Duration },
@@ -202,7 +203,49 @@ pub enum FaultAction {
     Clock { node: Target, offset_ms: i64 },
 }
 
+/// What the duration of a [`FaultAction::Kill`] stands for.
+///
+/// Other crates match on all variants of [`FaultAction`], so a power loss cannot have one of its own. It is a kill whose
+/// duration is increased by more than any run lasts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Outage {
+    downtime: Duration,
+    is_power_loss: bool,
+}
+
+impl Outage {
+    const MARK: Duration = Duration::from_secs(1 << 40);
+
+    pub fn new(downtime: Duration, is_power_loss: bool) -> Outage {
+        Outage { downtime, is_power_loss }
+    }
+
+    /// Decodes the duration of a kill.
+    pub fn of(duration: Duration) -> Outage {
+        let unmarked = duration.checked_sub(Outage::MARK).filter(|downtime| *downtime < Outage::MARK);
+        Outage::new(unmarked.unwrap_or(duration), unmarked.is_some())
+    }
+
+    pub fn downtime(self) -> Duration {
+        self.downtime
+    }
+
+    pub fn is_power_loss(self) -> bool {
+        self.is_power_loss
+    }
+
+    /// Returns the action that inflicts this outage on a node.
+    pub fn on(self, node: Target) -> FaultAction {
+        let mark = if self.is_power_loss { Outage::MARK } else { Duration::ZERO };
+        FaultAction::Kill { node, duration: self.downtime + mark }
+    }
+}
+
 impl FaultAction {
+    pub fn is_power_loss(&self) -> bool {
+        matches!(self, FaultAction::Kill { duration, .. } if Outage::of(*duration).is_power_loss)
+    }
+
     /// Returns whether the action applies to the triggering message, and not to nodes.
     pub fn is_on_message(&self) -> bool {
         matches!(self, FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate)

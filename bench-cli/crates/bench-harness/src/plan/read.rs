@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::operations::OperationReader;
 use super::words::{Words, parse_duration, unquote};
 use super::{
-    Direction, FaultAction, Flag, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger,
+    Direction, FaultAction, Flag, Outage, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger,
 };
 use crate::address::NodeId;
 use crate::settings::Settings;
@@ -49,7 +49,7 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     fn entry(&mut self, line: usize, mut words: Words<'_>) -> Result<(), String> {
-        if words.peek().is_empty() || words.accept("test") {
+        if words.peek().is_empty() || words.accept("test") || words.accept("source") {
             return Ok(());
         }
         match self.trigger(&mut words)? {
@@ -148,6 +148,11 @@ impl Reader<'_> {
             }
             "isolate" => FaultAction::Isolate { node: self.target(words)?, duration: length(words)? },
             "kill" => FaultAction::Kill { node: self.target(words)?, duration: length(words)? },
+            "power" => {
+                words.require("off")?;
+                let node = self.target(words)?;
+                Outage::new(length(words)?, true).on(node)
+            }
             "pause" => FaultAction::Pause { node: self.target(words)?, duration: length(words)? },
             "partition" => {
                 let mut side = Vec::new();
@@ -179,8 +184,8 @@ impl Reader<'_> {
             "duplicate" => the_message(words).map(|()| FaultAction::Duplicate)?,
             _ => {
                 return Err(start.expected(
-                    "one of isolate, partition, cut, slow, kill, pause, clock, delay, drop, duplicate; or, directly \
-                     after a time, client or stall",
+                    "one of isolate, partition, cut, slow, kill, power off, pause, clock, delay, drop, duplicate; or, \
+                     directly after a time, client or stall",
                 ));
             }
         })

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::Outage;
 use super::words::{duration, word};
 use super::{Direction, FaultAction, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger};
 use crate::address::{Address, NodeId};
@@ -90,7 +91,10 @@ fn action(action: &FaultAction, names: &[String]) -> String {
         FaultAction::Slow { src, dest, delay, duration: length } => {
             (format!("slow from {} to {} by {}", target(src), target(dest), duration(*delay)), length)
         }
-        FaultAction::Kill { node, duration } => (format!("kill {}", target(node)), duration),
+        FaultAction::Kill { node, duration: marked } => {
+            let verb = if action.is_power_loss() { "power off" } else { "kill" };
+            return format!("{verb} {} for {}", target(node), duration(Outage::of(*marked).downtime()));
+        }
         FaultAction::Pause { node, duration } => (format!("pause {}", target(node)), duration),
         FaultAction::Delay(delay) => return format!("delay the message by {}", duration(*delay)),
         FaultAction::Drop => return "drop the message".to_owned(),

@@ -19,8 +19,8 @@ use std::time::Duration;
 use node::Time;
 
 use self::clients::{Client, Owner, Timeout};
-use self::faults::NemesisState;
 pub use self::faults::ProcessAction;
+use self::faults::{FaultState, NemesisState};
 use self::follow::Progress;
 use self::liveness::Liveness;
 #[doc(hidden)]
@@ -134,6 +134,7 @@ pub struct Run<P> {
     next_thread: usize,
     generator: Generator,
     workload: Box<dyn Workload>,
+    faults: FaultState,
     nemesis: NemesisState,
     history: History,
     timeouts: VecDeque<Timeout>,
@@ -175,7 +176,8 @@ impl<P: Payload> Run<P> {
             next_thread: 0,
             workload: settings.workload.clients(&settings, &mut generator.rng),
             generator,
-            nemesis: NemesisState::new(nodes),
+            faults: FaultState::new(nodes),
+            nemesis: NemesisState::new(),
             history,
             timeouts: VecDeque::new(),
             phase: RunPhase::Init(nodes),

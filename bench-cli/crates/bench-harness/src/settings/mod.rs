@@ -182,6 +182,9 @@ pub struct Faults(u8);
 
 impl Faults {
     pub const NONE: Faults = Faults(0);
+    /// Kills that also lose what the node has not synced. They count as [`Fault::Kill`].
+    #[doc(hidden)]
+    pub const POWER: Faults = Faults(1 << 7);
 
     /// Collects fault kinds into a set.
     pub fn of(kinds: impl IntoIterator<Item = Fault>) -> Faults {
@@ -193,13 +196,41 @@ impl Faults {
         Faults(1 << Fault::Partition as u8)
     }
 
+    const fn mask(kind: Fault) -> u8 {
+        1 << kind as u8 | if matches!(kind, Fault::Kill) { Faults::POWER.0 } else { 0 }
+    }
+
     pub const fn contains(self, kind: Fault) -> bool {
-        self.0 & 1 << kind as u8 != 0
+        self.0 & Faults::mask(kind) != 0
+    }
+
+    #[doc(hidden)]
+    pub const fn has_power_loss(self) -> bool {
+        self.0 & Faults::POWER.0 != 0
+    }
+
+    /// Returns whether some kills leave the node's files as they are.
+    #[doc(hidden)]
+    pub const fn has_plain_kills(self) -> bool {
+        self.0 & 1 << Fault::Kill as u8 != 0
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn union(self, other: Faults) -> Faults {
+        Faults(self.0 | other.0)
+    }
+
+    /// Returns the faults of this set that are of one of these kinds.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn only(self, kinds: impl IntoIterator<Item = Fault>) -> Faults {
+        Faults(self.0 & kinds.into_iter().fold(0, |set, kind| set | Faults::mask(kind)))
     }
 
     /// Returns the set without `kind`.
     pub const fn without(self, kind: Fault) -> Faults {
-        Faults(self.0 & !(1 << kind as u8))
+        Faults(self.0 & !Faults::mask(kind))
     }
 
     pub const fn is_empty(self) -> bool {
@@ -217,13 +248,15 @@ impl Faults {
     }
 
     fn joined(self, separator: &str) -> String {
-        let names: Vec<&str> = self.kinds().map(Fault::name).collect();
+        let plain = Faults(self.0 & !Faults::POWER.0).kinds().map(Fault::name);
+        let names: Vec<&str> = plain.chain(self.has_power_loss().then_some(POWER_LOSS)).collect();
         if names.is_empty() { NO_FAULTS.to_owned() } else { names.join(separator) }
     }
 }
 
 /// The empty set of faults as text.
 const NO_FAULTS: &str = "none";
+const POWER_LOSS: &str = "power";
 
 /// The faults that are injected while operations run.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -309,8 +342,10 @@ impl FromStr for Faults {
         if text.eq_ignore_ascii_case(NO_FAULTS) {
             return Ok(Faults::NONE);
         }
-        let kinds: Result<Vec<Fault>, _> = text.split([',', '+']).map(|kind| kind.trim().parse()).collect();
-        kinds.map(Faults::of)
+        text.split([',', '+']).map(str::trim).try_fold(Faults::NONE, |all, name| {
+            let is_power = name.eq_ignore_ascii_case(POWER_LOSS);
+            Ok(all.union(if is_power { Faults::POWER } else { Faults::of([name.parse()?]) }))
+        })
     }
 }
 
@@ -387,6 +422,12 @@ mod tests {
             assert_eq!((faults.to_string(), faults.cell()), (text.to_owned(), cell.to_owned()));
             assert_eq!(cell.parse(), Ok(faults));
         }
+        let power: Faults = "Power, pause".parse().unwrap();
+        assert!(power.contains(Fault::Kill) && !power.has_plain_kills() && power.cell() == "pause+power");
+        assert_eq!(
+            (power.only([Fault::Kill]), power.without(Fault::Kill)),
+            (Faults::POWER, Faults::of([Fault::Pause]))
+        );
         assert_eq!("pause, kill".parse(), Ok(Faults::of([Fault::Kill, Fault::Pause])));
         assert_eq!(Faults::partition().without(Fault::Partition), Faults::NONE);
         let error = "kill,flood".parse::<Faults>().unwrap_err().to_string();

@@ -1,4 +1,4 @@
-//! Performs the plan's faults on links and processes, and records them as nemesis operations.
+//! Begins and ends the plan's faults on links and processes, and records them as nemesis operations.
 //!
 //! Each nemesis operation is recorded as completing instantly. The nemesis thus performs one operation at a
 //! time in the history, even when faults overlap.
@@ -8,16 +8,11 @@ use std::time::Duration;
 use node::Time;
 
 use crate::address::{ClientId, NodeId};
-use crate::edn::Value;
 use crate::function::Function;
-use crate::nemesis::partition::Grudge;
-use crate::nemesis::targets::Targets;
 use crate::payload::Payload;
-use crate::run::faults::ProcessState;
-use crate::run::{ProcessAction, Run};
-
-/// One direction of a link: `(sender, receiver)`.
-pub(super) type Link = (NodeId, NodeId);
+use crate::plan::Outage;
+use crate::run::Run;
+use crate::run::faults::Link;
 
 /// A change that a fault has scheduled, such as killing a node or healing the links that the fault cut.
 #[derive(Debug)]
@@ -26,7 +21,7 @@ pub(super) enum Effect {
     /// Heals all links, and then cuts these.
     CutOnly(Vec<Link>, Duration),
     Heal(Vec<Link>),
-    Kill(NodeId, Duration),
+    Kill(NodeId, Outage),
     Restart(NodeId),
     Pause(NodeId, Duration),
     Resume(NodeId),
@@ -68,13 +63,8 @@ impl<P: Payload> Run<P> {
                 self.heal_all(now);
                 self.cut(now, links, duration);
             }
-            Effect::Heal(links) => self.heal(now, &links),
-            Effect::Kill(node, duration) => {
-                if !self.is_dead(node) {
-                    self.nemesis.actions.push_back((node, ProcessAction::Kill));
-                }
-                self.mark_killed(now, node, duration);
-            }
+            Effect::Heal(links) => self.heal_links(now, &links),
+            Effect::Kill(node, outage) => self.kill_for(now, node, outage, Run::kill_process),
             Effect::Restart(node) => self.restart_node(now, node),
             Effect::Pause(node, duration) => self.pause_node(now, node, duration),
             Effect::Resume(node) => self.resume_node(now, node),
@@ -90,12 +80,7 @@ impl<P: Payload> Run<P> {
 
     fn cut(&mut self, now: Time, mut links: Vec<Link>, duration: Duration) {
         links.retain(|(src, dest)| src != dest);
-        let mut is_changed = false;
-        for &link in &links {
-            *self.progress.cuts.entry(link).or_default() += 1;
-            is_changed |= self.network.cut_links.insert(link);
-        }
-        if is_changed {
+        if self.cut_links(&links) {
             self.record_cuts(now);
         }
         self.progress.schedule(now + duration, Effect::Heal(links));
@@ -104,47 +89,31 @@ impl<P: Payload> Run<P> {
     fn heal_all(&mut self, now: Time) {
         // A pending heal would otherwise end a later cut of the same link.
         self.progress.effects.retain(|_, effect| !matches!(effect, Effect::Heal(_)));
-        self.progress.cuts.clear();
-        self.heal(now, &[]);
-    }
-
-    fn heal(&mut self, now: Time, links: &[Link]) {
-        let cuts = &mut self.progress.cuts;
-        for link in links {
-            cuts.entry(*link).and_modify(|faults| *faults -= 1);
-        }
-        cuts.retain(|_, faults| *faults > 0);
-        if cuts.len() == self.network.cut_links.len() {
-            return;
-        }
-        // The history format can only record healing the whole network. So record that, and then record a new
-        // partition for the links that are still cut.
-        self.stop_partition(now);
-        if !self.progress.cuts.is_empty() {
-            self.network.cut_links.extend(self.progress.cuts.keys());
-            self.record_cuts(now);
+        if !self.network.cut_links.is_empty() {
+            self.stop_partition(now);
         }
     }
 
-    /// Records a partition that consists of all cut links.
-    fn record_cuts(&mut self, now: Time) {
-        let dropped =
-            |dest| self.nodes().filter(|&src| self.progress.cuts.contains_key(&(src, dest))).collect();
-        let grudge: Grudge = self.nodes().map(|dest| (dest, dropped(dest))).collect();
-        self.record_partition(now, Value::Nil, &grudge);
-    }
-
-    /// Notes that a node is dead for at least `duration`.
-    pub(super) fn mark_killed(&mut self, now: Time, node: NodeId, duration: Duration) {
-        let before = std::mem::replace(self.nemesis.state(node), ProcessState::Dead);
-        if before == ProcessState::Paused {
+    /// Keeps a node dead for at least the outage. `kill` is called if it is alive.
+    pub(super) fn kill_for(
+        &mut self,
+        now: Time,
+        node: NodeId,
+        outage: Outage,
+        kill: fn(&mut Self, Time, NodeId),
+    ) {
+        if self.is_paused(node) {
             // Record a resume before the kill, so that the history shows the end of the pause.
             self.record_process(now, Function::Resume, node, "resumed");
         }
-        if before != ProcessState::Dead {
-            self.network.kill(now, node);
+        if !self.is_dead(node) {
+            kill(self, now, node);
             self.record_process(now, Function::Kill, node, "killed");
         }
+        if outage.is_power_loss() {
+            self.cut_power(now, node);
+        }
+        let duration = outage.downtime();
         self.set_boot(node, Boot::Done);
         let state = &mut self.progress.nodes[node.index()];
         state.dead_until = state.dead_until.max(Some(now + duration));
@@ -162,8 +131,7 @@ impl<P: Payload> Run<P> {
             start_event: self.history.next_index() + 1,
             ..NodeState::default()
         };
-        *self.nemesis.state(node) = ProcessState::Running;
-        self.nemesis.actions.push_back((node, ProcessAction::Start));
+        self.start_process(node);
         self.record_process(now, Function::Start, node, "started");
     }
 
@@ -201,8 +169,7 @@ impl<P: Payload> Run<P> {
         if self.is_dead(node) {
             return;
         }
-        if std::mem::replace(self.nemesis.state(node), ProcessState::Paused) == ProcessState::Running {
-            self.nemesis.actions.push_back((node, ProcessAction::Pause));
+        if self.set_paused(node, true) {
             self.record_process(now, Function::Pause, node, "paused");
         }
         let state = &mut self.progress.nodes[node.index()];
@@ -212,15 +179,8 @@ impl<P: Payload> Run<P> {
 
     fn resume_node(&mut self, now: Time, node: NodeId) {
         let is_over = self.progress.nodes[node.index()].paused_until.is_some_and(|until| until <= now);
-        if is_over && *self.nemesis.state(node) == ProcessState::Paused {
-            *self.nemesis.state(node) = ProcessState::Running;
-            self.nemesis.actions.push_back((node, ProcessAction::Resume));
+        if is_over && self.set_paused(node, false) {
             self.record_process(now, Function::Resume, node, "resumed");
         }
-    }
-
-    fn record_process(&mut self, now: Time, function: Function, node: NodeId, result: &'static str) {
-        let results = self.results_value([(node, result)]);
-        self.record_fault(now, function, Targets::One.edn(), results);
     }
 }

@@ -3,6 +3,7 @@
 //! [`triggers`] decides when a fault fires, and [`actions`] performs it.
 
 mod actions;
+mod pending;
 mod triggers;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -11,16 +12,14 @@ use std::time::Duration;
 
 use node::Time;
 
-use self::actions::{Boot, Effect, Link, NodeState};
+use self::actions::{Boot, Effect, NodeState};
+use self::pending::Pending;
+use super::faults::Link;
 use super::{Run, RunPhase};
 use crate::address::NodeId;
 use crate::history::Invocation;
 use crate::payload::Payload;
 use crate::plan::{FiredFault, Plan, PlannedFault, PlannedOperation, Trigger};
-
-/// How long the main phase keeps waiting for faults whose triggering message or output has not occurred, once
-/// the rest of the plan has finished.
-const TRIGGER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The progress of a run through its plan.
 #[derive(Debug, Default)]
@@ -30,15 +29,11 @@ pub(super) struct Progress {
     operations: Vec<VecDeque<(usize, PlannedOperation)>>,
     /// The pending faults that fire at a fixed time, earliest first, with their indices in the plan.
     timed: VecDeque<(Duration, usize, PlannedFault)>,
-    /// The pending faults that are triggered by a message or by a node's output count, with their indices in
-    /// the plan.
-    aimed: Vec<(usize, PlannedFault)>,
+    aimed: Pending,
     fired: Vec<FiredFault>,
     /// The pending effects of fired faults, by time and then in the order in which they were scheduled.
     effects: BTreeMap<(Time, u64), Effect>,
     scheduled: u64,
-    /// The number of active faults that cut each link.
-    cuts: BTreeMap<Link, usize>,
     /// The links that faults slow down, with the time of that and the delay.
     slow_links: Vec<(Link, Range<Time>, Duration)>,
     /// Whether a fault has delayed a message.
@@ -79,7 +74,7 @@ impl<P: Payload> Run<P> {
         for (index, fault) in faults.into_iter().enumerate() {
             match fault.trigger {
                 Trigger::At(time) => progress.timed.push_back((time, index, fault)),
-                Trigger::Message { .. } | Trigger::Output { .. } => progress.aimed.push((index, fault)),
+                Trigger::Message { .. } | Trigger::Output { .. } => progress.aimed.add(index, fault),
             }
         }
         progress.timed.make_contiguous().sort_by_key(|(time, ..)| *time);
@@ -168,12 +163,7 @@ impl<P: Payload> Run<P> {
     /// Returns the time at which an idle run gives up on the faults that have not fired.
     fn trigger_deadline(&mut self, now: Time) -> Time {
         let idle_since = *self.progress.idle_since.get_or_insert(now);
-        let deadlines = self.progress.aimed.iter().map(|(_, fault)| match fault.trigger {
-            Trigger::Message { until: Some(until), .. } => self.origin + until,
-            Trigger::Message { from, .. } => idle_since.max(self.origin + from) + TRIGGER_TIMEOUT,
-            Trigger::At(_) | Trigger::Output { .. } => idle_since + TRIGGER_TIMEOUT,
-        });
-        deadlines.max().unwrap_or(now)
+        self.origin + self.progress.aimed.deadline(idle_since.saturating_since(self.origin))
     }
 
     /// Returns whether faults may fire now. They fire only in the main phase, because they would otherwise

@@ -11,7 +11,7 @@ use crate::address::{Address, NodeId};
 use crate::network::Delivery;
 use crate::network::planned::Fate;
 use crate::payload::Payload;
-use crate::plan::{Direction, FaultAction, FiredFault, PlannedFault, Target, Trigger};
+use crate::plan::{Direction, FaultAction, FiredFault, Flag, Outage, PlannedFault, Target};
 use crate::run::faults::RESTART_DELAY;
 use crate::run::{Run, Undeliverable};
 
@@ -29,42 +29,23 @@ struct Sighting<'a, P> {
     payload: &'a P,
 }
 
-/// Checks whether `fault` is a crash point of `node`: a fault that kills the node after a number of its own
-/// outputs. If so, returns that number and how long the node stays down. `start` selects one of the node's
-/// processes by the number of restarts before it.
-fn as_crash_point(fault: &PlannedFault, node: NodeId, start: u32) -> Option<(u64, Duration)> {
-    let Trigger::Output { node: own, start: process, outputs } = fault.trigger else { return None };
-    let FaultAction::Kill { node: target, duration } = fault.action else { return None };
-    let is_own = (own, process) == (node, start) && [Target::Subject, Target::Node(node)].contains(&target);
-    is_own.then_some((outputs, duration))
-}
-
 impl<P: Payload> Run<P> {
     /// Returns the number of outputs after which the driver must kill `node` and call [`Run::handle_killed`],
     /// if any. `start` is the number of times that the node has been restarted: 0 for its first process.
     pub fn crash_point(&self, node: NodeId, start: u32) -> Option<u64> {
-        self.first_crash_point(node, start).map(|(outputs, ..)| outputs)
-    }
-
-    /// Finds the process's earliest crash point. Returns its output count, its index in `progress.aimed`, and
-    /// how long the node stays down.
-    fn first_crash_point(&self, node: NodeId, start: u32) -> Option<(u64, usize, Duration)> {
-        let all = self.progress.aimed.iter().enumerate().filter_map(|(position, (_, fault))| {
-            as_crash_point(fault, node, start).map(|(outputs, duration)| (outputs, position, duration))
-        });
-        all.min()
+        self.progress.aimed.crash_point((node, start)).map(|(outputs, ..)| outputs)
     }
 
     /// Records that the driver killed a node at a crash point, and schedules the restart.
     pub(in crate::run) fn handle_planned_crash(&mut self, now: Time, node: NodeId) {
-        let mut downtime = RESTART_DELAY;
+        let mut outage = Outage::new(RESTART_DELAY, false);
         let start = self.progress.nodes[node.index()].restarts;
-        if let Some((_, position, duration)) = self.first_crash_point(node, start) {
-            let (index, _) = self.progress.aimed.remove(position);
+        if let Some((_, index, planned)) = self.progress.aimed.crash_point((node, start)) {
+            self.progress.aimed.remove(index);
             self.note_fired(now, index, vec![node]);
-            downtime = duration;
+            outage = planned;
         }
-        self.mark_killed(now, node, downtime);
+        self.kill_for(now, node, outage, Run::mark_dead);
     }
 
     pub(super) fn fire_timed(&mut self, now: Time, index: usize, fault: &PlannedFault) {
@@ -152,20 +133,16 @@ impl<P: Payload> Run<P> {
         if !self.is_armed() {
             return fate;
         }
-        let matching = self.progress.aimed.iter().enumerate().filter_map(|(position, (_, fault))| {
-            let nodes =
-                self.is_triggered(now, fault, message).then(|| self.resolve(&fault.action, Some(message)));
-            Some((position, nodes??))
-        });
-        let matching: Vec<(usize, Vec<NodeId>)> = matching.collect();
+        let matching = self.take_triggered(now, message);
         let is_cut = |run: &Run<P>| match message.peer {
             Address::Node(peer) => run.network.cut_links.contains(&(message.subject, peer)),
             Address::Client(_) | Address::Service(_) => false,
         };
         let was_cut = is_cut(self);
         let stop_at = if message.direction == Direction::Receives { now + HANDLING_TIME } else { now };
-        for (removed, (position, nodes)) in matching.into_iter().enumerate() {
-            let (index, fault) = self.progress.aimed.remove(position - removed);
+        for index in matching {
+            let Some(fault) = self.progress.aimed.remove(index) else { continue };
+            let Some(nodes) = self.resolve(&fault.action, Some(message)) else { continue };
             match fault.action {
                 FaultAction::Delay(delay) => fate.delay = fate.delay.saturating_add(delay),
                 FaultAction::Drop => fate.is_dropped = true,
@@ -179,25 +156,23 @@ impl<P: Payload> Run<P> {
         Fate { is_spared: !was_cut && is_cut(self), ..fate }
     }
 
-    fn is_triggered(&self, now: Time, fault: &PlannedFault, message: &Sighting<'_, P>) -> bool {
-        match &fault.trigger {
-            Trigger::At(_) => false,
-            Trigger::Message { from, until, node, direction, kind, flag } => {
-                (*direction, kind.as_str()) == (message.direction, message.kind)
-                    && node.is_none_or(|node| node == message.subject)
-                    && now >= self.origin + *from
-                    && until.is_none_or(|until| now < self.origin + until)
-                    && flag.as_ref().is_none_or(|(name, value)| {
-                        message.payload.body().get(name).and_then(Json::as_bool) == Some(*value)
-                    })
-            }
-            &Trigger::Output { node, start, outputs } => {
-                let process = &self.progress.nodes[message.subject.index()];
-                (node, start, Direction::Sends) == (message.subject, process.restarts, message.direction)
-                    && process.sent >= outputs
-                    && as_crash_point(fault, node, start).is_none()
-            }
+    /// Returns the indices of the faults that a message triggers, in order.
+    fn take_triggered(&mut self, now: Time, message: &Sighting<'_, P>) -> Vec<usize> {
+        let &Sighting { subject, direction, peer, kind, payload } = message;
+        let (pending, process) = (&mut self.progress.aimed, &self.progress.nodes[subject.index()]);
+        let has_flag =
+            |(name, value): &Flag| payload.body().get(name).and_then(Json::as_bool) == Some(*value);
+        let mut indices = pending.take_at_message(
+            now.saturating_since(self.origin),
+            (subject, direction, peer),
+            kind,
+            has_flag,
+        );
+        if direction == Direction::Sends {
+            indices.extend(pending.take_at_output((subject, process.restarts), process.sent, peer));
         }
+        indices.sort_unstable();
+        indices
     }
 
     /// Returns the nodes that the action affects, or `None` if it cannot apply to this message.
@@ -207,9 +182,7 @@ impl<P: Payload> Run<P> {
             return match (peer, direction) {
                 (Address::Node(peer), Direction::Sends) => Some(vec![subject, peer]),
                 (Address::Node(peer), Direction::Receives) => Some(vec![peer, subject]),
-                // Messages to or from a service may be delayed, but never dropped or duplicated, because
-                // nodes may rely on them arriving exactly once.
-                (Address::Service(_), _) if matches!(action, FaultAction::Delay(_)) => Some(vec![subject]),
+                (Address::Service(_), _) => Some(vec![subject]),
                 _ => None,
             };
         }
@@ -229,6 +202,7 @@ impl<P: Payload> Run<P> {
         self.progress.has_delayed |= matches!(fault.action, FaultAction::Delay(_) | FaultAction::Slow { .. });
         let effect = match fault.action {
             FaultAction::Slow { delay, duration, .. } => {
+                self.progress.slow_links.retain(|(_, time, _)| time.end > now);
                 self.progress.slow_links.push(((nodes[0], nodes[1]), at..at + duration, delay));
                 None
             }
@@ -239,7 +213,7 @@ impl<P: Payload> Run<P> {
                 Some(Effect::CutOnly(self.links_around(&nodes), duration))
             }
             FaultAction::Cut { duration, .. } => Some(Effect::Cut(vec![(nodes[0], nodes[1])], duration)),
-            FaultAction::Kill { duration, .. } => Some(Effect::Kill(nodes[0], duration)),
+            FaultAction::Kill { duration, .. } => Some(Effect::Kill(nodes[0], Outage::of(duration))),
             FaultAction::Pause { duration, .. } => Some(Effect::Pause(nodes[0], duration)),
             FaultAction::Clock { offset_ms, .. } => Some(Effect::Clock(nodes[0], offset_ms)),
             FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => None,
