@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Measures how many of the bugs in bugs.tsv are found. The nodes and their bugs were written by a language model
-that had not seen the search."""
+"""Measures how many of the bugs in bugs.tsv, or blind/bugs.tsv, are found.
+The nodes and their bugs were written by a language model that had not seen the search."""
 
 import argparse
 import csv
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,6 +17,7 @@ from pathlib import Path
 ZOO = Path(__file__).resolve().parent
 METHODS = {
     "soak": "search for each bug",
+    "plans": "also check that each plan fails, even after two lines are inserted, and passes without the bug",
     "correct": "search each node without its bugs, which must pass",
     "test": "repeat a plain test of each bug",
     "race": "repeat a test of each bug in Go in real time, built with -race",
@@ -25,12 +27,34 @@ TEST_FLAGS = ["--concurrency", "2n", "--rate", "100", "--time-limit", "10", "--q
 Bug = dict[str, str]
 
 
-def build(folder: Path, with_race_detector: bool) -> dict[str, Path]:
+def build(sources: Path, folder: Path, with_race_detector: bool) -> dict[str, Path]:
     """Returns the program of each language."""
     go = folder / ("go-race" if with_race_detector else "go")
-    subprocess.run(["go", "build", *["-race"] * with_race_detector, "-o", go], cwd=ZOO / "go", check=True)
-    subprocess.run(["cargo", "build", "-q", "--release", "--locked", "--target-dir", folder], cwd=ZOO / "rust", check=True)
-    return {"go": go, "rust": folder / "release/zoo", "python": ZOO / "python/main.py"}
+    subprocess.run(["go", "build", *["-race"] * with_race_detector, "-o", go], cwd=sources / "go", check=True)
+    subprocess.run(["cargo", "build", "-q", "--release", "--locked", "--target-dir", folder], cwd=sources / "rust", check=True)
+    rust = folder / "release" / ("zoo" if sources.name == "zoo" else "blind")
+    return {"go": go, "rust": rust, "python": sources / "python/main.py"}
+
+
+def build_edited(sources: Path, folder: Path) -> dict[str, Path]:
+    """Builds a copy in which each file begins with two more lines."""
+    copy = shutil.copytree(sources, folder / sources.name, ignore=shutil.ignore_patterns("target"), dirs_exist_ok=True)
+    for path in [*copy.rglob("*.go"), *copy.rglob("*.rs")]:
+        path.write_text("\n\n" + path.read_text())
+    return build(copy, folder, with_race_detector=False)
+
+
+def check_plan(options: argparse.Namespace, bug: Bug, output: str) -> str:
+    """Returns the exit statuses of the plan with the bug, after the edit, and without the bug."""
+    plan = re.search(r"--replay (\S+)", output)
+    if not plan:
+        return "no plan"
+    statuses = []
+    for programs, name in [(options.programs, bug["name"]), (options.edited, bug["name"]), (options.programs, "")]:
+        command = [options.bench_cli, "test", "-q", "--replay", plan[1], "--bin", programs[bug["language"]], "--", bug["node"]]
+        statuses.append(subprocess.run(command, cwd=options.store, env={**os.environ, "BUG": name}, capture_output=True).returncode)
+    is_sound = statuses[0] == statuses[1] in (1, 255) and statuses[2] == 0
+    return f"plan {'sound' if is_sound else 'UNSOUND'} {statuses}"
 
 
 def run(options: argparse.Namespace, bug: Bug, words: list[str], name: str) -> tuple[int, str]:
@@ -40,8 +64,7 @@ def run(options: argparse.Namespace, bug: Bug, words: list[str], name: str) -> t
         command += ["--nemesis", bug["nemesis"]]
     command += [*bug["flags"].split(), "--", bug["node"]]
     environment = {**os.environ, "BUG": name, "GORACE": "halt_on_error=1"}
-    with tempfile.TemporaryDirectory() as folder:
-        done = subprocess.run(command, cwd=folder, env=environment, stdout=subprocess.PIPE, text=True)
+    done = subprocess.run(command, cwd=options.store, env=environment, stdout=subprocess.PIPE, text=True)
     return done.returncode, done.stdout
 
 
@@ -52,7 +75,9 @@ def soak(options: argparse.Namespace, bug: Bug) -> tuple[bool, str]:
     if status > 1:
         sys.exit(f"soak ended with status {status} for {bug['name']}")
     summary = re.findall(r"^Run \d+ failed|^\d+ runs? passed|^\d+ nodes?, [^(]*[^( ]|held for \d+ ms at [^\s,]+", output, re.M)
-    return status == 1, "; ".join(summary[:3])
+    took = re.findall(r"after (\d[\w ]*s):$", output, re.M)[:1]
+    plan = [check_plan(options, bug, output)] if status == 1 and options.method == "plans" else []
+    return status == 1, "; ".join(summary[:3] + took + plan)
 
 
 def repeat_test(options: argparse.Namespace, bug: Bug) -> tuple[bool, str]:
@@ -77,11 +102,15 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=120, help="for each bug")
     parser.add_argument("--runs", type=int, default=1000, help="for each correct node")
     parser.add_argument("--jobs", type=int, default=1, help="bugs at a time")
+    parser.add_argument("--blind", action="store_true", help="use the bugs in blind/, on which the search is not tuned")
     options = parser.parse_intermixed_args()
-    folder = options.bench_cli.parent / "zoo"
+    sources = ZOO / "blind" if options.blind else ZOO
+    folder = options.bench_cli.parent / sources.name
     folder.mkdir(exist_ok=True)
-    options.programs = build(folder, options.method == "race")
-    with open(ZOO / "bugs.tsv", newline="") as file:
+    options.programs = build(sources, folder, options.method == "race")
+    if options.method == "plans":
+        options.edited = build_edited(sources, folder / "edited")
+    with open(sources / "bugs.tsv", newline="") as file:
         bugs = [bug for bug in csv.DictReader(file, delimiter="\t") if bug["name"] in options.names or not options.names]
     if options.method == "race":
         bugs = [bug for bug in bugs if bug["language"] == "go"]
@@ -89,9 +118,9 @@ def main() -> None:
         # The last bug of a node has the most faults.
         bugs = list({bug["node"]: {**bug, "name": bug["node"]} for bug in bugs}.values())
 
-    measure = soak if options.method in ("soak", "correct") else repeat_test
+    measure = soak if options.method in ("soak", "plans", "correct") else repeat_test
     failures = 0
-    with ThreadPoolExecutor(options.jobs) as pool:
+    with tempfile.TemporaryDirectory() as options.store, ThreadPoolExecutor(options.jobs) as pool:
         for bug, (has_failed, summary) in zip(bugs, pool.map(lambda bug: measure(options, bug), bugs)):
             print(f"{bug['name']:26} {bug['language']:7} {summary}", flush=True)
             failures += has_failed
