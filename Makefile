@@ -212,7 +212,7 @@ bench: ## Measure simulated runs and sweeps, the embedded runner and the node (a
 ZOO_FLAGS ?=
 
 .PHONY: zoo
-zoo: build ## Give soak two minutes for each of the 16 bugs in bench-cli/zoo (needs Go and Python)
+zoo: build ## Give soak two minutes for each bug in bench-cli/zoo (needs Go and Python)
 	bench-cli/zoo/run.py $(or $(CARGO_TARGET_DIR),target)/release/bench-cli $(ZOO_FLAGS)
 
 .PHONY: soak

@@ -17,6 +17,7 @@ use bench_sweep::record::StableLatencies;
 use bench_sweep::spec::parameter::strategy;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_test::options::usage::UsageError;
 use bench_test::output::wrap;
 use bench_test::page::{FILE, RunPage, Traffic};
 use bench_test::{out, outln};
@@ -92,6 +93,10 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     }
     let case = args.case()?;
     no_effect::of_settings(&args.settings, std::slice::from_ref(&case.settings));
+    anyhow::ensure!(
+        !case.settings.nemesis.faults.has_power_loss(),
+        UsageError::new("--nemesis power needs a node with files; use bench-cli test --bin glomers-node")
+    );
     if args.no_log && !case.settings.nemesis.faults.contains(bench_harness::settings::Fault::Kill) {
         no_effect::warn("--no-log", "without --nemesis kill");
     }

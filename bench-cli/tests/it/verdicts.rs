@@ -66,7 +66,13 @@ fn row(fault: &str, words: &str, Statuses([test, strict, soak, sweep]): Statuses
         )
     });
     fs::write(place.path("plan"), format!("test {RUN}\n{}", operations.collect::<String>())).unwrap();
-    command("test -q --replay plan", strict);
+    if fault == "refuses" {
+        // Like the planned runs of `soak`, a replay demands no success of each type of operation.
+        let (status, text) = run(&place, "test -q --replay plan", fault);
+        assert!(status == 0 && text.starts_with("Test passed, but "), "{text}");
+    } else {
+        command("test -q --replay plan", strict);
+    }
 
     let text = command("soak -w broadcast --node-count 1 --nemesis none --latency 0 --runs 1 --for 6s", soak);
     if let Some((_, again)) = text.split_once("To repeat this run: ") {
@@ -151,7 +157,7 @@ fn a_storm_fails_soak_with_its_files_and_its_command() {
     let (status, text) =
         run(&place, "soak -w broadcast --node-count 2 --nemesis none --latency 0 --runs 1 --for 1s", "storm");
     assert!(
-        status == 1 && text.contains("Do they reply to replies") && text.contains(" --strict "),
+        status == 1 && text.contains("Do they reply to replies") && text.contains(" --replay "),
         "{text}"
     );
     assert!(place.path("store/latest/findings.json").exists());

@@ -24,6 +24,9 @@ use crate::cli::output::invocation;
 use crate::cli::test::text::{CHECKING_REPETITION, print_page, spinner};
 use crate::cli::{container, signals, usage};
 
+/// The longest plan file that is also printed.
+const MAX_PRINTED_LINES: usize = 40;
+
 /// Searches for a run in which the node `bin` fails, and prints the smallest such run.
 pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let explorer = args.explorer(bin)?;
@@ -47,7 +50,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let bar = ProgressBar::no_length().with_style(style.expect("the template is well-formed"));
     bar.enable_steady_tick(Duration::from_millis(500));
     let started = Instant::now();
-    let ended = explorer.run(&mut |progress| match progress {
+    let ended = explorer.run_including(args.included(), &mut |progress| match progress {
         Progress::Stage(SearchStage::Search) => bar.inc(1),
         Progress::Stage(SearchStage::Reduce(failing)) => {
             bar.set_message(format!("; shrinking a failure: {}", size(failing)))
@@ -125,15 +128,21 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         );
     }
     let run = &report.runs[0];
-    match run.case.plan_text().filter(|_| !run.has_plan_file()) {
-        Some(plan) => {
+    match run.plan_text() {
+        Some(plan) if !run.has_plan_file() => {
             out!("\nSave this plan as plan.txt:\n\n{plan}");
             outln!(
                 "\nTo repeat this run: {}",
                 run.case.replay_command(&invocation::program(), Path::new("plan.txt"))
             );
         }
-        None => outln!("\n{}", run.repeat_advice(&invocation::program())),
+        plan => {
+            // The log of a CI job may be all that is left of the run.
+            plan.iter()
+                .filter(|plan| plan.lines().count() <= MAX_PRINTED_LINES)
+                .for_each(|plan| out!("\n{plan}"));
+            outln!("\n{}", run.repeat_advice(&invocation::program()));
+        }
     }
     Ok(run.signal.map_or(ExitCode::FAILURE, |_| ExitCode::from(signals::INTERRUPTED)))
 }
@@ -192,7 +201,8 @@ fn slower(run: &Settings, challenge: &Settings) -> Option<String> {
 /// Describes the faults that the search may inject.
 fn faults(explorer: &Explorer) -> String {
     let settings = &explorer.search.settings;
-    let mut kinds: Vec<String> = settings.nemesis.faults.kinds().map(|kind| kind.name().to_owned()).collect();
+    let faults = Some(settings.nemesis.faults).filter(|faults| !faults.is_empty());
+    let mut kinds: Vec<String> = faults.map(|faults| faults.cell().replace('+', ", ")).into_iter().collect();
     kinds.extend(explorer.has_clock_faults.then(|| "clock".to_owned()));
     let messages = settings.message_faults;
     for (part, name) in [(messages.loss, "lost"), (messages.duplication, "repeated")] {

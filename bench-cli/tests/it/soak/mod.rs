@@ -3,4 +3,6 @@
 mod bundled_node;
 mod cores;
 mod plans;
+mod power;
+mod regression;
 mod search;

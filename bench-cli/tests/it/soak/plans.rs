@@ -38,7 +38,7 @@ fn a_race_is_shrunk_to_one_stall_between_the_locks_and_its_plan_passes_the_fixed
     let (again, status) = repeat(&text, folder);
     assert!(status == 1 && again.contains(&format!("ids.go:{line}")), "{again}");
     let (fixed, status) = run(&["test", "--replay", "race.txt", "--bin", "./ids"], folder);
-    assert!(status == 0 && fixed.contains("No thread reached the stall at ids.go:4"), "{fixed}");
+    assert!(status == 0 && fixed.contains("passed, but `") && fixed.contains("never took effect"), "{fixed}");
 }
 
 #[test]
@@ -94,4 +94,23 @@ fn a_node_that_cannot_be_simulated_is_searched_in_real_time() {
     assert!(text.contains("Searching in real time") && text.contains("does not repeat exactly"), "{text}");
     let page = text.split_once("Message by message: ").expect(&text).1.lines().next().unwrap();
     fs::remove_dir_all(Path::new(page).ancestors().nth(4).unwrap()).unwrap();
+}
+
+#[test]
+fn a_timeout_of_a_service_that_is_taken_for_a_failure_is_found_without_any_fault() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let (folder, node) = (tempfile::tempdir().unwrap(), fixture_node("workloads/impatient.py"));
+    let (text, status) = soak(
+        &node,
+        "-w g-counter --node-count 1 --nemesis none --rate 10 --runs 60 -- retries",
+        folder.path(),
+    );
+    assert!(status == 1 && text.contains("delay the message by"), "{text}");
+    let (text, status) = run(
+        &["test", "-q", "--replay", "store/latest/plan.txt", "--bin", node.to_str().unwrap()],
+        folder.path(),
+    );
+    assert_eq!(status, 0, "{text}");
 }

@@ -13,6 +13,11 @@ use crate::options::engine::ClockKind;
 /// The environment variable that names a directory whose files survive when a node is killed.
 pub const DATA_VARIABLE: &str = "DATA_DIR";
 
+/// Returns the variable that asks for a new folder in [`DATA_VARIABLE`] in a run without kills.
+pub(crate) fn empty_data_folder() -> (String, String) {
+    (DATA_VARIABLE.to_owned(), String::new())
+}
+
 /// The specification of one run.
 #[derive(Clone, Debug)]
 pub struct TestConfig {

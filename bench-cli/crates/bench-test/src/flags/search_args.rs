@@ -44,6 +44,9 @@ pub struct SearchArgs {
     /// Seed of the first run; each further run has the next one
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub seed: u64,
+    /// Add stalls and coverage in a dependency, such as go.etcd.io/raft or a crate's name; repeatable
+    #[arg(long, value_name = "DEPENDENCY", requires = "bin", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    include: Vec<String>,
     /// Number of parallel runs [default: one per core]
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
@@ -63,7 +66,7 @@ fn without_default(arg: Arg) -> Arg {
         Some(setting) if setting.name == "nemesis" => {
             let parser =
                 |text: &str| setting.parse_list(&without_clock(text).0).map(|_| ValueList(text.to_owned()));
-            let help = "Faults that the node must tolerate: partition, kill, pause, clock; separate several by commas";
+            let help = "Faults that the node must tolerate: partition, kill, power, pause, clock; separate several by commas";
             arg.value_parser(parser).help(help).long_help(None).requires("bin")
         }
         Some(setting) => arg.help(setting.help).long_help(None).requires("bin"),
@@ -88,6 +91,11 @@ impl SearchArgs {
         let search = args.search(bin)?;
         let challenge = self.challenge.as_deref().map(Challenge::from_names).transpose()?.map(|all| all[0]);
         Ok(Explorer { search, challenge, has_clock_faults })
+    }
+
+    /// Returns the dependencies of `--include`.
+    pub fn included(&self) -> Vec<String> {
+        self.include.clone()
     }
 
     pub fn jobs(&self) -> NonZeroUsize {
@@ -180,7 +188,11 @@ mod tests {
                     output_kill: config.output_kill,
                     seed: config.seed,
                 };
-                assert_eq!((again, config.node), (trial, search.node.clone()), "{command}");
+                assert_eq!(
+                    (config.node, again),
+                    (search.spec(&trial, Path::new(".")).node, trial),
+                    "{command}"
+                );
             }
         }
     }

@@ -24,7 +24,7 @@ use crate::options::setting_table::SettingDef;
 use crate::options::size_limits::ensure_within_limits;
 use crate::options::usage::random_seed;
 use crate::suite::plan_file::PlanFile;
-use crate::suite::{CRASHED_STATUS, Keep, TestCase, TestSuite};
+use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
 use crate::text;
 
 /// The maximum width of help texts, in columns.
@@ -92,6 +92,7 @@ impl Invocation {
             status: if error.use_stderr() { BAD_ARGUMENTS_STATUS } else { 0 },
         })?;
         let args = TestArgs::from_arg_matches(&matches)?;
+        let mut notes = Vec::new();
         let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {
             let stage = challenge.map(|(_, stage)| stage);
             let config = args.config(stage)?;
@@ -99,10 +100,18 @@ impl Invocation {
             let typed = arguments.iter().map(|word| word.to_string_lossy().into_owned());
             let name = stage.map(Stage::flags).into_iter().chain(typed).collect::<Vec<_>>().join(" ");
             let plan = replay.as_ref().map(|file| file.plan(&config)).transpose()?.map(Arc::new);
-            Ok(TestCase { name, challenge, config, count: args.test_count, strict: args.strict, plan })
+            let mut case =
+                TestCase { name, challenge, config, count: args.test_count, strict: args.strict, plan };
+            if let Some(file) = &replay {
+                notes = anchor::follow_edits(&mut case, &file.anchors()?).map_err(|why| EarlyExit {
+                    text: format!("The plan is stale: {why}.\n{}\n", case.search_advice()),
+                    status: STALE_STATUS,
+                })?;
+            }
+            Ok(case)
         };
         let cases: Vec<_> = stages.into_iter().map(case).collect::<Result<_, EarlyExit>>()?;
-        let warnings = args.warnings(&matches, &cases);
+        let warnings = [args.warnings(&matches, &cases), notes].concat();
         let suite = TestSuite { cases, pages_for_passing_runs: true, keep: args.keep };
         Ok(Invocation { suite, format: args.format, is_quiet: args.quiet, warnings })
     }
@@ -149,6 +158,7 @@ fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
   0    All tests passed
   1    A test failed
   2    A test had an :unknown validity
+  3    The plan of --replay is stale (not in Maelstrom)
   130  Interrupted
   253  bench-cli could not continue, or a node flooded its output (not in Maelstrom)
   254  Invalid arguments
@@ -267,6 +277,10 @@ impl TestArgs {
         let names = if is_counted { node_names(settings.node_count) } else { self.names()? };
         let settings = Settings { node_count: names.len(), ..settings };
         ensure_within_limits(&settings)?;
+        ensure!(
+            !(self.real_time && settings.nemesis.faults.has_power_loss()),
+            "--nemesis power needs simulated time; remove --real-time"
+        );
         settings.workload.validate(&settings)?;
         if let Some(CrashPoint { node, .. }) = &self.kill_after_output {
             ensure!(

@@ -47,6 +47,8 @@ pub enum Cause {
     Overlooked,
     /// The node's runtime printed an error on stderr, and the process went on.
     ReportedError,
+    /// An entry of the plan never took effect.
+    IdleEntry,
     /// The node wrote a line that is not a deliverable message, so that nothing more was read from it.
     StrayLine,
     /// The node answered a client that had left, so that nothing more was read from it.
@@ -71,6 +73,10 @@ pub enum Cause {
     LivenessUnknown,
     /// The node answered `init` twice in a row.
     RepeatedInit,
+    /// A power loss could not take the unsynced writes of a file.
+    UnmodelledPowerLoss,
+    /// The plan tests nothing.
+    StalePlan,
     /// The clients made far fewer operations than the rate asks for.
     FewOperations,
     /// Messages were delivered late.
@@ -86,9 +92,9 @@ impl Cause {
             }
             Storm | Stuck | StrayLine | NeverAnswered => Class::Liveness,
             NeverSucceeded | Availability | NoFinalRead | Limits => Class::Challenge,
-            ReportedError | UnfinishedLine | RepeatedInit => Class::Warning,
+            ReportedError | UnfinishedLine | RepeatedInit | IdleEntry | UnmodelledPowerLoss => Class::Warning,
             LateReply | Undecided | LivenessUnknown => Class::Inconclusive,
-            Interrupted | Runner | NotStarted | FewOperations | BusyMachine => Class::NotTheNode,
+            Interrupted | Runner | NotStarted | FewOperations | BusyMachine | StalePlan => Class::NotTheNode,
         }
     }
 

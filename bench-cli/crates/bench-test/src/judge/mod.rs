@@ -86,6 +86,12 @@ impl Findings {
         self.excuse(Cause::is_absence);
     }
 
+    /// Excuses what a correct node may show in a small run: no final read, and a type of operation without success.
+    pub(crate) fn excuse_small_run(&mut self, has_success: bool) {
+        self.retain(|cause| !has_success || *cause != Cause::NeverSucceeded);
+        self.excuse(|cause| matches!(cause, Cause::NoFinalRead | Cause::NeverSucceeded));
+    }
+
     pub(crate) fn excuse(&mut self, is_excused: impl Fn(&Cause) -> bool) {
         let excused = self.0.iter_mut().filter(|finding| is_excused(&finding.cause));
         excused.for_each(|finding| finding.class = Class::Inconclusive);

@@ -15,14 +15,14 @@ impl Policy {
     pub const TEST: Policy = Policy { follows_maelstrom: true, classes: &[] };
     /// `test --challenge`.
     pub const CHALLENGE: Policy = Policy { follows_maelstrom: true, classes: &[Class::Challenge] };
-    /// `test --strict` and `test --replay`.
+    /// `test --strict`.
     pub const STRICT: Policy = Policy { follows_maelstrom: true, classes: &[Class::Safety, Class::Liveness] };
     /// `test --strict --challenge`.
     pub const STRICT_CHALLENGE: Policy =
         Policy { follows_maelstrom: true, classes: &[Class::Safety, Class::Liveness, Class::Challenge] };
     /// `sweep` and `tune`. They hold configurations to limits, not single runs.
     pub const SWEEP: Policy = Policy { follows_maelstrom: true, classes: &[Class::Safety, Class::Challenge] };
-    /// `soak`, many of whose runs are too small for Maelstrom's checkers.
+    /// `soak` and `test --replay`, many of whose runs are too small for Maelstrom's checkers.
     pub const SEARCH: Policy =
         Policy { follows_maelstrom: false, classes: &[Class::Safety, Class::Liveness, Class::Challenge] };
 
@@ -41,9 +41,9 @@ mod tests {
         for (commands, policy) in [
             ("`test`, `check`", Policy::TEST),
             ("`test --challenge`", Policy::CHALLENGE),
-            ("`test --strict`, `test --replay`", Policy::STRICT),
+            ("`test --strict`", Policy::STRICT),
             ("`sweep`, `tune`", Policy::SWEEP),
-            ("`soak`", Policy::SEARCH),
+            ("`soak`, `test --replay`", Policy::SEARCH),
         ] {
             let classes = [Class::Safety, Class::Liveness, Class::Challenge]
                 .map(|class| policy.classes.contains(&class));

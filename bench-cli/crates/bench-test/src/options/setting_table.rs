@@ -182,7 +182,7 @@ impl SettingDef {
             scope: Scope::Workloads(|workload| workload == WorkloadKind::Broadcast)),
         setting!("nemesis": Set, nemesis.faults, named,
             |text| if text == "none" { "no faults" } else { text }.to_owned(),
-            "Faults: partition, kill, pause; separate several with commas. Maelstrom v0.2.4 has only partition",
+            "Faults: partition, kill, pause, power; separate several with commas. Maelstrom v0.2.4 has only partition",
             value_name: "FAULTS"),
         setting!("nemesis_interval": Seconds, nemesis.interval, positive,
             |text| format!("faults every {}", spaced(text)), "Mean time between fault operations",

@@ -1,6 +1,7 @@
 //! Options of a run that are not in its [`TestConfig`](crate::config::TestConfig): a plan to follow, and the
 //! collection of line coverage.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bench_harness::address::NodeId;
@@ -23,7 +24,28 @@ pub struct RunControl {
     pub is_strict: bool,
 }
 
+/// Returns the folders of the dependencies in which a plan has stalls. Only their files have long names.
+pub(crate) fn stalled_dependencies(plan: &Plan) -> Vec<String> {
+    let folders = plan.stalls.iter().filter_map(|stall| Some(stall.location.rsplit_once('/')?.0));
+    folders
+        .filter(|folder| folder.contains('/'))
+        .map(str::to_owned)
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .collect()
+}
+
 impl RunControl {
+    /// Returns the dependencies whose code has sites in this run.
+    pub(super) fn dependencies(&self) -> Vec<String> {
+        let planned = || self.plan.as_deref().map(stalled_dependencies).unwrap_or_default();
+        self.coverage.as_ref().map_or_else(planned, Coverage::included)
+    }
+
+    pub(super) fn cuts_power(&self) -> bool {
+        self.plan.iter().flat_map(|plan| &plan.faults).any(|fault| fault.action.is_power_loss())
+    }
+
     pub(super) fn kills_nodes(&self) -> bool {
         let mut faults = self.plan.iter().flat_map(|plan| &plan.faults);
         faults.any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
@@ -38,9 +60,20 @@ pub struct Injections {
     pub stalls: Vec<(NodeId, StallEvent)>,
 }
 
+impl Injections {
+    /// Returns the indices in the plan of the faults, and those of the stalls.
+    pub(crate) fn indices(&self) -> (BTreeSet<usize>, BTreeSet<usize>) {
+        (
+            self.faults.iter().map(|fault| fault.index).collect(),
+            self.stalls.iter().map(|(_, stall)| stall.index).collect(),
+        )
+    }
+}
+
 /// The data that the driver records during a run. It is available even if the run fails.
 #[derive(Default)]
 pub(super) struct Recording {
     pub(super) history: History,
     pub(super) injections: Injections,
+    pub(super) power: super::driver::PowerLog,
 }

@@ -44,12 +44,13 @@ use simtime::Machine;
 
 use self::attempt::Testbed;
 use self::control::Recording;
+pub(crate) use self::control::stalled_dependencies;
 pub use self::control::{Injections, PLAN_FILE, RunControl};
 use self::judged::Judged;
 pub use self::lateness::Lateness;
 pub use self::measurements::Measurements;
 pub use self::repetition::Repetition;
-use crate::config::{DATA_VARIABLE, TestConfig};
+use crate::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
 use crate::error::RunError;
 use crate::judge::{Cause, Finding, Findings, Policy};
 
@@ -117,6 +118,8 @@ pub struct ExecutedRun {
     pub directory: Option<PathBuf>,
     /// The history of a run that has no result.
     pub(crate) partial_history: Option<History>,
+    /// A paragraph for each power loss that took something.
+    pub(crate) power_losses: Vec<String>,
 }
 
 impl ExecutedRun {
@@ -157,7 +160,15 @@ pub fn execute(
             run_once(&spec, control, Attempt::Fallback(reason), testbed, &mut || (), &mut output)
         });
     }
-    let RunOutput { directory, measurements, injections, warning, mut findings, partial_history } = output;
+    let RunOutput {
+        directory,
+        measurements,
+        injections,
+        warning,
+        mut findings,
+        partial_history,
+        power_losses,
+    } = output;
     // An error may have come after the run was judged, for example from a full disk.
     if let (Err(error), None) = (&result, &partial_history) {
         findings = Findings::from_error(error);
@@ -173,6 +184,7 @@ pub fn execute(
         findings,
         directory,
         partial_history,
+        power_losses,
     }
 }
 
@@ -194,6 +206,7 @@ struct RunOutput {
     warning: Option<String>,
     findings: Findings,
     partial_history: Option<History>,
+    power_losses: Vec<String>,
 }
 
 #[derive(Clone, Copy)]
@@ -263,10 +276,11 @@ fn run_once(
     let signals = CaughtSignals::catch()?;
     let outcome = driver::drive(spec, control, &store, &mut log, &mut recording, None, testbed);
     let history = recording.history;
-    output.injections = recording.injections;
+    (output.injections, output.power_losses) = (recording.injections, recording.power.losses);
     orphans::end_run(store.path());
     let mut outcome = outcome.map(|stats| {
-        let judged = Judged::new(spec, control, &history, &stats, log.refused(), store.path());
+        let mut judged = Judged::new(spec, control, &history, &stats, log.refused(), store.path());
+        judged.findings.extend(recording.power.limit);
         (stats, judged)
     });
     if let Err(error) = &outcome {
@@ -362,8 +376,10 @@ fn with_data_folder(spec: &TestConfig, control: &RunControl, store: &Store) -> R
     let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill)
         || spec.output_kill.is_some()
         || control.kills_nodes();
+    let is_wanted = spec.node.env.contains(&empty_data_folder());
+    spec.node.env.retain(|variable| *variable != empty_data_folder());
     let is_given = spec.node.env.iter().any(|(name, _)| name == DATA_VARIABLE);
-    if is_killed && !is_given && std::env::var_os(DATA_VARIABLE).is_none() {
+    if !is_given && (is_wanted || is_killed && std::env::var_os(DATA_VARIABLE).is_none()) {
         let folder = store.file("data");
         std::fs::create_dir(&folder)?;
         spec.node.env.push((DATA_VARIABLE.to_owned(), folder.display().to_string()));

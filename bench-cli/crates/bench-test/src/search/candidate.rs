@@ -3,8 +3,11 @@
 use std::sync::Arc;
 
 use bench_harness::plan::Plan;
+use bench_harness::settings::Settings;
 
 use super::Trial;
+use super::aimed::Probes;
+use crate::challenge::maelstrom_defaults;
 use crate::challenge::{Challenge, Stage};
 
 /// One run of a search.
@@ -16,6 +19,8 @@ pub(super) struct Candidate {
     /// are checked only for incorrect behaviour, such as anomalies and crashes.
     pub(super) is_full_test: bool,
     pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
+    /// The requests to add for a second run, if this one passes.
+    pub(super) probes: Option<Probes>,
 }
 
 impl Candidate {
@@ -28,11 +33,23 @@ impl Candidate {
     }
 
     pub(super) fn seeded(trial: Trial) -> Candidate {
-        Candidate { trial, plan: None, is_full_test: false, challenge: None }
+        Candidate { trial, plan: None, is_full_test: false, challenge: None, probes: None }
     }
 
+    /// Resets the settings that a plan replaces, so that its file has no flag without effect.
     pub(super) fn planned(trial: Trial, plan: Plan) -> Candidate {
-        let trial = Trial { operations: None, output_kill: None, ..trial };
+        let Settings { rate, time_limit, key_count, max_txn_length, max_writes_per_key, nemesis, .. } =
+            maelstrom_defaults();
+        let settings = Settings {
+            rate,
+            time_limit,
+            key_count,
+            max_txn_length,
+            max_writes_per_key,
+            nemesis,
+            ..trial.settings
+        };
+        let trial = Trial { settings, operations: None, output_kill: None, ..trial };
         Candidate { plan: Some(Arc::new(plan)), ..Candidate::seeded(trial) }
     }
 }
@@ -49,10 +66,12 @@ impl Strategy {
     pub(super) const ALL: [Strategy; 3] = [Strategy::Stalls, Strategy::AimedFaults, Strategy::Random];
 
     /// Returns the strategy's share of the processor time, relative to the others.
-    pub(super) fn share(self) -> u64 {
+    pub(super) fn share(self, has_faults: bool) -> u64 {
         match self {
             Strategy::Stalls => 3,
-            Strategy::AimedFaults => 6,
+            Strategy::AimedFaults if has_faults => 6,
+            // All that is left to aim at is the services.
+            Strategy::AimedFaults => 2,
             Strategy::Random => 2,
         }
     }

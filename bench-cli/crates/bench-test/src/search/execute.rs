@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use rustix::fs::statvfs;
 use tempfile::TempDir;
@@ -18,6 +19,10 @@ use crate::parallel::in_parallel;
 use crate::runner::{self, RunControl};
 use crate::suite::{RunReport, TestCase};
 
+const MESSAGES_PER_WEIGHT: usize = 2_000;
+/// The weight of a run that ends in a message storm.
+const STORM_WEIGHT: u64 = 250;
+
 /// The outcome of one candidate.
 pub(super) struct Checked {
     pub(super) failure: Option<Failure>,
@@ -29,6 +34,10 @@ pub(super) struct Checked {
     pub(super) warning: Option<Finding>,
     /// `None` while shrinking, and for a run without results.
     pub(super) observation: Option<Observation>,
+    /// How many runs this one counts as, by its messages.
+    weight: u64,
+    /// The same run with its [probes](Candidate::probes).
+    follow_up: Option<Candidate>,
 }
 
 impl Session<'_> {
@@ -49,12 +58,14 @@ impl Session<'_> {
                 match outcome {
                     Ok((trial, checked)) => {
                         watch(&checked);
+                        let left = self.budget.load(Ordering::Relaxed).saturating_sub(checked.weight);
+                        self.budget.store(left, Ordering::Relaxed);
                         first = Ok(checked.failure.map(|failure| FailedTrial { trial, failure }));
                     }
                     Err(RunError::Interrupted(_)) => return false,
                     Err(error) => first = Err(error),
                 }
-                matches!(first, Ok(None))
+                matches!(first, Ok(None)) && self.budget.load(Ordering::Relaxed) > 0
             },
         );
         first
@@ -62,6 +73,12 @@ impl Session<'_> {
 
     fn check(&self, candidate: &Candidate, like: Option<&Failure>) -> Result<Checked, RunError> {
         let mut checked = self.execute(candidate)?;
+        if let Some(probed) = checked.follow_up.take() {
+            return Ok(Checked {
+                observation: checked.observation.map(Observation::twice),
+                ..self.check(&probed, like)?
+            });
+        }
         checked.failure.take_if(|found| like.is_some_and(|like| !found.is_like(like)));
         // Run a failing candidate again, since a failure that cannot be reproduced is useless to the user.
         // Skip this while shrinking, because the shrunk run is repeated at the end anyway.
@@ -100,12 +117,19 @@ impl Session<'_> {
             failure.report = Some(Arc::new(report));
             let _kept = folder.keep();
         }
+        let weight = match &run.result {
+            Ok(result) => 1 + (result.journal.messages().len() / MESSAGES_PER_WEIGHT) as u64,
+            Err(RunError::Limit { .. }) => STORM_WEIGHT,
+            Err(_) => 1,
+        };
+        let passed = run.result.as_ref().ok().filter(|_| failure.is_none());
+        let follow_up = passed.and_then(|result| candidate.probes.as_ref()?.added_to(candidate, result));
         let observation = match run.result {
             Ok(result) if self.coverage.is_some() => Some(Observation::new(candidate, &result)),
             Err(error) if failure.is_none() => return Err(error),
             _ => None,
         };
-        Ok(Checked { failure, is_flaky: false, doubt, warning, observation })
+        Ok(Checked { failure, is_flaky: false, doubt, warning, observation, weight, follow_up })
     }
 }
 

@@ -1,6 +1,7 @@
 //! The search loop: draws runs in batches until one fails, and then shrinks that run.
 
 use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bench_harness::rng_streams::{Purpose, RngStream};
@@ -18,10 +19,10 @@ use crate::error::RunError;
 use crate::judge::Finding;
 use crate::signals::CaughtSignals;
 
-const MAX_SHRINK_TIME: Duration = Duration::from_secs(60);
-/// Shrinking may take the search's time limit divided by this number, even if the search has used up its own
-/// time. `MAX_SHRINK_TIME` still applies.
-const SHRINK_TIME_DIVISOR: u32 = 6;
+/// The runs that shrinking may take. A long run counts as several; see [`Checked::weight`](super::execute::Checked).
+const SHRINK_RUNS: u64 = 3_000;
+/// The same for a script, whose interpreter starts slowly.
+const SCRIPT_SHRINK_RUNS: u64 = 400;
 
 /// The number of runs in the first batch. Each later batch is twice as large, up to `MAX_BATCH`, and uses
 /// what the earlier batches revealed about the node. The sizes are fixed, so that the result does not depend
@@ -94,11 +95,15 @@ pub(super) struct Session<'a> {
     pub(super) is_real_time: bool,
     signals: CaughtSignals,
     deadline: Option<Instant>,
+    /// The runs that are left. Unlike time, they run out at the same point on any machine.
+    pub(super) budget: AtomicU64,
 }
 
 impl Session<'_> {
     pub(super) fn may_continue(&self) -> bool {
-        self.signals.arrived().is_none() && self.deadline.is_none_or(|deadline| Instant::now() < deadline)
+        self.signals.arrived().is_none()
+            && self.budget.load(Ordering::Relaxed) > 0
+            && self.deadline.is_none_or(|deadline| Instant::now() < deadline)
     }
 
     pub(super) fn jobs(&self) -> usize {
@@ -108,7 +113,16 @@ impl Session<'_> {
 
 impl Explorer {
     pub fn run(&self, watch: &mut dyn FnMut(Progress<'_>)) -> Result<Exploration, RunError> {
-        let (search, coverage) = (&self.search, Coverage::default());
+        self.run_including(Vec::new(), watch)
+    }
+
+    /// Like [`Explorer::run`], with stalls and coverage in the dependencies whose source paths contain one of `included`.
+    pub fn run_including(
+        &self,
+        included: Vec<String>,
+        watch: &mut dyn FnMut(Progress<'_>),
+    ) -> Result<Exploration, RunError> {
+        let (search, coverage) = (&self.search, Coverage::including(included));
         let mut session = Session {
             search,
             coverage: Some(coverage.clone()),
@@ -116,6 +130,7 @@ impl Explorer {
             // Catch signals between runs as well as during them.
             signals: CaughtSignals::catch()?,
             deadline: search.time.map(|time| Instant::now() + time),
+            budget: u64::MAX.into(),
         };
         let mut knowledge = Knowledge::new(&search.node.bin);
         let mut result = SearchResult { passed: 0, unsteady: 0, found: None, signal: None };
@@ -147,11 +162,12 @@ impl Explorer {
             }
             knowledge.update_sites(&coverage);
         }
-        let found =
-            first.map(|first| self.shrink(&mut session, first, &mut |stage| watch(Progress::Stage(stage))));
+        let found = first.map(|first| {
+            self.shrink(&mut session, first, &knowledge, &mut |stage| watch(Progress::Stage(stage)))
+        });
         Ok(Exploration {
             result: SearchResult { found, signal: session.signals.arrived(), ..result },
-            coverage: LineCoverage::new(&coverage.sites()).filter(|_| fallback.is_none()),
+            coverage: LineCoverage::new(&coverage).filter(|_| fallback.is_none()),
             inconclusive,
             warned,
             untried: self.untried(&knowledge, &coverage, session.is_real_time),
@@ -175,6 +191,8 @@ impl Explorer {
         untried.retain(|text| !text.is_empty());
         if !self.search.settings.nemesis.faults.contains(Fault::Kill) {
             untried.push("restarts (--nemesis kill)");
+        } else if !self.search.settings.nemesis.faults.has_power_loss() {
+            untried.push("missing syncs (--nemesis power)");
         }
         untried
     }
@@ -189,13 +207,11 @@ impl Explorer {
         &self,
         session: &mut Session<'_>,
         first: FailedTrial,
+        known: &Knowledge,
         watch: &mut dyn FnMut(SearchStage<'_>),
     ) -> ShrunkFailure {
-        let remaining = session.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        let budget = remaining.max(self.search.time.map(|time| time / SHRINK_TIME_DIVISOR));
-        session.deadline =
-            Some(Instant::now() + budget.map_or(MAX_SHRINK_TIME, |time| time.min(MAX_SHRINK_TIME)));
-        session.coverage = None;
+        let runs = if known.is_script { SCRIPT_SHRINK_RUNS } else { SHRINK_RUNS };
+        (session.deadline, session.budget, session.coverage) = (None, runs.into(), None);
         let can_shrink = !session.is_real_time && Failure::can_shrink(&first.failure);
         let smallest = if can_shrink { session.shrink(&first, watch) } else { first.clone() };
         ShrunkFailure { first, smallest }
@@ -222,16 +238,15 @@ impl Explorer {
     /// Chooses the kind of a run. They take turns at first, and then share the processor time, since a random
     /// run can cost far more than a planned one.
     fn strategy(&self, number: u64, known: &Knowledge) -> Strategy {
+        let has_faults = self.search.allows_faults() || self.has_clock_faults;
         let applies = |strategy: &Strategy| match strategy {
             Strategy::Stalls => number >= FIRST_BATCH && known.has_sites(),
-            Strategy::AimedFaults => {
-                number >= FIRST_BATCH && (self.search.allows_faults() || self.has_clock_faults)
-            }
+            Strategy::AimedFaults => number >= FIRST_BATCH && (has_faults || known.messages.has_services()),
             Strategy::Random => true,
         };
         let strategies: Vec<Strategy> = Strategy::ALL.into_iter().filter(applies).collect();
         let weighted = |strategy: &Strategy| {
-            Some((*strategy, (strategy.share() << 32) / known.mean_cost(*strategy)?.max(1)))
+            Some((*strategy, (strategy.share(has_faults) << 32) / known.mean_cost(*strategy)?.max(1)))
         };
         let weights: Option<Vec<_>> = strategies.iter().map(weighted).collect();
         let rng = &mut RngStream::new(self.search.seed.wrapping_add(number).rotate_left(32), Purpose::Soak);

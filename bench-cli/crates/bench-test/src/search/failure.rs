@@ -73,12 +73,10 @@ pub(super) fn relevant_findings(
         if case.challenge.is_some() { RunReport::new(case, run).findings } else { run.findings.clone() };
     let Ok(result) = &run.result else { return findings };
     if case.challenge.is_none() {
-        findings.excuse(|cause| *cause == Cause::NoFinalRead);
-        if Stats::of(&result.history).all().ok > 0 && !(candidate.is_full_test && never_succeeds(result)) {
-            // In a short run, that happens by chance.
-            findings.retain(|cause| *cause != Cause::NeverSucceeded);
-        } else if !candidate.is_full_test {
-            findings.excuse(|cause| *cause == Cause::NeverSucceeded);
+        if candidate.is_full_test && never_succeeds(result) {
+            findings.excuse(|cause| *cause == Cause::NoFinalRead);
+        } else {
+            findings.excuse_small_run(Stats::of(&result.history).all().ok > 0);
         }
     }
     // The node need not tolerate this latency within the usual recovery.
@@ -144,7 +142,7 @@ impl Failure {
                 (failure.operations, failure.faults) = (plan.operations.len(), run.injections.faults.len());
                 Some(recorded::effective(plan, &run.injections))
             }
-            None => history.map(|history| recorded::from_history(history, &run.spec)),
+            None => run.history().map(|history| recorded::from_history(history, &run.spec)),
         };
         Some(Failure { plan: candidate.plan.clone(), recorded: recorded.map(Arc::new), ..failure })
     }

@@ -29,6 +29,11 @@ pub(super) struct Observation {
 }
 
 impl Observation {
+    /// Accounts for a second run like this one.
+    pub(super) fn twice(self) -> Observation {
+        Observation { cost: 2 * self.cost, ..self }
+    }
+
     pub(super) fn new(candidate: &Candidate, result: &TestResult) -> Observation {
         let TestResult { history, journal, .. } = result;
         let faults = timeline::periods(history);
@@ -55,6 +60,8 @@ impl Observation {
 pub(super) struct Knowledge {
     /// The source locations that earlier runs have reached, and at which a thread can be stalled.
     pub(super) sites: Vec<String>,
+    /// Those of the sites that are inside a write to a Go map.
+    pub(super) map_writes: Vec<String>,
     /// The shortest stall that lets another thread run, in nanoseconds.
     pub(super) min_stall: u64,
     pub(super) messages: MessageTypes,
@@ -78,7 +85,10 @@ impl Knowledge {
 
     pub(super) fn update_sites(&mut self, coverage: &Coverage) {
         let reached = coverage.sites().into_iter().filter(|(_, is_reached)| *is_reached);
-        self.sites = reached.map(|(site, _)| site.location.to_string()).collect();
+        let locations: Vec<_> = reached.map(|(site, _)| site.location).collect();
+        self.sites = locations.iter().map(ToString::to_string).collect();
+        self.map_writes =
+            locations.iter().filter(|one| one.is_map_write()).map(ToString::to_string).collect();
         self.min_stall = coverage.min_stall();
     }
 

@@ -15,6 +15,9 @@ const MAX_MESSAGES: usize = 5_000;
 /// A type that is rarer than one in this many messages is not favoured any further.
 const MAX_RARITY: u64 = 100;
 
+/// Parts of the names of flags that are false in a promise.
+const REFUSALS: [&str; 5] = ["reject", "denied", "refus", "fail", "nack"];
+
 /// Who is at the other end of a node's message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Party {
@@ -44,7 +47,8 @@ impl MessageType {
     /// Returns whether the message may be a promise, such as a vote or an acknowledgement. Some protocols
     /// answer with a plain message that has a flag.
     fn is_promise(&self) -> bool {
-        self.flag.as_ref().map_or(self.is_reply, |(_, value)| *value)
+        let is_refusal = |name: &str| REFUSALS.iter().any(|word| name.to_lowercase().contains(word));
+        self.flag.as_ref().map_or(self.is_reply, |(name, value)| *value != is_refusal(name))
     }
 }
 
@@ -62,6 +66,15 @@ pub(super) struct Event {
     pub(super) has_peer: bool,
 }
 
+impl Event {
+    /// Returns whether a message between two nodes has this type and flag.
+    pub(super) fn matches(&self, body: &str) -> bool {
+        body.contains(&self.kind)
+            && MessageType::new(Party::Node, body)
+                .is_some_and(|one| one.kind == self.kind && one.flag == self.flag)
+    }
+}
+
 /// The events that a fault can be aimed at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Wanted {
@@ -73,6 +86,10 @@ pub(super) enum Wanted {
     BetweenNodes,
     /// Messages between nodes, or between a node and a service.
     BetweenServers,
+    /// A request to a service, or its reply.
+    WithService,
+    /// A node's reply to a client that its write has succeeded.
+    Acknowledgement,
 }
 
 impl MessageTypes {
@@ -118,8 +135,34 @@ impl MessageTypes {
         }
     }
 
+    pub(super) fn has_services(&self) -> bool {
+        self.0.keys().any(|message| message.party == Party::Service)
+    }
+
     pub(super) fn has_peer_traffic(&self) -> bool {
         self.0.keys().any(|message| message.party == Party::Node)
+    }
+
+    /// Returns the receipts of the rarest promises between nodes, such as votes, which mark changes of role.
+    pub(super) fn rarest_promises(&self, count: usize) -> Vec<Event> {
+        let is_forwarded = |message: &MessageType| {
+            self.0.contains_key(&MessageType { party: Party::Client, ..message.clone() })
+        };
+        let mut promises: Vec<_> = self
+            .0
+            .iter()
+            .filter(|(message, _)| {
+                message.party == Party::Node && message.is_promise() && !is_forwarded(message)
+            })
+            .collect();
+        promises.sort_by_key(|(_, count)| **count);
+        let event = |(message, _): (&MessageType, _)| Event {
+            kind: message.kind.clone(),
+            flag: message.flag.clone(),
+            direction: Direction::Receives,
+            has_peer: true,
+        };
+        promises.into_iter().take(count).map(event).collect()
     }
 
     /// Draws an event. It favours the nodes' own protocol over what they forward for clients, and rare types
@@ -136,16 +179,25 @@ impl MessageTypes {
                 .filter(|(message, _)| (message.party, is_forwarded(message)) == (party, forwarded));
             members.map(|(message, count)| (message, *count)).collect()
         };
+        let of_nodes = u64::from(!matches!(wanted, Wanted::WithService | Wanted::Acknowledgement));
         let groups = [
-            (group(Party::Node, false), 16),
-            (group(Party::Node, true), 1),
+            (group(Party::Node, false), 16 * of_nodes),
+            (group(Party::Node, true), of_nodes),
             (
                 group(Party::Service, false),
-                if matches!(wanted, Wanted::BetweenNodes | Wanted::Request) { 0 } else { 6 },
+                if matches!(wanted, Wanted::BetweenNodes | Wanted::Request | Wanted::Acknowledgement) {
+                    0
+                } else {
+                    6
+                },
             ),
             (
                 group(Party::Client, false),
-                if matches!(wanted, Wanted::Any | Wanted::Promise(_)) { 3 } else { 0 },
+                if matches!(wanted, Wanted::Any | Wanted::Promise(_) | Wanted::Acknowledgement) {
+                    3
+                } else {
+                    0
+                },
             ),
         ];
         let members = choose_weighted(rng, groups.into_iter().filter(|(members, _)| !members.is_empty()))?;
@@ -155,6 +207,10 @@ impl MessageTypes {
             let weight = match wanted {
                 Wanted::Promise(_) if message.is_promise() => 6 * rarity,
                 Wanted::Request if message.is_reply || message.flag.is_some() => 1,
+                Wanted::Acknowledgement if message.kind.ends_with("_ok") && message.kind != "read_ok" => {
+                    count
+                }
+                Wanted::Acknowledgement => 0,
                 Wanted::Request => 10 + 100 * count / total,
                 _ => rarity,
             };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bench_harness::plan::Plan;
-use bench_harness::settings::{LatencyDistribution, Noise, Settings};
+use bench_harness::settings::{LatencyDistribution, MessageFaults, Noise, Settings, Topology};
 
 use super::candidate::Candidate;
 use super::explorer::Session;
@@ -16,8 +16,7 @@ const SEEDS_PER_PASS: [u64; 2] = [3, 16];
 /// The number of seeds to try when replaying a recorded run. A replay has different message latencies than
 /// the original, so one attempt may not reproduce the failure.
 const SEEDS_PER_RECORDING: u64 = 6;
-/// A failing run is converted to an explicit plan only if it has more operations or faults than these limits.
-/// A smaller run is easier to reproduce from its seed.
+/// A failing run with more operations or faults than these becomes a plan at once, which shrinks faster than a seed.
 const MAX_SEEDED_OPERATIONS: usize = 20;
 const MAX_SEEDED_FAULTS: usize = 3;
 
@@ -26,23 +25,33 @@ type Watch<'a> = &'a mut dyn FnMut(SearchStage<'_>);
 impl Session<'_> {
     pub(super) fn shrink(&self, first: &FailedTrial, watch: Watch<'_>) -> FailedTrial {
         let mut smallest = first.clone();
-        self.convert_to_plan(&mut smallest, watch);
+        self.convert_if_large(&mut smallest, watch);
         for seeds in SEEDS_PER_PASS {
             if smallest.failure.plan.is_none() {
                 smallest = self.shrink_settings(smallest, seeds, watch);
-                self.convert_to_plan(&mut smallest, watch);
+                self.convert_if_large(&mut smallest, watch);
             }
         }
+        // Only a plan is a regression test: a seed may lead to another run once the node has changed.
+        self.convert_to_plan(&mut smallest, watch);
         while self.shrink_plan(&mut smallest, watch) {}
         smallest
     }
 
-    /// Converts a large, randomly generated run into an explicit plan of its operations and faults, which can
-    /// then be deleted one by one. Leaves `smallest` unchanged if the plan does not reproduce the failure.
+    fn convert_if_large(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
+        if smallest.failure.operations > MAX_SEEDED_OPERATIONS || smallest.failure.faults > MAX_SEEDED_FAULTS
+        {
+            self.convert_to_plan(smallest, watch);
+        }
+    }
+
+    /// Converts a randomly generated run into an explicit plan of its operations and faults, which can then be deleted
+    /// one by one. Leaves `smallest` unchanged if the plan does not reproduce the failure.
     fn convert_to_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
         let failure = &smallest.failure;
-        let is_large = failure.operations > MAX_SEEDED_OPERATIONS || failure.faults > MAX_SEEDED_FAULTS;
-        if let Some(recorded) = failure.recorded.clone().filter(|_| is_large && failure.plan.is_none()) {
+        if let Some(recorded) =
+            failure.recorded.clone().filter(|plan| failure.plan.is_none() && !plan.operations.is_empty())
+        {
             let trials = smallest.trial.clone().variants(SEEDS_PER_RECORDING);
             self.improve(
                 smallest,
@@ -90,6 +99,13 @@ impl Session<'_> {
                 watch,
             );
         }
+        let (trial, plans) =
+            (smallest.trial.clone(), smallest.failure.plan.as_deref().map(simplify::lone_stalls));
+        self.improve(
+            smallest,
+            plans.into_iter().flatten().map(|plan| Candidate::planned(trial.clone(), plan)),
+            watch,
+        );
         self.delete_entries(smallest, |plan| &mut plan.stalls, watch);
         while let Some(plan) = smallest.failure.plan.clone() {
             let trial = smallest.trial.clone();
@@ -121,8 +137,12 @@ impl Session<'_> {
                 let candidates = (1..=end).rev().step_by(size).map(|end| {
                     let mut plan = plan.clone();
                     list(&mut plan).drain(end.saturating_sub(size)..end);
-                    Candidate::planned(trial.clone(), plan)
+                    plan
                 });
+                // A plan without operations is stale once the node is fixed.
+                let candidates = candidates
+                    .filter(|plan| !plan.operations.is_empty())
+                    .map(|plan| Candidate::planned(trial.clone(), plan));
                 let mut count = |_: &_| {
                     tried += 1;
                     watch(SearchStage::Reduce(smallest));
@@ -144,12 +164,18 @@ impl Session<'_> {
             let mut trial = failed.trial.clone();
             change(&mut trial.settings);
             let trial = self.search.normalise(trial);
-            (trial != failed.trial && trial.is_valid()).then(|| Candidate::planned(trial, plan))
+            Some(Candidate::planned(trial, plan))
+                .filter(|new| new.trial != failed.trial && new.trial.is_valid())
         };
-        let plans = simplify::single_stalls(&plan).chain(simplify::without_idle_start(&plan));
+        let plans = simplify::single_stalls(&plan)
+            .chain(simplify::without_idle_start(&plan))
+            .chain(simplify::milder_kills(&plan))
+            .chain(simplify::fewer_restarts(&plan));
         let mut candidates: Vec<_> =
             plans.map(|plan| Candidate::planned(failed.trial.clone(), plan)).collect();
-        let calmer: [fn(&mut Settings); 3] = [
+        let calmer: [fn(&mut Settings); 5] = [
+            |settings| settings.message_faults = MessageFaults::default(),
+            |settings| settings.topology = Topology::Grid,
             |settings| settings.latency.mean = Duration::ZERO,
             |settings| settings.latency.distribution = LatencyDistribution::Constant,
             |settings| settings.noise = Noise::Idle,

@@ -29,7 +29,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::results::Plots;
-use bench_harness::settings::{NodeCommand, Settings, node_names};
+use bench_harness::settings::{Fault, NodeCommand, Settings, node_names};
 use rustix::process::Signal;
 
 pub use self::coverage::LineCoverage;
@@ -38,6 +38,7 @@ pub use self::failure::Failure;
 pub use self::trial::Trial;
 use crate::config::TestConfig;
 use crate::config::Verbosity;
+use crate::config::empty_data_folder;
 use crate::error::RunError;
 use crate::options::engine::ClockKind;
 use crate::runner::TestResult;
@@ -58,7 +59,7 @@ pub struct Search {
     pub seed: u64,
     /// The maximum number of trials.
     pub runs: Option<u64>,
-    /// How long to look for a failure. If one is found near the end, shrinking it may exceed this limit.
+    /// How long to look for a failure. Shrinking it takes extra time.
     pub time: Option<Duration>,
     /// The number of parallel runs. It does not affect which failure is found.
     pub jobs: NonZeroUsize,
@@ -130,10 +131,16 @@ impl Search {
 
     /// Returns the runner's configuration for a trial whose store is in `directory`.
     pub fn spec(&self, trial: &Trial, directory: &Path) -> TestConfig {
+        // A node that must survive kills may count on its folder in all runs.
+        let has_kills = trial.settings.nemesis.faults.contains(Fault::Kill) || trial.output_kill.is_some();
+        let mut node = self.node.clone();
+        node.env.extend(
+            (self.settings.nemesis.faults.contains(Fault::Kill) && !has_kills).then(empty_data_folder),
+        );
         TestConfig {
             settings: trial.settings.clone(),
             names: node_names(trial.settings.node_count),
-            node: self.node.clone(),
+            node,
             seed: trial.seed,
             clock: ClockKind::Simulated,
             max_operations: trial.operations,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bench_harness::address::NodeId;
 use bench_harness::history::{History, OpType, Process};
 use bench_harness::nemesis::timeline;
-use bench_harness::plan::{FaultAction, Plan, PlannedFault, PlannedOperation, Target, Trigger};
+use bench_harness::plan::{FaultAction, Outage, Plan, PlannedFault, PlannedOperation, Target, Trigger};
 use bench_harness::settings::Fault;
 
 use crate::config::TestConfig;
@@ -16,10 +16,9 @@ const CRASH_DOWNTIME: Duration = Duration::from_millis(100);
 
 /// Returns `plan` without the faults and stalls that never took effect.
 pub(super) fn effective(plan: &Plan, injections: &Injections) -> Plan {
-    let faults = plan.faults.iter().enumerate();
-    let faults = faults.filter(|(index, _)| injections.faults.iter().any(|fired| fired.index == *index));
-    let stalls = plan.stalls.iter().enumerate();
-    let stalls = stalls.filter(|(index, _)| injections.stalls.iter().any(|(_, stall)| stall.index == *index));
+    let (fired, begun) = injections.indices();
+    let faults = plan.faults.iter().enumerate().filter(|(index, _)| fired.contains(index));
+    let stalls = plan.stalls.iter().enumerate().filter(|(index, _)| begun.contains(index));
     Plan {
         operations: plan.operations.clone(),
         faults: faults.map(|(_, fault)| fault.clone()).collect(),
@@ -47,7 +46,10 @@ pub(super) fn from_history(history: &History, config: &TestConfig) -> Plan {
         let targets = side.iter().map(|node| Target::Node(*node));
         let actions = match period.fault {
             Fault::Kill if config.output_kill.is_some() => Vec::new(),
-            Fault::Kill => targets.map(|node| FaultAction::Kill { node, duration }).collect(),
+            Fault::Kill => {
+                let outage = Outage::new(duration, config.settings.nemesis.faults.has_power_loss());
+                targets.map(|node| outage.on(node)).collect()
+            }
             Fault::Pause => targets.map(|node| FaultAction::Pause { node, duration }).collect(),
             Fault::Partition if side.is_empty() => Vec::new(),
             Fault::Partition => vec![FaultAction::Partition { side, duration }],

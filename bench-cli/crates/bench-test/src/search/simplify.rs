@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::OpValue;
-use bench_harness::plan::{FaultAction, Plan, PlannedOperation, PlannedStall, Target, Trigger};
+use bench_harness::plan::{
+    FaultAction, Outage, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger,
+};
 
 /// How many lines before and after a stall are tried in its place.
 const NEARBY_LINES: u32 = 4;
 /// More stalls than this are left to deletion, since each one costs 18 runs here.
 const MAX_REPLACED_STALLS: usize = 4;
+const MAX_LONE_STALL: Duration = Duration::from_millis(200);
 
 /// Returns plans in which one long stall replaces several.
 ///
@@ -26,6 +29,64 @@ pub(super) fn single_stalls(plan: &Plan) -> impl Iterator<Item = Plan> {
                 Plan { stalls: vec![single], ..plan.clone() }
             })
         })
+    })
+}
+
+/// Returns plans with the stalls of only one location, and then with only one stall, which may be as long as all.
+/// Deleting stalls in chunks can get stuck, since each shifts the later ones.
+pub(super) fn lone_stalls(plan: &Plan) -> Vec<Plan> {
+    let locations: BTreeSet<&String> = plan.stalls.iter().map(|stall| &stall.location).collect();
+    let at =
+        |location: &String| plan.stalls.iter().filter(|stall| stall.location == *location).cloned().collect();
+    let groups = locations.into_iter().map(at).filter(|stalls: &Vec<_>| stalls.len() > 1);
+    let total: Duration = plan.stalls.iter().map(|stall| stall.duration).sum();
+    let long =
+        plan.stalls.iter().map(|stall| PlannedStall { duration: total.min(MAX_LONE_STALL), ..stall.clone() });
+    let all = groups.chain(plan.stalls.iter().cloned().chain(long).map(|stall| vec![stall]));
+    all.filter(|stalls| stalls.len() < plan.stalls.len())
+        .map(|stalls| Plan { stalls, ..plan.clone() })
+        .collect()
+}
+
+/// Returns plans without one kill, in which the crash points of later processes keep their place.
+pub(super) fn fewer_restarts(plan: &Plan) -> Vec<Plan> {
+    let start_of = |fault: &PlannedFault| match fault.trigger {
+        Trigger::Output { node, start, .. } => Some((node, start)),
+        _ => None,
+    };
+    let restarted: BTreeSet<_> =
+        plan.faults.iter().filter_map(start_of).filter(|(_, start)| *start > 0).collect();
+    let mut plans = Vec::new();
+    for (index, kill) in
+        plan.faults.iter().enumerate().filter(|(_, fault)| matches!(fault.action, FaultAction::Kill { .. }))
+    {
+        for &(node, first) in restarted
+            .iter()
+            .filter(|(node, first)| start_of(kill).is_none_or(|(own, start)| own == *node && start < *first))
+        {
+            let mut plan = plan.clone();
+            plan.faults.remove(index);
+            for fault in &mut plan.faults {
+                if let Trigger::Output { node: own, start, .. } = &mut fault.trigger
+                    && *own == node
+                    && *start >= first
+                {
+                    *start -= 1;
+                }
+            }
+            plans.push(plan);
+        }
+    }
+    plans
+}
+
+/// Returns plans in which one power loss is a plain kill.
+pub(super) fn milder_kills(plan: &Plan) -> impl Iterator<Item = Plan> {
+    plan.faults.iter().enumerate().filter_map(|(index, fault)| {
+        let FaultAction::Kill { node, duration } = fault.action else { return None };
+        let mut milder = fault.action.is_power_loss().then(|| plan.clone())?;
+        milder.faults[index].action = Outage::new(Outage::of(duration).downtime(), false).on(node);
+        Some(milder)
     })
 }
 

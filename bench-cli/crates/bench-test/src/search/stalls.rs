@@ -65,7 +65,11 @@ impl Explorer {
 
         // Most runs stall at only a subset of the lines. Stalling at every line slows all handlers equally,
         // which hides some races.
-        let mut sites: Vec<&String> = known.sites.iter().collect();
+        let is_on_maps = !known.map_writes.is_empty() && rng.chance(0.3);
+        let mut sites: Vec<&String> =
+            if is_on_maps { &known.map_writes } else { &known.sites }.iter().collect();
+        // The other user of a map may be a timer, which only a long stall meets.
+        let max_extra = MAX_EXTRA_STALL_MS * if is_on_maps { choose(rng, &[1, 10]) } else { 1 };
         rng.shuffle(&mut sites);
         sites.truncate(sites.len().div_ceil(choose(rng, &[1, 2, 4])));
         let nodes = trial.settings.node_count;
@@ -77,9 +81,7 @@ impl Explorer {
                 // Arm some stalls before the first request, to catch initialisation code that runs only once.
                 from: if rng.chance(0.15) { start } else { operation.at },
                 location: sites[rng.index(sites.len())].clone(),
-                duration: Duration::from_millis(
-                    known.min_stall.div_ceil(1_000_000) + rng.below(MAX_EXTRA_STALL_MS),
-                ),
+                duration: Duration::from_millis(known.min_stall.div_ceil(1_000_000) + rng.below(max_extra)),
             }
         });
         let mut plan = Plan { stalls: stalls.collect(), operations, faults: Vec::new() };

@@ -103,14 +103,18 @@ impl Search {
         let allowed: Vec<Fault> = self.settings.nemesis.faults.kinds().collect();
         let MessageFaults { loss, duplication } = self.settings.message_faults;
         let settings = &mut trial.settings;
-        settings.nemesis.faults =
-            Faults::of((0..level).filter_map(|_| allowed.get(rng.index(allowed.len())).copied()));
+        settings.nemesis.faults = self
+            .settings
+            .nemesis
+            .faults
+            .only((0..level).filter_map(|_| allowed.get(rng.index(allowed.len())).copied()));
         settings.message_faults = MessageFaults {
             loss: if rng.chance(0.5) { loss } else { 0.0 },
             duplication: if rng.chance(0.5) { duplication } else { 0.0 },
         };
         settings.nemesis.interval = pick(rng, level, &[10_000, 3_000, 1_000, 300].map(Duration::from_millis));
-        if settings.nemesis.faults.contains(Fault::Kill) && rng.chance(0.6) {
+        let faults = settings.nemesis.faults;
+        if faults.contains(Fault::Kill) && !faults.has_power_loss() && rng.chance(0.6) {
             settings.nemesis.faults = settings.nemesis.faults.without(Fault::Kill);
             // Pick a crash point below a bound that is itself random, which makes early crash points more
             // likely.
@@ -175,6 +179,7 @@ impl Search {
         for &fault in Fault::ALL {
             with(&|settings| settings.nemesis.faults = settings.nemesis.faults.without(fault));
         }
+        with(&|settings| settings.nemesis.faults = Faults::of(settings.nemesis.faults.kinds()));
         with(&|settings| settings.message_faults.loss = 0.0);
         with(&|settings| settings.message_faults.duplication = 0.0);
         with(&|settings| settings.time_limit = Duration::from_secs(1));

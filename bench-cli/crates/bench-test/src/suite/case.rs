@@ -3,15 +3,15 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use bench_harness::plan::Plan;
-use bench_harness::settings::{NodeCommand, Settings, node_names};
+use bench_harness::plan::{FaultAction, Plan};
+use bench_harness::settings::{Fault, Faults, NodeCommand, Settings, node_names};
 
 use crate::challenge::{Challenge, Stage, maelstrom_defaults, workload_settings};
 use crate::judge::Policy;
 use crate::options::engine::ClockKind;
 
 use super::plan_file;
-use crate::config::{DATA_VARIABLE, TestConfig};
+use crate::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
 use crate::options::setting_table::SettingDef;
 use crate::options::shell;
 use crate::options::usage::{BATCH_TIMEOUT_VARIABLE, differing_flags};
@@ -45,6 +45,7 @@ impl TestCase {
         match (self.is_strict(), self.challenge.is_some()) {
             (false, false) => Policy::TEST,
             (false, true) => Policy::CHALLENGE,
+            (true, false) if self.plan.is_some() => Policy::SEARCH,
             (true, false) => Policy::STRICT,
             (true, true) => Policy::STRICT_CHALLENGE,
         }
@@ -79,14 +80,26 @@ impl TestCase {
     }
 
     fn command_with(&self, program: &str, flags: Vec<String>) -> String {
-        let node = &self.config.node;
+        let mut node = self.config.node.clone();
+        // A plan file says by itself whether the nodes need a folder.
+        node.env.retain(|variable| self.plan.is_none() || *variable != empty_data_folder());
         let words = ["test".to_owned(), "--bin".to_owned(), node.bin.display().to_string()];
-        command_line(program, words.into_iter().chain(flags).collect(), node)
+        command_line(program, words.into_iter().chain(flags).collect(), &node)
     }
 
     /// Returns the content of the plan file, if this case has a plan.
     pub fn plan_text(&self) -> Option<String> {
-        Some(plan_file::plan_text(&shell::join(&self.flags()), self.plan.as_ref()?, &self.config.names))
+        let (plan, mut flags) = (self.plan.as_ref()?, self.flags());
+        if self.has_data_folder()
+            && !plan.faults.iter().any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
+        {
+            flags.extend(["--node-env".to_owned(), format!("{DATA_VARIABLE}=")]);
+        }
+        Some(plan_file::plan_text(&shell::join(&flags), plan, &self.config.names))
+    }
+
+    fn has_data_folder(&self) -> bool {
+        self.config.node.env.contains(&empty_data_folder())
     }
 
     /// Returns the `bench-cli test` flags that describe the runs, excluding those that specify the node
@@ -117,9 +130,13 @@ impl TestCase {
             flag("--test-count", self.count.to_string());
         }
         flag("--seed", seed.to_string());
-        words.extend(self.strict.then(|| "--strict".to_owned()));
+        words.extend((self.strict && self.plan.is_none()).then(|| "--strict".to_owned()));
         words.extend((*clock == ClockKind::Real).then(|| "--real-time".to_owned()));
         words
+    }
+
+    pub(crate) fn search_advice(&self) -> String {
+        format!("To search again: {}", self.soak_command(crate::options::usage::PROGRAM))
     }
 
     /// Returns a `soak` command that tests the node with the same faults and required guarantees as this
@@ -144,15 +161,42 @@ impl TestCase {
             }
         };
         words.extend(subject.map(str::to_owned));
-        for setting in DEMANDS.into_iter().filter_map(SettingDef::named) {
-            if (setting.get)(settings) != (setting.get)(&implied) {
-                words.extend([format!("--{}", setting.flag()), setting.text_of(settings)]);
-            }
+        let mut settings = settings.clone();
+        let actions = || self.plan.iter().flat_map(|plan| &plan.faults).map(|fault| &fault.action);
+        if self.plan.is_some() {
+            let faults = settings.nemesis.faults.union(implied.nemesis.faults);
+            let faults = actions().map(nemesis_of).fold(faults, Faults::union);
+            let needs_kills = self.has_data_folder() && !faults.contains(Fault::Kill);
+            settings.nemesis.faults = faults.union(Faults::of(needs_kills.then_some(Fault::Kill)));
         }
+        let has_clock = actions().any(|action| matches!(action, FaultAction::Clock { .. }));
+        for setting in DEMANDS.into_iter().filter_map(SettingDef::named) {
+            let value = match setting.text_of(&settings) {
+                faults if setting.name == "nemesis" && has_clock => {
+                    format!("{faults},clock").replace("none,", "")
+                }
+                _ if (setting.get)(&settings) == (setting.get)(&implied) => continue,
+                value => value,
+            };
+            words.extend([format!("--{}", setting.flag()), value]);
+        }
+        let dependencies = self.plan.iter().flat_map(|plan| crate::runner::stalled_dependencies(plan));
+        words.extend(dependencies.flat_map(|folder| ["--include".to_owned(), folder]));
         // Omit `DATA_DIR` from the command, since `soak` gives each run its own data directory.
         let mut node = node.clone();
         node.env.retain(|(name, _)| name != DATA_VARIABLE);
         command_line(program, words, &node)
+    }
+}
+
+/// Returns the fault that lets a search try an action.
+fn nemesis_of(action: &FaultAction) -> Faults {
+    match action {
+        _ if action.is_power_loss() => Faults::POWER,
+        FaultAction::Kill { .. } => Faults::of([Fault::Kill]),
+        FaultAction::Pause { .. } => Faults::of([Fault::Pause]),
+        FaultAction::Clock { .. } | FaultAction::Delay(_) | FaultAction::Duplicate => Faults::NONE,
+        _ => Faults::partition(),
     }
 }
 

@@ -13,8 +13,8 @@ use bench_harness::plural::count;
 use bench_harness::settings::Fault;
 use simtime::StallEvent;
 
+use super::anchor;
 use crate::config::TestConfig;
-use crate::program::{self, executable};
 use crate::runner::Injections;
 
 /// The maximum number of stalls to describe, and likewise of faults. A run that has been shrunk has fewer.
@@ -29,7 +29,8 @@ pub fn describe(
     history: Option<&History>,
 ) -> String {
     let names = &config.names;
-    let stalls = injections.stalls.iter().map(|(node, stall)| describe_stall(*node, stall, config, history));
+    let stalls = injections.stalls.iter().take(MAX_ENTRIES);
+    let stalls = stalls.map(|(node, stall)| describe_stall(*node, stall, config, history));
     let faults = injections.faults.iter().filter_map(|fired| {
         let planned = &plan.faults[fired.index];
         let nodes: Vec<&str> = fired.nodes.iter().map(|node| names[node.index()].as_str()).collect();
@@ -50,15 +51,22 @@ pub fn describe(
         };
         Some(format!("{what} at {:.3} s.", fired.at.as_secs_f64()))
     });
-    let mut lines = abridged(stalls.collect(), "stall");
-    lines.extend(abridged(faults.collect(), "fault"));
+    let mut lines = abridged(stalls.collect(), injections.stalls.len(), "stall");
+    let faults: Vec<String> = faults.collect();
+    let total = faults.len();
+    lines.extend(abridged(faults, total, "fault"));
     lines.join("\n")
 }
 
-fn abridged(mut lines: Vec<String>, noun: &str) -> Vec<String> {
-    if lines.len() > MAX_ENTRIES {
-        let rest = lines.split_off(MAX_ENTRIES).len();
-        lines.push(format!("The plan has {} more.", count(rest, noun)));
+/// Lists what the first power losses took.
+pub(super) fn power_losses(losses: &[String]) -> String {
+    abridged(losses.to_vec(), losses.len(), "such power cut").join("\n")
+}
+
+fn abridged(mut lines: Vec<String>, total: usize, noun: &str) -> Vec<String> {
+    if total > MAX_ENTRIES {
+        lines.truncate(MAX_ENTRIES);
+        lines.push(format!("The run has {}.", count(total - MAX_ENTRIES, &format!("more {noun}"))));
     }
     lines
 }
@@ -81,7 +89,12 @@ fn describe_stall(
         ..stall.clone()
     };
     let millis = (stall.duration as f64 / 1e6).ceil();
-    let mut text = format!("{name} was held for {millis} ms at {}", stall.location);
+    let mut text = match stall.location.line().filter(|_| stall.location.is_map_write()) {
+        Some((path, line)) => {
+            format!("{name} was held for {millis} ms at {path}:{line}, inside the write to a map")
+        }
+        None => format!("{name} was held for {millis} ms at {}", stall.location),
+    };
     if !stall.function.is_empty() && stall.function != stall.location.to_string() {
         let _ = write!(text, ", in {}", stall.function);
     }
@@ -116,11 +129,7 @@ fn is_answer(event: &Op) -> bool {
 /// Quotes the line of a stall, unless the source is newer than the compiled `program`.
 fn source_line(stall: &StallEvent, program: &Path) -> Option<String> {
     let (path, number) = stall.source.as_ref()?;
-    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
-    let is_compiled = program::head(program).is_some_and(|head| executable::platform(&head).is_some());
-    // An interpreter is older than its scripts, and reads them anew.
-    let is_script = path.extension().is_some_and(|extension| extension == "py");
-    if is_compiled && !is_script && modified(path)? > modified(program)? {
+    if anchor::is_newer(path, program) {
         let (source, program) = (path.file_name()?.display(), program.display());
         return Some(format!(
             "\n  {source} is newer than {program}, so its line is not shown; build the node again."

@@ -1,8 +1,10 @@
 //! The loop that executes the runs of a test. `bench-cli test`, `soak` and the library functions all produce
 //! their output from its report.
 
+pub(crate) mod anchor;
 mod case;
 mod disk;
+mod idle_entries;
 mod injections;
 mod performance;
 pub(crate) mod plan_file;
@@ -14,7 +16,7 @@ use std::time::Instant;
 pub use self::case::TestCase;
 use self::disk::DiskWatch;
 pub use self::disk::Keep;
-pub use self::report::{CRASHED_STATUS, RunReport, TestReport, Verdict};
+pub use self::report::{CRASHED_STATUS, RunReport, STALE_STATUS, TestReport, Verdict};
 use crate::config::TestConfig;
 use crate::runner::{self, ExecutedRun, Repetition, RunControl};
 use crate::store;

@@ -1,15 +1,16 @@
-//! The plan file of `test --replay`: a line with the flags of `test`, and then a plan.
+//! The plan file of `test --replay`: a line with the flags of `test`, a plan, and the anchors of its stalls.
 
 use std::ffi::OsString;
 use std::path::Path;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 use bench_harness::plan::Plan;
 
+use super::anchor::{self, Anchor};
 use crate::config::TestConfig;
 use crate::options::engine::ClockKind;
 
-const FLAGS_PREFIX: &str = "test ";
+const FLAGS_KEYWORD: &str = "test";
 
 pub(crate) struct PlanFile {
     name: String,
@@ -25,23 +26,43 @@ impl PlanFile {
         Ok(PlanFile { name, text })
     }
 
+    /// Returns the number and the further words of each line that begins with `keyword`.
+    fn lines(&self, keyword: &str) -> anyhow::Result<Vec<(usize, Vec<String>)>> {
+        let lines = (1..).zip(self.text.lines()).filter_map(|(number, line)| {
+            let (first, rest) = line.trim_start().split_once(char::is_whitespace)?;
+            let words = || {
+                shlex::split(&rest.replace('\u{a0}', " "))
+                    .with_context(|| format!("{}:{number}: a quote is not closed", self.name))
+            };
+            first.eq_ignore_ascii_case(keyword).then(|| Ok((number, words()?)))
+        });
+        lines.collect()
+    }
+
     /// Returns the flags stored in the plan file. Flags on the command line override them.
     pub(crate) fn flags(&self) -> anyhow::Result<Vec<OsString>> {
         let mut flags = Vec::new();
-        for (number, line) in (1..).zip(self.text.lines()) {
-            if let Some(line) = line.trim_start().strip_prefix(FLAGS_PREFIX) {
-                let Some(words) = shlex::split(line) else {
-                    bail!("{}:{number}: a quote is not closed", self.name)
-                };
-                ensure!(
-                    !words.iter().any(|word| word == "--"),
-                    "{}:{number}: give the node's arguments with --node-args, or on the command line",
-                    self.name
-                );
-                flags.extend(words.into_iter().map(OsString::from));
-            }
+        for (number, words) in self.lines(FLAGS_KEYWORD)? {
+            ensure!(
+                !words.iter().any(|word| word == "--"),
+                "{}:{number}: give the node's arguments with --node-args, or on the command line",
+                self.name
+            );
+            flags.extend(words.into_iter().map(OsString::from));
         }
         Ok(flags)
+    }
+
+    pub(crate) fn anchors(&self) -> anyhow::Result<Vec<Anchor>> {
+        let parse = |(number, words): (usize, Vec<String>)| {
+            Anchor::parse(&words).with_context(|| {
+                format!(
+                    "{}:{number}: write it like: source main.go:30 in \"main.next\" is \"return id\" 1/1",
+                    self.name
+                )
+            })
+        };
+        self.lines(anchor::KEYWORD)?.into_iter().map(parse).collect()
     }
 
     pub(crate) fn plan(&self, config: &TestConfig) -> anyhow::Result<Plan> {
@@ -60,5 +81,5 @@ impl PlanFile {
 /// Returns the text of a plan file. `flags` must already be quoted for a shell.
 pub(crate) fn plan_text(flags: &str, plan: &Plan, names: &[String]) -> String {
     let usage = "# Run this plan with: bench-cli test --replay THIS_FILE --bin YOUR_NODE";
-    format!("{usage}\n{FLAGS_PREFIX}{flags}\n\n{}", plan.to_text(names))
+    format!("{usage}\n{FLAGS_KEYWORD} {flags}\n\n{}", plan.to_text(names))
 }

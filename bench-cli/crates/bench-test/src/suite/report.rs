@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bench_harness::checker::Stats;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
@@ -11,6 +12,8 @@ use bench_harness::settings::WorkloadKind;
 use rustix::process::Signal;
 use serde::Serialize;
 
+use super::anchor::Anchor;
+use super::idle_entries;
 use super::{TestCase, injections, performance, problems};
 use crate::challenge::ChallengeVerdict;
 use crate::judge::{Cause, Class, Finding, Findings, Policy};
@@ -23,6 +26,9 @@ use crate::runner::{ExecutedRun, FAILED_STATUS, PLAN_FILE, Repetition, TestResul
 
 /// Maelstrom's exit status for a run that ended without results.
 pub const CRASHED_STATUS: u8 = 255;
+
+/// The exit status of a replay whose plan no longer tests the node.
+pub const STALE_STATUS: u8 = 3;
 
 /// The reports of the runs that a suite executed. A challenge stops at its first failure, so only its last run
 /// can have failed.
@@ -69,6 +75,14 @@ impl Verdict {
             (None, Some(Cause::Crash | Cause::SetUp)) => Verdict::Crashed,
             (None, Some(Cause::Storm)) if failure.is_some() => Verdict::Invalid,
             (None, _) => Verdict::RunnerFailed,
+            // As in the search: a plan may be too small for Maelstrom's checkers.
+            _ if policy == Policy::SEARCH => {
+                if failure.is_some() {
+                    Verdict::Invalid
+                } else {
+                    Verdict::Passed
+                }
+            }
             (Some(Validity::Invalid), _) => Verdict::Invalid,
             // Beyond Maelstrom's verdict, only a finding that it does not know of can fail the run.
             _ if findings.iter().any(|one| {
@@ -120,6 +134,7 @@ pub struct RunReport {
     routes: Option<Followed>,
     /// The file with the run's plan, if it followed one.
     plan_file: Option<PathBuf>,
+    anchors: Vec<Anchor>,
     /// For a failed run, whether a second run with the same seed reproduced it.
     pub repetition: Option<Repetition>,
     /// The signal that interrupted either the run or the second run that tried to reproduce it.
@@ -168,6 +183,10 @@ impl RunReport {
             performance: String::new(),
             routes: None,
             plan_file: None,
+            anchors: Anchor::of_stalls(
+                run.injections.stalls.iter().map(|(_, stall)| stall),
+                &run.spec.node.bin,
+            ),
             repetition: None,
             signal: None,
             elapsed: Duration::ZERO,
@@ -175,6 +194,9 @@ impl RunReport {
         match &run.result {
             Ok(result) => report.describe(run, result),
             Err(error) => report.abort(error),
+        }
+        if let (Policy::SEARCH, Ok(result)) = (case.policy(), &run.result) {
+            report.findings.excuse_small_run(Stats::of(&result.history).all().ok > 0);
         }
         report.verdict = Verdict::new(&report.findings, case.policy(), report.validity);
         if report.verdict != Verdict::Passed {
@@ -187,8 +209,9 @@ impl RunReport {
                 report.explanation = lead.map(|lead| lead.evidence.clone()).unwrap_or_default();
             }
         }
-        if let Some(plan) = &case.plan {
-            report.describe_injections(plan, run);
+        report.describe_injections(run);
+        if let Some(plan) = case.plan.as_ref().filter(|_| report.verdict == Verdict::Passed) {
+            report.qualify_pass(plan, run);
         }
         report
     }
@@ -217,24 +240,52 @@ impl RunReport {
         }
     }
 
-    fn describe_injections(&mut self, plan: &Plan, run: &ExecutedRun) {
-        let history = run.history();
-        self.injections = injections::describe(plan, &run.injections, &run.spec, history);
+    fn describe_injections(&mut self, run: &ExecutedRun) {
+        let planned = self
+            .case
+            .plan
+            .as_ref()
+            .map(|plan| injections::describe(plan, &run.injections, &run.spec, run.history()));
+        self.injections =
+            format!("{}\n{}", planned.unwrap_or_default(), injections::power_losses(&run.power_losses))
+                .trim()
+                .to_owned();
         if self.verdict != Verdict::Passed && !self.injections.is_empty() {
             self.explanation = format!("{}\n\n{}", self.explanation, self.injections);
         }
-        let has_begun = |index: &usize| run.injections.stalls.iter().any(|(_, stall)| stall.index == *index);
-        if let Some(index) = (0..plan.stalls.len()).find(|index| !has_begun(index)) {
-            let location = &plan.stalls[index].location;
-            self.warnings.push(format!(
-                "WARN No thread reached the stall at {location}. If the code has moved, correct the line in the plan."
-            ));
+    }
+
+    /// Says what a plan that has passed did not test.
+    fn qualify_pass(&mut self, plan: &Plan, run: &ExecutedRun) {
+        // What is left explains why Maelstrom's checkers would reject so small a run.
+        if self.validity != Some(Validity::Valid) {
+            self.explanation.clear();
         }
+        if plan.operations.is_empty() {
+            (self.verdict, self.headline) =
+                (Verdict::RunnerFailed, "the plan is stale, since it has no operation".to_owned());
+            self.explanation = format!("{}.\n{}", self.headline, self.case.search_advice());
+            self.findings.extend([Finding::new(Cause::StalePlan, &self.headline)]);
+        } else if let Some(finding) = idle_entries::finding(plan, run) {
+            self.warnings.extend(Some(finding.evidence.clone()).filter(|text| !text.is_empty()));
+            self.findings.extend([finding]);
+        }
+    }
+
+    /// Returns the content of the run's plan file, if it followed a plan.
+    #[doc(hidden)]
+    pub fn plan_text(&self) -> Option<String> {
+        let gap = if self.anchors.is_empty() { "" } else { "\n" };
+        Some(
+            self.anchors
+                .iter()
+                .fold(self.case.plan_text()? + gap, |text, anchor| format!("{text}{anchor}\n")),
+        )
     }
 
     /// Saves the run's plan as a plan file in its folder, so that `--replay` can repeat the run.
     pub(super) fn write_plan(&mut self) {
-        let (Some(text), Some(directory)) = (self.case.plan_text(), &self.directory) else { return };
+        let (Some(text), Some(directory)) = (self.plan_text(), &self.directory) else { return };
         let file = directory.join(PLAN_FILE);
         match std::fs::write(&file, text) {
             Ok(()) => self.plan_file = Some(file),
@@ -351,6 +402,7 @@ impl RunReport {
             Verdict::ChallengeFailed | Verdict::Invalid => Validity::Invalid.exit_status(),
             Verdict::Unknown => Validity::Unknown.exit_status(),
             Verdict::Crashed | Verdict::NotStarted => CRASHED_STATUS,
+            Verdict::RunnerFailed if self.findings.has(&Cause::StalePlan) => STALE_STATUS,
             Verdict::RunnerFailed | Verdict::Interrupted => FAILED_STATUS,
         }
     }

@@ -3,6 +3,7 @@
 use anyhow::ensure;
 use bench_harness::settings::Faults;
 use bench_test::options::durations::{DefaultUnit, parse_duration};
+use bench_test::options::engine::ClockKind;
 use bench_test::options::list::Choice;
 use bench_test::options::usage::UsageError;
 
@@ -72,6 +73,11 @@ pub(super) async fn check(
     let refused = refused.map(|error| Finding::fault("--concurrency", error.to_string(), "--concurrency 2n"));
     let mut others = "";
     let mut findings: Vec<Finding> = refused.into_iter().chain(spec.grid.users().filter_map(mixed)).collect();
+    let is_traced = spec.backend() == Backend::Runner(ClockKind::Simulated);
+    if !is_traced && runs.iter().any(|run| run.settings.nemesis.faults.has_power_loss()) {
+        let problem = "power loss needs a program in simulated time".to_owned();
+        findings.push(Finding::fault("--nemesis power", problem, "--engine simulated --bin YOUR_NODE"));
+    }
     if spec.backend() == Backend::Maelstrom {
         let launcher = options.programs.maelstrom()?;
         let own = findings.len();

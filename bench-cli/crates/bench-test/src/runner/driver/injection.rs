@@ -101,7 +101,7 @@ impl Driver<'_> {
     }
 
     /// Returns the simulated time at which the history's clock started, in nanoseconds.
-    fn origin(&self) -> u64 {
+    pub(super) fn origin(&self) -> u64 {
         self.now().as_nanos() - self.run.relative(self.now())
     }
 

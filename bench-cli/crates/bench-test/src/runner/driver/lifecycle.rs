@@ -77,6 +77,7 @@ impl Driver<'_> {
                 }
                 ProcessAction::Start => {
                     self.nodes.kill(std::mem::take(&mut killed).into_iter());
+                    self.apply_power_loss(node)?;
                     self.restarts[node.index()] += 1;
                     self.launch(node)?;
                     self.arm_restarted(node)?;

@@ -11,6 +11,7 @@ mod lifecycle;
 mod liveness;
 mod lookahead;
 mod node_output;
+mod power;
 mod thread_dump;
 
 use std::collections::BTreeSet;
@@ -29,6 +30,7 @@ use rustix::event::Timespec;
 use rustix::time::{ClockId, clock_gettime};
 use simtime::Schedule;
 
+pub(super) use self::power::PowerLog;
 use super::attempt::Testbed;
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
@@ -86,6 +88,8 @@ pub(super) fn drive(
     if let Some(plan) = &control.plan {
         driver.run.follow(Plan::clone(plan));
     }
+    driver.track_disk()?;
+    testbed.machine.include(control.dependencies());
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);
@@ -107,6 +111,7 @@ pub(super) fn drive(
     };
     driver.dump_threads(&silences, &mut output_tails);
     driver.kill_all();
+    recording.power = std::mem::take(&mut driver.power);
     recording.history = history.unwrap_or_else(|| driver.run.into_history());
     let (set_up, unanswered) = outcome?;
     Ok(DriverStats {
@@ -182,6 +187,7 @@ struct Driver<'a> {
     wall_clock_offsets: Vec<Option<i64>>,
     control: RunControl,
     stall_log: StallLog,
+    power: PowerLog,
     /// When other threads next get the work that is due soon.
     next_head_start: Time,
     /// For each delayed message, how long after its due time it was delivered.
@@ -229,6 +235,7 @@ impl<'a> Driver<'a> {
             wall_clock_offsets: vec![None; count],
             control: RunControl::default(),
             stall_log: StallLog::default(),
+            power: PowerLog::default(),
             next_head_start: Time::ZERO,
             lateness: Vec::new(),
             // Record the nodes' stderr for the run's HTML page, unless the run is part of a sweep.

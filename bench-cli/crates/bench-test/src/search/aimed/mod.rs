@@ -5,6 +5,7 @@
 //! own. Different runs have different rules (swarm testing), since one kind of fault can mask another.
 
 mod audit;
+mod probes;
 mod rule;
 mod tactic;
 #[cfg(test)]
@@ -13,12 +14,13 @@ mod tests;
 use std::ops::Range;
 use std::time::Duration;
 
-use bench_harness::plan::{FaultAction, Plan, PlannedFault};
+use bench_harness::plan::{FaultAction, Outage, Plan, PlannedFault};
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::{Concurrency, Fault, MessageFaults, Nemesis, Settings, WorkloadKind};
 
+pub(super) use self::probes::Probes;
 use self::rule::Rule;
-use self::tactic::Tactic;
+use self::tactic::{Aim, Effect, Tactic};
 use super::candidate::Candidate;
 use super::explorer::Explorer;
 use super::knowledge::Knowledge;
@@ -81,9 +83,16 @@ impl Explorer {
         let settings = &mut trial.settings;
         let scale = Scale::new(settings, pace, Duration::ZERO..settings.time_limit);
 
-        let rules = choose(rng, &[1, 1, 2, 2, 3, 4]);
-        let faults: Vec<PlannedFault> =
-            (0..rules).flat_map(|_| self.draw_faults(known, scale, rng)).collect();
+        let probes = rng.chance(0.3).then(|| Probes::draw(known, rng));
+        let has_cuts =
+            settings.nemesis.faults.contains(Fault::Partition) && known.messages.has_peer_traffic();
+        let mut faults = probes
+            .iter()
+            .filter(|_| has_cuts)
+            .flat_map(|probes| probes.faults(known, scale, rng))
+            .collect::<Vec<_>>();
+        let rules = choose(rng, &[1, 1, 2, 2, 3, 4]) - usize::from(!faults.is_empty());
+        faults.extend((0..rules).flat_map(|_| self.draw_faults(known, scale, rng)));
         let is_on_messages = |fault: &PlannedFault| {
             fault.action.is_on_message() || matches!(fault.action, FaultAction::Slow { .. })
         };
@@ -92,15 +101,21 @@ impl Explorer {
         }
         let mut operations = Plan::generate_operations(settings, trial.seed);
         // A replica that has missed a write cannot be elected, so pauses in the load make elections closer.
-        if rng.chance(0.25) {
-            operations.retain(|operation| operation.at.as_millis() / pace.as_millis() % 2 == 1);
+        let is_in_burst = |at: Duration| at.as_millis() / pace.as_millis() % 2 == 1;
+        if rng.chance(0.25) && operations.iter().any(|operation| is_in_burst(operation.at)) {
+            operations.retain(|operation| is_in_burst(operation.at));
         }
         let mut plan = Plan { operations, faults, stalls: Vec::new() };
         if settings.workload == WorkloadKind::LinKv && rng.chance(0.7) {
             audit::rewrite(&mut plan, settings, scale, rng);
         }
         plan.sort();
-        Candidate::planned(trial, plan)
+        if let (Concurrency::PerNode(clients), Some(_)) = (&mut settings.concurrency, &probes)
+            && !search.fixed.contains("concurrency")
+        {
+            *clients += probes::SPARE_CLIENTS;
+        }
+        Candidate { probes, ..Candidate::planned(trial, plan) }
     }
 
     /// Draws the faults of one rule, or none if no fault is allowed.
@@ -114,45 +129,50 @@ impl Explorer {
         let tactic = choose_weighted(rng, allowed.iter().copied());
         // A forgotten promise does harm only if another node asks for the same.
         let is_contested =
-            tactic == Some(Tactic::Amnesia) && known.messages.has_peer_traffic() && rng.chance(0.7);
-        let contest = choose(rng, &[Tactic::Rivals, Tactic::Rivals, Tactic::Slow]);
+            tactic == Some(Tactic::AMNESIA) && known.messages.has_peer_traffic() && rng.chance(0.7);
+        let contest = choose(rng, &[Tactic::RIVALS, Tactic::RIVALS, Tactic::SLOW]);
         let is_allowed = allowed.iter().any(|(tactic, _)| *tactic == contest);
         let tactics = tactic.into_iter().chain((is_contested && is_allowed).then_some(contest));
-        tactics.flat_map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).collect()
+        let mut faults: Vec<PlannedFault> =
+            tactics.flat_map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).collect();
+        let nemesis = self.search.settings.nemesis.faults;
+        let is_power_loss = nemesis.has_power_loss() && (!nemesis.has_plain_kills() || rng.chance(0.75));
+        for fault in &mut faults {
+            if let FaultAction::Kill { node, duration } = fault.action {
+                fault.action = Outage::new(duration, is_power_loss).on(node);
+            }
+        }
+        faults
     }
 
     /// Lists the tactics that the user or the challenge allows, with their weights.
     fn allowed_tactics(&self, known: &Knowledge) -> Vec<(Tactic, u64)> {
         let Settings { nemesis, message_faults, .. } = &self.search.settings;
-        let is_allowed = |tactic: Tactic| match tactic {
-            Tactic::Amnesia | Tactic::Crash | Tactic::CrashPoints | Tactic::Blackout => {
-                nemesis.faults.contains(Fault::Kill)
-            }
-            Tactic::Rivals | Tactic::Latecomer => {
-                nemesis.faults.contains(Fault::Kill) && nemesis.faults.contains(Fault::Partition)
-            }
-            Tactic::Pause => nemesis.faults.contains(Fault::Pause),
-            Tactic::Clock => self.has_clock_faults,
-            Tactic::Duplicate => message_faults.duplication > 0.0,
-            Tactic::Drop if message_faults.loss > 0.0 => true,
+        let is_allowed = |effect: &Effect| match effect {
+            Effect::Crash | Effect::Restart | Effect::Blackout => nemesis.faults.contains(Fault::Kill),
+            Effect::Pause => nemesis.faults.contains(Fault::Pause),
+            Effect::Clock => self.has_clock_faults,
+            // No service promises to answer in time.
+            Effect::Timeout => known.messages.has_services(),
+            Effect::Duplicate => message_faults.duplication > 0.0,
+            Effect::Drop if message_faults.loss > 0.0 => true,
             // A node that tolerates partitions must also tolerate a single dropped or delayed message.
-            Tactic::Drop
-            | Tactic::Delay
-            | Tactic::Depose
-            | Tactic::Bridge
-            | Tactic::Cut
-            | Tactic::Partition
-            | Tactic::Slow
-            | Tactic::Straggler => nemesis.faults.contains(Fault::Partition),
+            _ => nemesis.faults.contains(Fault::Partition),
         };
         // Favour the tactics that can have an effect, and those that are cheap.
         let factor = |tactic: Tactic| match () {
-            () if tactic.is_on_links() && !known.messages.has_peer_traffic() => 1,
-            () if tactic.kills() && known.is_script => 4,
+            () if tactic.has(Effect::is_on_links) && !known.messages.has_peer_traffic() => 1,
+            () if tactic.has(Effect::kills) && known.is_script => 4,
+            // A lost write matters if it is torn, or if no replica has it.
+            () if nemesis.faults.has_power_loss()
+                && (tactic.aim == Aim::Outputs || tactic.effects == [Effect::Blackout]) =>
+            {
+                36
+            }
             () => 12,
         };
-        let allowed = Tactic::WEIGHTS.into_iter().filter(|(tactic, _)| is_allowed(*tactic));
-        allowed.map(|(tactic, weight)| (tactic, factor(tactic) * weight)).collect()
+        let allowed = Tactic::ALL.iter().filter(|tactic| tactic.effects.iter().all(is_allowed));
+        allowed.map(|tactic| (*tactic, factor(*tactic) * tactic.weight)).collect()
     }
 }
 

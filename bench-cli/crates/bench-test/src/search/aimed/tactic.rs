@@ -1,78 +1,129 @@
-//! The patterns of faults that a run can follow.
+//! The patterns of faults that a run can follow. Each is an aim and the effects that it sets off.
+
+use bench_harness::plan::Direction;
+
+use crate::search::message_types::Wanted;
+
+/// When a fault begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Aim {
+    AnyTime,
+    /// At the start of a window, which the fault fills. It then also shapes the first election.
+    Window,
+    At(Wanted),
+    /// Mostly at a message, and sometimes at any time.
+    AnyMessage,
+    /// At one of the first outputs of a process.
+    Outputs,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Tactic {
-    /// Isolates a node as it receives a promise, and heals the node before it. Each new leader is thus deposed
-    /// with entries that it has not replicated, or not committed.
-    Depose,
-    /// Restarts a node within milliseconds of its sending a promise, which it breaks unless it has saved it.
-    Amnesia,
-    /// Kills a node for long enough that the others react.
-    Crash,
-    /// Kills processes at one of their first outputs.
-    CrashPoints,
-    /// Kills all nodes at once, so that none can restore another.
-    Blackout,
-    Pause,
+pub(super) enum Effect {
+    /// Isolates the node, and heals the one before it.
+    Isolate,
     /// A partial partition: two nodes cannot reach each other, but both reach the rest.
     Bridge,
-    /// A bridge and a blackout together. Two nodes then compete for a quorum, and only the nodes between them
-    /// keep both from winning.
-    Rivals,
-    /// A slow node and a blackout together. The answers to its first attempt at a quorum then arrive during its
-    /// next.
-    Latecomer,
     /// Cuts one direction of a link.
     Cut,
     Partition,
     /// Delays all messages to or from one node, which then acts on the past.
     Slow,
-    /// Delays a message, and isolates its sender once it has arrived, so that nothing repairs its damage.
-    Straggler,
+    /// Delays what the node sends in reaction to the message, so that it stays longer between two roles.
+    Linger,
+    /// Kills the node for long enough that the others react.
+    Crash,
+    /// Kills the node, and restarts it before the others react.
+    Restart,
+    /// Restarts all nodes at once, so that none can restore another.
+    Blackout,
+    Pause,
+    Clock,
     Delay,
+    /// Delays the message, and isolates its sender once it has arrived, so that nothing repairs its damage.
+    Straggle,
+    /// Delays the message for longer than a node may wait.
+    Timeout,
     Drop,
     Duplicate,
-    Clock,
 }
 
+impl Effect {
+    pub(super) fn kills(self) -> bool {
+        matches!(self, Effect::Crash | Effect::Restart | Effect::Blackout)
+    }
+
+    /// Returns whether the effect is only on messages between nodes.
+    pub(super) fn is_on_links(self) -> bool {
+        !self.kills() && !matches!(self, Effect::Pause | Effect::Clock | Effect::Delay | Effect::Timeout)
+    }
+
+    /// Returns whether the effect is on the triggering message.
+    pub(super) fn is_on_message(self) -> bool {
+        matches!(self, Effect::Delay | Effect::Straggle | Effect::Timeout | Effect::Drop | Effect::Duplicate)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Tactic {
+    /// How often it is drawn, relative to the other allowed ones.
+    pub(super) weight: u64,
+    pub(super) aim: Aim,
+    pub(super) effects: &'static [Effect],
+    /// Choices for the number of faults in the time that the nodes take to recover.
+    pub(super) frequencies: &'static [f64],
+}
+
+const RARE: &[f64] = &[0.1, 0.3];
+const SPARSE: &[f64] = &[0.3, 0.5];
+const REGULAR: &[f64] = &[0.3, 0.6, 1.0];
+const VARIED: &[f64] = &[0.3, 0.6, 2.0];
+const FREQUENT: &[f64] = &[1.0, 3.0, 3.0];
+const DENSE: &[f64] = &[1.0, 4.0, 16.0];
+
 impl Tactic {
-    /// How often each tactic is drawn, relative to the other allowed ones.
-    pub(super) const WEIGHTS: [(Tactic, u64); 17] = [
-        (Tactic::Depose, 6),
-        (Tactic::Amnesia, 4),
-        (Tactic::Crash, 2),
-        (Tactic::CrashPoints, 2),
-        (Tactic::Blackout, 1),
-        (Tactic::Pause, 3),
-        (Tactic::Bridge, 2),
-        (Tactic::Rivals, 1),
-        (Tactic::Cut, 1),
-        (Tactic::Partition, 2),
-        (Tactic::Latecomer, 2),
-        (Tactic::Slow, 3),
-        (Tactic::Straggler, 3),
-        (Tactic::Delay, 2),
-        (Tactic::Drop, 1),
-        (Tactic::Duplicate, 3),
-        (Tactic::Clock, 5),
+    /// A node breaks a promise that it has just sent, unless it has saved it.
+    pub(super) const AMNESIA: Tactic =
+        Tactic::new(4, Aim::At(Wanted::Promise(Direction::Sends)), &[Effect::Restart], FREQUENT);
+    /// Two nodes compete for a quorum, and only the nodes between them keep both from winning.
+    pub(super) const RIVALS: Tactic =
+        Tactic::new(1, Aim::Window, &[Effect::Bridge, Effect::Blackout], SPARSE);
+    pub(super) const SLOW: Tactic = Tactic::new(3, Aim::Window, &[Effect::Slow], SPARSE);
+
+    /// A node is cut off as it acknowledges a write, so its successor may not know that the write is committed.
+    pub(super) const VANISH: Tactic =
+        Tactic::new(1, Aim::At(Wanted::Acknowledgement), &[Effect::Isolate], FREQUENT);
+    /// Only for the events of [`Probes`](super::Probes).
+    pub(super) const LINGER: Tactic = Tactic::new(0, Aim::AnyMessage, &[Effect::Linger], FREQUENT);
+
+    pub(super) const ALL: &[Tactic] = &[
+        // Each new leader is deposed with entries that it has not replicated, or not committed.
+        Tactic::new(6, Aim::At(Wanted::Promise(Direction::Receives)), &[Effect::Isolate], FREQUENT),
+        Tactic::VANISH,
+        Tactic::AMNESIA,
+        Tactic::new(2, Aim::AnyMessage, &[Effect::Crash], REGULAR),
+        Tactic::new(2, Aim::Outputs, &[Effect::Restart], RARE),
+        Tactic::new(1, Aim::AnyMessage, &[Effect::Blackout], RARE),
+        Tactic::new(3, Aim::AnyMessage, &[Effect::Pause], REGULAR),
+        Tactic::new(5, Aim::AnyMessage, &[Effect::Clock], VARIED),
+        Tactic::new(2, Aim::Window, &[Effect::Bridge], RARE),
+        Tactic::RIVALS,
+        Tactic::SLOW,
+        // The answers to a node's first attempt at a quorum arrive during its next.
+        Tactic::new(2, Aim::Window, &[Effect::Slow, Effect::Blackout], SPARSE),
+        Tactic::new(2, Aim::AnyTime, &[Effect::Partition], VARIED),
+        Tactic::new(1, Aim::At(Wanted::BetweenNodes), &[Effect::Cut], VARIED),
+        Tactic::new(3, Aim::At(Wanted::Request), &[Effect::Straggle], SPARSE),
+        Tactic::new(2, Aim::At(Wanted::BetweenServers), &[Effect::Delay], DENSE),
+        Tactic::new(6, Aim::At(Wanted::WithService), &[Effect::Timeout], VARIED),
+        Tactic::new(1, Aim::At(Wanted::BetweenNodes), &[Effect::Drop], DENSE),
+        Tactic::new(3, Aim::At(Wanted::BetweenNodes), &[Effect::Duplicate], DENSE),
     ];
 
-    /// Returns whether the tactic affects only messages between nodes.
-    pub(super) fn is_on_links(self) -> bool {
-        use Tactic::{Bridge, Cut, Depose, Drop, Duplicate, Latecomer, Partition, Rivals, Slow, Straggler};
-        matches!(
-            self,
-            Depose | Bridge | Rivals | Latecomer | Cut | Partition | Slow | Straggler | Drop | Duplicate
-        )
+    const fn new(weight: u64, aim: Aim, effects: &'static [Effect], frequencies: &'static [f64]) -> Tactic {
+        Tactic { weight, aim, effects, frequencies }
     }
 
-    pub(super) fn kills(self) -> bool {
-        use Tactic::{Amnesia, Blackout, Crash, CrashPoints, Latecomer, Rivals};
-        matches!(self, Amnesia | Blackout | Crash | CrashPoints | Rivals | Latecomer)
-    }
-
-    /// Returns whether the tactic acts on the triggering message.
-    pub(super) fn is_on_message(self) -> bool {
-        matches!(self, Tactic::Straggler | Tactic::Delay | Tactic::Drop | Tactic::Duplicate)
+    pub(super) fn has(self, property: fn(Effect) -> bool) -> bool {
+        self.effects.iter().copied().any(property)
     }
 }

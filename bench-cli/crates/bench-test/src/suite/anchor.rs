@@ -1,0 +1,261 @@
+//! Anchors: what a plan file remembers of the line of each stall, so that the stall follows it when the code is edited.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bench_harness::plan::{Plan, PlannedStall};
+use simtime::{Coverage, Location, Site, StallEvent};
+
+use super::TestCase;
+use crate::config::{TestConfig, Verbosity};
+use crate::program::{self, executable};
+use crate::runner::{self, RunControl};
+
+/// The first word of an anchor in a plan file.
+pub(super) const KEYWORD: &str = "source";
+
+/// Written as `source main.go:27 in "main.next" is "return c.last" 1/2`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Anchor {
+    location: Location,
+    function: String,
+    /// `None` if the source could not be read.
+    line: Option<SourceLine>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct SourceLine {
+    text: String,
+    /// Its rank among the lines of its file that have this text, from 1, and their number.
+    occurrence: (usize, usize),
+}
+
+/// Returns whether a source file has changed since `program` was compiled.
+pub(super) fn is_newer(source: &Path, program: &Path) -> bool {
+    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
+    let is_compiled = program::head(program).is_some_and(|head| executable::platform(&head).is_some());
+    // An interpreter is older than its scripts, and reads them anew.
+    let is_script = source.extension().is_some_and(|extension| extension == "py");
+    is_compiled && !is_script && modified(source) > modified(program)
+}
+
+/// Returns the lines from which `program` was compiled, without what a formatter or a comment changes.
+fn read_source(path: &Path, program: &Path) -> Option<Vec<String>> {
+    let source = crate::text::read(path).ok().filter(|_| !is_newer(path, program))?;
+    Some(source.lines().map(code).collect())
+}
+
+fn code(line: &str) -> String {
+    line.split_whitespace().take_while(|word| !word.starts_with("//")).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the numbers of the lines that have this text.
+fn occurrences(source: &[String], text: &str) -> Vec<u32> {
+    (1..).zip(source).filter(|(_, line)| *line == text).map(|(number, _)| number).collect()
+}
+
+/// Compares the names of functions. Closures are numbered, so a new one renames those after it.
+fn is_same_function(one: &str, other: &str) -> bool {
+    let letters = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "");
+    letters(one) == letters(other)
+}
+
+impl Anchor {
+    /// Returns an anchor for each location of the stalls, except for a runtime's symbols, which no edit moves.
+    pub(super) fn of_stalls<'a>(stalls: impl Iterator<Item = &'a StallEvent>, program: &Path) -> Vec<Anchor> {
+        let distinct: BTreeMap<&Location, &StallEvent> =
+            stalls.map(|stall| (&stall.location, stall)).collect();
+        let anchor = |stall: &StallEvent| {
+            let line = stall.source.as_ref().and_then(|(path, number)| {
+                let source = read_source(path, program)?;
+                let text = source.get(*number as usize - 1)?.clone();
+                let all = occurrences(&source, &text);
+                Some(SourceLine {
+                    occurrence: (all.iter().position(|other| other == number)? + 1, all.len()),
+                    text,
+                })
+            });
+            Anchor { location: stall.location.clone(), function: stall.function.clone(), line }
+        };
+        distinct
+            .into_values()
+            .filter(|stall| stall.function != stall.location.to_string())
+            .map(anchor)
+            .collect()
+    }
+
+    /// Parses the words after [`KEYWORD`].
+    pub(super) fn parse(words: &[String]) -> Option<Anchor> {
+        let [location, _in, function, rest @ ..] = words else { return None };
+        let line = match rest {
+            [] => None,
+            [_is, text, occurrence] => {
+                let (rank, count) = occurrence.split_once('/')?;
+                Some(SourceLine { text: code(text), occurrence: (rank.parse().ok()?, count.parse().ok()?) })
+            }
+            _ => return None,
+        };
+        Some(Anchor { location: location.parse().ok()?, function: function.clone(), line })
+    }
+
+    /// Returns the sites that have this line now, or `None` if the source does not tell.
+    fn find<'a>(
+        &self,
+        sites: &'a [Site],
+        read: impl Fn(&Path) -> Option<Vec<String>>,
+    ) -> Option<Vec<&'a Site>> {
+        let (SourceLine { text, occurrence: (rank, count) }, (file, _)) =
+            (self.line.as_ref()?, self.location.line()?);
+        let paths: BTreeSet<&Path> =
+            sites.iter().filter_map(|site| Some(site.source.as_ref()?.0.as_path())).collect();
+        let mut numbers = BTreeMap::new();
+        for path in paths {
+            match read(path) {
+                Some(source) => drop(numbers.insert(path, occurrences(&source, text))),
+                None if path.ends_with(file) => return None,
+                None => {}
+            }
+        }
+        // For each site with the text: whether it has the same rank in the same file.
+        let alike = sites
+            .iter()
+            .filter(|site| site.location.is_map_write() == self.location.is_map_write())
+            .filter_map(|site| {
+                let (path, number) = site.source.as_ref()?;
+                let all = numbers.get(path.as_path())?;
+                let position = all.iter().position(|other| other == number)?;
+                Some((site, path.ends_with(file) && (position + 1, all.len()) == (*rank, *count)))
+            });
+        let alike: Vec<(&Site, bool)> = alike.collect();
+        let having = |needs_function: bool, needs_rank: bool| -> Vec<&Site> {
+            let fits = |(site, has_rank): &&(&Site, bool)| {
+                (*has_rank || !needs_rank)
+                    && (!needs_function || is_same_function(&site.function, &self.function))
+            };
+            alike.iter().filter(fits).map(|(site, _)| *site).collect()
+        };
+        // If the function has gained a twin of the line, both are stalled. The last choice is a renamed function.
+        let choices = [having(true, true), having(true, false), having(false, true)];
+        Some(choices.into_iter().find(|found| !found.is_empty()).unwrap_or_default())
+    }
+
+    fn is_unmoved(&self, site: &Site) -> bool {
+        site.location == self.location && is_same_function(&site.function, &self.function)
+    }
+}
+
+impl fmt::Display for Anchor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let quoted = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
+        let location = self.location.to_string();
+        let is_plain = !location.contains(|c: char| c.is_whitespace() || "\"'#\\".contains(c));
+        write!(
+            f,
+            "{KEYWORD} {} in {}",
+            if is_plain { location } else { quoted(&location) },
+            quoted(&self.function)
+        )?;
+        self.line.iter().try_for_each(|SourceLine { text, occurrence: (rank, count) }| {
+            write!(f, " is {} {rank}/{count}", quoted(text))
+        })
+    }
+}
+
+/// Starts the nodes once to list their sites, since `--bin` may be a script that starts the program. Returns `None` if
+/// that fails, which the run itself will report.
+fn sites(config: &TestConfig, plan: &Plan) -> Option<Vec<Site>> {
+    let (folder, coverage) =
+        (tempfile::tempdir().ok()?, Coverage::including(runner::stalled_dependencies(plan)));
+    let verbosity = Verbosity { silent: true, ..Verbosity::default() };
+    let mut config = TestConfig { directory: folder.path().to_owned(), verbosity, ..config.clone() };
+    config.settings.recovery = Duration::ZERO;
+    let control =
+        RunControl { plan: Some(Arc::default()), coverage: Some(coverage.clone()), ..RunControl::default() };
+    let has_run = runner::execute(&config, &control, &mut |_| ()).result.is_ok();
+    let sites: Vec<Site> = coverage.sites().into_iter().map(|(site, _)| site).collect();
+    (has_run || !sites.is_empty()).then_some(sites)
+}
+
+/// Moves the stalls of a case's plan to where their lines are now. Returns warnings, or why the plan is stale.
+pub(crate) fn follow_edits(case: &mut TestCase, anchors: &[Anchor]) -> Result<Vec<String>, String> {
+    let Some(plan) = case.plan.clone() else { return Ok(Vec::new()) };
+    let locations: BTreeSet<Location> =
+        plan.stalls.iter().filter_map(|stall| stall.location.parse().ok()).collect();
+    let anchors: BTreeMap<&Location, &Anchor> = anchors
+        .iter()
+        .map(|anchor| (&anchor.location, anchor))
+        .filter(|(location, _)| locations.contains(location))
+        .collect();
+    let mut warnings = Vec::new();
+    if let Some(bare) =
+        locations.iter().find(|location| location.line().is_some() && !anchors.contains_key(location))
+    {
+        warnings.push(format!("the stall at {bare} cannot follow edits, since the plan has no `{KEYWORD}` line for it; the plan.txt of a run in which it takes effect has one"));
+    }
+    let Some(sites) = (!anchors.is_empty()).then(|| sites(&case.config, &plan)).flatten() else {
+        return Ok(warnings);
+    };
+    let mut moved = BTreeMap::new();
+    for (location, anchor) in anchors {
+        let found = anchor.find(&sites, |path| read_source(path, &case.config.node.bin)).unwrap_or_else(|| {
+            warnings.push(format!("the stall at {location} cannot follow edits, since the node's source or debug information is missing, or the source is newer than the node"));
+            sites.iter().filter(|site| anchor.is_unmoved(site)).collect()
+        });
+        if found.is_empty() {
+            let line = anchor
+                .line
+                .as_ref()
+                .map_or_else(|| "the code".to_owned(), |line| format!("the line `{}`", line.text));
+            return Err(format!("{line} of the stall at {location} is no longer in {}", anchor.function));
+        }
+        moved.insert(location, found);
+    }
+    let follow = |stall: &PlannedStall| match stall
+        .location
+        .parse()
+        .ok()
+        .and_then(|location: Location| moved.get(&location))
+    {
+        Some(sites) => sites
+            .iter()
+            .map(|site| PlannedStall { location: site.location.to_string(), ..stall.clone() })
+            .collect(),
+        None => vec![stall.clone()],
+    };
+    case.plan =
+        Some(Arc::new(Plan { stalls: plan.stalls.iter().flat_map(follow).collect(), ..Plan::clone(&plan) }));
+    Ok(warnings)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns where the second `unlock` of `g` is in a file, whose lines are given with their functions.
+    fn followed(file: &str) -> Vec<u32> {
+        let anchor = r#"a.go:4 in "g.func1" is "unlock  \"x\" // why" 3/3"#;
+        let anchor = Anchor::parse(&shlex::split(anchor).unwrap()).unwrap();
+        assert_eq!(anchor.to_string(), r#"source a.go:4 in "g.func1" is "unlock \"x\"" 3/3"#);
+        let lines: Vec<(&str, &str)> = file.split(", ").map(|line| line.split_once(' ').unwrap()).collect();
+        let site = |(number, (function, _)): (u32, &(&str, &str))| Site {
+            location: format!("a.go:{number}").parse().unwrap(),
+            source: Some(("/x/a.go".into(), number)),
+            function: (*function).to_owned(),
+        };
+        let sites: Vec<Site> = (1..).zip(&lines).map(site).collect();
+        let found =
+            anchor.find(&sites, |_| Some(lines.iter().map(|(_, text)| format!("{text} \"x\"")).collect()));
+        found.unwrap().iter().map(|site| site.location.line().unwrap().1).collect()
+    }
+
+    #[test]
+    fn a_line_is_followed_by_its_text_its_function_and_its_rank() {
+        assert_eq!(followed("f log, f log, f unlock, g.func2 unlock, g.func2 read, g.func2 unlock"), [6]);
+        assert_eq!(followed("f unlock, h unlock, h read, h unlock"), [4]);
+        assert_eq!(followed("f unlock, f unlock, g.func1 unlock, g.func1 read, g.func1 unlock"), [3, 5]);
+        assert_eq!(followed("f unlock, g.func1 read"), [0; 0]);
+    }
+}

@@ -1,0 +1,62 @@
+//! Power loss, with real files.
+#![cfg(simulated)]
+
+use std::fs;
+
+use super::search::{run, soak};
+use crate::common::tool::{Tool, has};
+use crate::common::{built_node, fixture_node};
+
+/// Replays three requests, an outage and three more requests, with several seeds.
+fn replay(mode: &str, outage: &str) -> (String, i32) {
+    let (folder, node) = (tempfile::tempdir().unwrap(), fixture_node("workloads/durable.py"));
+    let requests = "0ms client 0 generate\n".repeat(3) + &"3s client 0 generate\n".repeat(3);
+    let flags = "test -w unique-ids --node-count 1 --concurrency 1 --seed 1 --test-count 3 --no-plots";
+    fs::write(folder.path().join("plan"), format!("{flags}\n{requests}{outage} n0 for 1ms\n")).unwrap();
+    run(&["test", "-q", "--replay", "plan", "--bin", node.to_str().unwrap(), "--", mode], folder.path())
+}
+
+#[test]
+fn what_is_not_synced_is_lost_and_named_but_survives_a_kill() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for (mode, lost) in [
+        ("early-sync", "lost the write of 1 byte (`x`) at offset 2 of counter"),
+        ("rename-without-file-sync", "lost the write of 1 byte (`3`) at offset 0 of counter"),
+        ("rename-without-folder-sync", "lost the renaming of counter.new to counter"),
+    ] {
+        let (text, status) = replay(mode, "1s Power Off");
+        assert!(
+            status == 1 && text.contains("n0 lost power at 1.000 s") && text.contains(lost),
+            "{mode}: {text}"
+        );
+    }
+    assert_eq!(replay("early-sync", "1s kill").1, 0);
+}
+
+#[test]
+fn what_is_synced_survives_and_mmap_is_reported() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for mode in ["fdatasync", "o-dsync", "other-descriptor", "rename", "sqlite", "mmap"] {
+        let (text, status) = replay(mode, "1s power off");
+        assert!(status == 0 && text.contains("such as mmap") == (mode == "mmap"), "{mode}: {text}");
+    }
+    // Inside the second transaction, between its writes and syncs.
+    for output in [37, 44] {
+        let (text, status) = replay("sqlite", &format!("when n0 reaches output {output} power off"));
+        assert!(status == 0 && !text.contains("but"), "{text}");
+    }
+}
+
+#[test]
+fn the_bundled_node_needs_fsync_to_survive_power_loss() {
+    let folder = tempfile::tempdir().unwrap();
+    let flags = "-w broadcast --node-count 1 --nemesis power --rate 20 --runs 24";
+    let (text, status) = soak(&built_node(), flags, folder.path());
+    assert!(status == 1 && text.contains("power off") && text.contains("lost power at"), "{text}");
+    let (text, status) = soak(&built_node(), &format!("{flags} -- --fsync"), folder.path());
+    assert_eq!(status, 0, "{text}");
+}
