@@ -19,7 +19,6 @@ use crate::parallel::in_parallel;
 use crate::runner::{self, RunControl};
 use crate::suite::{RunReport, TestCase};
 
-const MESSAGES_PER_WEIGHT: usize = 2_000;
 /// The weight of a run that ends in a message storm.
 const STORM_WEIGHT: u64 = 250;
 
@@ -118,7 +117,7 @@ impl Session<'_> {
             let _kept = folder.keep();
         }
         let weight = match &run.result {
-            Ok(result) => 1 + (result.journal.messages().len() / MESSAGES_PER_WEIGHT) as u64,
+            Ok(result) => 1 + (result.journal.messages().len() / self.messages_per_run) as u64,
             Err(RunError::Limit { .. }) => STORM_WEIGHT,
             Err(_) => 1,
         };

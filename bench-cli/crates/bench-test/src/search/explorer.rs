@@ -19,10 +19,10 @@ use crate::error::RunError;
 use crate::judge::Finding;
 use crate::signals::CaughtSignals;
 
-/// The runs that shrinking may take. A long run counts as several; see [`Checked::weight`](super::execute::Checked).
-const SHRINK_RUNS: u64 = 3_000;
-/// The same for a script, whose interpreter starts slowly.
-const SCRIPT_SHRINK_RUNS: u64 = 400;
+/// The runs that shrinking may take, and the number of messages that count as one more run.
+const SHRINK_BUDGET: (u64, usize) = (3_000, 2_000);
+/// The same for a script, whose interpreter is slow.
+const SCRIPT_SHRINK_BUDGET: (u64, usize) = (400, 250);
 
 /// The number of runs in the first batch. Each later batch is twice as large, up to `MAX_BATCH`, and uses
 /// what the earlier batches revealed about the node. The sizes are fixed, so that the result does not depend
@@ -97,6 +97,7 @@ pub(super) struct Session<'a> {
     deadline: Option<Instant>,
     /// The runs that are left. Unlike time, they run out at the same point on any machine.
     pub(super) budget: AtomicU64,
+    pub(super) messages_per_run: usize,
 }
 
 impl Session<'_> {
@@ -131,6 +132,7 @@ impl Explorer {
             signals: CaughtSignals::catch()?,
             deadline: search.time.map(|time| Instant::now() + time),
             budget: u64::MAX.into(),
+            messages_per_run: usize::MAX,
         };
         let mut knowledge = Knowledge::new(&search.node.bin);
         let mut result = SearchResult { passed: 0, unsteady: 0, found: None, signal: None };
@@ -210,7 +212,8 @@ impl Explorer {
         known: &Knowledge,
         watch: &mut dyn FnMut(SearchStage<'_>),
     ) -> ShrunkFailure {
-        let runs = if known.is_script { SCRIPT_SHRINK_RUNS } else { SHRINK_RUNS };
+        let (runs, messages_per_run) = if known.is_script { SCRIPT_SHRINK_BUDGET } else { SHRINK_BUDGET };
+        session.messages_per_run = messages_per_run;
         (session.deadline, session.budget, session.coverage) = (None, runs.into(), None);
         let can_shrink = !session.is_real_time && Failure::can_shrink(&first.failure);
         let smallest = if can_shrink { session.shrink(&first, watch) } else { first.clone() };

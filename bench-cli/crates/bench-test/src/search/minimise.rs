@@ -1,5 +1,6 @@
 //! Shrinks a failing run: first its settings, and then its plan, by deleting and simplifying entries.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bench_harness::plan::Plan;
@@ -19,6 +20,8 @@ const SEEDS_PER_RECORDING: u64 = 6;
 /// A failing run with more operations or faults than these becomes a plan at once, which shrinks faster than a seed.
 const MAX_SEEDED_OPERATIONS: usize = 20;
 const MAX_SEEDED_FAULTS: usize = 3;
+/// In runs.
+const RESERVE_FOR_STALLS: u64 = 300;
 
 type Watch<'a> = &'a mut dyn FnMut(SearchStage<'_>);
 
@@ -35,6 +38,11 @@ impl Session<'_> {
         // Only a plan is a regression test: a seed may lead to another run once the node has changed.
         self.convert_to_plan(&mut smallest, watch);
         while self.shrink_plan(&mut smallest, watch) {}
+        // A needless stall blames an innocent line, so these get a last pass even if the budget is spent.
+        if self.budget.load(Ordering::Relaxed) == 0 {
+            self.budget.store(RESERVE_FOR_STALLS, Ordering::Relaxed);
+            self.delete_entries(&mut smallest, |plan| &mut plan.stalls, watch);
+        }
         smallest
     }
 
@@ -170,7 +178,8 @@ impl Session<'_> {
         let plans = simplify::single_stalls(&plan)
             .chain(simplify::without_idle_start(&plan))
             .chain(simplify::milder_kills(&plan))
-            .chain(simplify::fewer_restarts(&plan));
+            .chain(simplify::fewer_restarts(&plan))
+            .chain(simplify::merged_stalls(&plan));
         let mut candidates: Vec<_> =
             plans.map(|plan| Candidate::planned(failed.trial.clone(), plan)).collect();
         let calmer: [fn(&mut Settings); 5] = [

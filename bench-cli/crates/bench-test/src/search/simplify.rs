@@ -48,6 +48,17 @@ pub(super) fn lone_stalls(plan: &Plan) -> Vec<Plan> {
         .collect()
 }
 
+/// Returns plans in which a stall is added to its neighbour. Many stalls matter only for the time that they take.
+pub(super) fn merged_stalls(plan: &Plan) -> impl Iterator<Item = Plan> {
+    let pairs = (1..plan.stalls.len()).flat_map(|index| [(index - 1, index), (index, index - 1)]);
+    pairs.map(|(kept, removed)| {
+        let mut merged = plan.clone();
+        merged.stalls[kept].duration += plan.stalls[removed].duration;
+        merged.stalls.remove(removed);
+        merged
+    })
+}
+
 /// Returns plans without one kill, in which the crash points of later processes keep their place.
 pub(super) fn fewer_restarts(plan: &Plan) -> Vec<Plan> {
     let start_of = |fault: &PlannedFault| match fault.trigger {
@@ -200,5 +211,14 @@ mod tests {
         let early = plan("0ms client 0 generate\n0ms kill n0 for 1ms\n1s stall n0 at a.go:1 for 1ms", 1);
         let late = plan("3s client 0 generate\n2s kill n0 for 1ms\n4s stall n0 at a.go:1 for 1ms", 1);
         assert_eq!((without_idle_start(&early), without_idle_start(&late)), (None, Some(early.clone())));
+    }
+
+    #[test]
+    fn a_crash_point_keeps_its_process_when_an_earlier_kill_goes() {
+        let two =
+            plan("1ms power off n0 for 1ms\nwhen n0 reaches output 2 after restart 1 kill it for 1ms", 1);
+        assert_eq!(fewer_restarts(&two), [plan("when n0 reaches output 2 kill it for 1ms", 1)]);
+        let milder = plan("1ms kill n0 for 1ms\nwhen n0 reaches output 2 after restart 1 kill it for 1ms", 1);
+        assert_eq!(milder_kills(&two).collect::<Vec<_>>(), [milder]);
     }
 }

@@ -40,3 +40,16 @@ fn a_granted_promise_deposes_its_receiver_or_restarts_its_sender() {
     assert!(text.contains("receives vote_ok with is_granted = true  isolate only it"));
     assert!(text.contains("sends vote_ok with is_granted = true  kill it"));
 }
+
+#[test]
+fn some_cuts_outlast_retries_and_some_reactions_linger() {
+    let text = plans(WorkloadKind::Broadcast, &[Fault::Partition]).concat();
+    let is_long = |line: &str| {
+        let length = line.rsplit(' ').next().and_then(|word| humantime::parse_duration(word).ok());
+        line.contains("partition") && length.is_some_and(|length| length >= Duration::from_secs(13))
+    };
+    assert!(text.lines().any(is_long));
+    assert!(text.lines().any(|line| line.contains("receives vote_ok")
+        && line.contains("slow from it")
+        && line.ends_with("for 1ms")));
+}
