@@ -65,7 +65,7 @@ impl KeyRow {
 
     fn remark_offset(&self) -> i32 {
         /// A browser that lacks the bundled font may use a wider one.
-        const WIDEST_FONT: f64 = 1.16;
+        const WIDEST_FONT: f64 = 1.22;
         if self.text.is_empty() {
             0
         } else {
