@@ -143,16 +143,19 @@ impl MessageTypes {
         self.0.keys().any(|message| message.party == Party::Node)
     }
 
+    /// Returns whether nodes pass a type of message on to each other for their clients.
+    fn is_forwarded(&self, message: &MessageType) -> bool {
+        message.party == Party::Node
+            && self.0.contains_key(&MessageType { party: Party::Client, ..message.clone() })
+    }
+
     /// Returns the receipts of the rarest promises between nodes, such as votes, which mark changes of role.
     pub(super) fn rarest_promises(&self, count: usize) -> Vec<Event> {
-        let is_forwarded = |message: &MessageType| {
-            self.0.contains_key(&MessageType { party: Party::Client, ..message.clone() })
-        };
         let mut promises: Vec<_> = self
             .0
             .iter()
             .filter(|(message, _)| {
-                message.party == Party::Node && message.is_promise() && !is_forwarded(message)
+                message.party == Party::Node && message.is_promise() && !self.is_forwarded(message)
             })
             .collect();
         promises.sort_by_key(|(_, count)| **count);
@@ -168,15 +171,11 @@ impl MessageTypes {
     /// Draws an event. It favours the nodes' own protocol over what they forward for clients, and rare types
     /// over frequent ones, because those mark its important steps, such as an election.
     pub(super) fn draw_event(&self, wanted: Wanted, rng: &mut RngStream) -> Option<Event> {
-        let is_forwarded = |message: &MessageType| {
-            message.party == Party::Node
-                && self.0.contains_key(&MessageType { party: Party::Client, ..message.clone() })
-        };
         let group = |party: Party, forwarded: bool| -> Vec<(&MessageType, u64)> {
             let members = self
                 .0
                 .iter()
-                .filter(|(message, _)| (message.party, is_forwarded(message)) == (party, forwarded));
+                .filter(|(message, _)| (message.party, self.is_forwarded(message)) == (party, forwarded));
             members.map(|(message, count)| (message, *count)).collect()
         };
         let of_nodes = u64::from(!matches!(wanted, Wanted::WithService | Wanted::Acknowledgement));

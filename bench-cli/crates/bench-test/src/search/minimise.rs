@@ -20,7 +20,7 @@ const SEEDS_PER_RECORDING: u64 = 6;
 /// A failing run with more operations or faults than these becomes a plan at once, which shrinks faster than a seed.
 const MAX_SEEDED_OPERATIONS: usize = 20;
 const MAX_SEEDED_FAULTS: usize = 3;
-/// In runs.
+/// The runs for a last pass over the stalls, once the shrinking budget is spent.
 const RESERVE_FOR_STALLS: u64 = 300;
 
 type Watch<'a> = &'a mut dyn FnMut(SearchStage<'_>);

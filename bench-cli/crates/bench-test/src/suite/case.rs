@@ -81,7 +81,7 @@ impl TestCase {
 
     fn command_with(&self, program: &str, flags: Vec<String>) -> String {
         let mut node = self.config.node.clone();
-        // A plan file says by itself whether the nodes need a folder.
+        // The plan file has its own `--node-env DATA_DIR=`.
         node.env.retain(|variable| self.plan.is_none() || *variable != empty_data_folder());
         let words = ["test".to_owned(), "--bin".to_owned(), node.bin.display().to_string()];
         command_line(program, words.into_iter().chain(flags).collect(), &node)

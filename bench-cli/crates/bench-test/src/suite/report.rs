@@ -285,12 +285,17 @@ impl RunReport {
 
     /// Saves the run's plan as a plan file in its folder, so that `--replay` can repeat the run.
     pub(super) fn write_plan(&mut self) {
-        let (Some(text), Some(directory)) = (self.plan_text(), &self.directory) else { return };
-        let file = directory.join(PLAN_FILE);
-        match std::fs::write(&file, text) {
-            Ok(()) => self.plan_file = Some(file),
-            Err(error) => self.warnings.push(format!("WARN {} cannot be written: {error}", file.display())),
+        self.plan_file = self.plan_text().and_then(|text| self.write_file(PLAN_FILE, &text));
+    }
+
+    /// Writes a file into the run's folder, if it has one, and returns its path. A failure becomes a warning.
+    fn write_file(&mut self, name: &str, text: &str) -> Option<PathBuf> {
+        let file = self.directory.as_ref()?.join(name);
+        if let Err(error) = std::fs::write(&file, text) {
+            self.warnings.push(format!("WARN {} cannot be written: {error}", file.display()));
+            return None;
         }
+        Some(file)
     }
 
     /// Returns the messages and latencies of a valid broadcast, with its routes if it misses a limit.
@@ -301,10 +306,8 @@ impl RunReport {
 
     /// Stores the routes in the run's folder, where a sweep reads them.
     pub(super) fn write_routes(&mut self) {
-        let (Some(routes), Some(directory)) = (&self.routes, &self.directory) else { return };
-        let file = directory.join(ROUTES_FILE);
-        if let Err(error) = std::fs::write(&file, serde_json::json!(routes).to_string() + "\n") {
-            self.warnings.push(format!("WARN {} cannot be written: {error}", file.display()));
+        if let Some(routes) = &self.routes {
+            self.write_file(ROUTES_FILE, &format!("{}\n", serde_json::json!(routes)));
         }
     }
 

@@ -31,7 +31,7 @@ pub(super) struct Rule {
     target: Target,
     /// The number of chances for a fault in the time that the nodes take to recover.
     frequency: f64,
-    /// Whether the last cut of links is long.
+    /// Whether the last partition lasts [`LONG_CUT`] or more.
     ends_long: bool,
 }
 
