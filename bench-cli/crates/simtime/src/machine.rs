@@ -165,6 +165,12 @@ impl Machine {
         Ok(())
     }
 
+    /// Sets whether a program that has used up its outputs runs on, until it has made a write that can tear.
+    #[doc(hidden)]
+    pub fn await_tear(&self, program: usize, is_awaited: bool) {
+        self.disk().into_iter().for_each(|mut disk| disk.await_tear(program, is_awaited));
+    }
+
     /// Takes from the tracked files of a killed program some of what it had not synced, as `seed` decides.
     #[doc(hidden)]
     pub fn lose_power(&self, program: usize, seed: u64) -> io::Result<PowerLoss> {

@@ -48,6 +48,7 @@
 //! | `slow from TARGET to TARGET by DELAY for DURATION` | delays the messages of one link in one direction |
 //! | `kill TARGET for DURATION` | kills the node, and restarts it after the duration |
 //! | `power off TARGET for DURATION` | the same, and the node may lose what it has not synced |
+//! | `power off it mid-write for DURATION` | after an output: waits for a write that spans two sectors, and tears it |
 //! | `pause TARGET for DURATION` | suspends the node |
 //! | `clock TARGET +DURATION`, `clock TARGET -DURATION` | offsets the node's wall clock |
 //! | `delay the message by DURATION` | delays a message between two nodes, or a node and a service |
@@ -83,6 +84,11 @@ impl Plan {
         self.faults.sort_by_key(|fault| fault.trigger.sort_key());
         self.stalls.sort_by_key(|stall| stall.from);
     }
+
+    #[doc(hidden)]
+    pub fn kills_nodes(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
+    }
 }
 
 /// A client operation.
@@ -109,6 +115,16 @@ pub struct PlannedFault {
 }
 
 impl PlannedFault {
+    /// Returns whether the fault kills a process at one of that process's own outputs.
+    pub(crate) fn is_crash_point(&self) -> bool {
+        let (Trigger::Output { node, .. }, FaultAction::Kill { node: target, .. }) =
+            (&self.trigger, &self.action)
+        else {
+            return false;
+        };
+        [Target::Subject, Target::Node(*node)].contains(target)
+    }
+
     /// Returns a fault that acts as soon as it is triggered.
     pub fn new(trigger: Trigger, action: FaultAction) -> PlannedFault {
         PlannedFault { trigger, lag: Duration::ZERO, action }
@@ -211,19 +227,32 @@ pub enum FaultAction {
 pub struct Outage {
     downtime: Duration,
     is_power_loss: bool,
+    is_mid_write: bool,
 }
 
 impl Outage {
     const MARK: Duration = Duration::from_secs(1 << 40);
 
     pub fn new(downtime: Duration, is_power_loss: bool) -> Outage {
-        Outage { downtime, is_power_loss }
+        Outage { downtime, is_power_loss, is_mid_write: false }
+    }
+
+    /// Returns a power loss that waits, from its crash point on, for a write that spans two sectors, and tears it.
+    pub fn mid_write(downtime: Duration) -> Outage {
+        Outage { downtime, is_power_loss: true, is_mid_write: true }
     }
 
     /// Decodes the duration of a kill.
     pub fn of(duration: Duration) -> Outage {
-        let unmarked = duration.checked_sub(Outage::MARK).filter(|downtime| *downtime < Outage::MARK);
-        Outage::new(unmarked.unwrap_or(duration), unmarked.is_some())
+        match duration.as_secs() / Outage::MARK.as_secs() {
+            1 => Outage::new(duration - Outage::MARK, true),
+            2 => Outage::mid_write(duration - 2 * Outage::MARK),
+            _ => Outage::new(duration, false),
+        }
+    }
+
+    pub fn is_mid_write(self) -> bool {
+        self.is_mid_write
     }
 
     pub fn downtime(self) -> Duration {
@@ -236,7 +265,7 @@ impl Outage {
 
     /// Returns the action that inflicts this outage on a node.
     pub fn on(self, node: Target) -> FaultAction {
-        let mark = if self.is_power_loss { Outage::MARK } else { Duration::ZERO };
+        let mark = Outage::MARK * (u32::from(self.is_power_loss) + u32::from(self.is_mid_write));
         FaultAction::Kill { node, duration: self.downtime + mark }
     }
 }

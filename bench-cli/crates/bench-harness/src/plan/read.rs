@@ -96,7 +96,15 @@ impl Reader<'_> {
                         `after 1s when any node sends gossip`"
                 .to_owned());
         }
-        self.plan.faults.push(PlannedFault { trigger, lag, action });
+        let is_mid_write =
+            matches!(action, FaultAction::Kill { duration, .. } if Outage::of(duration).is_mid_write());
+        let fault = PlannedFault { trigger, lag, action };
+        if is_mid_write && !fault.is_crash_point() {
+            return Err("`mid-write` needs an output of the same node; write the line like \
+                        `when n0 reaches output 0 power off it mid-write for 1ms`"
+                .to_owned());
+        }
+        self.plan.faults.push(fault);
         Ok(())
     }
 
@@ -151,7 +159,8 @@ impl Reader<'_> {
             "power" => {
                 words.require("off")?;
                 let node = self.target(words)?;
-                Outage::new(length(words)?, true).on(node)
+                let (is_mid_write, downtime) = (words.accept("mid-write"), length(words)?);
+                if is_mid_write { Outage::mid_write(downtime) } else { Outage::new(downtime, true) }.on(node)
             }
             "pause" => FaultAction::Pause { node: self.target(words)?, duration: length(words)? },
             "partition" => {

@@ -93,7 +93,9 @@ fn action(action: &FaultAction, names: &[String]) -> String {
         }
         FaultAction::Kill { node, duration: marked } => {
             let verb = if action.is_power_loss() { "power off" } else { "kill" };
-            return format!("{verb} {} for {}", target(node), duration(Outage::of(*marked).downtime()));
+            let outage = Outage::of(*marked);
+            let moment = if outage.is_mid_write() { " mid-write" } else { "" };
+            return format!("{verb} {}{moment} for {}", target(node), duration(outage.downtime()));
         }
         FaultAction::Pause { node, duration } => (format!("pause {}", target(node)), duration),
         FaultAction::Delay(delay) => return format!("delay the message by {}", duration(*delay)),

@@ -344,7 +344,12 @@ impl FromStr for Faults {
         }
         text.split([',', '+']).map(str::trim).try_fold(Faults::NONE, |all, name| {
             let is_power = name.eq_ignore_ascii_case(POWER_LOSS);
-            Ok(all.union(if is_power { Faults::POWER } else { Faults::of([name.parse()?]) }))
+            let with_power = |InvalidSetting(error)| InvalidSetting(format!("{error}, {POWER_LOSS}"));
+            Ok(all.union(if is_power {
+                Faults::POWER
+            } else {
+                Faults::of([name.parse().map_err(with_power)?])
+            }))
         })
     }
 }

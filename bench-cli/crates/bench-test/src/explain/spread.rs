@@ -121,8 +121,8 @@ pub(crate) fn in_words(
             faults.iter().any(|one| one.fault == Fault::Kill && one.began >= since && one.hits(node));
         is_killed.then(|| {
             format!(
-                "{node} lost {value} when it was killed. It must write each value to a file before it answers. The folder \
-                 that {DATA_VARIABLE} names is still there when it starts again."
+                "{node} lost {value} when it was killed. It must write each value to a file before it answers, and \
+                 sync it to survive a power loss. The folder that {DATA_VARIABLE} names is still there when it starts again."
             )
         })
     };

@@ -6,8 +6,10 @@ use std::sync::Arc;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::History;
-use bench_harness::plan::{FaultAction, FiredFault, Plan};
+use bench_harness::plan::{FiredFault, Plan};
 use simtime::{Coverage, StallEvent};
+
+use crate::store::journal::Journal;
 
 /// The name of the file in a run's directory that holds its plan. `test --replay` reads this file.
 pub const PLAN_FILE: &str = "plan.txt";
@@ -22,6 +24,8 @@ pub struct RunControl {
     pub keeps_clock: bool,
     /// Whether a deadlock fails the command, so that the liveness check is worth its wait in real time, too.
     pub is_strict: bool,
+    /// Whether nobody will read the run's history, results or log, so that writing them would be wasted.
+    pub is_disposable: bool,
 }
 
 /// Returns the folders of the dependencies in which a plan has stalls. Only their files have long names.
@@ -44,11 +48,6 @@ impl RunControl {
 
     pub(super) fn cuts_power(&self) -> bool {
         self.plan.iter().flat_map(|plan| &plan.faults).any(|fault| fault.action.is_power_loss())
-    }
-
-    pub(super) fn kills_nodes(&self) -> bool {
-        let mut faults = self.plan.iter().flat_map(|plan| &plan.faults);
-        faults.any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
     }
 }
 
@@ -74,6 +73,8 @@ impl Injections {
 #[derive(Default)]
 pub(super) struct Recording {
     pub(super) history: History,
+    /// The journal of a run that has failed with an error.
+    pub(super) journal: Journal,
     pub(super) injections: Injections,
     pub(super) power: super::driver::PowerLog,
 }

@@ -38,6 +38,7 @@ use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::history::History;
+use bench_harness::plan::Plan;
 use bench_harness::settings::Fault;
 use bench_harness::{history, results};
 use simtime::Machine;
@@ -116,8 +117,8 @@ pub struct ExecutedRun {
     pub findings: Findings,
     /// The run's directory, or `None` if the run ended before its history was written.
     pub directory: Option<PathBuf>,
-    /// The history of a run that has no result.
-    pub(crate) partial_history: Option<History>,
+    /// The history and the journal of a run that has no result.
+    partial: Option<(History, Journal)>,
     /// A paragraph for each power loss that took something.
     pub(crate) power_losses: Vec<String>,
 }
@@ -125,7 +126,20 @@ pub struct ExecutedRun {
 impl ExecutedRun {
     /// Returns the history, as far as the run got.
     pub(crate) fn history(&self) -> Option<&History> {
-        self.result.as_ref().ok().map(|result| &result.history).or(self.partial_history.as_ref())
+        self.result
+            .as_ref()
+            .ok()
+            .map(|result| &result.history)
+            .or(self.partial.as_ref().map(|(history, _)| history))
+    }
+
+    /// Returns the journal, as far as the run got.
+    pub(crate) fn journal(&self) -> Option<&Journal> {
+        self.result
+            .as_ref()
+            .ok()
+            .map(|result| &result.journal)
+            .or(self.partial.as_ref().map(|(_, journal)| journal))
     }
 }
 
@@ -160,17 +174,10 @@ pub fn execute(
             run_once(&spec, control, Attempt::Fallback(reason), testbed, &mut || (), &mut output)
         });
     }
-    let RunOutput {
-        directory,
-        measurements,
-        injections,
-        warning,
-        mut findings,
-        partial_history,
-        power_losses,
-    } = output;
+    let RunOutput { directory, measurements, injections, warning, mut findings, partial, power_losses } =
+        output;
     // An error may have come after the run was judged, for example from a full disk.
-    if let (Err(error), None) = (&result, &partial_history) {
+    if let (Err(error), None) = (&result, &partial) {
         findings = Findings::from_error(error);
     }
     ExecutedRun {
@@ -183,7 +190,7 @@ pub fn execute(
         warning,
         findings,
         directory,
-        partial_history,
+        partial,
         power_losses,
     }
 }
@@ -205,7 +212,7 @@ struct RunOutput {
     injections: Injections,
     warning: Option<String>,
     findings: Findings,
-    partial_history: Option<History>,
+    partial: Option<(History, Journal)>,
     power_losses: Vec<String>,
 }
 
@@ -310,9 +317,11 @@ fn run_once(
     testbed.keep_files(&store, &mut log)?;
     output.warning =
         log.first_warning().filter(|_| outcome.is_err() || log.refused().is_empty()).map(str::to_owned);
-    store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
-    output.directory = Some(store.path().to_owned());
-    store.write_with("history.txt", |out| history::file::write_text(&history, out))?;
+    if !control.is_disposable {
+        store.write_with(HISTORY_FILE, |out| history::file::write_edn(&history, out))?;
+        output.directory = Some(store.path().to_owned());
+        store.write_with("history.txt", |out| history::file::write_text(&history, out))?;
+    }
     let (stats, Judged { report, mut findings, counterexamples, cause, mut diagnosis }) = match outcome {
         Ok(completed) => completed,
         Err(error) => {
@@ -326,7 +335,7 @@ fn run_once(
                 log.quiet_line(&warning)?;
             }
             findings.write(store.path())?;
-            (output.findings, output.partial_history) = (findings, Some(history));
+            (output.findings, output.partial) = (findings, Some((history, recording.journal)));
             return Err(error);
         }
     };
@@ -336,14 +345,16 @@ fn run_once(
     }
     output.measurements = Measurements::new(&report, &stats.counts);
     let results = results::results(&history, stats.counts, &report, spec.plots);
-    let text = results.pretty();
-    store.write(METRICS_FILE, &runner_metrics(spec, &stats).pretty())?;
-    findings.write(store.path())?;
+    if !control.is_disposable {
+        let text = results.pretty();
+        store.write(METRICS_FILE, &runner_metrics(spec, &stats).pretty())?;
+        findings.write(store.path())?;
+        store.write("results.edn", &text)?;
+        store.link_latest()?;
+        log.quiet_line(&text)?;
+        log.quiet_line(&format!("{cause}\n{diagnosis}"))?;
+    }
     output.findings = findings;
-    store.write("results.edn", &text)?;
-    store.link_latest()?;
-    log.quiet_line(&text)?;
-    log.quiet_line(&format!("{cause}\n{diagnosis}"))?;
     Ok(TestResult {
         validity: report.validity(),
         results,
@@ -375,7 +386,7 @@ fn with_data_folder(spec: &TestConfig, control: &RunControl, store: &Store) -> R
     let mut spec = spec.clone();
     let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill)
         || spec.output_kill.is_some()
-        || control.kills_nodes();
+        || control.plan.as_deref().is_some_and(Plan::kills_nodes);
     let is_wanted = spec.node.env.contains(&empty_data_folder());
     spec.node.env.retain(|variable| *variable != empty_data_folder());
     let is_given = spec.node.env.iter().any(|(name, _)| name == DATA_VARIABLE);

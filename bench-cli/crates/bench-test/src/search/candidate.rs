@@ -21,6 +21,8 @@ pub(super) struct Candidate {
     pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
     /// The requests to add for a second run, if this one passes.
     pub(super) probes: Option<Probes>,
+    /// Whether this is such a second run.
+    pub(super) is_follow_up: bool,
 }
 
 impl Candidate {
@@ -33,7 +35,14 @@ impl Candidate {
     }
 
     pub(super) fn seeded(trial: Trial) -> Candidate {
-        Candidate { trial, plan: None, is_full_test: false, challenge: None, probes: None }
+        Candidate {
+            trial,
+            plan: None,
+            is_full_test: false,
+            challenge: None,
+            probes: None,
+            is_follow_up: false,
+        }
     }
 
     /// Resets the settings that a plan replaces, so that its file has no flag without effect.

@@ -8,6 +8,7 @@ use rustix::fs::statvfs;
 use tempfile::TempDir;
 
 use super::FailedTrial;
+use super::Trial;
 use super::candidate::Candidate;
 use super::explorer::Session;
 use super::failure::{self, Failure};
@@ -24,6 +25,9 @@ const STORM_WEIGHT: u64 = 250;
 
 /// The outcome of one candidate.
 pub(super) struct Checked {
+    trial: Trial,
+    /// Whether the run was drawn, unlike a follow-up.
+    pub(super) is_drawn: bool,
     pub(super) failure: Option<Failure>,
     /// Whether the run failed, but passed when it was repeated.
     pub(super) is_flaky: bool,
@@ -52,32 +56,40 @@ impl Session<'_> {
         in_parallel(
             self.jobs(),
             candidates.take_while(|_| self.may_continue()),
-            |candidate| self.check(&candidate, like).map(|checked| (candidate.trial, checked)),
-            |outcome| {
-                match outcome {
-                    Ok((trial, checked)) => {
-                        watch(&checked);
-                        let left = self.budget.load(Ordering::Relaxed).saturating_sub(checked.weight);
-                        self.budget.store(left, Ordering::Relaxed);
-                        first = Ok(checked.failure.map(|failure| FailedTrial { trial, failure }));
+            |candidate| self.check_with_follow_up(&candidate, like),
+            |outcomes| {
+                outcomes.into_iter().all(|outcome| {
+                    match outcome {
+                        Ok(checked) => {
+                            watch(&checked);
+                            let left = self.budget.load(Ordering::Relaxed).saturating_sub(checked.weight);
+                            self.budget.store(left, Ordering::Relaxed);
+                            first = Ok(checked
+                                .failure
+                                .map(|failure| FailedTrial { trial: checked.trial, failure }));
+                        }
+                        Err(RunError::Interrupted(_)) => return false,
+                        Err(error) => first = Err(error),
                     }
-                    Err(RunError::Interrupted(_)) => return false,
-                    Err(error) => first = Err(error),
-                }
-                matches!(first, Ok(None)) && self.budget.load(Ordering::Relaxed) > 0
+                    matches!(first, Ok(None)) && self.budget.load(Ordering::Relaxed) > 0
+                })
             },
         );
         first
     }
 
+    fn check_with_follow_up(
+        &self,
+        candidate: &Candidate,
+        like: Option<&Failure>,
+    ) -> Vec<Result<Checked, RunError>> {
+        let mut first = self.check(candidate, like);
+        let follow_up = first.as_mut().ok().and_then(|checked| checked.follow_up.take());
+        std::iter::once(first).chain(follow_up.map(|probed| self.check(&probed, like))).collect()
+    }
+
     fn check(&self, candidate: &Candidate, like: Option<&Failure>) -> Result<Checked, RunError> {
         let mut checked = self.execute(candidate)?;
-        if let Some(probed) = checked.follow_up.take() {
-            return Ok(Checked {
-                observation: checked.observation.map(Observation::twice),
-                ..self.check(&probed, like)?
-            });
-        }
         checked.failure.take_if(|found| like.is_some_and(|like| !found.is_like(like)));
         // Run a failing candidate again, since a failure that cannot be reproduced is useless to the user.
         // Skip this while shrinking, because the shrunk run is repeated at the end anyway.
@@ -100,6 +112,8 @@ impl Session<'_> {
             coverage: self.coverage.clone(),
             keeps_clock: true,
             is_strict: true,
+            // The report of a challenge reads the files, and a failure in real time cannot be repeated.
+            is_disposable: !self.is_real_time && candidate.challenge.is_none(),
         };
         let run = runner::execute(&config, &control, &mut |_| ());
         let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
@@ -118,7 +132,7 @@ impl Session<'_> {
         }
         let weight = match &run.result {
             Ok(result) => 1 + (result.journal.messages().len() / self.messages_per_run) as u64,
-            Err(RunError::Limit { .. }) => STORM_WEIGHT,
+            Err(RunError::Limit { .. }) if self.coverage.is_none() => STORM_WEIGHT,
             Err(_) => 1,
         };
         let passed = run.result.as_ref().ok().filter(|_| failure.is_none());
@@ -128,7 +142,18 @@ impl Session<'_> {
             Err(error) if failure.is_none() => return Err(error),
             _ => None,
         };
-        Ok(Checked { failure, is_flaky: false, doubt, warning, observation, weight, follow_up })
+        let (trial, is_drawn) = (candidate.trial.clone(), !candidate.is_follow_up);
+        Ok(Checked {
+            trial,
+            is_drawn,
+            failure,
+            is_flaky: false,
+            doubt,
+            warning,
+            observation,
+            weight,
+            follow_up,
+        })
     }
 }
 

@@ -131,24 +131,21 @@ impl Explorer {
             // Catch signals between runs as well as during them.
             signals: CaughtSignals::catch()?,
             deadline: search.time.map(|time| Instant::now() + time),
-            budget: u64::MAX.into(),
+            budget: search.runs.unwrap_or(u64::MAX).into(),
             messages_per_run: usize::MAX,
         };
         let mut knowledge = Knowledge::new(&search.node.bin);
         let mut result = SearchResult { passed: 0, unsteady: 0, found: None, signal: None };
-        let (mut first, mut fallback) = (None, None);
+        let (mut first, mut fallback, mut drawn) = (None, None, 0);
         let (mut inconclusive, mut warned) = (Tally::default(), Tally::default());
         while first.is_none() && session.may_continue() {
-            let numbers =
-                self.next_batch(result.passed + result.unsteady + inconclusive.runs, session.is_real_time);
-            if numbers.is_empty() {
-                break;
-            }
+            let numbers = self.next_batch(drawn, session.is_real_time);
             let known = knowledge.clone();
             let candidates = numbers.map(|number| self.draw(number, &known, session.is_real_time));
             let outcome = session.first_failing(candidates, None, &mut |checked| {
                 result.passed +=
                     u64::from(checked.failure.is_none() && !checked.is_flaky && checked.doubt.is_none());
+                drawn += u64::from(checked.is_drawn);
                 inconclusive.add(checked.doubt.as_ref());
                 warned.add(checked.warning.as_ref());
                 result.unsteady += u64::from(checked.is_flaky);

@@ -36,6 +36,8 @@ pub struct Failure {
     pub(super) plan: Option<Arc<Plan>>,
     /// A plan made of the operations, faults and stalls that actually took effect in the run.
     pub(super) recorded: Option<Arc<Plan>>,
+    /// For a run without a plan: `recorded`, with the latency of each message as a fault.
+    pub(super) exact: Option<Arc<Plan>>,
     /// The challenge and stage, if the run had no anomaly but still failed the challenge.
     pub(super) challenge: Option<(&'static Challenge, &'static Stage)>,
     /// The run's report, which is kept only for real-time runs because they cannot be reproduced.
@@ -95,6 +97,7 @@ impl Failure {
             faults: 0,
             plan: None,
             recorded: None,
+            exact: None,
             challenge: None,
             report: None,
         }
@@ -144,7 +147,9 @@ impl Failure {
             }
             None => run.history().map(|history| recorded::from_history(history, &run.spec)),
         };
-        Some(Failure { plan: candidate.plan.clone(), recorded: recorded.map(Arc::new), ..failure })
+        let seeded = recorded.as_ref().zip(run.journal()).filter(|_| candidate.plan.is_none());
+        let exact = seeded.and_then(|(plan, journal)| recorded::with_latencies(plan, journal)).map(Arc::new);
+        Some(Failure { plan: candidate.plan.clone(), recorded: recorded.map(Arc::new), exact, ..failure })
     }
 
     /// Returns the number of stalls in the run's plan.

@@ -7,6 +7,7 @@ use bench_harness::history::{OpType, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
 use simtime::Coverage;
+use simtime::Location;
 
 use super::candidate::{Candidate, Strategy};
 use super::message_types::MessageTypes;
@@ -21,6 +22,8 @@ const STALL_COST: u64 = 5;
 #[derive(Clone, Debug)]
 pub(super) struct Observation {
     strategy: Strategy,
+    /// Whether the run repeats an earlier one with probes, and so adds to the cost of that.
+    is_follow_up: bool,
     messages: MessageTypes,
     /// When the first operation succeeded, in a run without a plan or faults.
     first_success: Option<Duration>,
@@ -29,11 +32,6 @@ pub(super) struct Observation {
 }
 
 impl Observation {
-    /// Accounts for a second run like this one.
-    pub(super) fn twice(self) -> Observation {
-        Observation { cost: 2 * self.cost, ..self }
-    }
-
     pub(super) fn new(candidate: &Candidate, result: &TestResult) -> Observation {
         let TestResult { history, journal, .. } = result;
         let faults = timeline::periods(history);
@@ -47,6 +45,7 @@ impl Observation {
         let is_calm = candidate.plan.is_none() && faults.is_empty();
         Observation {
             strategy: candidate.strategy(),
+            is_follow_up: candidate.is_follow_up,
             messages: MessageTypes::from_journal(journal),
             first_success: success.filter(|_| is_calm).map(|event| Duration::from_nanos(event.time)),
             cost: (journal.messages().len() + journal.others().len()) as u64
@@ -60,7 +59,7 @@ impl Observation {
 pub(super) struct Knowledge {
     /// The source locations that earlier runs have reached, and at which a thread can be stalled.
     pub(super) sites: Vec<String>,
-    /// Those of the sites that are inside a write to a Go map.
+    /// The same inside writes to Go maps. A stall there costs ten times as much, since the thread is stepped to it.
     pub(super) map_writes: Vec<String>,
     /// The shortest stall that lets another thread run, in nanoseconds.
     pub(super) min_stall: u64,
@@ -69,7 +68,7 @@ pub(super) struct Knowledge {
     pub(super) is_script: bool,
     /// Sorted.
     first_successes: Vec<Duration>,
-    /// The number of runs and their total cost, for each [`Strategy`].
+    /// The number of drawn runs and their total cost, for each [`Strategy`].
     costs: [(u64, u64); Strategy::ALL.len()],
 }
 
@@ -85,10 +84,10 @@ impl Knowledge {
 
     pub(super) fn update_sites(&mut self, coverage: &Coverage) {
         let reached = coverage.sites().into_iter().filter(|(_, is_reached)| *is_reached);
-        let locations: Vec<_> = reached.map(|(site, _)| site.location).collect();
-        self.sites = locations.iter().map(ToString::to_string).collect();
-        self.map_writes =
-            locations.iter().filter(|one| one.is_map_write()).map(ToString::to_string).collect();
+        let (map_writes, lines): (Vec<_>, Vec<_>) =
+            reached.map(|(site, _)| site.location).partition(Location::is_map_write);
+        [self.sites, self.map_writes] =
+            [lines, map_writes].map(|locations| locations.iter().map(ToString::to_string).collect());
         self.min_stall = coverage.min_stall();
     }
 
@@ -98,7 +97,7 @@ impl Knowledge {
             self.first_successes.insert(self.first_successes.partition_point(|other| *other < time), time);
         }
         let (runs, cost) = &mut self.costs[observation.strategy as usize];
-        (*runs, *cost) = (*runs + 1, *cost + observation.cost);
+        (*runs, *cost) = (*runs + u64::from(!observation.is_follow_up), *cost + observation.cost);
     }
 
     /// Returns the median time that a new cluster takes to complete an operation.

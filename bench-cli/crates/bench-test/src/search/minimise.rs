@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bench_harness::plan::Plan;
-use bench_harness::settings::{LatencyDistribution, MessageFaults, Noise, Settings, Topology};
+use bench_harness::settings::{Latency, LatencyDistribution, MessageFaults, Noise, Settings, Topology};
 
 use super::candidate::Candidate;
 use super::explorer::Session;
@@ -20,8 +20,8 @@ const SEEDS_PER_RECORDING: u64 = 6;
 /// A failing run with more operations or faults than these becomes a plan at once, which shrinks faster than a seed.
 const MAX_SEEDED_OPERATIONS: usize = 20;
 const MAX_SEEDED_FAULTS: usize = 3;
-/// The runs for a last pass over the stalls, once the shrinking budget is spent.
-const RESERVE_FOR_STALLS: u64 = 300;
+/// The runs for a step that must not be skipped once the shrinking budget is spent.
+const RESERVE: u64 = 300;
 
 type Watch<'a> = &'a mut dyn FnMut(SearchStage<'_>);
 
@@ -36,11 +36,12 @@ impl Session<'_> {
             }
         }
         // Only a plan is a regression test: a seed may lead to another run once the node has changed.
+        self.budget.fetch_max(SEEDS_PER_RECORDING + RESERVE, Ordering::Relaxed);
         self.convert_to_plan(&mut smallest, watch);
         while self.shrink_plan(&mut smallest, watch) {}
         // A needless stall blames an innocent line, so these get a last pass even if the budget is spent.
         if self.budget.load(Ordering::Relaxed) == 0 {
-            self.budget.store(RESERVE_FOR_STALLS, Ordering::Relaxed);
+            self.budget.store(RESERVE, Ordering::Relaxed);
             self.delete_entries(&mut smallest, |plan| &mut plan.stalls, watch);
         }
         smallest
@@ -61,11 +62,14 @@ impl Session<'_> {
             failure.recorded.clone().filter(|plan| failure.plan.is_none() && !plan.operations.is_empty())
         {
             let trials = smallest.trial.clone().variants(SEEDS_PER_RECORDING);
-            self.improve(
-                smallest,
-                trials.map(|trial| Candidate::planned(trial, Plan::clone(&recorded))),
-                watch,
-            );
+            let plain = trials.map(|trial| Candidate::planned(trial, Plan::clone(&recorded)));
+            // Some failures need the very latencies that the seed has drawn.
+            let mut instant = smallest.trial.clone();
+            instant.settings.latency =
+                Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
+            instant.settings.message_faults.loss = 0.0;
+            let exact = failure.exact.as_deref().map(|plan| Candidate::planned(instant, plan.clone()));
+            self.improve(smallest, plain.chain(exact), watch);
         }
     }
 
@@ -178,6 +182,7 @@ impl Session<'_> {
         let plans = simplify::single_stalls(&plan)
             .chain(simplify::without_idle_start(&plan))
             .chain(simplify::milder_kills(&plan))
+            .chain(simplify::earlier_tears(&plan))
             .chain(simplify::fewer_restarts(&plan))
             .chain(simplify::merged_stalls(&plan));
         let mut candidates: Vec<_> =

@@ -1,18 +1,26 @@
 //! Turns what happened in a run into a plan, whose entries can then be deleted one by one.
 
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use bench_harness::address::NodeId;
+use bench_harness::address::{Address, NodeId};
 use bench_harness::history::{History, OpType, Process};
 use bench_harness::nemesis::timeline;
+use bench_harness::network::Loss;
 use bench_harness::plan::{FaultAction, Outage, Plan, PlannedFault, PlannedOperation, Target, Trigger};
 use bench_harness::settings::Fault;
 
 use crate::config::TestConfig;
 use crate::runner::Injections;
+use crate::store::journal::{Journal, Message};
 
 /// How long a node stays down after `--kill-after-output` has killed it.
 const CRASH_DOWNTIME: Duration = Duration::from_millis(100);
+
+/// The most messages whose latencies become faults. Each costs some runs to delete.
+const MAX_RECORDED_MESSAGES: usize = 20_000;
+/// How much earlier or later than in the recorded run a message may be sent, and still get its latency.
+const MAX_MARGIN: Duration = Duration::from_millis(100);
 
 /// Returns `plan` without the faults and stalls that never took effect.
 pub(super) fn effective(plan: &Plan, injections: &Injections) -> Plan {
@@ -65,4 +73,68 @@ pub(super) fn from_history(history: &History, config: &TestConfig) -> Plan {
     let mut plan = Plan { operations: operations.collect(), faults, stalls: Vec::new() };
     plan.sort();
     plan
+}
+
+/// Turns the latencies and losses of a run's messages into faults of their links, which replace the partitions in the
+/// `plan` of that run. Without latency, the result repeats the run almost exactly. `None` if it would be too long.
+pub(super) fn with_latencies(plan: &Plan, journal: &Journal) -> Option<Plan> {
+    let mut plan = (journal.messages().len() <= MAX_RECORDED_MESSAGES).then(|| plan.clone())?;
+    // A request may wait behind a message of another node.
+    let requests = journal.others().iter().filter_map(|message| {
+        let Address::Client(client) = message.src else { return None };
+        Some(((client.0 as usize, Duration::from_nanos(message.sent)), message.delivered?))
+    });
+    let delivered: HashMap<_, _> = requests.collect();
+    for operation in &mut plan.operations {
+        operation.at =
+            delivered.get(&(operation.client, operation.at)).map_or(operation.at, |at| micros(*at));
+    }
+    let mut links: BTreeMap<(NodeId, NodeId), Vec<&Message>> = BTreeMap::new();
+    for message in journal.messages() {
+        if let Address::Node(dest) = message.dest {
+            links.entry((message.src, dest)).or_default().push(message);
+        }
+    }
+    plan.faults.retain(|fault| !matches!(fault.action, FaultAction::Partition { .. }));
+    plan.faults.extend(links.into_iter().flat_map(|(link, messages)| link_faults(link, messages)));
+    plan.sort();
+    Some(plan)
+}
+
+/// Gives each message of a link a window of its own, from halfway after the one before to halfway before the next.
+fn link_faults((src, dest): (NodeId, NodeId), mut messages: Vec<&Message>) -> Vec<PlannedFault> {
+    messages.dedup_by_key(|message| micros(message.sent));
+    let (src, dest) = (Target::Node(src), Target::Node(dest));
+    let (mut faults, mut from) = (Vec::<PlannedFault>::new(), Duration::ZERO);
+    for (index, message) in messages.iter().enumerate() {
+        let sent = micros(message.sent);
+        let halfway = messages.get(index + 1).map(|next| micros(message.sent.midpoint(next.sent)));
+        let until = halfway.unwrap_or(sent + MAX_MARGIN).max(sent + Duration::from_micros(1));
+        let start = std::mem::replace(&mut from, until).max(sent.saturating_sub(MAX_MARGIN));
+        let duration = until.min(sent + MAX_MARGIN).saturating_sub(start);
+        let action = match (message.delivered, message.lost) {
+            (Some(at), _) | (_, Some((at, Loss::Killed))) => {
+                FaultAction::Slow { src, dest, delay: micros(at.saturating_sub(message.sent)), duration }
+            }
+            (_, Some((_, Loss::Partition | Loss::Chance))) => FaultAction::Cut { src, dest, duration },
+            _ => continue,
+        };
+        match (faults.last_mut(), action) {
+            // One cut loses a whole series of messages.
+            (
+                Some(PlannedFault {
+                    trigger: Trigger::At(began),
+                    action: FaultAction::Cut { duration: length, .. },
+                    ..
+                }),
+                FaultAction::Cut { .. },
+            ) => *length = start + duration - *began,
+            (_, action) => faults.push(PlannedFault::new(Trigger::At(start), action)),
+        }
+    }
+    faults
+}
+
+fn micros(nanos: u64) -> Duration {
+    Duration::from_micros(nanos / 1_000)
 }

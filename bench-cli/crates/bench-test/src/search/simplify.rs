@@ -186,6 +186,23 @@ pub(super) fn without_node(plan: &Plan, removed: usize, nodes: usize) -> Option<
     Some(plan)
 }
 
+/// Returns plans in which one torn write is the first that can tear, and so does not depend on a count of outputs.
+pub(super) fn earlier_tears(plan: &Plan) -> impl Iterator<Item = Plan> {
+    (0..plan.faults.len()).filter_map(|index| {
+        let PlannedFault {
+            trigger: Trigger::Output { node, start, outputs: 1.. },
+            action: FaultAction::Kill { duration, .. },
+            ..
+        } = plan.faults[index]
+        else {
+            return None;
+        };
+        let mut earlier = Outage::of(duration).is_mid_write().then(|| plan.clone())?;
+        earlier.faults[index].trigger = Trigger::Output { node, start, outputs: 0 };
+        Some(earlier)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use bench_harness::settings::{Concurrency, Settings, WorkloadKind, node_names};

@@ -16,6 +16,8 @@ use super::trial::{choose, has_keys};
 
 const OPERATIONS: usize = 120;
 const STALLS_PER_NODE: usize = 50;
+/// A stall in a map needs no second one to expose a bug.
+const MAP_STALLS_PER_NODE: usize = 16;
 /// The upper bound on the random time added to a stall's minimum duration. It is long enough for further
 /// requests to arrive, but much shorter than any timeout.
 const MAX_EXTRA_STALL_MS: u64 = 12;
@@ -73,7 +75,8 @@ impl Explorer {
         rng.shuffle(&mut sites);
         sites.truncate(sites.len().div_ceil(choose(rng, &[1, 2, 4])));
         let nodes = trial.settings.node_count;
-        let count = if operations.is_empty() { 0 } else { STALLS_PER_NODE * nodes.min(3) };
+        let per_node = if is_on_maps { MAP_STALLS_PER_NODE } else { STALLS_PER_NODE };
+        let count = if operations.is_empty() { 0 } else { per_node * nodes.min(3) };
         let stalls = (0..count).map(|_| {
             let operation = &operations[rng.index(operations.len())];
             PlannedStall {

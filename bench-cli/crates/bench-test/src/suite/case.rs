@@ -90,9 +90,7 @@ impl TestCase {
     /// Returns the content of the plan file, if this case has a plan.
     pub fn plan_text(&self) -> Option<String> {
         let (plan, mut flags) = (self.plan.as_ref()?, self.flags());
-        if self.has_data_folder()
-            && !plan.faults.iter().any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
-        {
+        if self.has_data_folder() && !plan.kills_nodes() {
             flags.extend(["--node-env".to_owned(), format!("{DATA_VARIABLE}=")]);
         }
         Some(plan_file::plan_text(&shell::join(&flags), plan, &self.config.names))

@@ -28,6 +28,8 @@ pub(super) struct Change {
 pub(super) struct Content {
     pub(super) durable: Vec<u8>,
     pub(super) unsynced: Vec<Change>,
+    /// Whether the power has failed in the middle of the last change.
+    pub(super) is_torn: bool,
 }
 
 impl Edit {
@@ -69,6 +71,11 @@ impl Content {
         self.unsynced.drain(..).for_each(|change| change.edit.apply(&mut self.durable));
     }
 
+    pub(super) fn tear(&mut self) -> bool {
+        self.is_torn = self.unsynced.last().is_some_and(|change| change.edit.spans_sectors());
+        self.is_torn
+    }
+
     /// Returns what a reader sees.
     pub(super) fn cached(&self) -> Vec<u8> {
         let mut all = self.clone();
@@ -85,6 +92,7 @@ impl Content {
             .iter()
             .position(|change| change.edit.spans_sectors())
             .filter(|_| dice.below(2) == 0);
+        let spanning = if self.is_torn { self.unsynced.len().checked_sub(1) } else { spanning };
         let written_back = spanning.unwrap_or_else(|| dice.below(2) * dice.below(self.unsynced.len() + 1));
         let loses_all = spanning.is_some() || dice.below(3) == 0;
         // A sector holds all earlier writes to it, and a file grows without gaps.
@@ -142,7 +150,11 @@ mod tests {
             at: 0,
             edit: Edit::Write { offset, bytes: vec![byte; length] },
         };
-        let content = Content { durable: durable.to_vec(), unsynced: writes.iter().map(change).collect() };
+        let content = Content {
+            durable: durable.to_vec(),
+            unsynced: writes.iter().map(change).collect(),
+            is_torn: false,
+        };
         let outcome = |seed| {
             let mut after = content.clone();
             let lost = after.lose_power(u64::MAX, &mut Dice(seed));

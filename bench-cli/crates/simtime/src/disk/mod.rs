@@ -6,7 +6,7 @@
 
 mod content;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -43,6 +43,8 @@ pub(crate) struct Disk {
     /// For each program, with the position and the time of each entry.
     journals: HashMap<usize, Vec<(u64, u64, Metadata)>>,
     order: u64,
+    /// The programs whose crash point waits for a write that can tear.
+    tearing: HashSet<usize>,
 }
 
 /// SplitMix64.
@@ -62,11 +64,28 @@ fn id(file: &fs::Metadata) -> FileId {
 impl Disk {
     /// `root` must be canonical.
     pub(crate) fn new(root: PathBuf) -> Disk {
-        Disk { root, files: HashMap::new(), journals: HashMap::new(), order: 0 }
+        Disk { root, files: HashMap::new(), journals: HashMap::new(), order: 0, tearing: HashSet::new() }
     }
 
     pub(crate) fn contains(&self, canonical: &Path) -> bool {
         canonical.starts_with(&self.root)
+    }
+
+    pub(crate) fn await_tear(&mut self, program: usize, is_awaited: bool) {
+        if is_awaited {
+            self.tearing.insert(program)
+        } else {
+            self.tearing.remove(&program)
+        };
+    }
+
+    pub(crate) fn awaits_tear(&self, program: usize) -> bool {
+        self.tearing.contains(&program)
+    }
+
+    /// Has the next power loss tear the latest write to a file, if that spans sectors. Returns whether it does.
+    pub(crate) fn tear(&mut self, file: FileId) -> bool {
+        self.files.get_mut(&file).is_some_and(|(_, content)| content.tear())
     }
 
     /// Prepares for a change of the file that `path` leads to. Returns `None` unless it is on this disk.
@@ -77,7 +96,7 @@ impl Disk {
         }
         if self.files.get(&file).is_none_or(|(owner, _)| *owner != program) {
             self.files
-                .insert(file, (program, Content { durable: fs::read(path).ok()?, unsynced: Vec::new() }));
+                .insert(file, (program, Content { durable: fs::read(path).ok()?, ..Content::default() }));
         }
         Some(file)
     }

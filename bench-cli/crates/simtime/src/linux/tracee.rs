@@ -136,15 +136,24 @@ pub fn step_syscall(tid: Pid) -> Result<(), TraceError> {
     }
 }
 
-/// Executes one instruction that is not a system call. Signals stay pending meanwhile.
-pub fn step_instruction(tid: Pid) -> Result<(), TraceError> {
+/// Executes instructions that are not system calls, one at a time, until `outcome` returns a value. Signals stay
+/// pending meanwhile.
+pub fn step_until<T>(
+    tid: Pid,
+    mut outcome: impl FnMut() -> Result<Option<T>, TraceError>,
+) -> Result<T, TraceError> {
     with_signals_blocked(tid, || {
         // A trap while SIGTRAP is blocked would reset its disposition.
         sys::set_signal_mask(tid, !Sigset::from_signals(&[libc::SIGTRAP]))?;
-        ptrace::step(tid, None)?;
-        match expect_stop(tid)? {
-            Stop::Signal(libc::SIGTRAP) => Ok(()),
-            stop => Err(unexpected(stop)),
+        loop {
+            ptrace::step(tid, None)?;
+            match expect_stop(tid)? {
+                Stop::Signal(libc::SIGTRAP) => {}
+                stop => return Err(unexpected(stop)),
+            }
+            if let Some(value) = outcome()? {
+                return Ok(value);
+            }
         }
     })
 }

@@ -72,9 +72,7 @@ impl Pending {
             Trigger::At(_) => return,
             Trigger::Message { from, .. } => self.future.insert((from, index)),
             Trigger::Output { node, start, outputs } => {
-                let is_own = |target| [Target::Subject, Target::Node(node)].contains(&target);
-                let is_crash_point = matches!(fault.action, FaultAction::Kill { node, .. } if is_own(node));
-                let all = if is_crash_point { &mut self.crash_points } else { &mut self.by_output };
+                let all = if fault.is_crash_point() { &mut self.crash_points } else { &mut self.by_output };
                 all.entry((node, start)).or_default().insert((outputs, index))
             }
         };

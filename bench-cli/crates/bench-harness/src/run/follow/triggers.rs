@@ -36,6 +36,12 @@ impl<P: Payload> Run<P> {
         self.progress.aimed.crash_point((node, start)).map(|(outputs, ..)| outputs)
     }
 
+    /// Returns whether that crash point waits for a write to tear.
+    #[doc(hidden)]
+    pub fn crashes_mid_write(&self, node: NodeId, start: u32) -> bool {
+        self.progress.aimed.crash_point((node, start)).is_some_and(|(.., outage)| outage.is_mid_write())
+    }
+
     /// Records that the driver killed a node at a crash point, and schedules the restart.
     pub(in crate::run) fn handle_planned_crash(&mut self, now: Time, node: NodeId) {
         let mut outage = Outage::new(RESTART_DELAY, false);

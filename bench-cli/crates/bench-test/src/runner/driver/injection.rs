@@ -30,6 +30,8 @@ impl Driver<'_> {
     }
 
     fn arm(&mut self, node: NodeId, crash_point: Option<u64>) -> Result<(), RunError> {
+        let is_mid_write = self.run.crashes_mid_write(node, self.restarts[node.index()]);
+        self.testbed.machine.await_tear(node.index(), crash_point.is_some() && is_mid_write);
         if crash_point.is_some() {
             self.with_simulated(node, |process| process.kill_after(crash_point))?;
         }

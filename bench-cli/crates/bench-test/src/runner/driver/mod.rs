@@ -113,7 +113,7 @@ pub(super) fn drive(
     driver.kill_all();
     recording.power = std::mem::take(&mut driver.power);
     recording.history = history.unwrap_or_else(|| driver.run.into_history());
-    let (set_up, unanswered) = outcome?;
+    let (set_up, unanswered) = outcome.inspect_err(|_| recording.journal = std::mem::take(&mut journal))?;
     Ok(DriverStats {
         counts,
         lateness: Lateness::from_samples(lateness),
@@ -372,6 +372,9 @@ impl<'a> Driver<'a> {
     }
 
     fn log_events(&mut self) -> Result<(), RunError> {
+        if self.control.is_disposable {
+            return Ok(());
+        }
         let history = self.run.history();
         for event in &history.events()[self.logged..] {
             self.log.event(history, event)?;

@@ -138,7 +138,9 @@ impl Explorer {
         let nemesis = self.search.settings.nemesis.faults;
         let is_power_loss = nemesis.has_power_loss() && (!nemesis.has_plain_kills() || rng.chance(0.75));
         for fault in &mut faults {
-            if let FaultAction::Kill { node, duration } = fault.action {
+            if let FaultAction::Kill { node, duration } = fault.action
+                && !fault.action.is_power_loss()
+            {
                 fault.action = Outage::new(duration, is_power_loss).on(node);
             }
         }
@@ -150,6 +152,7 @@ impl Explorer {
         let Settings { nemesis, message_faults, .. } = &self.search.settings;
         let is_allowed = |effect: &Effect| match effect {
             Effect::Crash | Effect::Restart | Effect::Blackout => nemesis.faults.contains(Fault::Kill),
+            Effect::Tear => nemesis.faults.has_power_loss(),
             Effect::Pause => nemesis.faults.contains(Fault::Pause),
             Effect::Clock => self.has_clock_faults,
             // No service promises to answer in time.

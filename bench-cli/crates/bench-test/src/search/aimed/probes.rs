@@ -89,7 +89,7 @@ impl Probes {
         }
         plan.operations.extend(added);
         plan.sort();
-        Some(Candidate::planned(candidate.trial.clone(), plan))
+        Some(Candidate { is_follow_up: true, ..Candidate::planned(candidate.trial.clone(), plan) })
     }
 
     /// Returns the time and the node of each event, and whether it is a restart.

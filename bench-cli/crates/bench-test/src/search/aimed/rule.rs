@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
-use bench_harness::plan::{FaultAction, PlannedFault, Target, Trigger};
+use bench_harness::plan::{FaultAction, Outage, PlannedFault, Target, Trigger};
 use bench_harness::rng_streams::RngStream;
 
 use super::Scale;
@@ -70,7 +70,7 @@ impl Rule {
     /// fault thus does not move another.
     pub(super) fn faults(&self, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
         if self.tactic.aim == Aim::Outputs {
-            return crash_points(scale, rng);
+            return crash_points(self.tactic.effects == [Effect::Tear], scale, rng);
         }
         let max = if self.tactic.has(Effect::kills) { MAX_KILLS } else { MAX_FAULTS };
         let windows =
@@ -133,7 +133,9 @@ impl Rule {
                     nodes.iter().map(slow).collect()
                 }
                 Effect::Crash => vec![FaultAction::Kill { node, duration: outage }],
-                Effect::Restart => vec![FaultAction::Kill { node, duration: quick_restart(rng) }],
+                Effect::Restart | Effect::Tear => {
+                    vec![FaultAction::Kill { node, duration: quick_restart(rng) }]
+                }
                 // The nodes have only just started.
                 Effect::Blackout if trigger == Trigger::At(Duration::ZERO) => Vec::new(),
                 Effect::Blackout => blackout(&nodes, rng),
@@ -215,15 +217,20 @@ impl Rule {
     }
 }
 
-/// Draws crash points among the first outputs of some processes.
-fn crash_points(scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
+/// Draws crash points among the first outputs of some processes. With `tears`, every other one waits for a write to tear.
+fn crash_points(tears: bool, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
     let mut faults = Vec::new();
     for node in (0..scale.nodes as u32).map(NodeId) {
-        for start in 0..rng.below(6) as u32 {
+        for start in 0..rng.below(6) as u32 + 2 * u32::from(tears) {
             let limit = choose(rng, &[4, 4, 8, 40, 100, 100]);
             let trigger = Trigger::Output { node, start, outputs: rng.below(limit) };
-            let duration = if rng.chance(0.6) { quick_restart(rng) } else { Duration::from_millis(100) };
-            faults.push(PlannedFault::new(trigger, FaultAction::Kill { node: Target::Node(node), duration }));
+            let downtime = if rng.chance(0.6) { quick_restart(rng) } else { Duration::from_millis(100) };
+            let outage = if tears && start % 2 == 0 {
+                Outage::mid_write(downtime)
+            } else {
+                Outage::new(downtime, false)
+            };
+            faults.push(PlannedFault::new(trigger, outage.on(Target::Node(node))));
         }
     }
     faults

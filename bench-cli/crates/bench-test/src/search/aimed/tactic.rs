@@ -34,6 +34,8 @@ pub(super) enum Effect {
     Crash,
     /// Kills the node, and restarts it before the others react.
     Restart,
+    /// Cuts the power in the middle of a write.
+    Tear,
     /// Restarts all nodes at once, so that none can restore another.
     Blackout,
     Pause,
@@ -49,7 +51,7 @@ pub(super) enum Effect {
 
 impl Effect {
     pub(super) fn kills(self) -> bool {
-        matches!(self, Effect::Crash | Effect::Restart | Effect::Blackout)
+        matches!(self, Effect::Crash | Effect::Restart | Effect::Tear | Effect::Blackout)
     }
 
     /// Returns whether the effect is only on messages between nodes.
@@ -102,6 +104,8 @@ impl Tactic {
         Tactic::AMNESIA,
         Tactic::new(2, Aim::AnyMessage, &[Effect::Crash], REGULAR),
         Tactic::new(2, Aim::Outputs, &[Effect::Restart], RARE),
+        // What a node makes of a torn write may show only after its next restart.
+        Tactic::new(1, Aim::Outputs, &[Effect::Tear], RARE),
         Tactic::new(1, Aim::AnyMessage, &[Effect::Blackout], RARE),
         Tactic::new(3, Aim::AnyMessage, &[Effect::Pause], REGULAR),
         Tactic::new(5, Aim::AnyMessage, &[Effect::Clock], VARIED),

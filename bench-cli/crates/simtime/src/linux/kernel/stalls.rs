@@ -113,5 +113,5 @@ fn step_over(breakpoints: &mut Breakpoints, tid: Pid, site: usize) -> Result<(),
     if !breakpoints.is_armed(site) {
         return Ok(());
     }
-    breakpoints.without(tid, site, || tracee::step_instruction(tid))?
+    breakpoints.without(tid, site, || tracee::step_until(tid, || Ok(Some(()))))?
 }

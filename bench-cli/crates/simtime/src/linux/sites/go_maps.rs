@@ -46,15 +46,15 @@ impl MapCode {
     pub fn enter_write(&self, tid: Pid, bias: u64) -> Result<bool, TraceError> {
         let map = Ptr::<Header>::new(Registers::get(tid)?.second_go_argument());
         let before = Memory(tid).read(map).ok();
-        for _ in 0..MAX_STEPS {
-            tracee::step_instruction(tid)?;
+        let mut steps = 0;
+        tracee::step_until(tid, || {
+            steps += 1;
             let address = Registers::get(tid)?.instruction_pointer().wrapping_sub(bias);
-            if before.is_none() || !self.prologue.iter().any(|function| function.contains(&address)) {
-                break;
-            } else if Memory(tid).read(map).ok() != before {
-                return Ok(true);
+            let is_in_prologue = self.prologue.iter().any(|function| function.contains(&address));
+            if before.is_none() || !is_in_prologue || steps > MAX_STEPS {
+                return Ok(Some(false));
             }
-        }
-        Ok(false)
+            Ok((Memory(tid).read(map).ok() != before).then_some(true))
+        })
     }
 }

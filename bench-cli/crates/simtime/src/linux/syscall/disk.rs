@@ -20,6 +20,10 @@ pub(super) fn with_disk<T>(call: &Call, action: impl FnOnce(&mut Disk, usize) ->
     options.machine.disk().map(|mut disk| action(&mut disk, options.index))
 }
 
+pub(super) fn awaits_tear(call: &Call) -> bool {
+    with_disk(call, |disk, program| disk.awaits_tear(program)) == Some(true)
+}
+
 pub(super) fn watch(call: &Call, path: &Path) -> Option<FileId> {
     with_disk(call, |disk, program| disk.watch(program, path))?
 }
@@ -54,6 +58,12 @@ pub(super) fn modify(call: &mut Call, fd: i32) -> SyscallResult {
     };
     if let Some(edit) = read_back() {
         record(call, file, edit);
+        let is_due = call.kernel.outputs_left == Some(0) && awaits_tear(call);
+        if is_due && with_disk(call, |disk, _| disk.tear(file)) == Some(true) {
+            call.kernel.outputs_left = None;
+            call.kernel.kill();
+            return Ok(Action::Gone);
+        }
     }
     let is_sync_write =
         call.number() == Sysno::pwritev2 && arguments[5] as i32 & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;

@@ -31,6 +31,9 @@ const CLOCK_FILES: [&[u8]; 2] = [b"/proc/uptime", b"/dev/rtc"];
 /// executing the call.
 pub fn count_output(call: &mut Call) -> SyscallResult {
     let Some(left) = call.kernel.outputs_left else { return Ok(Action::Native) };
+    if left == 0 && disk::awaits_tear(call) {
+        return Ok(Action::Native);
+    }
     call.kernel.outputs_left = left.checked_sub(1);
     if left > 0 {
         return Ok(Action::Native);
