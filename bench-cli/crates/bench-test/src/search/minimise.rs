@@ -100,6 +100,21 @@ impl Session<'_> {
         found.map(|found| *smallest = found).is_some()
     }
 
+    /// Like [`Session::improve`], for variants of the plan alone.
+    fn try_plans(
+        &self,
+        smallest: &mut FailedTrial,
+        variants: fn(&Plan) -> Vec<Plan>,
+        watch: Watch<'_>,
+    ) -> bool {
+        let (trial, plans) = (smallest.trial.clone(), smallest.failure.plan.as_deref().map(variants));
+        self.improve(
+            smallest,
+            plans.into_iter().flatten().map(|plan| Candidate::planned(trial.clone(), plan)),
+            watch,
+        )
+    }
+
     /// Tries once to delete or simplify each entry of the failing run's plan. Returns whether the plan
     /// changed.
     fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
@@ -111,21 +126,11 @@ impl Session<'_> {
                 watch,
             );
         }
-        let (trial, plans) =
-            (smallest.trial.clone(), smallest.failure.plan.as_deref().map(simplify::lone_stalls));
-        self.improve(
-            smallest,
-            plans.into_iter().flatten().map(|plan| Candidate::planned(trial.clone(), plan)),
-            watch,
-        );
-        self.delete_entries(smallest, |plan| &mut plan.stalls, watch);
-        while let Some(plan) = smallest.failure.plan.clone() {
-            let trial = smallest.trial.clone();
-            let plans = simplify::by_key(&plan).into_iter();
-            if !self.improve(smallest, plans.map(|plan| Candidate::planned(trial.clone(), plan)), watch) {
-                break;
-            }
+        if !self.try_plans(smallest, simplify::lone_stalls, watch) {
+            self.try_plans(smallest, simplify::focused_stalls, watch);
         }
+        self.delete_entries(smallest, |plan| &mut plan.stalls, watch);
+        while self.try_plans(smallest, simplify::by_key, watch) {}
         self.delete_entries(smallest, |plan| &mut plan.faults, watch);
         self.delete_entries(smallest, |plan| &mut plan.operations, watch);
         while self.improve(smallest, self.simplifications(smallest), watch) {}

@@ -48,6 +48,27 @@ pub(super) fn lone_stalls(plan: &Plan) -> Vec<Plan> {
         .collect()
 }
 
+/// Returns plans that stall at only one of the plan's lines, but for many requests. If that line is in the race's
+/// window, the race happens again without the stalls that steered the threads into it.
+pub(super) fn focused_stalls(plan: &Plan) -> Vec<Plan> {
+    /// For every how many requests a thread is stalled, and for how many milliseconds at least.
+    const PATTERNS: [(usize, u64); 2] = [(1, 3), (3, 12)];
+    let lines: BTreeSet<_> = plan.stalls.iter().map(|stall| (&stall.location, stall.node)).collect();
+    let shortest = plan.stalls.iter().map(|stall| stall.duration).min().unwrap_or_default();
+    let patterns = PATTERNS.into_iter().filter(|_| lines.len() > 2);
+    let focused = |(period, millis): (usize, u64), &(location, node): &(&String, NodeId)| {
+        let duration = shortest.max(Duration::from_millis(millis));
+        let stall = |operation: &PlannedOperation| PlannedStall {
+            node,
+            from: operation.at,
+            location: location.clone(),
+            duration,
+        };
+        Plan { stalls: plan.operations.iter().step_by(period).map(stall).collect(), ..plan.clone() }
+    };
+    patterns.flat_map(|pattern| lines.iter().map(move |line| focused(pattern, line))).collect()
+}
+
 /// Returns plans in which a stall is added to its neighbour. Many stalls matter only for the time that they take.
 pub(super) fn merged_stalls(plan: &Plan) -> impl Iterator<Item = Plan> {
     let pairs = (1..plan.stalls.len()).flat_map(|index| [(index - 1, index), (index, index - 1)]);

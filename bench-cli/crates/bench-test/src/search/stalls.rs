@@ -17,7 +17,7 @@ use super::trial::{choose, has_keys};
 const OPERATIONS: usize = 120;
 const STALLS_PER_NODE: usize = 50;
 /// A stall in a map needs no second one to expose a bug.
-const MAP_STALLS_PER_NODE: usize = 16;
+const MAP_STALLS_PER_NODE: usize = 24;
 /// The upper bound on the random time added to a stall's minimum duration. It is long enough for further
 /// requests to arrive, but much shorter than any timeout.
 const MAX_EXTRA_STALL_MS: u64 = 12;
