@@ -57,7 +57,9 @@ add_simtime() {
         go_ go -ldflags=-s race.go
         go_ go-pie -buildmode=pie race.go
         go_ go-collect race.go
+        go_ go-maps maps.go
         rust rust -g --crate-name race race.rs
+        rust rust-v0 -g -Csymbol-mangling-version=v0 --crate-name race race.rs
         rust optimized -g -O --crate-name race race.rs
         rust stripped -O -Cstrip=symbols race.rs
     )

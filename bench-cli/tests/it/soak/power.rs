@@ -12,7 +12,7 @@ fn replay(mode: &str, outage: &str) -> (String, i32) {
     let (folder, node) = (tempfile::tempdir().unwrap(), fixture_node("workloads/durable.py"));
     let requests = "0ms client 0 generate\n".repeat(3) + &"3s client 0 generate\n".repeat(3);
     let flags = "test -w unique-ids --node-count 1 --concurrency 1 --seed 1 --test-count 3 --no-plots";
-    fs::write(folder.path().join("plan"), format!("{flags}\n{requests}{outage} n0 for 1ms\n")).unwrap();
+    fs::write(folder.path().join("plan"), format!("{flags}\n{requests}{outage} for 1ms\n")).unwrap();
     run(&["test", "-q", "--replay", "plan", "--bin", node.to_str().unwrap(), "--", mode], folder.path())
 }
 
@@ -26,13 +26,13 @@ fn what_is_not_synced_is_lost_and_named_but_survives_a_kill() {
         ("rename-without-file-sync", "lost the write of 1 byte (`3`) at offset 0 of counter"),
         ("rename-without-folder-sync", "lost the renaming of counter.new to counter"),
     ] {
-        let (text, status) = replay(mode, "1s Power Off");
+        let (text, status) = replay(mode, "1s Power Off n0");
         assert!(
             status == 1 && text.contains("n0 lost power at 1.000 s") && text.contains(lost),
             "{mode}: {text}"
         );
     }
-    assert_eq!(replay("early-sync", "1s kill").1, 0);
+    assert_eq!(replay("early-sync", "1s kill n0").1, 0);
 }
 
 #[test]
@@ -41,14 +41,29 @@ fn what_is_synced_survives_and_mmap_is_reported() {
         return;
     }
     for mode in ["fdatasync", "o-dsync", "other-descriptor", "rename", "sqlite", "mmap"] {
-        let (text, status) = replay(mode, "1s power off");
+        let (text, status) = replay(mode, "1s power off n0");
         assert!(status == 0 && text.contains("such as mmap") == (mode == "mmap"), "{mode}: {text}");
     }
     // Inside the second transaction, between its writes and syncs.
     for output in [37, 44] {
-        let (text, status) = replay("sqlite", &format!("when n0 reaches output {output} power off"));
+        let (text, status) = replay("sqlite", &format!("when n0 reaches output {output} power off n0"));
         assert!(status == 0 && !text.contains("but"), "{text}");
     }
+}
+
+#[test]
+fn a_power_loss_in_mid_write_waits_for_a_write_that_can_tear() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let outage = "when n0 reaches output 0 power off it mid-write";
+    let (text, status) = replay("log", outage);
+    assert!(status == 255 && text.contains("tore the write of 200 bytes"), "{text}");
+    assert!(text.contains("a damaged record") && text.contains("at offset 400 of counter"), "{text}");
+    let (text, status) = replay("log-repaired", outage);
+    assert!(status == 0 && !text.contains("never took effect"), "{text}");
+    let (text, status) = replay("fdatasync", outage);
+    assert!(status == 0 && text.contains("never took effect"), "{text}");
 }
 
 #[test]

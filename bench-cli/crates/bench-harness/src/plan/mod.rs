@@ -19,6 +19,7 @@
 //! between 3s and 4s when any node receives vote_ok with granted = true  12ms later isolate only it for 2s
 //! 5s  slow from n0 to n1 by 700ms for 3s
 //! when n2 reaches output 3 after restart 1  kill it for 1ms
+//! when n1 reaches output 0  power off it mid-write for 1ms
 //! ```
 //!
 //! Each line has one entry. Times count from the moment at which all nodes have answered `init`. A time or

@@ -47,6 +47,7 @@ fn errors_name_the_line_and_the_fix() {
         (LinKv, "1s client 0 add 1", r#"lin-kv has no operation "add"; use read, write, cas"#),
         (LinKv, "1s client 0 cas [0 1]", "write it like `cas [0 [3 4]]`"),
         (LinKv, "1s kill n3 for 1s", "write a node from n0 to n2, or raise --node-count"),
+        (LinKv, "1s power off n0 mid-write for 1s", "`mid-write` needs an output of the same node"),
         (LinKv, "1s kill n0", "the line ends early; add a duration, such as `for 800ms`"),
         (LinKv, "1s kill n0 for 99999999999999999999s", "up to a year"),
         (LinKv, "1s kill n0 for 1s now", r#"unexpected "now" after the entry"#),

@@ -64,8 +64,12 @@ pub struct SearchArgs {
 fn without_default(arg: Arg) -> Arg {
     match SettingDef::named(arg.get_id().as_str()) {
         Some(setting) if setting.name == "nemesis" => {
-            let parser =
-                |text: &str| setting.parse_list(&without_clock(text).0).map(|_| ValueList(text.to_owned()));
+            let parser = |text: &str| {
+                setting
+                    .parse_list(&without_clock(text).0)
+                    .map(|_| ValueList(text.to_owned()))
+                    .map_err(|error| format!("{error}, clock"))
+            };
             let help = "Faults that the node must tolerate: partition, kill, power, pause, clock; separate several by commas";
             arg.value_parser(parser).help(help).long_help(None).requires("bin")
         }

@@ -138,3 +138,35 @@ fn link_faults((src, dest): (NodeId, NodeId), mut messages: Vec<&Message>) -> Ve
 fn micros(nanos: u64) -> Duration {
     Duration::from_micros(nanos / 1_000)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn message(sent: u64, delivered: Option<u64>) -> Message {
+        const MS: u64 = 1_000_000;
+        Message {
+            src: NodeId(0),
+            dest: Address::Node(NodeId(1)),
+            sent: sent * MS,
+            delivered: delivered.map(|at| at * MS),
+            lost: delivered.is_none().then_some((sent * MS, Loss::Partition)),
+            body: "{}".into(),
+            reply: None,
+        }
+    }
+
+    #[test]
+    fn each_latency_gets_a_window_and_a_series_of_losses_one_cut() {
+        let messages =
+            [(10, Some(400)), (10, Some(400)), (20, Some(25)), (500, None), (900, None), (910, Some(911))]
+                .map(|(sent, delivered)| message(sent, delivered));
+        let plan = Plan {
+            faults: link_faults((NodeId(0), NodeId(1)), messages.iter().collect()),
+            ..Plan::default()
+        };
+        let expected = "0ms  slow from n0 to n1 by 390ms for 15ms\n15ms  slow from n0 to n1 by 5ms for 105ms\n\
+                        400ms  cut from n0 to n1 for 505ms\n905ms  slow from n0 to n1 by 1ms for 105ms\n";
+        assert_eq!(plan.to_text(&bench_harness::settings::node_names(2)), expected);
+    }
+}

@@ -259,4 +259,14 @@ mod tests {
         let milder = plan("1ms kill n0 for 1ms\nwhen n0 reaches output 2 after restart 1 kill it for 1ms", 1);
         assert_eq!(milder_kills(&two).collect::<Vec<_>>(), [milder]);
     }
+
+    #[test]
+    fn a_focused_plan_stalls_at_one_line_for_each_request_or_each_third() {
+        let stalls = "0ms stall n0 at a.go:1 for 1ms\n0ms stall n0 at a.go:2 for 9ms\n0ms stall n0 at a.go:3 for 9ms\n";
+        let plans = focused_stalls(&plan(&format!("{stalls}{}", "1ms client 0 generate\n".repeat(4)), 1));
+        assert_eq!(plans.iter().map(|plan| plan.stalls.len()).collect::<Vec<_>>(), [4, 4, 4, 2, 2, 2]);
+        assert!(
+            plans[1].stalls.iter().all(|stall| stall.location == "a.go:2" && stall.from.as_millis() == 1)
+        );
+    }
 }

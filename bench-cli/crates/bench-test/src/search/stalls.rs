@@ -8,7 +8,6 @@ use bench_harness::plan::{Plan, PlannedStall};
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings};
 
-use super::aimed::Scale;
 use super::candidate::Candidate;
 use super::explorer::Explorer;
 use super::knowledge::Knowledge;
@@ -25,8 +24,6 @@ const MAX_EXTRA_STALL_MS: u64 = 12;
 const WARM_UP: Duration = Duration::from_secs(3);
 /// Nodes that take longer to complete their first operation are warmed up in most runs.
 const SLOW_START: Duration = Duration::from_millis(100);
-/// The time scale of the faults in a burst of requests.
-const PACE: Duration = Duration::from_millis(100);
 
 impl Explorer {
     pub(super) fn draw_stalls(&self, number: u64, known: &Knowledge) -> Candidate {
@@ -73,7 +70,7 @@ impl Explorer {
         // The other user of a map may be a timer, which only a long stall meets.
         let max_extra = MAX_EXTRA_STALL_MS * if is_on_maps { choose(rng, &[1, 10]) } else { 1 };
         rng.shuffle(&mut sites);
-        sites.truncate(sites.len().div_ceil(choose(rng, &[1, 2, 4])));
+        sites.truncate(sites.len().div_ceil(choose(rng, &[1, 2, 4, 12])));
         let nodes = trial.settings.node_count;
         let per_node = if is_on_maps { MAP_STALLS_PER_NODE } else { STALLS_PER_NODE };
         let count = if operations.is_empty() { 0 } else { per_node * nodes.min(3) };
@@ -88,10 +85,7 @@ impl Explorer {
             }
         });
         let mut plan = Plan { stalls: stalls.collect(), operations, faults: Vec::new() };
-        // Some races are in retries, or only spoil what is on disk.
-        if let Some(last) = plan.operations.last().filter(|_| rng.chance(0.3)) {
-            plan.faults = self.draw_faults(known, Scale::new(&trial.settings, PACE, start..last.at), rng);
-        }
+        self.add_burst_faults(&mut plan, &trial.settings, known, rng);
         plan.sort();
         Candidate::planned(trial, plan)
     }

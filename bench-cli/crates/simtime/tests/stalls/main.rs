@@ -141,6 +141,25 @@ fn go_collects_garbage_and_answers_despite_many_long_stalls() {
 }
 
 #[test]
+fn a_stall_inside_a_write_to_a_go_map_crashes_only_a_program_without_a_lock() {
+    if !has("go") {
+        return;
+    }
+    let built = Built::new("go-maps", "go build", "maps.go");
+    for comment in ["assigns to a string", "assigns to a struct", "deletes"] {
+        let location = format!("{}+map", line("maps.go", comment)).parse().expect("a location");
+        // While the map is small, and after it has grown.
+        for from in [FIRST_REQUEST + 5 * MS, FIRST_REQUEST + 45 * MS] {
+            let stalls = [stall(&location, from, 5 * MS)];
+            let unlocked = run(&built.with("unlocked"), &stalls, None);
+            assert!(unlocked.timeline().contains("concurrent map writes"), "{comment}: {unlocked:?}");
+            let locked = run(&built.with("locked"), &stalls, None);
+            assert!(!locked.has_race() && locked.events.len() == 1, "{comment}: {locked:?}");
+        }
+    }
+}
+
+#[test]
 fn a_stall_at_a_line_shows_a_race_in_rust() {
     check_lines(&Built::new("rust", "rustc -g --crate-name race", "race.rs"), "race.rs", "race::next");
     // The default mangling scheme is the legacy one before Rust 1.97.

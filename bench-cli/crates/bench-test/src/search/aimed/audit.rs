@@ -41,7 +41,7 @@ pub(super) fn rewrite(plan: &mut Plan, settings: &Settings, scale: Scale, rng: &
     let round = 3 * scale.pace;
     let away = (0..scale.nodes.min(MAX_ROUNDS)).filter(|_| scale.nodes > 2).map(Some);
     for (number, away) in (0..).zip(std::iter::once(None).chain(away)) {
-        let start = scale.length + round * number;
+        let start = scale.start + scale.length + round * number;
         let action = away.and_then(|node| removal(settings, Target::Node(NodeId(node as u32)), round));
         plan.faults.extend(action.map(|action| PlannedFault::new(Trigger::At(start), action)));
         // Ask every node that is there, since not all nodes forward requests to their leader.

@@ -118,13 +118,31 @@ impl Explorer {
         Candidate { probes, ..Candidate::planned(trial, plan) }
     }
 
-    /// Draws the faults of one rule, or none if no fault is allowed.
-    pub(super) fn draw_faults(
+    /// Adds faults to a burst of requests with stalls. Some races are in retries, or only spoil what is on disk.
+    pub(super) fn add_burst_faults(
         &self,
+        plan: &mut Plan,
+        settings: &Settings,
         known: &Knowledge,
-        scale: Scale,
         rng: &mut RngStream,
-    ) -> Vec<PlannedFault> {
+    ) {
+        let (Some(first), Some(last)) = (plan.operations.first(), plan.operations.last()) else { return };
+        let (burst, faults) = (first.at..last.at, self.search.settings.nemesis.faults);
+        if faults.contains(Fault::Kill) && rng.chance(if faults.has_power_loss() { 0.3 } else { 0.1 }) {
+            let pace = Duration::from_millis((burst.end - burst.start).as_millis() as u64 / 3 + 1);
+            let scale = Scale::new(settings, pace, burst);
+            plan.faults =
+                self.with_power_losses(Rule::draw(Tactic::RETRACT, known, rng).faults(scale, rng), rng);
+            if settings.workload == WorkloadKind::LinKv {
+                audit::rewrite(plan, settings, scale, rng);
+            }
+        } else if rng.chance(0.3) {
+            plan.faults = self.draw_faults(known, Scale::new(settings, MIN_PACE, burst), rng);
+        }
+    }
+
+    /// Draws the faults of one rule, or none if no fault is allowed.
+    fn draw_faults(&self, known: &Knowledge, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
         let allowed = self.allowed_tactics(known);
         let tactic = choose_weighted(rng, allowed.iter().copied());
         // A forgotten promise does harm only if another node asks for the same.
@@ -133,8 +151,12 @@ impl Explorer {
         let contest = choose(rng, &[Tactic::RIVALS, Tactic::RIVALS, Tactic::SLOW]);
         let is_allowed = allowed.iter().any(|(tactic, _)| *tactic == contest);
         let tactics = tactic.into_iter().chain((is_contested && is_allowed).then_some(contest));
-        let mut faults: Vec<PlannedFault> =
-            tactics.flat_map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).collect();
+        let faults = tactics.flat_map(|tactic| Rule::draw(tactic, known, rng).faults(scale, rng)).collect();
+        self.with_power_losses(faults, rng)
+    }
+
+    /// Turns the kills of a rule into power losses, always or mostly, if these are allowed.
+    fn with_power_losses(&self, mut faults: Vec<PlannedFault>, rng: &mut RngStream) -> Vec<PlannedFault> {
         let nemesis = self.search.settings.nemesis.faults;
         let is_power_loss = nemesis.has_power_loss() && (!nemesis.has_plain_kills() || rng.chance(0.75));
         for fault in &mut faults {

@@ -205,11 +205,12 @@ impl Rule {
 
     /// Draws whether a fault comes at once, or lets the protocol take a few more steps.
     fn lag(&self, scale: Scale, rng: &mut RngStream) -> Duration {
-        let is_immediate = if [Tactic::AMNESIA, Tactic::VANISH, Tactic::LINGER].contains(&self.tactic) {
-            0.85
-        } else {
-            0.45
-        };
+        let is_immediate =
+            if [Tactic::AMNESIA, Tactic::VANISH, Tactic::RETRACT, Tactic::LINGER].contains(&self.tactic) {
+                0.85
+            } else {
+                0.45
+            };
         if self.event.is_none() || self.tactic.has(Effect::is_on_message) || rng.chance(is_immediate) {
             return Duration::ZERO;
         }

@@ -94,6 +94,9 @@ impl Tactic {
     /// A node is cut off as it acknowledges a write, so its successor may not know that the write is committed.
     pub(super) const VANISH: Tactic =
         Tactic::new(1, Aim::At(Wanted::Acknowledgement), &[Effect::Isolate], FREQUENT);
+    /// Only for runs with stalls: a node acknowledges a write that a race has kept from its disk.
+    pub(super) const RETRACT: Tactic =
+        Tactic::new(0, Aim::At(Wanted::Acknowledgement), &[Effect::Restart], FREQUENT);
     /// Only for the events of [`Probes`](super::Probes).
     pub(super) const LINGER: Tactic = Tactic::new(0, Aim::AnyMessage, &[Effect::Linger], FREQUENT);
 
