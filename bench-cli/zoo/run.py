@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures how many of the bugs in bugs.tsv, or blind/bugs.tsv, are found.
+"""Measures how many of the bugs in bugs.tsv, more/bugs.tsv or blind/bugs.tsv are found.
 The nodes and their bugs were written by a language model that had not seen the search."""
 
 import argparse
@@ -32,8 +32,7 @@ def build(sources: Path, folder: Path, with_race_detector: bool) -> dict[str, Pa
     go = folder / ("go-race" if with_race_detector else "go")
     subprocess.run(["go", "build", *["-race"] * with_race_detector, "-o", go], cwd=sources / "go", check=True)
     subprocess.run(["cargo", "build", "-q", "--release", "--locked", "--target-dir", folder], cwd=sources / "rust", check=True)
-    rust = folder / "release" / ("zoo" if sources.name == "zoo" else "blind")
-    return {"go": go, "rust": rust, "python": sources / "python/main.py"}
+    return {"go": go, "rust": folder / "release" / sources.name, "python": sources / "python/main.py"}
 
 
 def build_edited(sources: Path, folder: Path) -> dict[str, Path]:
@@ -102,9 +101,10 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=120, help="for each bug")
     parser.add_argument("--runs", type=int, default=1000, help="for each correct node")
     parser.add_argument("--jobs", type=int, default=1, help="bugs at a time")
-    parser.add_argument("--blind", action="store_true", help="use the bugs in blind/, on which the search is not tuned")
+    parser.add_argument("--more", dest="zoo", action="store_const", const="more", help="use the bugs in more/")
+    parser.add_argument("--blind", dest="zoo", action="store_const", const="blind", help="use those in blind/, on which the search is not tuned")
     options = parser.parse_intermixed_args()
-    sources = ZOO / "blind" if options.blind else ZOO
+    sources = ZOO / (options.zoo or "")
     folder = options.bench_cli.parent / sources.name
     folder.mkdir(exist_ok=True)
     options.programs = build(sources, folder, options.method == "race")

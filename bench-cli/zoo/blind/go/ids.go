@@ -1,67 +1,83 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
+	"sync/atomic"
 )
 
-const idBlock = 100
+const idBlock = 32
 
-// IDs hands out numbers from blocks that it has reserved on disk.
-type IDs struct {
-	n           *Node
-	dir         string
-	mu          sync.Mutex
-	next, limit int
+// ids hands out "node-number". It reserves numbers on disk a block at a time,
+// and after a restart skips what was left of the block.
+type ids struct {
+	node *Node
+	path string // empty without a data directory
+
+	last  atomic.Int64 // the last number taken
+	limit atomic.Int64 // the last number reserved
+	mu    sync.Mutex   // one reservation at a time
 }
 
 func newIDs(n *Node) Handler {
-	g := &IDs{n: n, dir: os.Getenv("DATA_DIR")}
-	if g.dir != "" {
-		if data, err := os.ReadFile(filepath.Join(g.dir, n.ID+".limit")); !os.IsNotExist(err) {
+	s := &ids{node: n}
+	if dir := os.Getenv("DATA_DIR"); dir != "" {
+		s.path = filepath.Join(dir, n.ID+".limit")
+		if text, err := os.ReadFile(s.path); !os.IsNotExist(err) {
 			must(err)
-			_, err = fmt.Sscan(string(data), &g.limit)
+			limit, err := strconv.ParseInt(string(text), 10, 64)
 			must(err)
-			g.next = g.limit
+			s.last.Store(limit)
+			s.limit.Store(limit)
 		}
 	}
-	return g.handle
+	return s.handle
 }
 
-func (g *IDs) handle(m Msg) (Obj, error) {
-	if m.Head.Type != "generate" {
-		return nil, errUnsupported
+func (s *ids) handle(m Message) (Body, error) {
+	if m.Type != "generate" {
+		return nil, errNotSupported
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.next == g.limit {
-		g.limit += idBlock
-		g.save()
+	number := s.last.Add(1)
+	if number > s.limit.Load() {
+		s.reserve(number)
 	}
-	g.next++
-	return Obj{"id": fmt.Sprint(g.n.ID, "-", g.next)}, nil
+	return Body{"id": fmt.Sprintf("%s-%d", s.node.ID, number)}, nil
 }
 
-func (g *IDs) save() {
-	if g.dir == "" {
+// reserve raises the limit until it covers number.
+func (s *ids) reserve(number int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for number > s.limit.Load() {
+		if bug("ids-early-limit") {
+			s.save(s.limit.Add(idBlock))
+		} else {
+			s.save(s.limit.Load() + idBlock)
+			s.limit.Add(idBlock)
+		}
+	}
+}
+
+// save replaces the file atomically.
+func (s *ids) save(limit int64) {
+	if s.path == "" {
 		return
 	}
-	tmp := filepath.Join(g.dir, g.n.ID+".tmp")
-	f, err := os.Create(tmp)
+	f, err := os.Create(s.path + ".tmp")
 	must(err)
-	w := bufio.NewWriter(f)
-	fmt.Fprintln(w, g.limit)
-	if bug == "ids-sync-before-flush" {
-		must(f.Sync())
-		must(w.Flush())
-	} else {
-		must(w.Flush())
-		must(f.Sync())
-	}
+	_, err = fmt.Fprint(f, limit)
+	must(err)
+	must(f.Sync())
 	must(f.Close())
-	must(os.Rename(tmp, filepath.Join(g.dir, g.n.ID+".limit")))
-	syncDir(g.dir)
+	must(os.Rename(f.Name(), s.path))
+	if !bug("ids-no-dir-sync") {
+		dir, err := os.Open(filepath.Dir(s.path))
+		must(err)
+		must(dir.Sync())
+		must(dir.Close())
+	}
 }

@@ -5,130 +5,136 @@ import (
 	"time"
 )
 
-// Kafka keeps each log as one list in lin-kv.
-type Kafka struct {
-	n     *Node
+const (
+	kvTimeout  = time.Second
+	kvAttempts = 10
+)
+
+// kafka keeps each log as a list in lin-kv, and appends by compare-and-set.
+type kafka struct {
+	node *Node
+
 	mu    sync.Mutex
-	cache map[string][]int // saves send a read; the cas notices if it is stale
+	locks map[string]*sync.Mutex // one local sender per key at a time
+	cache map[string][]int       // the last known logs; saves a read per send
 }
 
 func newKafka(n *Node) Handler {
-	return (&Kafka{n: n, cache: map[string][]int{}}).handle
+	k := &kafka{node: n, locks: map[string]*sync.Mutex{}, cache: map[string][]int{}}
+	return k.handle
 }
 
-func (k *Kafka) handle(m Msg) (Obj, error) {
+func (k *kafka) handle(m Message) (Body, error) {
 	var req struct {
 		Key     string
 		Msg     int
 		Keys    []string
 		Offsets map[string]int
 	}
-	m.decode(&req)
-	switch m.Head.Type {
+	m.Decode(&req)
+	switch m.Type {
 	case "send":
 		offset, err := k.send(req.Key, req.Msg)
-		return Obj{"offset": offset}, err
+		return Body{"offset": offset}, err
 	case "poll":
 		msgs := map[string][][2]int{}
 		for key, from := range req.Offsets {
-			log, err := k.load(key)
-			if err != nil {
+			var entries []int
+			if err := k.read("log/"+key, &entries); err != nil {
 				return nil, err
 			}
-			for i := from; i < len(log); i++ {
-				msgs[key] = append(msgs[key], [2]int{i, log[i]})
+			for i := from; i < len(entries); i++ {
+				msgs[key] = append(msgs[key], [2]int{i, entries[i]})
 			}
 		}
-		return Obj{"msgs": msgs}, nil
+		return Body{"msgs": msgs}, nil
 	case "commit_offsets":
 		for key, offset := range req.Offsets {
 			if err := k.commit(key, offset); err != nil {
 				return nil, err
 			}
 		}
-		return Obj{}, nil
+		return Body{}, nil
 	case "list_committed_offsets":
 		offsets := map[string]int{}
 		for _, key := range req.Keys {
 			offset := -1
-			if err := k.n.read("lin-kv", "commit/"+key, &offset); err != nil {
+			if err := k.read("commit/"+key, &offset); err != nil {
 				return nil, err
 			}
 			if offset >= 0 {
 				offsets[key] = offset
 			}
 		}
-		return Obj{"offsets": offsets}, nil
+		return Body{"offsets": offsets}, nil
 	}
-	return nil, errUnsupported
+	return nil, errNotSupported
 }
 
-func (k *Kafka) send(key string, msg int) (int, error) {
-	for start := time.Now(); time.Since(start) < retryFor; {
-		log, err := k.cached(key)
-		if err != nil {
-			continue
+// read leaves value as it is if the key does not exist.
+func (k *kafka) read(key string, value any) error {
+	reply := struct{ Value any }{value}
+	err := k.node.Call("lin-kv", Body{"type": "read", "key": key}, &reply, kvTimeout)
+	if err == errNoKey {
+		return nil
+	}
+	return err
+}
+
+func (k *kafka) cas(key string, from, to any) error {
+	body := Body{"type": "cas", "key": key, "from": from, "to": to, "create_if_not_exists": true}
+	return k.node.Call("lin-kv", body, nil, kvTimeout)
+}
+
+func (k *kafka) send(key string, msg int) (int, error) {
+	k.mu.Lock()
+	if k.locks[key] == nil {
+		k.locks[key] = new(sync.Mutex)
+	}
+	lock := k.locks[key]
+	entries := append([]int{}, k.cache[key]...)
+	k.mu.Unlock()
+
+	lock.Lock()
+	defer lock.Unlock()
+	for i := 0; i < kvAttempts; i++ {
+		longer := append(entries, msg)
+		err := k.cas("log/"+key, entries, longer)
+		if err == nil {
+			k.remember(key, longer)
+			return len(entries), nil
 		}
-		if bug != "kafka-shared-slice" {
-			log = log[:len(log):len(log)] // makes append copy
+		if err != errPrecondition && !bug("kafka-retry-timeout") {
+			return 0, err
 		}
-		next := append(log, msg)
-		if err = k.n.cas("lin-kv", "log/"+key, log, next); err == nil {
-			k.remember(key, next)
-			return len(log), nil
-		}
-		k.forget(key)
-		if err != errMismatch {
+		// Another send came first.
+		entries = []int{}
+		if err := k.read("log/"+key, &entries); err != nil {
 			return 0, err
 		}
 	}
 	return 0, errUnavailable
 }
 
-func (k *Kafka) commit(key string, offset int) error {
-	for start := time.Now(); time.Since(start) < retryFor; {
-		old := -1
-		if k.n.read("lin-kv", "commit/"+key, &old) != nil {
-			continue
-		}
-		if old >= offset || k.n.cas("lin-kv", "commit/"+key, old, offset) == nil {
-			return nil
-		}
-	}
-	return errTimeout
-}
-
-func (k *Kafka) load(key string) ([]int, error) {
-	log := []int{}
-	if err := k.n.read("lin-kv", "log/"+key, &log); err != nil {
-		return nil, err
-	}
-	k.remember(key, log)
-	return log, nil
-}
-
-func (k *Kafka) cached(key string) ([]int, error) {
-	k.mu.Lock()
-	log, ok := k.cache[key]
-	k.mu.Unlock()
-	if ok {
-		return log, nil
-	}
-	return k.load(key)
-}
-
-func (k *Kafka) remember(key string, log []int) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(log) > len(k.cache[key]) {
-		k.cache[key] = log
-	}
-}
-
-func (k *Kafka) forget(key string) {
-	if bug != "kafka-evict-unlocked" {
+// remember is called with the lock of the key held.
+func (k *kafka) remember(key string, entries []int) {
+	if !bug("kafka-cache-key-lock") {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 	}
-	delete(k.cache, key)
+	k.cache[key] = entries
+}
+
+// commit raises the committed offset, and never lowers it.
+func (k *kafka) commit(key string, offset int) error {
+	for i := 0; i < kvAttempts; i++ {
+		old := -1
+		if err := k.read("commit/"+key, &old); err != nil || old >= offset {
+			return err
+		}
+		if err := k.cas("commit/"+key, old, offset); err != errPrecondition {
+			return err
+		}
+	}
+	return errTimeout // other keys of the request may be committed
 }

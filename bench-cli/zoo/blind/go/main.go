@@ -1,4 +1,5 @@
-// Command blind holds Maelstrom nodes. The first argument selects the node, BUG the planted bug.
+// Command blind runs one of several Maelstrom nodes. The first argument
+// selects the node, and the environment variable BUG the active bug.
 package main
 
 import (
@@ -6,32 +7,19 @@ import (
 	"os"
 )
 
-var bug = os.Getenv("BUG")
+var activeBug = os.Getenv("BUG")
+
+func bug(name string) bool { return activeBug == name }
 
 func main() {
 	nodes := map[string]func(*Node) Handler{
-		"broadcast": newBroadcast,
-		"counter":   newCounter,
-		"ids":       newIDs,
-		"kafka":     newKafka,
-		"wal":       newWAL,
+		"gossip": newGossip,
+		"kafka":  newKafka,
+		"ids":    newIDs,
+		"paxos":  newPaxos,
 	}
 	if len(os.Args) < 2 || nodes[os.Args[1]] == nil {
-		log.Fatal("usage: blind broadcast|counter|ids|kafka|wal")
+		log.Fatal("usage: blind gossip|kafka|ids|paxos")
 	}
-	serve(nodes[os.Args[1]])
-}
-
-func must(err error) {
-	if err != nil {
-		log.Panic(err)
-	}
-}
-
-// syncDir makes creations and renames in dir durable.
-func syncDir(dir string) {
-	d, err := os.Open(dir)
-	must(err)
-	must(d.Sync())
-	must(d.Close())
+	run(nodes[os.Args[1]])
 }

@@ -3,139 +3,158 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"log"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
-type Obj = map[string]any
+// Body is the body of an outgoing message.
+type Body map[string]any
 
-// Code is a Maelstrom error code.
+// Message is an incoming message.
+type Message struct {
+	Src  string          `json:"src"`
+	Body json.RawMessage `json:"body"`
+	Type string          `json:"-"`
+}
+
+// Decode unpacks the body into v.
+func (m Message) Decode(v any) { must(json.Unmarshal(m.Body, v)) }
+
+// Handler answers a request. Each call has its own goroutine.
+type Handler func(Message) (Body, error)
+
+// Code is one of Maelstrom's errors.
 type Code int
 
 const (
-	errTimeout     Code = 0 // the only indefinite one here
-	errUnsupported Code = 10
-	errUnavailable Code = 11
-	errNoKey       Code = 20
-	errMismatch    Code = 22
+	errTimeout      Code = 0 // indefinite
+	errNotSupported Code = 10
+	errUnavailable  Code = 11
+	errCrash        Code = 13 // indefinite
+	errNoKey        Code = 20
+	errPrecondition Code = 22
 )
 
-func (c Code) Error() string { return fmt.Sprint("error ", int(c)) }
+func (c Code) Error() string { return fmt.Sprintf("error %d", int(c)) }
 
-const (
-	rpcTimeout = time.Second
-	retryFor   = 3 * time.Second // leaves time to answer before the client gives up
-)
-
-type Msg struct {
-	Src  string
-	Body json.RawMessage
-	Head Head `json:"-"`
-}
-
-type Head struct {
-	Type      string
+type header struct {
+	Type      string `json:"type"`
 	MsgID     int64  `json:"msg_id"`
 	InReplyTo *int64 `json:"in_reply_to"`
-	Code      Code
+	Code      Code   `json:"code"`
 }
 
-func (m Msg) decode(v any) { must(json.Unmarshal(m.Body, v)) }
-
-// Handler answers a request. Its errors are Codes.
-type Handler func(Msg) (Obj, error)
-
+// Node is the connection to the network.
 type Node struct {
 	ID  string   `json:"node_id"`
-	IDs []string `json:"node_ids"`
+	All []string `json:"node_ids"`
 
-	lastID  atomic.Int64
-	outMu   sync.Mutex
-	pending sync.Map // msg_id to chan Msg
+	outMu sync.Mutex
+
+	mu      sync.Mutex
+	nextID  int64
+	waiting map[int64]chan Message
 }
 
-func serve(start func(*Node) Handler) {
-	n := &Node{}
-	var handle Handler
-	in := bufio.NewScanner(os.Stdin)
-	in.Buffer(nil, 1<<26)
-	for in.Scan() {
-		var m Msg
-		must(json.Unmarshal(in.Bytes(), &m))
-		m.decode(&m.Head)
-		switch {
-		case m.Head.InReplyTo != nil:
-			if ch, ok := n.pending.LoadAndDelete(*m.Head.InReplyTo); ok {
-				ch.(chan Msg) <- m
-			}
-		case m.Head.Type == "init":
-			if handle == nil {
-				m.decode(n)
-				handle = start(n)
-			}
-			n.reply(m, Obj{}, nil)
-		case handle != nil: // after a restart, requests may overtake init
-			go func() {
-				body, err := handle(m)
-				n.reply(m, body, err)
-			}()
-		}
-	}
-}
-
-func (n *Node) send(dest string, body Obj) {
-	line, err := json.Marshal(Obj{"src": n.ID, "dest": dest, "body": body})
+func (n *Node) send(dest string, body Body) {
+	line, err := json.Marshal(Body{"src": n.ID, "dest": dest, "body": body})
 	must(err)
 	n.outMu.Lock()
 	defer n.outMu.Unlock()
-	_, err = os.Stdout.Write(append(line, '\n'))
-	must(err)
+	os.Stdout.Write(append(line, '\n'))
 }
 
-func (n *Node) reply(m Msg, body Obj, err error) {
-	if err != nil {
-		body = Obj{"type": "error", "code": int(err.(Code)), "text": err.Error()}
-	} else {
-		body["type"] = m.Head.Type + "_ok"
+// Call sends a request and decodes the answer into reply, unless that is nil.
+func (n *Node) Call(dest string, body Body, reply any, timeout time.Duration) error {
+	ch := make(chan Message, 1)
+	n.mu.Lock()
+	n.nextID++
+	id := n.nextID
+	n.waiting[id] = ch
+	n.mu.Unlock()
+
+	request := Body{"msg_id": id}
+	for k, v := range body {
+		request[k] = v
 	}
-	body["in_reply_to"] = m.Head.MsgID
-	n.send(m.Src, body)
-}
+	n.send(dest, request)
 
-func (n *Node) rpc(dest string, body Obj) (Msg, error) {
-	id, ch := n.lastID.Add(1), make(chan Msg, 1)
-	n.pending.Store(id, ch)
-	defer n.pending.Delete(id)
-	body["msg_id"] = id
-	n.send(dest, body)
-	timer := time.NewTimer(rpcTimeout)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case m := <-ch:
-		if m.Head.Type == "error" {
-			return m, m.Head.Code
+		var h header
+		m.Decode(&h)
+		if h.Type == "error" {
+			return h.Code
 		}
-		return m, nil
+		if reply != nil {
+			m.Decode(reply)
+		}
+		return nil
 	case <-timer.C:
-		return Msg{}, errTimeout
+		n.forget(id)
+		return errTimeout
 	}
 }
 
-// read leaves *into as it is if the key does not exist.
-func (n *Node) read(service, key string, into any) error {
-	m, err := n.rpc(service, Obj{"type": "read", "key": key})
-	if err == nil {
-		m.decode(&struct{ Value any }{into})
-	} else if err != errNoKey {
-		return err
-	}
-	return nil
+// forget ends a call and returns its channel, or nil if it had ended already.
+func (n *Node) forget(id int64) chan Message {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	ch := n.waiting[id]
+	delete(n.waiting, id)
+	return ch
 }
 
-func (n *Node) cas(service, key string, from, to any) error {
-	_, err := n.rpc(service, Obj{"type": "cas", "key": key, "from": from, "to": to, "create_if_not_exists": true})
-	return err
+func (n *Node) serve(handle Handler, m Message, id int64) {
+	body, err := handle(m)
+	if err != nil {
+		code := errCrash
+		errors.As(err, &code)
+		body = Body{"type": "error", "code": code, "text": err.Error()}
+	} else {
+		body["type"] = m.Type + "_ok"
+	}
+	body["in_reply_to"] = id
+	n.send(m.Src, body)
+}
+
+func run(start func(*Node) Handler) {
+	// Ids start at the clock, so that replies to an earlier life match nothing.
+	n := &Node{nextID: time.Now().UnixMicro(), waiting: map[int64]chan Message{}}
+	var handle Handler
+	in := bufio.NewScanner(os.Stdin)
+	in.Buffer(nil, 64<<20)
+	for in.Scan() {
+		var m Message
+		var h header
+		must(json.Unmarshal(in.Bytes(), &m))
+		m.Decode(&h)
+		m.Type = h.Type
+		switch {
+		case h.InReplyTo != nil:
+			if ch := n.forget(*h.InReplyTo); ch != nil {
+				ch <- m
+			}
+		case h.Type == "init":
+			if handle == nil {
+				m.Decode(n)
+				handle = start(n)
+			}
+			n.send(m.Src, Body{"type": "init_ok", "in_reply_to": h.MsgID})
+		case handle != nil:
+			go n.serve(handle, m, h.MsgID)
+		}
+	}
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
 }

@@ -36,8 +36,8 @@ impl Session<'_> {
             }
         }
         // Only a plan is a regression test: a seed may lead to another run once the node has changed.
-        self.budget.fetch_max(SEEDS_PER_RECORDING + RESERVE, Ordering::Relaxed);
-        self.convert_to_plan(&mut smallest, watch);
+        self.budget.fetch_max(RESERVE, Ordering::Relaxed);
+        self.convert_to_plan(&mut smallest, RESERVE / 2, watch);
         while self.shrink_plan(&mut smallest, watch) {}
         // A needless stall blames an innocent line, so these get a last pass even if the budget is spent.
         if self.budget.load(Ordering::Relaxed) == 0 {
@@ -50,26 +50,27 @@ impl Session<'_> {
     fn convert_if_large(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
         if smallest.failure.operations > MAX_SEEDED_OPERATIONS || smallest.failure.faults > MAX_SEEDED_FAULTS
         {
-            self.convert_to_plan(smallest, watch);
+            self.convert_to_plan(smallest, SEEDS_PER_RECORDING, watch);
         }
     }
 
     /// Converts a randomly generated run into an explicit plan of its operations and faults, which can then be deleted
     /// one by one. Leaves `smallest` unchanged if the plan does not reproduce the failure.
-    fn convert_to_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
+    fn convert_to_plan(&self, smallest: &mut FailedTrial, seeds: u64, watch: Watch<'_>) {
         let failure = &smallest.failure;
         if let Some(recorded) =
             failure.recorded.clone().filter(|plan| failure.plan.is_none() && !plan.operations.is_empty())
         {
-            let trials = smallest.trial.clone().variants(SEEDS_PER_RECORDING);
-            let plain = trials.map(|trial| Candidate::planned(trial, Plan::clone(&recorded)));
+            let trials = smallest.trial.clone().variants(seeds);
+            let mut plain = trials.map(|trial| Candidate::planned(trial, Plan::clone(&recorded)));
             // Some failures need the very latencies that the seed has drawn.
             let mut instant = smallest.trial.clone();
             instant.settings.latency =
                 Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
             instant.settings.message_faults.loss = 0.0;
             let exact = failure.exact.as_deref().map(|plan| Candidate::planned(instant, plan.clone()));
-            self.improve(smallest, plain.chain(exact), watch);
+            let first: Vec<_> = plain.by_ref().take(SEEDS_PER_RECORDING as usize).collect();
+            self.improve(smallest, first.into_iter().chain(exact).chain(plain), watch);
         }
     }
 

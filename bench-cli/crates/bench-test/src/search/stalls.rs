@@ -15,8 +15,6 @@ use super::trial::{choose, has_keys};
 
 const OPERATIONS: usize = 120;
 const STALLS_PER_NODE: usize = 50;
-/// A stall in a map needs no second one to expose a bug.
-const MAP_STALLS_PER_NODE: usize = 24;
 /// The upper bound on the random time added to a stall's minimum duration. It is long enough for further
 /// requests to arrive, but much shorter than any timeout.
 const MAX_EXTRA_STALL_MS: u64 = 12;
@@ -65,17 +63,26 @@ impl Explorer {
         // Most runs stall at only a subset of the lines. Stalling at every line slows all handlers equally,
         // which hides some races.
         let is_on_maps = !known.map_writes.is_empty() && rng.chance(0.3);
-        let mut sites: Vec<&String> =
-            if is_on_maps { &known.map_writes } else { &known.sites }.iter().collect();
-        // The other user of a map may be a timer, which only a long stall meets.
-        let max_extra = MAX_EXTRA_STALL_MS * if is_on_maps { choose(rng, &[1, 10]) } else { 1 };
-        rng.shuffle(&mut sites);
-        sites.truncate(sites.len().div_ceil(choose(rng, &[1, 2, 4, 12])));
+        let mut subset = |sites: &[String]| {
+            let mut sites = sites.to_vec();
+            rng.shuffle(&mut sites);
+            sites.truncate(sites.len().div_ceil(choose(rng, &[1, 2, 4, 12])));
+            sites
+        };
+        let (lines, map_writes) = (subset(&known.sites), subset(&known.map_writes));
+        // The other user of a map may be a timer, which only a long stall meets. It may also be a thread that has
+        // released the lock too early, and must itself be held until the write begins.
+        let (max_extra, map_share) = if is_on_maps {
+            (MAX_EXTRA_STALL_MS * choose(rng, &[1, 10]), choose(rng, &[0.3, 0.5]))
+        } else {
+            (MAX_EXTRA_STALL_MS, 0.0)
+        };
         let nodes = trial.settings.node_count;
-        let per_node = if is_on_maps { MAP_STALLS_PER_NODE } else { STALLS_PER_NODE };
-        let count = if operations.is_empty() { 0 } else { per_node * nodes.min(3) };
+        let count = if operations.is_empty() { 0 } else { STALLS_PER_NODE * nodes.min(3) };
         let stalls = (0..count).map(|_| {
             let operation = &operations[rng.index(operations.len())];
+            let (sites, max_extra) =
+                if rng.chance(map_share) { (&map_writes, max_extra) } else { (&lines, MAX_EXTRA_STALL_MS) };
             PlannedStall {
                 node: NodeId((operation.client % nodes) as u32),
                 // Arm some stalls before the first request, to catch initialisation code that runs only once.

@@ -1,27 +1,30 @@
-//! Maelstrom nodes. The first argument selects the node, BUG the planted bug.
+//! Several Maelstrom nodes. The first argument selects the node, and the
+//! environment variable BUG the active bug.
 
-mod gset;
-mod locks;
+mod backup;
+mod disk;
+mod lease;
 mod node;
-mod root;
-mod shards;
+mod set;
+mod store;
 
-use std::{env, process, sync::OnceLock};
+use std::sync::LazyLock;
+
+static BUG: LazyLock<String> = LazyLock::new(|| std::env::var("BUG").unwrap_or_default());
 
 fn bug(name: &str) -> bool {
-    static BUG: OnceLock<String> = OnceLock::new();
-    BUG.get_or_init(|| env::var("BUG").unwrap_or_default()) == name
+    *BUG == name
 }
 
 fn main() {
-    match env::args().nth(1).as_deref() {
-        Some("gset") => node::serve::<gset::GSet>(),
-        Some("locks") => node::serve::<locks::Locks>(),
-        Some("root") => node::serve::<root::Root>(),
-        Some("shards") => node::serve::<shards::Shards>(),
+    match std::env::args().nth(1).as_deref() {
+        Some("backup") => node::run::<backup::Replica>(),
+        Some("lease") => node::run::<lease::Lease>(),
+        Some("set") => node::run::<set::Set>(),
+        Some("store") => node::run::<store::Store>(),
         _ => {
-            eprintln!("usage: blind gset|locks|root|shards");
-            process::exit(2);
+            eprintln!("usage: blind backup|lease|set|store");
+            std::process::exit(2);
         }
     }
 }

@@ -1,38 +1,48 @@
-//! The protocol, with a thread for each request.
+//! Messages, calls with timeouts, and a thread per request.
 
 use serde_json::{json, Value};
 use std::collections::HashMap;
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{mpsc, Arc, Mutex};
-use std::{thread, time::Duration};
+use std::thread;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// The only indefinite error here.
 pub const TIMEOUT: u64 = 0;
-pub const UNSUPPORTED: u64 = 10;
+pub const NOT_SUPPORTED: u64 = 10;
 pub const UNAVAILABLE: u64 = 11;
 pub const NO_KEY: u64 = 20;
-pub const MISMATCH: u64 = 22;
-pub const CONFLICT: u64 = 30;
+pub const PRECONDITION: u64 = 22;
 
-/// A body or an error code.
+/// The body of an answer, or one of Maelstrom's error codes.
 pub type Reply = Result<Value, u64>;
 
-pub trait Service: Send + Sync + 'static {
+pub trait Server: Send + Sync + 'static {
     fn start(node: Arc<Node>) -> Arc<Self>;
-    fn handle(&self, src: &str, body: &Value) -> Reply;
+    fn handle(&self, kind: &str, body: &Value) -> Reply;
 }
 
 pub struct Node {
     pub id: String,
-    pub ids: Vec<String>,
-    last_id: AtomicU64,
-    pending: Mutex<HashMap<u64, mpsc::Sender<Value>>>,
+    pub all: Vec<String>,
+    next_id: AtomicU64,
+    waiting: Mutex<HashMap<u64, mpsc::Sender<Value>>>,
 }
 
 impl Node {
-    pub fn next_id(&self) -> u64 {
-        self.last_id.fetch_add(1, Ordering::Relaxed) + 1
+    fn new(init: &Value) -> Node {
+        // Ids start at the clock, so that replies to an earlier life match nothing.
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
+        Node {
+            id: init["node_id"].as_str().unwrap().to_string(),
+            all: serde_json::from_value(init["node_ids"].clone()).unwrap(),
+            next_id: AtomicU64::new(now.as_micros() as u64),
+            waiting: Mutex::default(),
+        }
+    }
+
+    pub fn peers(&self) -> impl Iterator<Item = &String> {
+        self.all.iter().filter(|id| **id != self.id)
     }
 
     pub fn send(&self, dest: &str, body: Value) {
@@ -40,13 +50,14 @@ impl Node {
         io::stdout().lock().write_all(line.as_bytes()).unwrap();
     }
 
-    pub fn rpc(&self, dest: &str, mut body: Value, timeout: Duration) -> Reply {
-        let (id, (tx, rx)) = (self.next_id(), mpsc::channel());
-        self.pending.lock().unwrap().insert(id, tx);
+    pub fn call(&self, dest: &str, mut body: Value, timeout: Duration) -> Reply {
+        let id = self.next_id.fetch_add(1, Ordering::Relaxed);
+        let (tx, rx) = mpsc::channel();
+        self.waiting.lock().unwrap().insert(id, tx);
         body["msg_id"] = json!(id);
         self.send(dest, body);
         let answer = rx.recv_timeout(timeout);
-        self.pending.lock().unwrap().remove(&id);
+        self.waiting.lock().unwrap().remove(&id);
         match answer {
             Ok(body) if body["type"] == "error" => Err(body["code"].as_u64().unwrap()),
             Ok(body) => Ok(body),
@@ -54,46 +65,46 @@ impl Node {
         }
     }
 
+    /// Answers a request, unless it has no id.
     fn reply(&self, request: &Value, reply: Reply) {
-        if request["body"]["msg_id"].is_null() {
+        let asked = &request["body"];
+        if asked["msg_id"].is_null() {
             return;
         }
-        let mut body = match reply {
-            Ok(mut body) => {
-                body["type"] = json!(format!("{}_ok", text(&request["body"]["type"])));
-                body
-            }
-            Err(code) => json!({"type": "error", "code": code}),
+        let (kind, mut body) = match reply {
+            Ok(body) => (format!("{}_ok", asked["type"].as_str().unwrap()), body),
+            Err(code) => ("error".to_string(), json!({"code": code})),
         };
-        body["in_reply_to"] = request["body"]["msg_id"].clone();
-        self.send(text(&request["src"]), body);
+        body["type"] = json!(kind);
+        body["in_reply_to"] = asked["msg_id"].clone();
+        self.send(request["src"].as_str().unwrap(), body);
     }
 }
 
-pub fn text(value: &Value) -> &str {
-    value.as_str().unwrap()
-}
-
-pub fn serve<S: Service>() {
-    let mut input = io::stdin().lines().map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
-    // After a restart, other messages may overtake init.
-    let Some(init) = input.find(|msg| msg["body"]["type"] == "init") else { return };
-    let node = Arc::new(Node {
-        id: text(&init["body"]["node_id"]).into(),
-        ids: serde_json::from_value(init["body"]["node_ids"].clone()).unwrap(),
-        last_id: AtomicU64::new(0),
-        pending: Mutex::default(),
-    });
-    let service = S::start(node.clone());
+pub fn run<S: Server>() {
+    let mut messages = io::stdin()
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    let Some(init) = messages.find(|m| m["body"]["type"] == "init") else {
+        return;
+    };
+    let node = Arc::new(Node::new(&init["body"]));
+    let server = S::start(node.clone());
     node.reply(&init, Ok(json!({})));
-    for mut msg in input {
-        if let Some(id) = msg["body"]["in_reply_to"].as_u64() {
-            if let Some(tx) = node.pending.lock().unwrap().remove(&id) {
-                let _ = tx.send(msg["body"].take());
+
+    for mut message in messages {
+        if let Some(id) = message["body"]["in_reply_to"].as_u64() {
+            let caller = node.waiting.lock().unwrap().remove(&id);
+            if let Some(tx) = caller {
+                let _ = tx.send(message["body"].take());
             }
-        } else {
-            let (node, service) = (node.clone(), service.clone());
-            thread::spawn(move || node.reply(&msg, service.handle(text(&msg["src"]), &msg["body"])));
+            continue;
         }
+        let (node, server) = (node.clone(), server.clone());
+        thread::spawn(move || {
+            let body = &message["body"];
+            let reply = server.handle(body["type"].as_str().unwrap(), body);
+            node.reply(&message, reply);
+        });
     }
 }
