@@ -157,7 +157,10 @@ impl Disk {
     pub(crate) fn lose_power(&mut self, program: usize, seed: u64) -> io::Result<PowerLoss> {
         let (dice, mut loss) = (&mut Dice(seed), PowerLoss::default());
         let mut journal = self.journals.remove(&program).unwrap_or_default();
-        let committed = if dice.below(3) == 0 { journal.len() } else { dice.below(journal.len().max(1)) };
+        // A write can only be torn if its file, as it was then, survives.
+        let is_torn = self.files.values().any(|(owner, content)| *owner == program && content.is_torn);
+        let committed =
+            if dice.below(3) == 0 || is_torn { journal.len() } else { dice.below(journal.len().max(1)) };
         let undone = journal.split_off(committed);
         let cut = undone.first().map_or(u64::MAX, |(order, ..)| *order);
         for (_, at, entry) in undone.into_iter().rev() {
