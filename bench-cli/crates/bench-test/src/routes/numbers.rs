@@ -127,6 +127,10 @@ impl<'de> Visitor<'de> for Part<'_> {
     fn visit_map<A: MapAccess<'de>>(mut self, mut entries: A) -> Result<(), A::Error> {
         while let Some(Key(key)) = entries.next_key()? {
             match &*key {
+                // With the feature `arbitrary_precision`, this is how a float or a big integer arrives.
+                "$serde_json::private::Number" => {
+                    return self.visit_f64(entries.next_value::<String>()?.parse().unwrap_or(f64::NAN));
+                }
                 "type" if self.depth == 0 => self.scanned.kind = entries.next_value()?,
                 "msg_id" | "in_reply_to" => drop(entries.next_value::<IgnoredAny>()?),
                 // Such a key is data, such as a value or the name of a node.
@@ -143,4 +147,5 @@ impl<'de> Visitor<'de> for Part<'_> {
 
 /// A key that is copied only if it has escapes.
 #[derive(serde::Deserialize)]
+#[serde(transparent)]
 struct Key<'a>(#[serde(borrow)] std::borrow::Cow<'a, str>);
