@@ -2,6 +2,7 @@
 
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 use bench_test::judge::{Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge};
+use bench_test::store::net_journal;
 use bench_test::store::recorded::RecordedRun;
 use std::fs;
 use std::path::PathBuf;
@@ -13,15 +14,18 @@ use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::settings::{Availability, ConsistencyModels, Settings, WorkloadKind};
 use bench_harness::{checker, results, verdict};
+use bench_test::explain::early_end;
 use bench_test::output::terminal;
-use bench_test::page::RunPage;
+use bench_test::page::{RunPage, Traffic};
+use bench_test::routes::{self, Routes};
 use bench_test::{errln, explain};
 use clap::Args;
 
 /// Check a recorded history, and explain what went wrong
 ///
 /// The results are those that follow from the history alone: :workload, :stats, :availability and an overall
-/// :valid?. The message counts under :net are not in a history.
+/// :valid?. The message counts under :net are not in a history. If Maelstrom stored the run, explanations
+/// and the page also show its messages, and a valid broadcast gets its routes.
 #[derive(Args, Clone, Debug, Default)]
 #[command(after_help = "Exit status:
   0    The history is valid
@@ -64,13 +68,14 @@ pub(super) fn check(
     args: &CheckArgs,
     on_results: impl FnOnce(&Value) -> anyhow::Result<()>,
 ) -> anyhow::Result<u8> {
-    let run = match RecordedRun::read(&args.history, args.workload) {
+    let mut run = match RecordedRun::read(&args.history, args.workload) {
         Ok(run) => run,
         Err(error) => {
             errln!("error: {error:#}");
             return Ok(BAD_ARGUMENTS_STATUS);
         }
     };
+    let journal = net_journal::read(&run.folder, &mut run.history);
     let defaults = Settings::default();
     let settings = Settings {
         node_count: run.history.nodes().len().max(1),
@@ -88,12 +93,25 @@ pub(super) fn check(
         Some(crash) => results::of_broken_run(history, &report, crash),
     };
     on_results(&results)?;
+    let journal = match &journal {
+        Ok(journal) => Some(journal),
+        Err(net_journal::Error::Missing) => None,
+        Err(why) => {
+            errln!("\nNote: the messages are left out, since {why}.");
+            None
+        }
+    };
+    let has_routes = run.crash.is_none() && report.validity() == Validity::Valid && routes::exist_in(history);
+    let followed = journal.filter(|_| has_routes).map(|journal| routes::follow(history, journal));
     let write_page = |validity, counterexamples: &[Counterexample], problems: &str| {
         let Some(path) = &args.page else { return Ok(()) };
         let title = format!("{} in {}", history.workload(), args.history.display());
-        let page =
-            RunPage { title: &title, validity, history, stories: counterexamples, sent: None, problems };
-        fs::write(path, page.html()).with_context(|| format!("cannot write {}", path.display()))
+        let traffic = journal.map(|journal| Traffic::of(history, journal));
+        let sent = traffic.as_ref();
+        let page = RunPage { title: &title, validity, history, stories: counterexamples, sent, problems };
+        let slowest = followed.iter().flatten().map(|routes| routes.slowest.value).next();
+        fs::write(path, page.standalone_html(slowest))
+            .with_context(|| format!("cannot write {}", path.display()))
     };
     if let Some(crash) = &run.crash {
         // The run crashed, so do not explain anomalies: values that look lost may still have been in flight.
@@ -101,11 +119,16 @@ pub(super) fn check(
         write_page(Validity::Invalid, &[], crash)?;
         return Ok(Validity::Invalid.exit_status());
     }
-    let mut counterexamples = report.workload.stories.clone();
+    let advised = |anomaly| match journal.filter(|journal| journal.is_complete()) {
+        Some(journal) => early_end::explain(history, journal, anomaly),
+        None => anomaly,
+    };
+    let anomalies: Vec<_> = report.workload.stories.iter().cloned().map(advised).collect();
+    let mut counterexamples = anomalies.clone();
     if counterexamples.is_empty() {
         counterexamples = checker::never_successful(history, &report.stats);
     }
-    let explained = explain::text(history, &counterexamples, None);
+    let explained = explain::text(history, &counterexamples, journal);
     if !explained.is_empty() {
         errln!("\n{explained}");
     }
@@ -118,8 +141,7 @@ pub(super) fn check(
     }
     let is_as_run = args.availability.is_none() && args.consistency_models.is_none();
     let findings = Findings::read(&run.folder).filter(|_| is_as_run).unwrap_or_else(|| {
-        let mut findings =
-            Findings::from_history(history, &settings, &report, &report.workload.stories, None);
+        let mut findings = Findings::from_history(history, &settings, &report, &anomalies, journal);
         findings.add_logs(&run.folder, history);
         findings
     });
@@ -130,6 +152,9 @@ pub(super) fn check(
     let problems = judgement.findings().iter().filter_map(paragraph).collect::<Vec<_>>().join("\n\n");
     if !problems.is_empty() {
         errln!("\n{problems}");
+    }
+    if let Some(followed) = &followed {
+        errln!("\n{}", followed.as_ref().map_or_else(|why| routes::unknown(why), Routes::describe));
     }
     write_page(report.validity(), &counterexamples, &problems)?;
     let validity = match judgement.answer() {

@@ -20,6 +20,7 @@ mod docs;
 mod doctor;
 mod gate;
 mod library;
+mod net_journal;
 mod parity;
 mod parsers;
 mod plot;

@@ -1,7 +1,6 @@
 //! Explains the latency of a series by the routes of its values.
 
 use bench_harness::plural::count;
-use bench_test::options::engine::EngineKind;
 use bench_test::routes::{self, Followed, MessageUses, Routes};
 
 use super::Series;
@@ -60,12 +59,7 @@ fn followed(record: &RunRecord) -> Option<&Followed> {
 pub fn explain(series: &Series<'_>) -> Option<String> {
     let Some(Breakdown { x, label, hops, waited_ms, network_ms, messages }) = Breakdown::all(series).pop()
     else {
-        let why = |record: &&RunRecord| match followed(record) {
-            Some(followed) => followed.as_ref().err().map(|why| routes::unknown(why)),
-            None => (record.run.engine == EngineKind::Maelstrom
-                && record.settings().workload.has_stable_latencies())
-            .then(|| routes::unknown("Maelstrom's messages are not read; use --engine simulated")),
-        };
+        let why = |record: &&RunRecord| followed(record)?.as_ref().err().map(|why| routes::unknown(why));
         return series.records.iter().find_map(why);
     };
     let wait = match series.axis {

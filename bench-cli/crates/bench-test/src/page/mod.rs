@@ -83,7 +83,7 @@ impl RunPage<'_> {
         };
         let (redirect, scene) = (redirect.into_string(), self.scene(highlights));
         [
-            (FILE, self.render(&scene, heading)),
+            (FILE, self.render(&scene, heading, true)),
             (explain::EXPLANATION_FILE, redirect.clone()),
             ("timeline.html", redirect),
             ("messages.svg", svg::diagram(&scene).into_string()),
@@ -92,14 +92,20 @@ impl RunPage<'_> {
 
     /// Renders `run.html`.
     pub fn html(&self) -> String {
-        self.render(&self.scene(Highlights::default()), self.verdict())
+        self.render(&self.scene(Highlights::default()), self.verdict(), true)
+    }
+
+    /// Renders the page for a file outside the run's folder. Without anomalies, it opens on the `slowest` value.
+    #[doc(hidden)]
+    pub fn standalone_html(&self, slowest: Option<i64>) -> String {
+        self.render(&self.scene(Highlights { slowest, ..Highlights::default() }), self.verdict(), false)
     }
 
     fn scene<'a>(&'a self, highlights: Highlights<'a>) -> Scene<'a> {
         Scene::new(self.history, self.stories, self.sent.map(|sent| sent.journal), highlights)
     }
 
-    fn render(&self, scene: &Scene<'_>, heading: &str) -> String {
+    fn render(&self, scene: &Scene<'_>, heading: &str, is_in_folder: bool) -> String {
         let RunPage { title, history, stories: counterexamples, sent, problems, .. } = *self;
         let journal = sent.map(|sent| sent.journal);
         let body = html! {
@@ -125,7 +131,7 @@ impl RunPage<'_> {
                     (sent::section(traffic))
                 }
             }
-            @if journal.is_some() {
+            @if is_in_folder && journal.is_some() {
                 footer class="note" {
                     "Other files of this run: "
                     (html::file_link("history.txt", "all operations")) ", "

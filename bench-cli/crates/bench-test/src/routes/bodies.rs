@@ -16,7 +16,7 @@ use crate::spacing::evenly_spaced;
 use crate::store::journal::Journal;
 
 /// Follows the values of a run of `broadcast`.
-pub(crate) fn follow(history: &History, journal: &Journal) -> Followed {
+pub fn follow(history: &History, journal: &Journal) -> Followed {
     if !journal.is_complete() {
         return Err("not all messages were recorded".to_owned());
     }

@@ -9,10 +9,13 @@ mod tracer;
 
 use std::path::Path;
 
+use bench_harness::history::History;
 use bench_harness::plural::count;
+use bench_harness::settings::WorkloadKind;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::bodies::follow;
+#[doc(hidden)]
+pub use self::bodies::follow;
 pub use self::tracer::Tracer;
 
 /// The file in a run's directory that holds its [`Followed`].
@@ -64,7 +67,8 @@ pub struct MessageUses {
 
 impl Routes {
     /// Describes the routes in three sentences.
-    pub(crate) fn describe(&self) -> String {
+    #[doc(hidden)]
+    pub fn describe(&self) -> String {
         let Slowest { value, nodes, cost } = &self.slowest;
         format!(
             "The median value takes {}: it waits {} ms in nodes, and {} ms on the network. {}\nThe slowest value, {value}, \
@@ -102,6 +106,12 @@ impl MessageUses {
             (false, false) => format!("{} of the messages bring a new value.", share(self.new)),
         }
     }
+}
+
+/// Returns whether a valid run with this history has routes to follow.
+#[doc(hidden)]
+pub fn exist_in(history: &History) -> bool {
+    history.workload() == WorkloadKind::Broadcast && history.nodes().len() > 1
 }
 
 /// Says in one line that the routes are unknown, and `why`.

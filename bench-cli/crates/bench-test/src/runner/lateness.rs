@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use bench_harness::checker::set_full::quantile;
+use bench_harness::settings::{Latency, LatencyDistribution};
 
 use crate::options::durations::milliseconds;
+use crate::store::journal::Journal;
 
 /// How long after their due times the delayed messages of a run were delivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,6 +36,17 @@ impl Lateness {
         late.sort_unstable();
         let at = |point| quantile(&late, point).unwrap_or_default();
         Lateness { count: late.len(), p50: at(0.5), p99: at(0.99), max: at(1.0) }
+    }
+
+    /// Measures how much longer than `latency` the nodes' messages took. Returns `None` without such messages, and
+    /// for a random latency, since a journal lacks the latency that was drawn.
+    #[doc(hidden)]
+    pub fn from_journal(journal: &Journal, latency: Latency) -> Option<Lateness> {
+        let delays = journal.messages().iter().filter_map(|it| it.delivered?.checked_sub(it.sent));
+        let late: Vec<_> =
+            delays.map(|delay| Duration::from_nanos(delay).saturating_sub(latency.mean)).collect();
+        (latency.distribution == LatencyDistribution::Constant && !late.is_empty())
+            .then(|| Lateness::from_samples(late))
     }
 
     /// Returns a warning if deliveries were too late for a network with this mean latency. See [`is_late`].

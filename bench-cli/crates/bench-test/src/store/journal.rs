@@ -16,7 +16,7 @@ use serde_json::Value as Json;
 pub const OVERHEAD: usize = 128;
 
 /// The journal's memory limit. A run of a Gossip Glomers challenge needs about a fifth of this.
-const MAX_BYTES: usize = 256 << 20;
+pub(super) const MAX_BYTES: usize = 256 << 20;
 
 /// The messages of a run, in the order in which they were sent.
 #[derive(Clone, Debug, Default)]
@@ -73,6 +73,17 @@ impl Journal {
     /// Creates an empty journal. If `with_logs` is true, it also records the nodes' stderr, for `run.html`.
     pub(crate) fn new(with_logs: bool) -> Journal {
         Journal { log_room: if with_logs { MAX_BYTES / 4 } else { 0 }, ..Journal::default() }
+    }
+
+    /// Creates the journal of a finished run, from messages in the order sent and on the history's clock.
+    pub(super) fn from_messages(messages: Vec<Message<Address>>) -> Journal {
+        let mut journal = Journal::default();
+        for message in messages {
+            if journal.reserve(&message) {
+                journal.add(message);
+            }
+        }
+        journal
     }
 
     /// Records lines of a node's stderr, until the memory set aside for logs is used up.

@@ -1,12 +1,14 @@
 //! The directory with a run's files, `store/<workload>/<time>/`, and the links to the latest one.
 //!
 //! [`log`](mod@self::log) writes `jepsen.log`, [`journal`] records the messages, and [`abort`] says why a run
-//! has no results.
+//! has no results. [`net_journal`] reads the messages that Maelstrom recorded.
 
 pub mod abort;
 pub mod journal;
 pub mod log;
 pub mod maelstrom_log;
+#[doc(hidden)]
+pub mod net_journal;
 pub(crate) mod node_logs;
 pub mod recorded;
 pub(crate) mod settings;

@@ -15,6 +15,7 @@ use crate::listing;
 use crate::store::METRICS_FILE;
 use crate::store::abort::AbortReason;
 use crate::store::maelstrom_log::{self, reported_crash};
+use crate::store::net_journal::{self, Recording};
 use crate::store::node_logs;
 use crate::store::settings;
 use crate::text;
@@ -49,6 +50,11 @@ impl RecordedRun {
         run.history = match fs::read(&file) {
             // A run that crashed before its first operation has no history, so use an empty one.
             Err(_) if run.crash.is_some() => History::new(workload.or(run.workload()).unwrap_or_default()),
+            Err(_) if path.is_dir() && is_interrupted(&run.folder) => bail!(
+                "the run in {} was interrupted or is still going on: it has no history.edn, and its net-journal is \
+                 incomplete; let Maelstrom run to its end",
+                run.folder.display()
+            ),
             read => {
                 let problem =
                     || format!("cannot read {}; name a run, its history.edn, or a store", file.display());
@@ -114,17 +120,28 @@ impl RecordedRun {
 
 /// Finds the run in `folder`: the folder itself, the `latest` link of a store, or else the newest run.
 fn folder_of_run(folder: &Path) -> PathBuf {
-    let has_history = |run: &PathBuf| run.join("history.edn").exists() || crash(run).is_some();
+    let has_history = |run: &Path| run.join("history.edn").exists() || crash(run).is_some();
+    let has_begun = |run: &Path| run.join(net_journal::FOLDER).is_dir();
+    find_run(folder, has_history).or_else(|| find_run(folder, has_begun)).unwrap_or_else(|| folder.to_owned())
+}
+
+fn find_run(folder: &Path, is_run: impl Fn(&Path) -> bool) -> Option<PathBuf> {
     let latest = ["", "latest", "store/latest"].map(|inner| folder.join(inner));
-    if let Some(run) = latest.into_iter().find(has_history) {
-        return run;
+    if let Some(run) = latest.into_iter().find(|run| is_run(run)) {
+        return Some(run);
     }
     // A store that was copied may have lost its `latest` links, so search its folders for the newest run.
     let folders = |folder: &Path| listing::paths(folder).into_iter().filter(|path| path.is_dir());
     let workloads = [folder.join("store"), folder.to_owned()].into_iter().flat_map(|store| folders(&store));
-    let runs = workloads.flat_map(|workload| folders(&workload)).filter(has_history);
+    let runs = workloads.flat_map(|workload| folders(&workload)).filter(|run| is_run(run));
     // Folders are named by their start time.
-    runs.max_by_key(|run| run.file_name().map(ToOwned::to_owned)).unwrap_or_else(|| folder.to_owned())
+    runs.max_by_key(|run| run.file_name().map(ToOwned::to_owned))
+}
+
+/// Returns whether Maelstrom never closed the journal in `folder`, which it does even if a node crashes.
+fn is_interrupted(folder: &Path) -> bool {
+    !folder.join("results.edn").exists()
+        && matches!(Recording::read(folder), Err(net_journal::Error::Empty | net_journal::Error::Incomplete))
 }
 
 /// Reads the arguments of `maelstrom test` from the start of a run's log.

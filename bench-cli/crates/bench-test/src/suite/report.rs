@@ -6,7 +6,6 @@ use std::time::Duration;
 use bench_harness::checker::Validity;
 use bench_harness::checker::counterexample::WitnessOp;
 use bench_harness::history::History;
-use bench_harness::settings::WorkloadKind;
 use rustix::process::Signal;
 use serde::Serialize;
 
@@ -169,10 +168,7 @@ impl RunReport {
             self.witnesses = first.moments.iter().map(|op| Witness::new(&result.history, op)).collect();
         }
         let settings = &run.spec.settings;
-        if result.validity == Validity::Valid
-            && settings.workload == WorkloadKind::Broadcast
-            && settings.node_count > 1
-        {
+        if result.validity == Validity::Valid && routes::exist_in(&result.history) {
             let routes = routes::follow(&result.history, &result.journal);
             self.performance =
                 performance::describe(settings, self.challenge.as_ref(), &run.measurements, &routes);

@@ -23,6 +23,7 @@ use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE};
 use bench_test::store::METRICS_FILE;
 use bench_test::store::abort::{AbortReason, on_one_line};
 
+use super::messages::MessageFigures;
 use crate::engine::locate::java_complaint;
 use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
 
@@ -93,8 +94,19 @@ impl RunFiles {
         Findings::read(&self.store).or_else(from_files).unwrap_or_default()
     }
 
+    /// Returns the routes and the lateness that the runner stored.
+    pub(super) fn stored_figures(&self) -> MessageFigures {
+        MessageFigures { routes: routes::read(&self.store), timer_p99: self.timer_p99() }
+    }
+
+    /// Computes the routes and the lateness from Maelstrom's journal.
+    pub(super) fn journal_figures(&self, settings: &Settings, is_ok: bool) -> MessageFigures {
+        let read = |history| MessageFigures::read(&self.store, history, settings, is_ok);
+        self.history().map(read).unwrap_or_default()
+    }
+
     /// Returns the 99th percentile of how late the runner's timers fired.
-    pub(super) fn timer_p99(&self) -> Option<Duration> {
+    fn timer_p99(&self) -> Option<Duration> {
         let p99 = self.metrics()?.at(&[":timer-lateness-us", ":p99"])?.as_int()?;
         u64::try_from(p99).ok().map(Duration::from_micros)
     }
@@ -185,10 +197,7 @@ pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distri
         return None;
     }
     let history = files.history().filter(|history| history.workload().is_set())?;
-    Some(
-        Distribution::of(&set_full::check(history).sorted_stable_latencies)?
-            .with_routes(routes::read(&files.store)),
-    )
+    Distribution::of(&set_full::check(history).sorted_stable_latencies)
 }
 
 /// Prepends the reason for a failure to the run's log, where a reader looks first.

@@ -3,6 +3,7 @@
 mod arguments;
 mod exit_outcome;
 mod lost_replies;
+mod messages;
 mod phases;
 
 use bench_test::store::maelstrom_log;
@@ -21,6 +22,7 @@ use bench_test::options::shell;
 use bench_test::process::orphans;
 use bench_test::program::PATH_WITHOUT_PYENV;
 use exit_outcome::RunFiles;
+use messages::MessageFigures;
 use phases::PhaseReader;
 use tokio::process::Command;
 
@@ -138,9 +140,15 @@ impl Engine {
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
         }
+        let MessageFigures { routes, timer_p99 } = match self.backend(&request.run) {
+            Backend::Maelstrom => {
+                files.journal_figures(&request.run.settings, outcome.status() == Status::Ok)
+            }
+            _ => files.stored_figures(),
+        };
         Ok(Ok(EngineResult {
-            distribution: exit_outcome::distribution(&outcome, &files),
-            timer_p99: files.timer_p99(),
+            distribution: exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes)),
+            timer_p99,
             is_slow_start: outcome.metrics().is_none() && files.is_slow_start(&output),
             outcome,
             fallback,

@@ -1,0 +1,16 @@
+//! A file of Maelstrom's net-journal: any bytes are refused, or are messages that can be analysed.
+#![no_main]
+
+use bench_harness::history::History;
+use bench_test::page::Traffic;
+use bench_test::routes;
+use bench_test::store::net_journal;
+use libfuzzer_sys::fuzz_target;
+
+fuzz_target!(|bytes: &[u8]| {
+    let mut history = History::default();
+    if let Ok(journal) = net_journal::decode(&[bytes], &mut history) {
+        let _ = routes::follow(&history, &journal);
+        let _ = Traffic::of(&history, &journal).in_words();
+    }
+});
