@@ -8,7 +8,7 @@ BENCH := $(CARGO) run --release --locked --quiet --bin bench-cli --
 # The folder of the sweep. By default bench-cli names a new one, such as results/sweep-20260131-120000. With
 # `make sweep OUT=results/mine`, the same command resumes the sweep, and SWEEP_FLAGS=--force starts over.
 OUT ?=
-# More flags, such as SWEEP_FLAGS='--strategy tree,hub --repetitions 5'.
+# More flags, such as SWEEP_FLAGS='--strategy hub,direct --repetitions 5'.
 SWEEP_FLAGS ?=
 FUZZ_SECONDS ?= 60
 
@@ -41,16 +41,24 @@ image: ## Build the container image localhost/bench-cli (needs Docker or Podman)
 PROFILE ?= $(if $(SWEEP_FLAGS),release,dev)
 QUICK := $(ONE_BUILD) $(CARGO) run --profile $(PROFILE) --locked --bin bench-cli --
 
+# The tutorial's tree beside the default strategy, unless SWEEP_FLAGS chooses the node.
+STRATEGIES := $(if $(filter --strateg% --bin% --spec% --node-args% strategy=%,$(SWEEP_FLAGS)),,--strategy tree,hub)
+
 .PHONY: sweep
 sweep: ## Sweep the bundled node's batch timeout: CSV, plots and a report
-	$(QUICK) sweep $(if $(OUT),--out $(OUT)) $(SWEEP_FLAGS)
+	$(QUICK) sweep $(if $(OUT),--out $(OUT)) $(STRATEGIES) $(SWEEP_FLAGS)
 
 .PHONY: plot
 plot: ## Redraw plots and report: make plot OUT=results/NAME
 	$(if $(OUT),,$(error no sweep given; use make plot OUT=results/NAME))
 	$(QUICK) plot $(OUT)
 
-# The sweep behind the README's plot: about 12 minutes, since the runs mostly sleep.
+# The sweep behind the README's plot.
+.PHONY: first
+first: build ## Run the README's first sweep, into results/first-plot
+	$(BENCH) sweep --out results/first-plot --force --engine simulated --strategy tree,hub --seed 1
+
+# About 12 minutes, since the runs mostly sleep.
 REFERENCE_FLAGS ?= --engine embedded --strategy tree,hub,direct --batch-timeout 0,50,100,200,300,400,500,600,800,1000,1400,1800 --repetitions 5 \
 	--seed 1 --jobs 8
 # Simulated runs take milliseconds, so this sweep has more timeouts and repetitions.
@@ -111,7 +119,7 @@ tables: ## Interrupt sweeps and run misbehaving nodes, for the two tables in res
 
 # On an idle machine this takes 40 minutes, without the runs of real Maelstrom.
 .PHONY: results
-results: reference records parity kills kafka tuned tables ## Measure everything in results again
+results: first reference records parity kills kafka tuned tables ## Measure everything in results again
 
 TEST := $(ONE_BUILD) $(CARGO) test --locked --workspace
 # More flags of cargo for the tests of simulated time. `.ci/run` makes an ordinary user run them.

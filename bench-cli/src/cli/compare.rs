@@ -197,7 +197,10 @@ pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Resul
         errln!("{}", answers(gate::text).trim_end());
     }
     for file in figure.files {
-        plot::write(&plot::overlay::draw_on(figure.page, figure.renames, &named)?, file)?;
+        super::output::files::write_picture(
+            &plot::overlay::draw_on(figure.page, figure.renames, &named)?,
+            file,
+        )?;
         let drew = format!("drew {}", file.display());
         match args.format {
             DifferencesFormat::Text => outln!("{drew}"),

@@ -23,7 +23,7 @@ use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::{self, FailIfArgs, SubsetArgs};
 use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, LATENCY_FIT};
-use super::output::files::{Outputs, draw_figures, figures_folder, write_all};
+use super::output::files::{Outputs, content_of, draw_figures, figures_folder, write_all, write_picture};
 use super::{compare, output};
 
 /// Redraw the plots and the report of a sweep
@@ -163,6 +163,12 @@ fn redraw(
     let analysis = sweep.analyse(args.formats.fit_range());
     let mut series = analysis.series().to_vec();
     rename::apply(&args.paper.rename, &mut series)?;
+    let mut on_words = axis.as_ref().and_then(|axis| Series::group_on_words(axis, records));
+    if let Some(series) = on_words.as_mut() {
+        // A rename of one of the words has no effect here, and is valid all the same.
+        args.paper.rename.chunks(1).for_each(|rename| drop(rename::apply(rename, series)));
+    }
+    let on_words = on_words.as_deref();
     let extent = Extent::from_verbose(args.verbose);
     let is_table = args.formats.has_markdown() && !args.paper.given();
     if is_table {
@@ -179,10 +185,10 @@ fn redraw(
     let content = Content { series: &series, limits: &limits, recommended: &recommended, page };
     match &args.output {
         Some(file) => {
-            plot::write(&args.draw(content)?, file)?;
+            write_picture(&args.draw(content, on_words)?, file)?;
             outln!("drew {}", file.display());
         }
-        None if args.paper.given() => draw_figures(content, &outputs)?,
+        None if args.paper.given() => draw_figures(content, on_words, &outputs)?,
         None => {
             let written = write_all(sweep, &analysis, &outputs, &args.formats, Plots::Drawn)?;
             // The table is all that is printed, so that it can be redirected into a file.
@@ -196,11 +202,11 @@ fn redraw(
 
 impl PlotArgs {
     /// Draws the plot selected by `--plot`, and returns its SVG.
-    fn draw(&self, content: Content<'_>) -> anyhow::Result<String> {
+    fn draw(&self, content: Content<'_>, on_words: Option<&[Series<'_>]>) -> anyhow::Result<String> {
         let wanted = self.plot.as_deref().unwrap_or(LATENCY_FIT);
         let picture = plot::PLOTS.iter().find(|(name, ..)| *name == wanted);
         let (_, _, draw) = picture.with_context(|| format!("there is no plot {wanted}"))?;
-        draw(content)
+        draw(content_of(wanted, content, on_words))
     }
 }
 

@@ -71,7 +71,7 @@ fn the_bundled_node_has_the_same_routes_in_process_and_as_a_program() {
         format!("--bin {} -- --strategy tree --batch-timeout {{batch_timeout}}", built_node().display());
     for node in ["--strategy tree", &program] {
         let text = said(&place, &format!("{sweep} --out out {node}"));
-        assert!(text.contains("The median value takes 3 hops: at 200 ms it waits "), "{text}");
+        assert!(text.contains("The median value takes 3 hops and ") && !text.contains("last node"), "{text}");
         assert!(text.contains("Half of the messages carry no value (broadcast_internal_ok)."), "{text}");
         let record = &place.records()[0];
         let mut table = csv::Reader::from_path(place.path("out/routes.csv")).unwrap();

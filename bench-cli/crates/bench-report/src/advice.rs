@@ -5,10 +5,13 @@ use std::time::Duration;
 
 use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::advice::{Assessed, NextSweep, PROOF, Verdict};
+use bench_sweep::analysis::crossing::Crossing;
 use bench_sweep::analysis::warning::ignores_timeout;
-use bench_sweep::analysis::{Advice, Metric, Series};
+use bench_sweep::analysis::{Advice, Analysis, Metric, Series};
 use bench_sweep::campaign::tune::StoredCheck;
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
+use bench_test::options::shell;
+use bench_test::options::usage::PROGRAM;
 
 /// The text shown instead of a recommendation if the node ignores its batch timeout.
 pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
@@ -70,6 +73,30 @@ pub fn next_command(
     let open =
         all.filter(|(answer, has_contender)| (!answer.is_met || *has_contender) && !answer.next.is_empty());
     open.min_by_key(|(answer, _)| answer.is_met).map(|(mut answer, _)| answer.next.remove(0).1)
+}
+
+/// Returns the `tune` command that searches between the first recommendation and the limit that its line meets. Returns
+/// `None` if little is to be gained, or the sweep has several settings, which are not for `tune` to choose.
+#[doc(hidden)]
+pub fn tune_command(analysis: &Analysis<'_>, limits: &[Limits], sweep: Described<'_>) -> Option<String> {
+    const MIN_GAIN: f64 = 1.1;
+    let series = analysis.series();
+    let folder = sweep.folder.filter(|_| Series::by_settings(series).len() == 1)?;
+    limits.iter().find_map(|limits| {
+        let advice = Advice::on(series, *limits);
+        let (best, (_, crossing)) = (advice.best(Metric::MsgsPerOp)?, Crossing::of(analysis, &advice)?);
+        // If messages have stopped falling, a longer timeout is of no use.
+        let is_last = advice.meeting().all(|one| one.series != best.series || one.x <= best.x);
+        let mut words = [PROGRAM, "tune", "--spec", folder].map(str::to_owned).to_vec();
+        if !crossing.is_inside {
+            let beyond = (MIN_GAIN * crossing.timeout_ms).round();
+            words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
+        }
+        words.extend(
+            Limits::flags(&[*limits]).into_iter().flat_map(|(name, value)| [format!("--{name}"), value]),
+        );
+        (is_last && crossing.timeout_ms > MIN_GAIN * best.x).then(|| shell::join(&words))
+    })
 }
 
 impl Answer {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::warning::Subject;
-use bench_sweep::analysis::{Advice, Analysis, Series, Warning};
+use bench_sweep::analysis::{Advice, Analysis, Metric, Series, Warning};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
 use bench_test::output::sheet::Sheet;
@@ -17,12 +17,12 @@ pub use crate::compat::brief_text as text;
 use crate::headlines::{self, Lines};
 use crate::{Sweep, columns, failures, summary};
 
-const MAX_ROWS: usize = 10;
+const MAX_ROWS: usize = 12;
 const MAX_FAILURE_REASONS: usize = 2;
 /// The maximum line width in columns, even on a wider terminal.
 pub const WIDEST: usize = 100;
 
-/// Formats the short summary for a terminal of `width` columns. It has the medians of up to ten
+/// Formats the short summary for a terminal of `width` columns. It has the medians of up to twelve
 /// configurations, the latency fits, a recommendation for each set of limits, and the failures. Log paths are
 /// prefixed with `directory`.
 #[doc(hidden)]
@@ -33,7 +33,8 @@ pub fn render(
     width: usize,
 ) -> String {
     let series = analysis.series();
-    let (mut sheet, all) = points(series, limits);
+    let by_timeout = Series::group(records);
+    let (mut sheet, all) = points(series, limits, &recommended(&by_timeout, limits));
     columns::narrow(&mut sheet, width.min(WIDEST));
     let shown = sheet.rows.len();
     let mut text = sheet.text(0, width.min(WIDEST)) + "\n";
@@ -45,9 +46,7 @@ pub fn render(
     let mut verdicts = String::new();
     for limits in limits {
         verdicts.extend(
-            headlines::recommendation(&Series::group(records), limits)
-                .iter()
-                .map(|line| wrapped(line, width)),
+            headlines::recommendation(&by_timeout, analysis, limits).iter().map(|line| wrapped(line, width)),
         );
         if let Some(disclaimer) = limits.disclaimer(records.iter().map(RunRecord::settings)) {
             verdicts += &wrapped(&format!("  this is {disclaimer}"), width);
@@ -77,8 +76,18 @@ fn is_missed(records: &[RunRecord], limits: &Limits) -> bool {
         && Advice::on(&Series::group(records), *limits).meeting().next().is_none()
 }
 
+/// Returns a run of each configuration that a recommendation names.
+fn recommended<'a>(series: &[Series<'a>], limits: &[Limits]) -> Vec<&'a RunRecord> {
+    let named = |limits: &Limits| {
+        let advice = Advice::on(series, *limits);
+        let both = [advice.best(Metric::MsgsPerOp), advice.contender(series, Metric::MsgsPerOp)];
+        both.map(|one| one?.runs(series).first().copied())
+    };
+    limits.iter().flat_map(named).flatten().collect()
+}
+
 /// Returns the table of medians, cut to [`MAX_ROWS`], and the number of rows before the cut.
-fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
+fn points(series: &[Series<'_>], limits: &[Limits], recommended: &[&RunRecord]) -> (Sheet, usize) {
     let mut sheet = summary::points(series, limits, summary::median);
     sheet.remove(summary::ABOVE_MODEL);
     let names: Vec<String> = sheet.rows.iter().map(|row| row[0].clone()).collect();
@@ -91,10 +100,16 @@ fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
     let boundaries = (0..).zip(sheet.rows.windows(2)).filter(|(index, pair)| differ(*index, pair));
     let boundaries: BTreeSet<usize> = boundaries.flat_map(|(index, _)| [index, index + 1]).collect();
     let boundaries: Vec<usize> = boundaries.into_iter().collect();
+    let rows = series.iter().flat_map(|one| one.by_x().into_iter().map(move |point| (one, point.x)));
+    let is_recommended = |run: &RunRecord| recommended.iter().any(|other| std::ptr::eq(run, *other));
+    let mut kept: BTreeSet<usize> = (0..)
+        .zip(rows)
+        .filter(|(_, (one, x))| one.at(*x).any(is_recommended))
+        .map(|(index, _)| index)
+        .collect();
     let chosen = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|index| boundaries[index]);
-    let mut kept: BTreeSet<usize> = chosen.collect();
     let all = sheet.rows.len();
-    for index in evenly_spaced(all, MAX_ROWS) {
+    for index in chosen.chain(evenly_spaced(all, MAX_ROWS)) {
         if kept.len() < MAX_ROWS {
             kept.insert(index);
         }
@@ -106,13 +121,15 @@ fn points(series: &[Series<'_>], limits: &[Limits]) -> (Sheet, usize) {
 /// Appends the fitted lines and their explanations.
 fn fits(text: &mut String, analysis: &Analysis<'_>, width: usize) {
     let series = analysis.series();
-    for Lines { series: name, equations, remarks } in headlines::lines(analysis) {
+    let (lines, more) = headlines::lines(analysis);
+    for Lines { series: name, equations, remarks } in lines {
         let fit = if series.len() > 1 { format!("fit, {name}") } else { "fit".to_owned() };
         text.extend(equations.iter().map(|equation| wrapped(&format!("{fit}: {equation}"), width)));
         let subject =
             if series.len() > 1 && equations.is_empty() { format!("{name}: ") } else { String::new() };
         text.extend(remarks.iter().map(|remark| wrapped(&format!("{subject}{remark}"), width)));
     }
+    text.extend(more.map(|more| more + "\n"));
 }
 
 /// Appends the warnings. Those about fitted lines are left to `-v`, unless they say why there is no line.
@@ -127,7 +144,7 @@ fn warnings(text: &mut String, analysis: &Analysis<'_>, width: usize) {
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::examples::{example, failed as failed_run, late, of_strategy};
+    use bench_sweep::examples::{example, failed as failed_run, late, of_strategy, with_nodes};
     use bench_sweep::record::Status;
     use bench_test::options::value::Value;
     use node::StrategyKind;
@@ -177,6 +194,44 @@ mod tests {
         assert!(text.split_whitespace().take(2).eq(["series", "fanout"]), "{text}");
     }
 
+    /// Returns three runs at each timeout and node count. The most nodes and the timeout of 300 ms need the fewest messages.
+    fn grid(node_counts: &[usize], timeouts: &[u64]) -> Vec<RunRecord> {
+        let run = |nodes, timeout: u64, run: u32| {
+            with_nodes(nodes, timeout, run).with(|record| {
+                let messages = 10.0 - nodes as f64 + timeout.abs_diff(300) as f64;
+                record.metrics_mut().msgs_per_op =
+                    Some(messages / 100.0 + [1.0, 1.0, 1.03][run as usize - 1]);
+            })
+        };
+        let all = node_counts.iter().flat_map(|&nodes| timeouts.iter().map(move |&timeout| (nodes, timeout)));
+        all.flat_map(|(nodes, timeout)| [1, 2, 3].map(|repetition| run(nodes, timeout, repetition))).collect()
+    }
+
+    #[test]
+    fn the_recommended_row_is_shown_with_the_same_figure() {
+        let text = shown(&grid(&[5], &(1..=38).map(|step| 10 * step).collect::<Vec<_>>()));
+        assert!(text.contains("3d: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"), "{text}");
+        assert!(text.lines().any(|row| row.split_whitespace().take(3).eq(["hub", "300", "1.05"])), "{text}");
+    }
+
+    #[test]
+    fn no_line_is_left_out_silently() {
+        let mut records = grid(&[3, 4, 5, 6, 7], &[100, 300]);
+        records.iter_mut().for_each(|record| {
+            record.stable_mut().p50 =
+                std::time::Duration::from_millis(200 + u64::from(record.run.repetition));
+        });
+        records.drain(..3);
+        let text = shown(&records);
+        for line in [
+            "3 nodes: no line: ",
+            "4 nodes: p50 does not depend clearly on the timeout (0.0",
+            "2 more series in fits.csv",
+        ] {
+            assert!(text.contains(line), "{line}\n{text}");
+        }
+    }
+
     #[test]
     fn a_large_sweep_shows_where_limits_begin_to_be_missed() {
         let mut records: Vec<RunRecord> = Vec::new();
@@ -193,7 +248,7 @@ mod tests {
             })
         }));
         let text = shown(&records);
-        assert!(text.contains("10 of 121 configurations; all are in summary.md, or with -v"), "{text}");
+        assert!(text.contains("12 of 121 configurations; all are in summary.md, or with -v"), "{text}");
         // 3d is met below 400 ms.
         assert!(text.contains(" 375 ") && text.contains(" 400 "), "{text}");
         assert!(text.contains("  and 1 other reason, with -v"), "{text}");

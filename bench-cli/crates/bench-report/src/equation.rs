@@ -6,22 +6,32 @@ use bench_sweep::spec::Parameter;
 
 /// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
 pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, Fit { line, .. }: &Fit) -> String {
-    let axis = match series.axis {
-        Parameter::BatchTimeout => "timeout".to_owned(),
-        _ => series.axis.words(),
-    };
+    let axis = axis(series);
     let (slope, intercept) =
         (interval(line.slope, line.slope_margin()), interval(line.intercept, line.intercept_margin()));
     let (sign, intercept) = intercept.strip_prefix('-').map_or(('+', &*intercept), |rest| ('−', rest));
     format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.name())
 }
 
-/// Formats an estimate with only the digits that its margin supports, as in `2.4 ± 0.2`. The margin is rounded up,
-/// to one digit unless that would add more than a third.
+/// Says that the slope may be 0, as in `p50 does not depend clearly on the timeout (0.07 ± 0.13)`.
+pub(crate) fn unclear(series: &Series<'_>, quantile: Quantile, Fit { line, .. }: &Fit) -> String {
+    let slope = interval(line.slope, line.slope_margin());
+    format!("{} does not depend clearly on the {} ({slope})", quantile.name(), axis(series))
+}
+
+fn axis(series: &Series<'_>) -> String {
+    match series.axis {
+        Parameter::BatchTimeout => "timeout".to_owned(),
+        _ => series.axis.words(),
+    }
+}
+
+/// Formats an estimate with only the digits that its margin supports, as in `2.4 ± 0.4`. The margin is rounded up,
+/// to two digits if it begins with 1 or 2, and else to one. That adds at most a third.
 pub(crate) fn interval(value: f64, margin: f64) -> String {
     // An exact line has a margin of 0, or of floating-point error.
     let is_exact = margin <= 1e-9 * value.abs().max(1e-3);
-    let size = if is_exact { value.abs().max(1e-3) / 100.0 } else { margin / 1.5 };
+    let size = if is_exact { value.abs().max(1e-3) / 100.0 } else { margin / 3.0 };
     let exponent = size.log10().floor() as i32;
     let (step, decimals) = (10_f64.powi(exponent), (-exponent).max(0) as usize);
     let margin = if is_exact { 0.0 } else { (margin / step - 1e-9).ceil() * step };
@@ -48,11 +58,12 @@ mod tests {
     #[test]
     fn an_interval_has_only_the_digits_that_it_supports() {
         for (value, margin, shown) in [
-            (2.406, 0.194, "2.4 ± 0.2"),
+            (2.406, 0.394, "2.4 ± 0.4"),
+            (164.75, 201.8, "160 ± 210"),
             (56.2, 79.6, "60 ± 80"),
             (0.9993, 0.0121, "0.999 ± 0.013"),
             (-0.4, 7.0, "0 ± 7"),
-            (-1234.0, 260.0, "-1200 ± 300"),
+            (-1234.0, 260.0, "-1230 ± 260"),
             (0.5, 1e-17, "0.500 ± 0.000"),
         ] {
             assert_eq!(interval(value, margin), shown);

@@ -11,10 +11,12 @@ use crate::headlines::{self, Lines};
 use crate::plot::LATENCY_FIT;
 use crate::{Picture, Sweep, SweepReport, figure};
 
-/// Chooses the plot: that of the first series alone if there is one, since several panels would be too small.
+/// Chooses the plot: that of all series if there are two, and else that of the first, since more panels would be too
+/// small.
 pub(crate) fn fit_plot<'a>(report: &SweepReport<'a>) -> Option<&'a Picture> {
-    let of_one_series =
-        report.pictures.iter().find(|picture| picture.name.contains(&format!("{LATENCY_FIT}-")));
+    let separate =
+        || report.pictures.iter().filter(|picture| picture.name.contains(&format!("{LATENCY_FIT}-")));
+    let of_one_series = separate().next().filter(|_| separate().count() > 2);
     of_one_series.or_else(|| report.pictures.iter().find(|picture| picture.name.ends_with(LATENCY_FIT)))
 }
 
@@ -29,21 +31,23 @@ pub(crate) fn section(
     let by_timeout = Series::group(records);
     let recommendation = |limits| {
         let disclaimer = limits_disclaimer(limits, records);
-        headlines::recommendation(&by_timeout, limits).into_iter().chain(disclaimer)
+        headlines::recommendation(&by_timeout, analysis, limits).into_iter().chain(disclaimer)
     };
     let recommendations: Vec<String> = match checked {
         Some(answer) => answer.findings[..1].to_vec(),
         None => limits.iter().flat_map(recommendation).collect(),
     };
+    let (lines, more) = headlines::lines(analysis);
     html! {
         section class="first" aria-label="Summary" {
             div {
                 @for sentence in &recommendations { p class="answer" { (prose(sentence)) } }
-                @for Lines { series: name, equations, remarks } in headlines::lines(analysis) {
+                @for Lines { series: name, equations, remarks } in lines {
                     h3 { (name) }
                     @for equation in &equations { p class="equation" { (prose(equation)) } }
                     @for remark in &remarks { p { (prose(remark)) } }
                 }
+                @if let Some(more) = more { p { (more) } }
             }
             @if let Some(plot) = plot { (figure::picture(plot, true)) }
         }

@@ -2,11 +2,14 @@
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::advice::{Assessed, Verdict};
+use bench_sweep::analysis::bend::Bend;
+use bench_sweep::analysis::crossing::Crossing;
 use bench_sweep::analysis::fit::Fits;
-use bench_sweep::analysis::warning::{bend, ignores_timeout};
-use bench_sweep::analysis::{Advice, Analysis, Fit, Metric, Series, breakdown};
+use bench_sweep::analysis::warning::ignores_timeout;
+use bench_sweep::analysis::{Advice, Analysis, Metric, Series, breakdown};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Limits;
+use bench_sweep::stats::median::Spread;
 
 use crate::advice::NO_RECOMMENDATION;
 use crate::equation::{self, equation};
@@ -19,41 +22,73 @@ pub(crate) struct Lines<'a> {
     pub(crate) series: &'a str,
     /// The equations of the median and the maximum, the two quantiles that limits apply to.
     pub(crate) equations: Vec<String>,
-    /// Where the first bent line is furthest off, and the routes of the values.
+    /// Why the first bent line bends, and the routes of the values.
     pub(crate) remarks: Vec<String>,
 }
 
-/// Describes the first few series.
-pub(crate) fn lines<'a>(analysis: &'a Analysis<'_>) -> Vec<Lines<'a>> {
-    let lines = |(one, fits): (&'a Series<'_>, &'a Fits)| {
-        let limited = fits.iter().filter(|(quantile, _)| matches!(quantile, Quantile::P50 | Quantile::Max));
-        let mut fits: Vec<(Quantile, &Fit)> =
-            limited.filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?))).collect();
-        // A slope that may be 0 is no finding.
-        fits.retain(|(_, fit)| fit.line.slope.abs() > fit.line.slope_margin());
-        let shown = |(quantile, fit): &(Quantile, &Fit)| match fit.left_out() {
-            0 => equation(one, *quantile, fit),
-            _ => format!("{}, {}", equation(one, *quantile, fit), equation::caveats(one, fit)[0]),
-        };
-        let bent = fits
-            .iter()
-            .find_map(|(quantile, fit)| Some(format!("{} is {}.", quantile.name(), bend(fit, one)?)));
-        let remarks = bent.into_iter().chain(breakdown::explain(one)).collect();
-        Lines { series: &one.name, equations: fits.iter().map(shown).collect(), remarks }
-    };
-    let all = analysis
-        .by_series()
-        .map(lines)
-        .filter(|lines| !lines.equations.is_empty() || !lines.remarks.is_empty());
-    all.take(MAX_SERIES).collect()
+impl<'a> Lines<'a> {
+    /// `has_others` says that the sweep has lines, so that no warning explains a missing one.
+    fn new(series: &'a Series<'_>, fits: &Fits, has_others: bool) -> Lines<'a> {
+        let (mut equations, mut bend) = (Vec::new(), None);
+        for quantile in [Quantile::P50, Quantile::Max] {
+            match &fits[quantile as usize].1 {
+                Ok(fit) => {
+                    let is_clear = fit.line.slope.abs() > fit.line.slope_margin();
+                    let text = if is_clear { equation } else { equation::unclear }(series, quantile, fit);
+                    equations.push(match fit.left_out() {
+                        0 => text,
+                        _ => format!("{text}, {}", equation::caveats(series, fit)[0]),
+                    });
+                    bend = bend.or_else(|| Some((quantile, Bend::of(series, quantile, fit)?)));
+                }
+                Err(why) if has_others => equations.push(format!("no line: {why}")),
+                Err(_) => {}
+            }
+        }
+        equations.dedup();
+        let routes = breakdown::explain(series, !bend.as_ref().is_some_and(|(_, bend)| bend.has_cause));
+        let bend = bend.map(|(quantile, bend)| format!("{} is {bend}.", quantile.name()));
+        Lines { series: &series.name, equations, remarks: bend.into_iter().chain(routes).collect() }
+    }
 }
 
-/// Names the configuration that meets `limits` with the fewest messages, or says that none does. A second sentence
-/// names a cheaper configuration whose verdict is unclear.
-pub(crate) fn recommendation(series: &[Series<'_>], limits: &Limits) -> Vec<String> {
+/// Describes the first few series. Also returns a sentence about the others, if there are any.
+pub(crate) fn lines<'a>(analysis: &'a Analysis<'_>) -> (Vec<Lines<'a>>, Option<String>) {
+    let has_lines = analysis.lines().any(|(_, quantile, _)| quantile == Quantile::P50);
+    let mut all = Vec::new();
+    for (series, fits) in analysis.by_series() {
+        let mut lines = Lines::new(series, fits, has_lines);
+        // The reasons are much the same for every series.
+        let median = fits[Quantile::P50 as usize].1.as_ref().ok().filter(|_| all.is_empty());
+        lines.remarks.extend(median.and_then(|fit| breakdown::intercept(series, fit)));
+        if !lines.equations.is_empty() || !lines.remarks.is_empty() {
+            all.push(lines);
+        }
+    }
+    let file = if has_lines { "fits.csv" } else { "summary.md" };
+    let more = (all.len() > MAX_SERIES).then(|| format!("{} more series in {file}", all.len() - MAX_SERIES));
+    all.truncate(MAX_SERIES);
+    (all, more)
+}
+
+/// Names the configuration that meets `limits` with the fewest messages, or says that none does. Further sentences
+/// name a cheaper configuration whose verdict is unclear, and where the line meets a limit.
+pub(crate) fn recommendation(series: &[Series<'_>], analysis: &Analysis<'_>, limits: &Limits) -> Vec<String> {
     let advice = Advice::on(series, *limits);
-    let name = limits.short();
-    let messages = |one: &Assessed| one.predicted(Metric::MsgsPerOp).map_or(0.0, |messages| messages.mean);
+    let crossing = Crossing::of(analysis, &advice).map(|(name, crossing)| match series {
+        [_] => format!("{}: {crossing}", limits.short()),
+        _ => format!("{}: with {name}, {crossing}", limits.short()),
+    });
+    verdict(series, &advice).into_iter().chain(crossing).collect()
+}
+
+fn verdict(series: &[Series<'_>], advice: &Advice) -> Vec<String> {
+    let name = advice.limits.short();
+    // The median, as in the table next to these sentences.
+    let messages = |one: &Assessed| {
+        let ok = one.runs(series).into_iter().filter(|record| record.is_ok());
+        Spread::of(ok.filter_map(|record| record.msgs_per_op())).map_or(0.0, |messages| messages.median)
+    };
     let Some(best) = advice.best(Metric::MsgsPerOp) else {
         let unclear = advice.assessed.iter().filter(|one| one.verdict == Verdict::Unclear).count();
         let more =

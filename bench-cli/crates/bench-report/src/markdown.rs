@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn nonlinearity_and_a_busy_machine_are_reported() {
         let bend = |(timeout, repetition): (u64, u32)| {
-            with_max(timeout, repetition, timeout.pow(2) / 100 + u64::from(repetition))
+            with_max(timeout, repetition, timeout.pow(3) / 20_000 + u64::from(repetition))
         };
         let mut records: Vec<RunRecord> = [200, 400, 600, 800]
             .into_iter()

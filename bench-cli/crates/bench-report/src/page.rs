@@ -100,7 +100,9 @@ fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
     let runs = count(records.len(), "run");
     let outcome = if ok == records.len() { "all ok".to_owned() } else { format!("{ok} ok") };
     let default = || Parameter::default_axis(records.iter().map(|record| &record.run));
-    let axis = axis.cloned().unwrap_or_else(default).words();
+    let axis = axis.cloned().unwrap_or_else(default);
+    let varying = Parameter::varying(records.iter().map(|record| &record.run));
+    let axis = varying.first().filter(|_| !varying.contains(&axis)).unwrap_or(&axis).words();
     let workload = records.first().map_or_else(Default::default, |record| record.settings().workload);
     format!("{workload}: {} and messages against {axis}. {runs}, {outcome}.", workload.latency_name())
 }

@@ -45,8 +45,12 @@ pub(crate) fn tables(analysis: &Analysis<'_>, limits: &[Limits]) -> Vec<Part> {
     parts.extend(front(series));
     parts.extend(effects(series).map(|sheet| part(EFFECTS, sheet, EFFECTS_LEGEND.to_owned())));
     let remarks = Warning::all(analysis).iter().map(sentence).chain(failures::ok_rates(series)).collect();
-    let explained =
-        series.iter().filter_map(|one| Some(format!("{}: {}", one.name, breakdown::explain(one)?)));
+    let explained = analysis.by_series().filter_map(|(one, fits)| {
+        let intercept =
+            fits[Quantile::P50 as usize].1.as_ref().ok().and_then(|fit| breakdown::intercept(one, fit));
+        let sentences: Vec<String> = [breakdown::explain(one, true)?].into_iter().chain(intercept).collect();
+        Some(format!("{}: {}", one.name, sentences.join(" ")))
+    });
     parts.push(Part { remarks: explained.collect(), ..part(FITS, fit_table(analysis), fits_legend(series)) });
     parts.push(Part { remarks, ..part("Notes", Sheet::new(&[]), String::new()) });
     parts.retain(|part| !part.sheet.rows.is_empty() || !part.remarks.is_empty());
@@ -135,6 +139,10 @@ pub fn points(
     }
     if series.iter().all(|series| series.message_model().is_none()) {
         sheet.remove(ABOVE_MODEL);
+    }
+    // Without a batch timeout, the axis of alternatives is an arbitrary setting.
+    if Series::are_alternatives(series) && series[0].axis != Parameter::BatchTimeout {
+        sheet.remove(&axis_title(series));
     }
     sheet
 }

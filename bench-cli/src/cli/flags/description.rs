@@ -112,7 +112,7 @@ pub(crate) const SEED_HELP: &str = "Seed from which each run's seed is derived [
 pub(crate) fn timeouts_help(default: &str) -> String {
     format!(
         "Batch timeouts: how long a node collects values before it forwards them. A list of durations and ranges, such as \
-         25,50,100..=400:50 or 0.5s. Numbers are milliseconds. `none` is for a node without a batch timeout.\n\n\
+         25,50,100..=400:50, 1..=64:x2 or 0.5s. Numbers are milliseconds. `none` is for a node without a batch timeout.\n\n\
          [default: {default}; none for --bin with --param alone]"
     )
 }

@@ -92,14 +92,14 @@ enum ResultFormat {
 pub struct AxisArgs {
     /// Parameter on the horizontal axis of plots and fits
     ///
-    /// Its values must be numbers or durations. The other parameters define the series. [default: that of
+    /// Words are drawn side by side, without a fit. The other parameters define the series. [default: that of
     /// sweep.toml, else the batch timeout, else the first numeric parameter that varies]
     #[arg(long, value_name = "NAME", hide_short_help = true)]
     pub(crate) x: Option<String>,
 }
 
 impl AxisArgs {
-    /// Returns the parameter that `--x` names, if any. Fails unless it is a numeric parameter of `runs`.
+    /// Returns the parameter that `--x` names, if any. Fails unless it can be the axis of `runs`.
     pub(crate) fn resolve<'a>(
         &self,
         runs: impl IntoIterator<Item = &'a RunSpec>,

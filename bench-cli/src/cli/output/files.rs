@@ -17,8 +17,8 @@ use bench_sweep::campaign::sweep::folder::replace_file;
 use bench_sweep::campaign::tune;
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ROUTES_FILE, RunRecord};
+use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::plain_name;
-use bench_sweep::spec::{Limits, Parameter};
 use bench_test::output::wrap;
 use bench_test::{errln, out, outln};
 
@@ -93,7 +93,7 @@ pub fn write_all(
         artifacts::remove_plots(&outputs.folder)?;
         Vec::new()
     } else if records.iter().any(RunRecord::is_ok) {
-        draw_all(analysis.series(), sweep.limits, formats.fit_range(), outputs)?
+        draw_all(sweep, analysis.series(), formats.fit_range(), outputs)?
     } else {
         Vec::new()
     };
@@ -174,9 +174,13 @@ fn write_texts(
 }
 
 /// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched.
-pub(crate) fn draw_figures(content: Content<'_>, outputs: &Outputs) -> anyhow::Result<()> {
+pub(crate) fn draw_figures(
+    content: Content<'_>,
+    on_words: Option<&[Series<'_>]>,
+    outputs: &Outputs,
+) -> anyhow::Result<()> {
     let folder = figures_folder(outputs)?;
-    let pictures = draw_each(content, outputs);
+    let pictures = draw_each(content, on_words, outputs);
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
     outln!("\nin {}: {}", folder.display(), listed(&pictures, &FIGURE_FORMATS));
     Ok(())
@@ -196,8 +200,19 @@ fn listed(pictures: &[Picture], formats: &[&str]) -> String {
     format!("{} (.{})", names.join(", "), formats.join(", ."))
 }
 
+/// Returns the content of the plot `name`. If `--x` names words, two plots show the series `on_words`.
+pub(crate) fn content_of<'a>(
+    name: &str,
+    content: Content<'a>,
+    on_words: Option<&'a [Series<'a>]>,
+) -> Content<'a> {
+    // Alternatives are side by side anyway, with their stars.
+    let applies = [LATENCY_FIT, plot::MESSAGES].contains(&name) && !Series::are_alternatives(content.series);
+    on_words.filter(|_| applies).map_or(content, |series| Content { series, recommended: &[], ..content })
+}
+
 /// Draws the plots that apply to a sweep.
-fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
+fn draw_each(content: Content<'_>, on_words: Option<&[Series<'_>]>, outputs: &Outputs) -> Vec<Picture> {
     let runs = || content.series.iter().flat_map(|one| &one.records).map(|record| &record.run);
     let has_effects = Parameter::varying(runs()).len() > 1;
     let has_distribution = runs().any(|run| run.settings.workload.has_stable_latencies());
@@ -213,7 +228,7 @@ fn draw_each(content: Content<'_>, outputs: &Outputs) -> Vec<Picture> {
         if !applies {
             continue;
         }
-        match draw(content) {
+        match draw(content_of(name, content, on_words)) {
             Ok(svg) => pictures.push(outputs.picture(name, caption, svg)),
             // One failed plot should not prevent the other files.
             Err(reason) => errln!("left out {name}: {reason}"),
@@ -228,14 +243,15 @@ const MAX_SEPARATE_PLOTS: usize = 24;
 /// Draws every plot of a sweep. If there are several series, each one with at least two points also gets a
 /// separate latency plot, because a slow series squashes the others on a shared axis.
 fn draw_all(
+    Sweep { records, axis, limits, .. }: Sweep<'_>,
     series: &[Series<'_>],
-    limits: &[Limits],
     range: FitRange,
     outputs: &Outputs,
 ) -> anyhow::Result<Vec<Picture>> {
     let recommended = Recommended::all(series, limits);
     let content = Content { series, limits, recommended: &recommended, page: Page::SCREEN.fitted_to(range) };
-    let mut pictures = draw_each(content, outputs);
+    let on_words = axis.and_then(|axis| Series::group_on_words(axis, records));
+    let mut pictures = draw_each(content, on_words.as_deref(), outputs);
     let points = |one: &Series<'_>| one.by_x().iter().filter(|point| point.ok > 0).count();
     let has_own = (2..=MAX_SEPARATE_PLOTS).contains(&series.len());
     for one in series.iter().filter(|one| has_own && points(one) > 1) {
@@ -253,8 +269,24 @@ fn draw_all(
     Ok(pictures)
 }
 
+/// Writes one plot to a file that the user has named.
+pub(crate) fn write_picture(svg: &str, file: &Path) -> anyhow::Result<()> {
+    // A viewer draws an SVG with its own fonts.
+    if !file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("svg")) {
+        warn_of_font([svg]);
+    }
+    plot::write(svg, file)
+}
+
+fn warn_of_font<'a>(svgs: impl IntoIterator<Item = &'a str>) {
+    if let Some(warning) = plot::font_warning(svgs) {
+        errln!("warning: {warning}");
+    }
+}
+
 /// Writes each plot in all `formats`. Uses one thread per plot, since rendering takes about 0.1 s.
 fn write_pictures(pictures: &[Picture], folder: &Path, formats: &[&str]) -> anyhow::Result<()> {
+    warn_of_font(pictures.iter().map(|picture| picture.svg.as_str()));
     let write = |picture: &Picture| {
         let file = |format| folder.join(format!("{}.{format}", picture.name));
         formats.iter().try_for_each(|format| plot::write(&picture.svg, &file(format)))

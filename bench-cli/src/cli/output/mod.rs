@@ -67,7 +67,8 @@ pub fn print(sweep: Sweep<'_>, analysis: &Analysis<'_>, folder: &Path, extent: E
     let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
     let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
     if extent == Extent::Brief {
-        if let Some(command) = advice::next_command(&series, limits, described) {
+        let tune = || advice::tune_command(analysis, limits, described?);
+        if let Some(command) = advice::next_command(&series, limits, described).or_else(tune) {
             outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
         }
         return why_no_verdict.iter().for_each(|why| out!("{}", wrap::wrapped(why, width())));

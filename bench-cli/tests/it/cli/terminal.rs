@@ -146,7 +146,7 @@ fn progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
 }
 
 #[test]
-fn the_default_sweep_prints_at_most_200_words() {
+fn the_default_sweep_prints_at_most_250_words() {
     if !has(Tool::Python) {
         return;
     }
@@ -159,7 +159,7 @@ fn the_default_sweep_prints_at_most_200_words() {
     let lines = said.lines().filter(|line| !line.contains(" INFO ")).map(shown);
     let words = lines.flat_map(str::split_whitespace).count();
     assert!(
-        words <= 200 && said.contains("The median value takes 2 hops") && !said.contains("#1: ok"),
+        words <= 250 && said.contains("The median value takes 2 hops") && !said.contains("#1: ok"),
         "{words} words: {said}"
     );
 }

@@ -117,7 +117,7 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
         let out = place.path("out").display().to_string();
         let mut make = Command::new("make");
         make.args(["sweep", &format!("CARGO={}", place.path("cargo").display()), &format!("OUT={out}")]);
-        make.arg("SWEEP_FLAGS=--engine simulated --batch-timeouts 100,200 --repetitions 1 --time-limit 3s --recovery 1s");
+        make.arg("SWEEP_FLAGS=--engine simulated --strategy hub --batch-timeouts 100,200 --repetitions 1 --time-limit 3s --recovery 1s");
         let output = make.current_dir(repository()).output().unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
         fs::read_to_string(place.path("out/sweep.csv")).unwrap()
@@ -148,6 +148,18 @@ fn examples_are_read_with_their_output() {
     assert_eq!(first_difference(&shown, "w\nx \nz\nyes\n"), None);
     assert_eq!(first_difference(&shown, "yes\nx\n"), Some("y…"));
     assert_eq!(examples(markdown), [Example { commands, shown }]);
+}
+
+#[test]
+fn make_sweep_compares_two_strategies_unless_the_node_is_chosen() {
+    if !has(Tool::Make) {
+        return;
+    }
+    for (flags, has_both) in [("", true), ("--force", true), ("--bin x", false), ("--strategy=hub", false)] {
+        let mut make = Command::new("make");
+        make.args(["-n", "sweep", &format!("SWEEP_FLAGS={flags}")]).current_dir(repository());
+        assert_eq!(stdout(&make.output().unwrap()).contains("--strategy tree,hub"), has_both, "{flags}");
+    }
 }
 
 /// cargo may build anywhere: `CARGO_TARGET_DIR`, or `build.target-dir` in its configuration.

@@ -22,8 +22,9 @@ fn one_line_is_drawn_printed_and_exported() {
     let place = bent_sweep();
     let whole = stdout(&place.bench(&["plot", "out", "-o", "whole.svg"]).output().unwrap());
     assert!(
-        whole.contains("max is not linear: at 10 ms the line gives 291 ms, the runs 401 ms.")
-            && !whole.contains("fitted on"),
+        whole.contains(
+            "max is not linear: at 10 ms the line gives 291 ms, the runs 401 ms; try --fit-range 200..500."
+        ) && !whole.contains("fitted on"),
         "{whole}"
     );
     let said = stdout(&place.bench(&["plot", "out", "--fit-range", "200..500"]).output().unwrap());

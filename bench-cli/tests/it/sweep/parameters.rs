@@ -66,10 +66,7 @@ fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     let refused = plot("perod");
     assert_eq!(refused.status.code(), Some(2));
     let said = stderr(&refused);
-    assert!(
-        said.contains("is not a numeric parameter of these runs; those that vary are: fanout, period"),
-        "{said}"
-    );
+    assert!(said.contains("cannot be the axis of these runs; those that vary are: fanout, period"), "{said}");
     // More values extend the sweep, however they are spelled. Fewer values are refused.
     let output = sweep("fanout=1..=3", "period=50ms,100ms").output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));

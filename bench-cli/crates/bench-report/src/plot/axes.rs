@@ -85,6 +85,32 @@ impl Axis {
         Axis::new(Scale::Linear, (low - padding, high + padding), even_ticks(low - padding, high + padding))
     }
 
+    /// Creates the axis of a parameter. It is logarithmic if the values multiply, so that half of them would crowd at
+    /// the start of a linear axis. A value of 0 then lies at the start.
+    pub(super) fn of_parameter(values: impl IntoIterator<Item = f64>) -> Axis {
+        const MIN_RATIO: f64 = 30.0;
+        /// The share of a linear axis within which half of the values are crowded.
+        const CROWDED: f64 = 1.0 / 7.0;
+        let mut values: Vec<f64> = values.into_iter().collect();
+        values.sort_by(f64::total_cmp);
+        values.dedup();
+        let positive = values.strip_prefix(&[0.0]).unwrap_or(&values);
+        let &[min, _, .., max] = positive else { return Axis::spanning(values) };
+        if min < 0.0 || max < MIN_RATIO * min || positive[(positive.len() - 1) / 2] > CROWDED * max {
+            return Axis::spanning(values);
+        }
+        let mut axis = Axis::logarithmic([min, max]);
+        if positive.len() < values.len() {
+            axis.start /= 2.5;
+            axis.ticks.insert(0, Tick { value: axis.start, label: "0".to_owned() });
+        }
+        axis
+    }
+
+    pub(super) fn is_logarithmic(&self) -> bool {
+        self.scale == Scale::Logarithmic
+    }
+
     /// Creates a logarithmic axis around the positive `values`, or around 1 to 10 if there are none. The
     /// lowest tick is at or below the smallest value, so that every value can be read off.
     pub fn logarithmic(values: impl IntoIterator<Item = f64>) -> Axis {
@@ -432,6 +458,21 @@ mod tests {
     fn a_logarithmic_axis_says_so() {
         assert_eq!(Axis::logarithmic([1.0]).titled("latency (ms)").title, "latency (ms), log scale");
         assert_eq!(Axis::linear(1.0).titled("latency (ms)").title, "latency (ms)");
+    }
+
+    #[test]
+    fn only_values_that_multiply_get_a_logarithmic_axis() {
+        let axis = |values: &[f64]| Axis::of_parameter(values.iter().copied());
+        assert!(axis(&[1.0, 2.0, 4.0, 8.0, 16.0, 32.0]).is_logarithmic());
+        assert_eq!(labels(&axis(&[0.0, 1.0, 10.0, 100.0]))[..3], ["0", "1", "2"]);
+        for linear in [
+            &[50.0, 100.0, 150.0, 300.0, 500.0, 800.0][..],
+            &[1.0, 200.0, 400.0],
+            &[1.0, 100.0],
+            &[-1.0, 1.0, 99.0],
+        ] {
+            assert!(!axis(linear).is_logarithmic(), "{linear:?}");
+        }
     }
 
     #[test]

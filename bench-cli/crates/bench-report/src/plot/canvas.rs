@@ -203,11 +203,17 @@ impl Font {
     }
 }
 
+static FONTS: LazyLock<[FontRef<'static>; 2]> = LazyLock::new(|| {
+    [REGULAR, BOLD].map(|font| FontRef::try_from_slice(font).expect("the bundled font is a font"))
+});
+
+/// Returns whether the bundled font can draw `letter`.
+pub(super) fn has_glyph(letter: char) -> bool {
+    letter.is_ascii() || letter.is_whitespace() || FONTS.iter().all(|font| font.glyph_id(letter).0 != 0)
+}
+
 /// Measures text in pixels, ignoring kerning.
 pub fn text_width(text: &str, font: Font) -> f64 {
-    static FONTS: LazyLock<[FontRef<'static>; 2]> = LazyLock::new(|| {
-        [REGULAR, BOLD].map(|font| FontRef::try_from_slice(font).expect("the bundled font is a font"))
-    });
     let glyphs = &FONTS[usize::from(font.is_bold)];
     let advance = |letter| f64::from(glyphs.h_advance_unscaled(glyphs.glyph_id(letter)));
     let em = f64::from(glyphs.units_per_em().unwrap_or(1.0));

@@ -156,7 +156,7 @@ impl EffectPanel<'_> {
     fn x_axis(&self) -> Axis {
         let levels = &self.main.levels;
         if self.is_numeric() {
-            Axis::spanning(levels.iter().filter_map(|level| level.x))
+            Axis::of_parameter(levels.iter().filter_map(|level| level.x))
         } else {
             Axis::words(levels.iter().map(|level| level.label.clone()))
         }

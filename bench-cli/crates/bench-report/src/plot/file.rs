@@ -14,8 +14,9 @@ use resvg::tiny_skia::{Color, Pixmap, Transform};
 use resvg::usvg::fontdb::{Database, Source};
 use resvg::usvg::{Options, Tree};
 
-use super::canvas::without_notes;
+use super::canvas::{has_glyph, without_notes};
 use super::style::{BOLD, FAMILY, REGULAR};
+use bench_sweep::spec::names::distinct;
 use bench_test::options::usage::UsageError;
 
 /// Writes the plot in the format of the file's extension: `.svg`, `.png` or `.pdf`.
@@ -29,6 +30,19 @@ pub fn write(svg: &str, path: &Path) -> anyhow::Result<()> {
         Format::Pdf => pdf(svg)?,
     };
     std::fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Returns a warning if PNG and PDF files of these plots would have boxes in place of characters.
+pub fn font_warning<'a>(svgs: impl IntoIterator<Item = &'a str>) -> Option<String> {
+    const MAX_SHOWN: usize = 12;
+    let missing = |svg| without_notes(svg).chars().filter(|&letter| !has_glyph(letter)).collect::<Vec<_>>();
+    let missing: String = distinct(svgs.into_iter().flat_map(missing)).into_iter().take(MAX_SHOWN).collect();
+    (!missing.is_empty()).then(|| {
+        format!(
+            "the font of PNG and PDF plots lacks {missing}, so they show boxes; use the SVG files, or \
+             bench-cli plot --rename 'OLD=NEW'"
+        )
+    })
 }
 
 /// Checks that a plot may be written to the user's `path`. An existing file may be overwritten only if it is
@@ -137,6 +151,12 @@ fn pdf(svg: &str) -> anyhow::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_missing_characters_cause_a_warning() {
+        assert_eq!(font_warning(["<text>Größe, Привет, λ ± 10\u{2009}000 − R²</text>"]), None);
+        assert!(font_warning(["<text>批量</text>", "<text>量</text>"]).unwrap().contains("lacks 批量, so"));
+    }
 
     #[test]
     fn a_pdf_has_the_size_of_its_drawing() {

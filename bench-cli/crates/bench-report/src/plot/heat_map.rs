@@ -105,7 +105,7 @@ fn columns(series: &[Series<'_>]) -> Vec<f64> {
 }
 
 /// Returns the names of the series without the parts that all of them share.
-fn row_labels(series: &[Series<'_>]) -> Vec<String> {
+pub(super) fn row_labels(series: &[Series<'_>]) -> Vec<String> {
     let is_shared = |part: &str| series.iter().all(|one| one.name.split(", ").any(|own| own == part));
     let label = |one: &Series<'_>| {
         let own: Vec<&str> = one.name.split(", ").filter(|part| !is_shared(part)).collect();

@@ -17,6 +17,8 @@ pub(super) struct KeyRow {
     font: Font,
     /// Grey text after `text`.
     remark: String,
+    /// Pixels from the start of `text` to that of `remark`.
+    remark_offset: i32,
 }
 
 #[derive(Clone, Copy)]
@@ -31,46 +33,48 @@ impl KeyRow {
 
     /// Lays out an entry within `width` pixels, on one row if it fits.
     pub(super) fn wrapped(symbol: Option<KeySymbol>, text: &str, remark: &str, width: i32) -> Vec<KeyRow> {
-        KeyRow::in_font(regular(14), symbol, (text, remark), width)
+        KeyRow::table(&[regular(14)], &[(symbol, text, remark)], width)
     }
 
-    /// Lays out the equation of a curve. On a screen it is large, since it is what the plot is for.
-    pub(super) fn equation(look: Look, text: &str, remark: &str, (width, page): (i32, Page)) -> Vec<KeyRow> {
-        let font = regular(if page.width().is_none() { 19 } else { 14 });
-        KeyRow::in_font(font, Some(KeySymbol::Curve(look)), (text, remark), width)
+    /// Lays out the equation of each curve, and its remark. On a screen they are large, since they are what the plot
+    /// is for.
+    pub(super) fn equations(curves: &[(Look, String, String)], (width, page): (i32, Page)) -> Vec<KeyRow> {
+        let fonts: &[Font] =
+            if page.width().is_none() { &[regular(19), regular(17)] } else { &[regular(14)] };
+        let entries =
+            curves.iter().map(|(look, text, remark)| (Some(KeySymbol::Curve(*look)), &**text, &**remark));
+        KeyRow::table(fonts, &entries.collect::<Vec<_>>(), width)
     }
 
-    fn in_font(
-        font: Font,
-        symbol: Option<KeySymbol>,
-        (text, remark): (&str, &str),
-        width: i32,
-    ) -> Vec<KeyRow> {
-        let row = |text: String, remark: String| KeyRow { symbol: None, text, font, remark };
-        let whole = row(text.to_owned(), remark.to_owned());
-        let mut rows =
-            if f64::from(whole.remark_offset()) + text_width(remark, regular(13)) <= f64::from(width) {
-                vec![whole]
+    /// Lays out the remarks in one column beside the texts, in the first of `fonts` in which they fit. If there is
+    /// none, each remark is below its text.
+    fn table(fonts: &[Font], entries: &[(Option<KeySymbol>, &str, &str)], width: i32) -> Vec<KeyRow> {
+        /// A browser that lacks the bundled font may use a wider one.
+        const WIDEST_FONT: f64 = 1.22;
+        let texts = |font| entries.iter().map(|entry| text_width(entry.1, font)).fold(0.0, f64::max);
+        let remarks = entries.iter().map(|entry| text_width(entry.2, regular(13))).fold(0.0, f64::max);
+        let offset = |font| {
+            if texts(font) > 0.0 { (WIDEST_FONT * texts(font)).ceil() as i32 + KeyRow::GAP } else { 0 }
+        };
+        let beside =
+            fonts.iter().copied().find(|&font| f64::from(offset(font)) + remarks <= f64::from(width));
+        let (font, remark_offset) = beside.map_or((fonts[fonts.len() - 1], 0), |font| (font, offset(font)));
+        let row = |text: String, remark: String| KeyRow { symbol: None, text, font, remark, remark_offset };
+        let rows = |&(symbol, text, remark): &(Option<KeySymbol>, &str, &str)| {
+            let mut rows = if beside.is_some() {
+                vec![row(text.to_owned(), remark.to_owned())]
             } else {
                 let texts =
                     layout::wrap_lines(&[text], font, width).into_iter().map(|text| row(text, String::new()));
                 let remarks = layout::wrap_lines(&[remark], regular(13), width).into_iter();
                 texts.chain(remarks.map(|remark| row(String::new(), remark))).collect()
             };
-        if let Some(first) = rows.first_mut() {
-            first.symbol = symbol;
-        }
-        rows
-    }
-
-    fn remark_offset(&self) -> i32 {
-        /// A browser that lacks the bundled font may use a wider one.
-        const WIDEST_FONT: f64 = 1.22;
-        if self.text.is_empty() {
-            0
-        } else {
-            (WIDEST_FONT * text_width(&self.text, self.font)).ceil() as i32 + KeyRow::GAP
-        }
+            if let Some(first) = rows.first_mut() {
+                first.symbol = symbol;
+            }
+            rows
+        };
+        entries.iter().flat_map(rows).collect()
     }
 
     pub(super) fn draw(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
@@ -83,6 +87,6 @@ impl KeyRow {
             None => {}
         }
         canvas.write((x + INDENT, y), &self.text, self.font, INK);
-        canvas.write((x + INDENT + self.remark_offset(), y), &self.remark, regular(13), MUTED);
+        canvas.write((x + INDENT + self.remark_offset, y), &self.remark, regular(13), MUTED);
     }
 }

@@ -17,6 +17,7 @@ use super::page::Page;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::shapes::{self, Point};
+use super::side_by_side;
 use super::style::{self, INK, Look};
 use crate::equation::{caveats, equation};
 use bench_harness::plural::count;
@@ -32,10 +33,10 @@ const QUANTILES: [Quantile; 3] = [Quantile::Max, Quantile::P95, Quantile::P50];
 const MAX_COLUMNS: usize = 3;
 /// The height of one row of the legend, in pixels.
 const LEGEND_ROW: i32 = 23;
-const CHART_HEIGHT: i32 = 340;
+const CHART_HEIGHT: i32 = 400;
 /// The width of a panel in pixels if it is the only one. Several panels use `NARROW_PANEL` instead.
 const WIDE_PANEL: i32 = 800;
-const NARROW_PANEL: i32 = 500;
+const NARROW_PANEL: i32 = 560;
 /// Pixels to the right of a chart, for the end of its last label.
 const CHART_RIGHT: i32 = 10;
 /// Pixels between two rows of panels.
@@ -48,7 +49,10 @@ const MAX_LIMIT_FACTOR: f64 = 1.25;
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
+pub fn draw(content @ Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
+    if side_by_side::applies(series) {
+        return side_by_side::draw(content, "Latency", &[Metric::P50, Metric::P95, Metric::Max]);
+    }
     let panels: Vec<LatencyPanel<'_>> =
         series.iter().map(|series| LatencyPanel::new(series, page.fit_range)).collect();
     if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
@@ -59,11 +63,13 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
     let latency = Series::latency_name(series);
     let title = format!("Latency against {words}");
     let max_points = runs::points_per_group(panels.len() * QUANTILES.len());
+    let (x, y, limits, above) = axes_around(&panels, limits);
     let layout = Layout {
         page,
         title: &title,
         subtitle: &[
             "Points are runs. Lines are least squares; bands and ± are 95 % confidence.",
+            if x.is_logarithmic() { "The logarithmic axis makes straight lines look curved." } else { "" },
             runs::thinning_notice(
                 panels.iter().flat_map(|panel| &panel.curves).map(|curve| curve.runs.len()),
                 max_points,
@@ -76,7 +82,6 @@ pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyho
     let rows = panels.len().div_ceil(per_row) as i32;
     let width = layout::width(page, if columns == 1 { WIDE_PANEL } else { NARROW_PANEL });
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
-    let (x, y, limits, above) = axes_around(&panels, limits);
     let keys: Vec<Vec<KeyRow>> =
         panels.iter().map(|panel| panel.key(recommended, &above, (width - INDENT, page))).collect();
     let legend = (keys.iter().map(Vec::len).max().unwrap_or_default() as i32 + 2) * LEGEND_ROW;
@@ -129,7 +134,7 @@ fn axes_around(
         .flat_map(|(metric, quantile)| LimitLine::all(limits, metric, style::of(quantile).colour));
     let (near, above): (Vec<_>, Vec<_>) = lines.partition(|line| line.value <= MAX_LIMIT_FACTOR * y);
     let y = near.iter().map(|line| line.value).fold(y, f64::max);
-    (Axis::spanning(runs().map(|run| run.at.0)), Axis::linear(y), near, above)
+    (Axis::of_parameter(runs().map(|run| run.at.0)), Axis::linear(y), near, above)
 }
 
 /// The curves of one series.
@@ -181,7 +186,7 @@ impl<'a> LatencyPanel<'a> {
         above: &[LimitLine],
         (width, page): (i32, Page),
     ) -> Vec<KeyRow> {
-        let mut rows = Vec::new();
+        let mut curves = Vec::new();
         for curve in &self.curves {
             let (text, remark) = match &curve.fit {
                 Ok(fit) => (
@@ -192,8 +197,9 @@ impl<'a> LatencyPanel<'a> {
                 ),
                 Err(error) => (curve.quantile.name().to_owned(), error.to_string()),
             };
-            rows.extend(KeyRow::equation(curve.look(), &text, &remark, (width, page)));
+            curves.push((curve.look(), text, remark));
         }
+        let mut rows = KeyRow::equations(&curves, (width, page));
         if self.curves.iter().any(|curve| curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)) {
             rows.extend(KeyRow::wrapped(
                 Some(KeySymbol::Hollow),
@@ -226,12 +232,11 @@ impl<'a> FittedCurve<'a> {
     }
 
     fn draw_band(&self, chart: &mut Chart<'_>) {
-        const STEPS: i32 = 60;
         let Ok(fit) = &self.fit else { return };
         let (line, (start, end)) = (&fit.line, fit.range().clone().into_inner());
-        let xs = || (0..=STEPS).map(|step| start + (end - start) * f64::from(step) / f64::from(STEPS));
+        let xs = steps(start..end, &chart.axes.x);
         let edge = |sign: f64| -> Vec<Point> {
-            xs().map(|x| (x, line.at(x) + sign * line.band_margin(x))).collect()
+            xs.iter().map(|&x| (x, line.at(x) + sign * line.band_margin(x))).collect()
         };
         chart.band([&edge(1.0), &edge(-1.0)], self.look().colour, 0.16);
     }
@@ -241,11 +246,23 @@ impl<'a> FittedCurve<'a> {
         let Ok(fit) = &self.fit else { return };
         let Range { start, end } = visible(*fit.range().start()..*fit.range().end(), &fit.line, &chart.axes);
         if start < end {
-            let ends = [start, end].map(|x| (x, fit.line.at(x)));
-            chart.line(&ends, self.look(), 2.0);
-            chart.avoid_line(&ends);
+            let xs = if chart.axes.x.is_logarithmic() {
+                steps(start..end, &chart.axes.x)
+            } else {
+                vec![start, end]
+            };
+            let points: Vec<Point> = xs.into_iter().map(|x| (x, fit.line.at(x))).collect();
+            chart.line(&points, self.look(), 2.0);
+            chart.avoid_line(&points);
         }
     }
+}
+
+/// Returns the ends of `range`, and between them enough x for a smooth curve on `axis`.
+fn steps(range: Range<f64>, axis: &Axis) -> Vec<f64> {
+    const STEPS: u32 = 60;
+    let between = axis.steps(STEPS).filter(|&x| range.start < x && x < range.end);
+    [range.start].into_iter().chain(between).chain([range.end]).collect()
 }
 
 /// Returns the part of the x `range` in which the line is within the y axis.
@@ -313,6 +330,14 @@ mod tests {
         let svg =
             draw(Content::of(&Series::group(&swept(|timeout| 500 + timeout / 200 % 2 * 1000)))).unwrap();
         assert!(svg.contains(", not linear<") && !svg.contains("hollow"));
+    }
+
+    #[test]
+    fn the_remarks_of_the_legend_form_a_column() {
+        let svg = draw(Content::of(&Series::group(&swept(|timeout| 12 * timeout + 2000)))).unwrap();
+        let xs: Vec<_> =
+            svg.lines().filter(|line| line.contains(">R² = ")).map(|line| line.split('"').nth(1)).collect();
+        assert_eq!(xs, [xs[0]; 3]);
     }
 
     #[test]

@@ -14,6 +14,7 @@ use super::limits::LimitLine;
 use super::multiples::multiples;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
+use super::side_by_side;
 use super::style::{self, Look, MUTED};
 use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::model::MessageModel;
@@ -28,7 +29,10 @@ const STEPS: u32 = 200;
 ///
 /// # Errors
 /// If no run is ok.
-pub fn draw(Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
+pub fn draw(content @ Content { series, limits, recommended, page }: Content<'_>) -> anyhow::Result<String> {
+    if side_by_side::applies(series) {
+        return side_by_side::draw(content, "Messages", &[Metric::MsgsPerOp]);
+    }
     let panels: Vec<Vec<MessageCurve<'_>>> = multiples(series).into_iter().map(curves).collect();
     let all = || panels.iter().flatten();
     ensure!(all().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
@@ -90,7 +94,7 @@ fn axes_around(curves: &[&MessageCurve<'_>], limits: &[LimitLine], title: String
     let models = curves.iter().filter_map(|curve| Some(predict(curve.model.as_ref()?, longest)));
     let messages =
         Axis::logarithmic(runs().map(|at| at.1).chain(models).chain(limits.iter().map(|limit| limit.value)));
-    (Axis::spanning(runs().map(|at| at.0)).titled(title), messages.titled(axes::MESSAGES))
+    (Axis::of_parameter(runs().map(|at| at.0)).titled(title), messages.titled(axes::MESSAGES))
 }
 
 /// Returns the model's messages per operation at a batch timeout in milliseconds.
@@ -114,9 +118,10 @@ impl<'a> MessageCurve<'a> {
 
     /// Returns the legend entry. It says "no model" if this series has no model but others do.
     fn entry(&self, has_models: bool) -> Entry {
-        let none = if has_models { "no model" } else { "" };
-        let model = self.model.as_ref().map_or(none, |model| model.name);
-        Entry { symbol: Symbol::Series(self.look), name: self.series.name.clone(), remark: model.to_owned() }
+        let none = if has_models { "no model; the line joins the medians" } else { "" };
+        let remark =
+            self.model.as_ref().map_or_else(|| none.to_owned(), |model| format!("model: {}", model.name));
+        Entry { symbol: Symbol::Series(self.look), name: self.series.name.clone(), remark }
     }
 
     /// Draws the runs and the model's curve. Without a model, a line joins the medians instead.

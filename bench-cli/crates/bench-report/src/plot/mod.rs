@@ -12,6 +12,7 @@
 //! | [`axes`] | plotters coordinates, grid, tick labels and axis titles |
 //! | [`shapes`] | lines, areas and markers as plotters elements |
 //! | [`labels`] | label placement without overlaps |
+//! | [`side_by_side`] | replaces [`latency`] and [`messages`] if the horizontal axis has words |
 //! | [`multiples`] | splits many series into panels |
 //! | [`runs`] | runs as points with tooltips |
 //! | [`recommended`] | recommended configurations as stars |
@@ -52,9 +53,12 @@ mod recommended;
 pub mod rename;
 mod runs;
 mod shapes;
+mod side_by_side;
 pub mod store;
 pub mod style;
 
+#[doc(hidden)]
+pub use self::file::font_warning;
 pub use self::file::{check_output, write};
 pub use self::heat_map::has_heat_map;
 use self::page::Page;
@@ -89,6 +93,10 @@ pub type PlotKind = (&'static str, &'static str, fn(Content<'_>) -> anyhow::Resu
 #[doc(hidden)]
 pub const LATENCY_FIT: &str = "latency-fit";
 
+/// The file name of the plot of messages.
+#[doc(hidden)]
+pub const MESSAGES: &str = "msgs-per-op";
+
 /// The file name of the plot of waiting and network time, which needs the routes in `routes.csv`.
 #[doc(hidden)]
 pub const BREAKDOWN: &str = "latency-breakdown";
@@ -105,7 +113,7 @@ pub const HEAT_MAP: &str = "heat-map";
 /// Every plot of a sweep. New plots are added at the end.
 pub const PLOTS: &[PlotKind] = &[
     (LATENCY_FIT, "Latency with fitted lines", latency::draw),
-    ("msgs-per-op", "Messages per operation", messages::draw),
+    (MESSAGES, "Messages per operation", messages::draw),
     ("frontier", "Messages per operation against latency", frontier::draw),
     (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
     (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),

@@ -113,7 +113,7 @@ fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); ME
             .map(|run| run.at)
             .collect()
     };
-    let x = Axis::spanning(values(&METRICS).into_iter().map(|at| at.0)).titled(x_title);
+    let x = Axis::of_parameter(values(&METRICS).into_iter().map(|at| at.0)).titled(x_title);
     let y = |metrics: &[Metric]| Axis::spanning(values(metrics).into_iter().map(|at| at.1));
     let name = Series::latency_name(std::slice::from_ref(curves[0].series));
     std::array::from_fn(|index| {

@@ -15,6 +15,20 @@ use crate::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE};
 use crate::stats::least_squares::{FitError, Line};
 use crate::stats::theil_sen::TheilSen;
 
+/// A bend matters only if some mean is further from the line than this share of the line's rise over its range.
+/// Depending on the seed, `tree` is off by 4 to 6 %, and the median of `hub` by 17 to 19 %.
+const MIN_BEND: f64 = 0.1;
+
+/// Returns whether `points` follow their `line`, or `None` if that cannot be tested.
+pub(super) fn is_linear(points: &[(f64, f64)], line: &Line) -> Option<bool> {
+    let test = LackOfFit::test(points, line)?;
+    let groups = Groups::of(points);
+    let groups = groups.as_slice();
+    let rise = (line.slope * (groups.last()?.x - groups.first()?.x)).abs();
+    let is_close = groups.iter().all(|group| (group.mean() - line.at(group.x)).abs() <= MIN_BEND * rise);
+    Some(is_close || test.accepts() && test.is_linear(line))
+}
+
 /// The values on the horizontal axis to which lines are fitted, with both ends. Durations are in milliseconds.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -137,8 +151,7 @@ impl FitRange {
         let means = groups.iter().map(|group| Furthest { x: group.x, mean: group.mean() });
         let furthest = means.max_by(|a, b| distance(a).total_cmp(&distance(b))).ok_or(FitError::OneX)?;
         let lack_of_fit = LackOfFit::test(&points, &line);
-        let linear =
-            lack_of_fit.filter(|test| test.accepts() && test.is_linear(&line)).map(|_| (range.clone(), line));
+        let linear = (is_linear(&points, &line) == Some(true)).then(|| (range.clone(), line));
         Ok(Fit {
             line,
             robust,
@@ -245,6 +258,20 @@ mod tests {
         assert_eq!((fit.range(), fit.left_out(), fit.is_linear()), (&(200.0..=500.0), 4, Some(true)));
         assert_eq!((fit.line.slope, fit.line.intercept, fit.robust.slope), (2.0, 1.0, 2.0));
         assert_eq!(fit.linear, Some((200.0..=500.0, fit.line)));
+    }
+
+    #[test]
+    fn a_bend_counts_only_if_it_is_large_against_the_rise() {
+        let is_linear = |means: [u64; 6]| {
+            let means = [50, 100, 150, 300, 500, 800].into_iter().zip(means);
+            let records: Vec<RunRecord> = means
+                .flat_map(|(timeout, mean)| [mean - 2, mean + 2].map(|ms| with_max(timeout, 1, ms)))
+                .collect();
+            Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap().is_linear()
+        };
+        // The medians of `tree` are up to 41 % off their line, but by 4 % of its rise. Those of `hub`: 24 % and 18 %.
+        assert_eq!(is_linear([454, 549, 603, 1196, 2077, 3373]), Some(true));
+        assert_eq!(is_linear([138, 175, 217, 188, 338, 485]), Some(false));
     }
 
     #[test]

@@ -10,6 +10,8 @@
 //! | [`conditions`] | which models, limits and published results apply to runs |
 //! | [`fit`] | how a series' latency grows with the batch timeout |
 //! | [`breakdown`] | where that latency comes from |
+//! | [`bend`] | why a line does not fit, and where it would |
+//! | [`crossing`] | where a line meets a limit |
 //! | [`advice`] | which timeouts reliably meet limits, and what to measure next |
 //! | [`compare`] | which differences between sweeps are significant |
 //! | [`threshold`] | whether a sweep crosses a threshold that fails it |
@@ -21,10 +23,14 @@
 
 pub mod advice;
 #[doc(hidden)]
+pub mod bend;
+#[doc(hidden)]
 pub mod breakdown;
 pub mod compare;
 pub mod conditions;
 mod coverage;
+#[doc(hidden)]
+pub mod crossing;
 pub mod effects;
 pub mod fit;
 pub mod metric;

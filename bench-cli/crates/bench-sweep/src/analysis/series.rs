@@ -47,11 +47,31 @@ impl<'a> Series<'a> {
         Series::group_on(None, records)
     }
 
-    /// Like [`Series::group`], but uses `axis` as the horizontal axis if it is given.
+    /// Like [`Series::group`], but uses `axis` as the horizontal axis if it is given. Words have no order, so they
+    /// define series all the same.
     pub fn group_on(axis: Option<&Parameter>, records: &'a [RunRecord]) -> Vec<Series<'a>> {
-        let mut names = Names::among(records.iter().map(|record| &record.run));
-        names.axis = axis.cloned().unwrap_or(names.axis);
+        let runs: Vec<_> = records.iter().map(|record| &record.run).collect();
+        let mut names = Names::among(runs.iter().copied());
+        names.axis = axis.filter(|axis| !axis.has_words(&runs)).cloned().unwrap_or(names.axis);
         Series::group_named(&names, records)
+    }
+
+    /// Groups records for a plot with the words of `axis` side by side. Their runs have no [`Series::x`]. Returns
+    /// `None` if `axis` is numeric.
+    #[doc(hidden)]
+    pub fn group_on_words(axis: &Parameter, records: &'a [RunRecord]) -> Option<Vec<Series<'a>>> {
+        let runs: Vec<_> = records.iter().map(|record| &record.run).collect();
+        let mut names = Names::among(runs.iter().copied());
+        names.axis = axis.clone();
+        axis.has_words(&runs).then(|| Series::group_named(&names, records))
+    }
+
+    /// Returns whether there are several series, but only one value on the horizontal axis. Such a sweep compares
+    /// alternatives, and has no lines.
+    #[doc(hidden)]
+    pub fn are_alternatives(series: &[Series<'_>]) -> bool {
+        let mut xs = series.iter().flat_map(|one| one.records.iter().map(|record| one.x(record)));
+        series.len() > 1 && xs.next().flatten().is_some_and(|first| xs.all(|x| x == Some(first)))
     }
 
     /// Like [`Series::group`], but uses the given `names`, so that the series of several sweeps are named
@@ -267,6 +287,13 @@ mod tests {
             .map(|series| (series.name.clone(), series.records.len()))
             .collect();
         assert_eq!(names, [("tree".to_owned(), 1), ("hub".to_owned(), 2)]);
+    }
+
+    #[test]
+    fn strategies_on_the_axis_share_a_series() {
+        let records = [example(50, 1), of_strategy(StrategyKind::Tree, 50)];
+        assert_eq!(Series::group_on_words(&Parameter::Strategy, &records).unwrap().len(), 1);
+        assert_eq!(Series::group_on(Some(&Parameter::Strategy), &records).len(), 2);
     }
 
     #[test]

@@ -9,7 +9,8 @@ use bench_harness::plural::{count, were};
 use bench_test::options::durations::milliseconds;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 
-use super::fit::{Analysis, Fit, Furthest};
+use super::bend::Bend;
+use super::fit::{Analysis, Fit};
 use super::series::Series;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::{Node, Parameter};
@@ -62,7 +63,8 @@ impl Warning {
                 let (fits, text) = match fit {
                     Ok(fit) => (
                         &mut warnings,
-                        misfit(fit, series).map(|text| format!("{name}, {}: {text}", quantile.name())),
+                        misfit(series, *quantile, fit)
+                            .map(|text| format!("{name}, {}: {text}", quantile.name())),
                     ),
                     Err(reason) => (&mut missing, Some(format!("no line for {name}: {reason}"))),
                 };
@@ -71,7 +73,7 @@ impl Warning {
         }
         // The fits of all quantiles usually fail for the same reason.
         missing.dedup();
-        warnings.extend(missing);
+        warnings.extend(missing.into_iter().filter(|_| !Series::are_alternatives(series)));
         warnings
     }
 
@@ -187,7 +189,7 @@ impl Warning {
 }
 
 /// Explains why the line is a poor fit, or returns `None` if it fits.
-fn misfit(fit: &Fit, series: &Series<'_>) -> Option<String> {
+fn misfit(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Option<String> {
     let outliers = || {
         format!(
             "the robust line (Theil–Sen: k = {:.3}, b = {:.0} ms) is outside the intervals of least squares; look \
@@ -195,17 +197,8 @@ fn misfit(fit: &Fit, series: &Series<'_>) -> Option<String> {
             fit.robust.slope, fit.robust.intercept
         )
     };
-    bend(fit, series).or_else(|| fit.robust_disagrees().then(outliers))
-}
-
-/// Says where a line is furthest off, if the points bend.
-#[doc(hidden)]
-pub fn bend(fit: &Fit, series: &Series<'_>) -> Option<String> {
-    let Furthest { x, mean } = fit.furthest;
-    let label = series.axis.label(&series.at(x).next()?.run);
-    (fit.is_linear() == Some(false)).then(|| {
-        format!("not linear: at {label} the line gives {:.0} ms, the runs {mean:.0} ms", fit.line.at(x))
-    })
+    let bend = Bend::of(series, quantile, fit).map(|bend| bend.to_string());
+    bend.or_else(|| fit.robust_disagrees().then(outliers))
 }
 
 /// Counts the late runs on each host, highest count first. Empty if all runs were on one host.
@@ -364,7 +357,10 @@ mod tests {
     fn a_bend_is_reported_where_the_line_is_furthest_off() {
         let warnings = messages(&swept(|timeout| if timeout < 600 { timeout + 200 } else { 3 * timeout }));
         assert!(
-            warnings == ["hub, max: not linear: at 50 ms the line gives 56 ms, the runs 255 ms"],
+            warnings
+                == [
+                    "hub, max: not linear: at 50 ms the line gives 56 ms, the runs 255 ms; try --fit-range 50..400"
+                ],
             "{warnings:?}"
         );
     }

@@ -8,6 +8,9 @@ use super::columns::{Column, TIME, all, blank};
 use super::table::Table;
 use super::{RunRecord, localized, parameter_columns};
 
+/// The columns of side tables that files of earlier releases lack. Their fields then count as empty.
+const OPTIONAL: [&str; 1] = ["last_wait_ms"];
+
 /// The field index of each column in one file.
 pub(super) struct ColumnLayout {
     /// The fixed columns with their field indices. They are in the order of [`all`], because parsing some
@@ -15,7 +18,7 @@ pub(super) struct ColumnLayout {
     fixed: Vec<(usize, &'static Column)>,
     parameters: Vec<(usize, String)>,
     /// The indices of the columns that the caller parses.
-    own: Vec<usize>,
+    own: Vec<Option<usize>>,
     /// The number of fields up to the last named column. Spreadsheets may append empty ones.
     width: usize,
     /// The file's order of day and month, for ambiguous dates; `None` if no row reveals it.
@@ -40,11 +43,14 @@ impl ColumnLayout {
         };
         let own = own.iter().map(|own| {
             let found = named.iter().find(|(_, name)| name.eq_ignore_ascii_case(own));
-            found.map(|(index, _)| *index).ok_or_else(|| format!("there is no column {own:?}"))
+            match found {
+                None if !OPTIONAL.contains(&own.as_str()) => Err(format!("there is no column {own:?}")),
+                found => Ok(found.map(|(index, _)| *index)),
+            }
         });
-        let own: Vec<usize> = own.collect::<Result<_, _>>()?;
+        let own: Vec<Option<usize>> = own.collect::<Result<_, _>>()?;
         let is_fixed = |name: &str| all().iter().any(|column| name.eq_ignore_ascii_case(column.name));
-        let parameters = named.iter().filter(|(index, name)| !is_fixed(name) && !own.contains(index));
+        let parameters = named.iter().filter(|(index, name)| !is_fixed(name) && !own.contains(&Some(*index)));
         // Some programs convert all column names to upper case. Undo that for parameter columns.
         let restored =
             |name: &str| if name.starts_with("PARAM_") { name.to_lowercase() } else { name.to_owned() };
@@ -71,7 +77,7 @@ impl ColumnLayout {
 
     /// Returns the fields of the caller's columns, from a row that [`ColumnLayout::read`] has accepted.
     pub(super) fn own<'a>(&self, fields: &'a StringRecord) -> Vec<&'a str> {
-        self.own.iter().map(|index| &fields[*index]).collect()
+        self.own.iter().map(|index| index.map_or("", |index| &fields[index])).collect()
     }
 
     /// Parses one row of `table` into a record.

@@ -9,7 +9,7 @@ use super::side_table::SideRow;
 /// The name of the file in the folder of a sweep.
 pub const ROUTES_FILE: &str = "routes.csv";
 
-const COLUMNS: [&str; 13] = [
+const COLUMNS: [&str; 14] = [
     "hops",
     "waited_ms",
     "network_ms",
@@ -23,6 +23,7 @@ const COLUMNS: [&str; 13] = [
     "messages_empty",
     "empty_type",
     "not_followed",
+    "last_wait_ms",
 ];
 
 impl SideRow for Followed {
@@ -39,9 +40,9 @@ impl SideRow for Followed {
 
     fn fields(&self) -> Vec<String> {
         let text = |text: &str| Cell::from(text).field();
-        let Routes { median, slowest, messages } = match self {
+        let Routes { median, last_wait_ms, slowest, messages } = match self {
             Ok(routes) => routes,
-            Err(why) => return [vec![String::new(); COLUMNS.len() - 1], vec![text(why)]].concat(),
+            Err(why) => return [vec![String::new(); 12], vec![text(why), String::new()]].concat(),
         };
         let cost = |cost: &Cost| {
             [cost.hops.into(), cost.waited_ms, cost.network_ms].map(|part: u64| part.to_string())
@@ -49,7 +50,7 @@ impl SideRow for Followed {
         let mut fields = [cost(median), cost(&slowest.cost)].concat();
         fields.extend([slowest.value.to_string(), text(&slowest.nodes.join(" "))]);
         fields.extend([messages.new, messages.known, messages.empty].map(|count| count.to_string()));
-        fields.extend([text(&messages.empty_type), String::new()]);
+        fields.extend([text(&messages.empty_type), String::new(), last_wait_ms.to_string()]);
         fields
     }
 
@@ -75,6 +76,7 @@ impl SideRow for Followed {
         let nodes = text(7).split_whitespace().map(str::to_owned).collect();
         Ok(Ok(Routes {
             median: cost(0)?,
+            last_wait_ms: if text(13).is_empty() { 0 } else { count(13)? },
             slowest: Slowest { value: number(6)? as i64, nodes, cost: cost(3)? },
             messages: MessageUses {
                 new: count(8)?,
@@ -95,6 +97,7 @@ mod tests {
         let cost = |hops| Cost { hops, waited_ms: 30, network_ms: 200 };
         let routes = Routes {
             median: cost(2),
+            last_wait_ms: 70,
             slowest: Slowest { value: 17, nodes: vec!["n1".to_owned(), "n0".to_owned()], cost: cost(1) },
             messages: MessageUses { new: 3, known: 4, empty: 5, empty_type: "=ack".to_owned() },
         };

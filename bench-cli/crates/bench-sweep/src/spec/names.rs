@@ -54,7 +54,9 @@ impl Names {
     /// Returns the name of the node in `run`, followed by the values of the node's varying parameters. The
     /// parameter on the horizontal axis is left out.
     pub fn subject(&self, run: &RunSpec) -> String {
-        [vec![run.series()], self.labels(&self.choices, run)].concat().join(", ")
+        // The bundled node is named after its strategy.
+        let node = if self.axis == Parameter::Strategy { "bundled node".to_owned() } else { run.series() };
+        [vec![node], self.labels(&self.choices, run)].concat().join(", ")
     }
 
     /// Returns the name of the series that `run` belongs to.

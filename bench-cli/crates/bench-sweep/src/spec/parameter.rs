@@ -178,17 +178,27 @@ impl Parameter {
     /// Looks up the parameter that `--x` names as the horizontal axis.
     ///
     /// # Errors
-    /// If the runs have no such parameter, or if its value is not a number or a duration in every run.
+    /// If the runs have no such parameter, or if it is neither numeric nor varies among words.
     pub fn axis<'a>(name: &str, runs: impl IntoIterator<Item = &'a RunSpec>) -> anyhow::Result<Parameter> {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
         let mut all = Parameter::all(runs.iter().copied());
-        all.retain(|parameter| parameter.is_numeric(&runs));
         let varying = Parameter::varying(runs.iter().copied());
+        all.retain(|parameter| {
+            parameter.is_numeric(&runs) || parameter.has_words(&runs) && varying.contains(parameter)
+        });
         all.iter().find(|parameter| parameter.name() == name).cloned().with_context(|| {
             let names = varying.iter().filter(|parameter| all.contains(parameter)).map(Parameter::name);
-            let numeric = names.collect::<Vec<_>>().join(", ");
-            format!("--x {name:?} is not a numeric parameter of these runs; those that vary are: {numeric}")
+            let others = match &*names.collect::<Vec<_>>().join(", ") {
+                "" => "no parameter varies, so leave it out".to_owned(),
+                names => format!("those that vary are: {names}"),
+            };
+            format!("--x {name:?} cannot be the axis of these runs; {others}")
         })
+    }
+
+    /// Returns whether every run has this parameter, and some value is a word.
+    pub(crate) fn has_words(&self, runs: &[&RunSpec]) -> bool {
+        runs.iter().all(|run| self.of(run).is_some()) && !self.is_numeric(runs)
     }
 
     /// Returns whether this parameter is a number or a duration in every run.

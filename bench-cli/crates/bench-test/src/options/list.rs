@@ -2,6 +2,7 @@
 //!
 //! A list consists of values and ranges, separated by commas. A range is written `FROM..=TO:STEP`, and
 //! includes `TO` if a step lands on it. For a range of whole numbers, the step is optional and defaults to 1.
+//! A step such as `x2` multiplies.
 
 use std::time::Duration;
 
@@ -100,14 +101,23 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
         || format!("the range {text:?} should be written with ..= between its ends, as in 100..=400:50");
     let (from, rest) = text.split_once("..=").with_context(wrong)?;
     let (to, step) = rest.split_once(':').map_or((rest, None), |(to, step)| (to, Some(step)));
-    let numbers = [from, to].into_iter().chain(step).map(|part| Value::typed(part.trim()).as_number());
+    let factor = step.and_then(|step| step.trim().strip_prefix(['x', 'X', '*', '×']));
+    let steps = |first, last, step| match factor {
+        Some(_) => multiples(text, first, last, step),
+        None => steps(text, first, last, step),
+    };
+    let numbers =
+        [from, to].into_iter().chain(factor.or(step)).map(|part| Value::typed(part.trim()).as_number());
     if unit.is_none()
         && let Some(numbers) = numbers.collect::<Option<Vec<f64>>>()
     {
         let is_whole = numbers.iter().all(|number| number.fract() == 0.0);
         let step = numbers.get(2).copied().or(is_whole.then_some(1.0));
         let step = step.with_context(|| missing_step_message(text, [numbers[0], numbers[1]], 0.0, ""))?;
-        return Ok(steps(text, numbers[0], numbers[1], step)?.map(|one| Value::number(one).into()).collect());
+        return Ok(steps(numbers[0], numbers[1], step)?
+            .into_iter()
+            .map(|one| Value::number(one).into())
+            .collect());
     }
     // Work in whole milliseconds, which `f64` represents exactly.
     let ms = |text: &str| {
@@ -123,8 +133,9 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
         [Some(from), Some(to)] => missing_step_message(text, [from, to], 1.0, ""),
         _ => missing_step_message(text, ends, 1.0, "ms"),
     })?;
-    let all = steps(text, ends[0], ends[1], ms(step)?)?;
-    Ok(all.map(|ms| Value::Duration(Duration::from_millis(ms as u64)).into()).collect())
+    let step = factor.map_or_else(|| ms(step), |factor| Ok(factor.trim().parse().unwrap_or(f64::NAN)))?;
+    let all = steps(ends[0], ends[1], step)?.into_iter();
+    Ok(all.map(|ms| Value::Duration(Duration::from_millis(ms.round() as u64)).into()).collect())
 }
 
 /// Formats the error for a range without a step, and suggests a step that yields about five values. The
@@ -140,7 +151,7 @@ fn missing_step_message(text: &str, [first, last]: [f64; 2], min_step: f64, unit
 
 /// Returns `first`, `first + step`, … up to and including `last`. `text` is the range as the user typed it,
 /// and is quoted in error messages.
-fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<impl Iterator<Item = f64>> {
+fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<Vec<f64>> {
     ensure!(step > 0.0, "the range {text:?} has a step of 0; write one above 0");
     ensure!(first <= last, "the range {text:?} goes down; write its smaller end first");
     // Steps such as 0.1 are inexact in floating point. The epsilon keeps rounding errors from dropping
@@ -149,7 +160,18 @@ fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<impl It
     ensure!(count < MAX_VALUES as f64, "the list has more than {MAX_VALUES} points; use a larger step");
     // Round so that 0.1 + 0.2 prints as 0.3.
     let rounded = |value: f64| (value * 1e9).round() / 1e9;
-    Ok((0..=count as u32).map(move |count| rounded(first + f64::from(count) * step)))
+    Ok((0..=count as u32).map(move |count| rounded(first + f64::from(count) * step)).collect())
+}
+
+/// Returns `first`, `first * factor`, … up to and including `last`.
+fn multiples(text: &str, first: f64, last: f64, factor: f64) -> anyhow::Result<Vec<f64>> {
+    ensure!(factor > 1.0 && factor.is_finite(), "the range {text:?} needs a factor above 1, as in 1..=64:x2");
+    ensure!(first > 0.0, "the range {text:?} multiplies, so it must begin above 0, as in 0,1..=64:x2");
+    ensure!(first <= last, "the range {text:?} goes down; write its smaller end first");
+    let exponents = steps(text, 0.0, (last / first).log(factor), 1.0)?;
+    // Round to twelve digits, so that 0.1 * 3 prints as 0.3.
+    let rounded = |value: f64| format!("{value:.11e}").parse().unwrap_or(value);
+    Ok(exponents.into_iter().map(|exponent| rounded(first * factor.powf(exponent))).collect())
 }
 
 /// Rejects a range written as `50-200`, and suggests the correct syntax. If the range has no step, `hint` is
@@ -201,6 +223,27 @@ mod tests {
         assert_eq!(ms("2min,1s 500ms").unwrap(), [1500, 120_000]);
         assert_eq!(ms("1500us").unwrap_err(), "\"1500us\" is not a whole number of milliseconds");
         assert_eq!(ms("2000us").unwrap(), [2]);
+    }
+
+    #[test]
+    fn a_range_can_multiply() {
+        assert_eq!(ms("0,1..=20:x2").unwrap(), [0, 1, 2, 4, 8, 16]);
+        assert_eq!(ms("1ms..=1s:*10").unwrap(), [1, 10, 100, 1000]);
+        assert_eq!(ms("1..=6:x1.5").unwrap(), [1, 2, 3, 5]);
+        let numbers: Vec<String> = read("0.1..=0.9:x3").unwrap().into_iter().map(|(_, text)| text).collect();
+        assert_eq!(numbers, ["0.1", "0.3", "0.9"]);
+        for (text, problem) in [
+            ("0..=8:x2", "must begin above 0"),
+            ("1..=8:x1", "a factor above 1"),
+            ("1..=8:x", "a factor above 1"),
+            ("8..=1:x2", "goes down"),
+            ("1..=8:x1.00001", "more than 10000 points"),
+        ] {
+            assert!(
+                ms(text).unwrap_err().contains(problem) && read(text).unwrap_err().contains(problem),
+                "{text}"
+            );
+        }
     }
 
     #[test]

@@ -7,12 +7,12 @@
 use std::ops::Range;
 
 use bench_harness::address::{Address, NodeId};
-use bench_harness::history::{Element, History, OpType, OpValue};
+use bench_harness::history::History;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::numbers::{Field, Scanned};
-use super::{Followed, Tracer};
-use crate::spacing::evenly_spaced;
+use super::reads::Reads;
+use super::{Followed, Routes, Tracer};
 use crate::store::journal::Journal;
 
 /// Follows the values of a run of `broadcast`.
@@ -24,12 +24,20 @@ pub fn follow(history: &History, journal: &Journal) -> Followed {
     let plausible = run.plausible_fields();
     // A counter that lags behind the values looks like a value that everyone has.
     let current: FxHashSet<Field> = run.fields_with_late_values().intersection(&plausible).copied().collect();
-    let tracer = [current, plausible]
-        .iter()
-        .map(|fields| run.trace(fields))
-        .find(|tracer| run.agrees_with_reads(tracer));
-    let tracer = tracer.ok_or("the numbers in the messages between nodes do not explain the reads")?;
-    Ok(tracer.finish(history.nodes(), |value| run.numbers[value]).ok_or("no value was broadcast")?)
+    let reads = Reads::sample(history, &run.scanned.indices);
+    let traced =
+        |fields| Some((fields, run.trace(fields))).filter(|(_, tracer)| reads.follow_arrivals(tracer));
+    let candidates = || [&current, &plausible].into_iter().filter_map(traced);
+    let (_, tracer) = candidates()
+        .find(|(_, tracer)| reads.are_prompt(tracer))
+        .or_else(|| {
+            candidates().find(|(fields, tracer)| reads.need_one_delivery(tracer, &run.redeliveries(fields)))
+        })
+        .ok_or("the numbers in the messages between nodes do not explain the reads")?;
+    let last_wait_ms = reads.last_wait_ms(&tracer);
+    let routes =
+        tracer.finish(history.nodes(), |value| run.numbers[value]).ok_or("no value was broadcast")?;
+    Ok(Routes { last_wait_ms, ..routes })
 }
 
 enum Event {
@@ -132,34 +140,18 @@ impl<'a> Deliveries<'a> {
         tracer
     }
 
-    /// Returns whether each read of a sample has only values that had arrived, and all that had arrived well before.
-    fn agrees_with_reads(&self, tracer: &Tracer) -> bool {
-        const MAX_READS: usize = 200;
-        /// How long a node may take to store a value, in nanoseconds.
-        const SLACK: u64 = 50_000_000;
-        let history = self.history;
-        let index =
-            |element: Element| Some(*self.scanned.indices.get(&history.edn(element).as_int()?)? as usize);
-        let reads = history.events().iter().filter_map(|event| match event.value {
-            OpValue::Read(read) if event.kind == OpType::Ok => Some((event, read)),
-            _ => None,
-        });
-        let (last, earlier): (Vec<_>, Vec<_>) = reads.partition(|(event, _)| event.is_final);
-        let sample = evenly_spaced(earlier.len(), MAX_READS).into_iter().map(|index| earlier[index]);
-        last.into_iter().chain(sample).all(|(event, read)| {
-            let Some(node) = history.node_named(&history.node_of(event.process)) else { return false };
-            let mut is_read = vec![false; self.numbers.len()];
-            history
-                .values(read)
-                .iter()
-                .filter_map(|&element| index(element))
-                .for_each(|value| is_read[value] = true);
-            let began = history.event(event.invocation).time;
-            is_read.iter().enumerate().all(|(value, &is_read)| match tracer.arrival(value, node) {
-                Some(at) if is_read => at <= event.time,
-                Some(at) => at + SLACK > began,
-                None => !is_read,
-            })
-        })
+    /// Returns when each value was delivered to each node for the second time, if it was.
+    fn redeliveries(&self, carriers: &FxHashSet<Field>) -> FxHashMap<(usize, NodeId), u64> {
+        let (mut first, mut second) = (FxHashMap::default(), FxHashMap::default());
+        for (index, &(at, dest, ref event)) in self.events.iter().enumerate() {
+            let Event::Message { fields, .. } = event else { continue };
+            let carried = self.fields(fields.clone()).filter(|(field, _)| carriers.contains(field));
+            for key in carried.flat_map(|(_, values)| values).map(|&value| (value as usize, dest)) {
+                if *first.entry(key).or_insert(index) != index {
+                    second.entry(key).or_insert(at);
+                }
+            }
+        }
+        second
     }
 }

@@ -1,10 +1,11 @@
 //! Why a broadcast takes as long as it does: follows each value to the last node that learns it.
 //!
 //! [`Tracer`] builds the routes from deliveries. `bodies` finds the values among the `numbers` in the messages of any
-//! node, and checks the result against what clients have read.
+//! node, and checks the result against the clients' `reads`.
 
 mod bodies;
 mod numbers;
+mod reads;
 mod tracer;
 
 use std::path::Path;
@@ -29,6 +30,9 @@ pub type Followed = Result<Routes, String>;
 pub struct Routes {
     /// The median over all values of each part of the route.
     pub median: Cost,
+    /// The mean time from a value's arrival at the end of its route until reads there show it.
+    #[serde(default)]
+    pub last_wait_ms: u64,
     pub slowest: Slowest,
     pub messages: MessageUses,
 }
@@ -70,8 +74,12 @@ impl Routes {
     #[doc(hidden)]
     pub fn describe(&self) -> String {
         let Slowest { value, nodes, cost } = &self.slowest;
+        let last_wait = match self.last_wait_ms {
+            0 => String::new(),
+            ms => format!(" The last node shows it to reads {ms} ms later."),
+        };
         format!(
-            "The median value takes {}: it waits {} ms in nodes, and {} ms on the network. {}\nThe slowest value, {value}, \
+            "The median value takes {}: it waits {} ms in nodes, and {} ms on the network.{last_wait} {}\nThe slowest value, {value}, \
              went {}: {} ms in nodes, and {} ms on the network.",
             count(self.median.hops as usize, "hop"),
             self.median.waited_ms,

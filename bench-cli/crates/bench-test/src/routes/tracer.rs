@@ -110,6 +110,11 @@ impl Tracer {
         Some((self.origins[value] + u64::from(arrival.after)) * 1000)
     }
 
+    /// Returns the number of messages on the route of `value` to each node; 0 for a node that lacks it.
+    pub(super) fn hops(&self, value: usize) -> impl Iterator<Item = u16> {
+        self.row(value).iter().map(|arrival| arrival.nodes.saturating_sub(1))
+    }
+
     fn row(&self, value: usize) -> &[Arrival] {
         &self.arrivals[value * self.nodes..][..self.nodes]
     }
@@ -141,6 +146,7 @@ impl Tracer {
                 waited_ms: median(|cost| cost.waited_ms),
                 network_ms: median(|cost| cost.network_ms),
             },
+            last_wait_ms: 0,
             slowest: Slowest { value: number(value), nodes, cost: slowest.cost() },
             messages: MessageUses {
                 empty_type: commonest.map(|(kind, _)| kind.clone()).unwrap_or_default(),

@@ -14,6 +14,7 @@ fn record(repetition: u32) -> RunRecord {
     let cost = Cost { hops: 2, waited_ms: 30, network_ms: 200 };
     let routes = Routes {
         median: cost,
+        last_wait_ms: 0,
         slowest: Slowest { value: 17, nodes: vec!["n1".to_owned()], cost },
         messages: MessageUses { new: 3, known: 4, empty: 5, empty_type: "ack".to_owned() },
     };

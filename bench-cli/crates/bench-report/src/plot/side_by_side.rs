@@ -1,0 +1,185 @@
+//! Metrics against words, which have neither an order nor a line: a column of runs for each word.
+
+use anyhow::ensure;
+use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::record::{Quantile, RunRecord};
+use bench_sweep::spec::Parameter;
+use bench_sweep::spec::names::distinct;
+
+use super::Content;
+use super::axes::{self, Axes, Axis};
+use super::canvas::RADIUS;
+use super::chart::Chart;
+use super::heat_map::row_labels;
+use super::layout::{self, CHART_TITLE, Layout, MARGIN};
+use super::legend::{Entry, Legend, Symbol};
+use super::limits::LimitLine;
+use super::recommended::{self, Recommended};
+use super::runs::{self, RunPoint, note, nothing_to_draw};
+use super::style::{self, INK, Look};
+
+/// The size of each chart in pixels.
+const CHART: (i32, i32) = (736, 320);
+/// The distance between the metrics of one word, where words are 1 apart.
+const SPACING: f64 = 0.16;
+
+/// Returns whether the axis of `series` has words, or only one value.
+pub(super) fn applies(series: &[Series<'_>]) -> bool {
+    let is_word = |one: &Series<'_>| one.records.iter().any(|record| one.x(record).is_none());
+    Series::are_alternatives(series)
+        || series.iter().any(is_word) && series[0].axis != Parameter::BatchTimeout
+}
+
+/// A run with the index of its word, and its series.
+type Run<'a> = (usize, &'a Series<'a>, &'a RunRecord);
+
+/// The words of a plot, and the runs of each chart.
+pub(super) struct Columns<'a> {
+    pub(super) title: String,
+    pub(super) words: Vec<String>,
+    /// Each chart's title and runs.
+    charts: Vec<(&'a str, Vec<Run<'a>>)>,
+}
+
+impl<'a> Columns<'a> {
+    /// Gives each series a column in one chart.
+    pub(super) fn of_alternatives(series: &'a [Series<'a>]) -> Columns<'a> {
+        let runs =
+            (0..).zip(series).flat_map(|(index, one)| one.records.iter().map(move |run| (index, one, *run)));
+        let (title, words) = match &Parameter::varying(runs.clone().map(|(_, _, record)| &record.run))[..] {
+            [only] => (only.words(), series.iter().map(|one| only.shown(&one.records[0].run)).collect()),
+            _ => ("configuration".to_owned(), Vec::new()),
+        };
+        // A bare word would hide a new name, or a second difference such as the engine.
+        let is_plain = distinct(words.iter()).len() == series.len()
+            && series.iter().zip(&words).all(|(one, word): (_, &String)| one.name.ends_with(word));
+        Columns {
+            title,
+            words: if is_plain { words } else { row_labels(series) },
+            charts: vec![("", runs.collect())],
+        }
+    }
+
+    /// Gives each series a chart, with a column for each word on its axis.
+    fn of_words(series: &'a [Series<'a>]) -> Columns<'a> {
+        let axis = &series[0].axis;
+        let mut all: Vec<_> = series.iter().flat_map(|one| &one.records).map(|record| &record.run).collect();
+        all.sort_by_cached_key(|run| axis.of(run));
+        let words = distinct(all.into_iter().map(|run| axis.shown(run)));
+        let chart = |one: &'a Series<'a>| {
+            let index = |record: &RunRecord| words.iter().position(|word| *word == axis.shown(&record.run));
+            let runs = one.records.iter().filter_map(|record| Some((index(record)?, one, *record)));
+            (if series.len() > 1 { one.name.as_str() } else { "" }, runs.collect())
+        };
+        Columns { title: axis.words(), charts: series.iter().map(chart).collect(), words }
+    }
+}
+
+fn look(metric: Metric) -> Look {
+    match metric {
+        Metric::MsgsPerOp => Look::solid(INK),
+        Metric::P50 => style::of(Quantile::P50),
+        Metric::P95 => style::of(Quantile::P95),
+        Metric::Max => style::of(Quantile::Max),
+    }
+}
+
+/// Draws `metrics`, which have the same unit, as SVG. `what` begins the title.
+///
+/// # Errors
+/// If no run is ok.
+pub(super) fn draw(content: Content<'_>, what: &str, metrics: &[Metric]) -> anyhow::Result<String> {
+    let Content { series, limits, recommended, page } = content;
+    let columns = if Series::are_alternatives(series) {
+        Columns::of_alternatives(series)
+    } else {
+        Columns::of_words(series)
+    };
+    let records = series.iter().flat_map(|one| &one.records);
+    let values = records.flat_map(|record| metrics.iter().filter_map(|metric| metric.of(record)));
+    let highest = values.fold(f64::NAN, f64::max);
+    ensure!(!highest.is_nan(), nothing_to_draw(series));
+    let limits = metrics.iter().flat_map(|&metric| LimitLine::all(limits, metric, look(metric).colour));
+    let limits: Vec<LimitLine> = limits.filter(|line| line.value <= 1.25 * highest).collect();
+    let (y_title, entries) = match metrics {
+        [Metric::MsgsPerOp] => (axes::MESSAGES.to_owned(), Vec::new()),
+        _ => (
+            format!("{} (ms)", Series::latency_name(series)),
+            metrics.iter().map(|&metric| Entry::new(Symbol::Points(look(metric)), metric.label())).collect(),
+        ),
+    };
+    let y = Axis::linear(limits.iter().map(|line| line.value).fold(highest, f64::max)).titled(y_title);
+    let x = Axis::words(columns.words.iter().cloned()).titled(columns.title.as_str());
+    let title = format!("{what} against {}", columns.title);
+    let layout = Layout {
+        page,
+        title: &title,
+        subtitle: &["Lower is better. Points are runs."],
+        footer: layout::settings(series),
+    };
+    let total_width = layout::width(page, axes::LEFT + CHART.0);
+    let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
+    let height = layout::height(page, width, CHART.1);
+    let legend = Legend::row(entries.into_iter().chain(Recommended::entry(recommended, series)), total_width);
+    let above = if columns.charts.len() > 1 { CHART_TITLE } else { 0 };
+    let row_height = above + height + axes::BELOW;
+    let total_height = legend.height() + row_height * columns.charts.len() as i32;
+    ensure!(total_height < 20_000, "{} series are too many for one plot", series.len());
+    let max_points = runs::points_per_group(columns.charts.len() * columns.words.len() * metrics.len());
+    let names: Vec<&str> = series.iter().map(|one| one.name.as_str()).collect();
+    Ok(layout.draw((total_width, total_height), |canvas, top| {
+        legend.draw(canvas, (MARGIN, top));
+        for (row, (title, runs)) in (0..).zip(&columns.charts) {
+            let top = top + legend.height() + above + row * row_height;
+            layout::chart_title(canvas, (left, top), title);
+            let mut chart = Chart::new(canvas, Axes { left, top, width, height, x: x.clone(), y: y.clone() });
+            limits.iter().for_each(|limit| limit.draw(&mut chart));
+            let mut stars = Vec::new();
+            for (index, one, _) in
+                (0..columns.words.len()).filter_map(|index| runs.iter().find(|run| run.0 == index))
+            {
+                let mut last = None;
+                for (place, &metric) in (0..).zip(metrics) {
+                    let x = *index as f64 + SPACING * (f64::from(place) - (metrics.len() - 1) as f64 / 2.0);
+                    let point = |record| Some(RunPoint { at: (x, metric.of(record)?), record });
+                    let points: Vec<_> =
+                        runs.iter().filter(|run| run.0 == *index).filter_map(|run| point(run.2)).collect();
+                    let style = (look(metric), RADIUS, max_points);
+                    for at in runs::draw(&mut chart, style, &points, |record| note(one, record)) {
+                        chart.avoid(at, RADIUS);
+                    }
+                    last = runs::medians(&points).pop();
+                }
+                stars.extend(Recommended::at(recommended, one, one.x(one.records[0])).zip(last));
+            }
+            recommended::draw_stars(&mut chart, &stars, &names);
+            limits.iter().for_each(|limit| limit.label(&mut chart));
+        }
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::example;
+    use bench_test::options::value::Value;
+
+    use super::super::{latency, messages};
+    use super::*;
+
+    #[test]
+    fn words_are_on_the_horizontal_axis() {
+        let run = |timeout, mode| {
+            example(timeout, 1)
+                .with(|record| record.run.parameters = vec![("mode".to_owned(), Value::word(mode))])
+        };
+        let records = [run(50, "lazy"), run(50, "eager"), run(100, "lazy"), run(100, "eager")];
+        let asked = Series::group_on_words(&Parameter::User("mode".to_owned()), &records).unwrap();
+        for (series, charts) in [(Series::group(&records[..2]), 1), (asked, 2)] {
+            for svg in [latency::draw, messages::draw].map(|draw| draw(Content::of(&series)).unwrap()) {
+                assert!(svg.contains(" against mode<") && !svg.contains("fit"), "{svg}");
+                assert_eq!([">eager<", ">lazy<"].map(|word| svg.matches(word).count()), [charts; 2]);
+            }
+        }
+        assert!(!applies(&Series::group(&records)));
+    }
+}
