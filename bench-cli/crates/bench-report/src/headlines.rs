@@ -46,7 +46,8 @@ impl<'a> Lines<'a> {
             }
         }
         equations.dedup();
-        let routes = breakdown::explain(series, !bend.as_ref().is_some_and(|(_, bend)| bend.has_cause));
+        let routes =
+            breakdown::explain(series, !bend.as_ref().is_some_and(|(_, bend)| bend.cause().is_some()));
         let bend = bend.map(|(quantile, bend)| format!("{} is {bend}.", quantile.name()));
         Lines { series: &series.name, equations, remarks: bend.into_iter().chain(routes).collect() }
     }

@@ -15,8 +15,8 @@ const CAUSES: [(&str, i32, &str); 10] = [
     ("stray-at-init", 1, "which was not well-formed JSON: n1 is the leader"),
     ("crash", 1, "Node n1 crashed with exit status 1: KeyError: 'mesage' (/home/user/gossip-glomers/"),
     ("malformed-reply", 1, "messages is missing; \"values\" is not a field of read_ok"),
-    ("topology-error", 1, "answered topology with an error (code 10): \"no handler for topology\""),
-    ("topology-silent", 1, "node to respond to topology, but it did not within 5s"),
+    ("topology-error", 1, "n0 answered topology with an error (code 10): \"no handler for topology\""),
+    ("topology-silent", 1, "node n1 to respond to topology, but it did not within 5s"),
     ("signal", 1, "Node n1 crashed with exit status 139, which is how Java reports signal 11"),
 ];
 

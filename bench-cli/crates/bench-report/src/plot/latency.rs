@@ -21,6 +21,7 @@ use super::side_by_side;
 use super::style::{self, INK, Look};
 use crate::equation::{caveats, equation};
 use bench_harness::plural::count;
+use bench_sweep::analysis::bend::Bend;
 use bench_sweep::analysis::{Fit, FitError, FitRange, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
@@ -200,6 +201,11 @@ impl<'a> LatencyPanel<'a> {
             curves.push((curve.look(), text, remark));
         }
         let mut rows = KeyRow::equations(&curves, (width, page));
+        let cause = self.curves.iter().rev().find_map(|curve| {
+            let bend = Bend::of(self.series, curve.quantile, curve.fit.as_ref().ok()?)?;
+            Some(format!("{} bends: {}", curve.quantile.name(), bend.cause()?))
+        });
+        rows.extend(cause.iter().flat_map(|cause| KeyRow::wrapped(None, "", cause, width)));
         if self.curves.iter().any(|curve| curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)) {
             rows.extend(KeyRow::wrapped(
                 Some(KeySymbol::Hollow),

@@ -15,7 +15,7 @@ pub struct Bend {
     /// The change of the wait that causes the bend, or else where the line is furthest off.
     reason: String,
     /// Whether `reason` describes the waits.
-    pub has_cause: bool,
+    has_cause: bool,
     straight: Option<(f64, f64)>,
 }
 
@@ -38,6 +38,11 @@ impl Bend {
             has_cause: cause.is_some(),
             straight: straight_part(&points, from),
         })
+    }
+
+    /// Returns the change of the wait that causes the bend, if the routes show one.
+    pub fn cause(&self) -> Option<&str> {
+        self.has_cause.then_some(&self.reason)
     }
 }
 

@@ -71,7 +71,8 @@ impl Findings {
         // A handler that died, or output that is not read, explains the silence better than a lock does.
         let is_explained = self.iter().any(|finding| finding.cause.is_root() && finding.cause > Cause::Stuck);
         if is_explained {
-            counterexample.advice = "It follows from what the node wrote.".to_owned();
+            counterexample.advice =
+                "Fix what the node wrote first, since that can cause such a silence.".to_owned();
         }
         let cause = if has_stopped && !is_explained { Cause::Stuck } else { Cause::NeverAnswered };
         let mut finding = Finding::from_counterexample(cause, history, &counterexample, None);

@@ -1,6 +1,5 @@
 //! Derives a run's outcome from the child's exit status, its result files and the end of its log.
 
-use bench_harness::settings::node_names;
 use bench_test::judge::Findings;
 use bench_test::routes;
 use bench_test::store::maelstrom_log;
@@ -23,7 +22,7 @@ use bench_test::runner::{FAILED_STATUS, FALLBACK_FILE};
 use bench_test::store::METRICS_FILE;
 use bench_test::store::abort::{AbortReason, on_one_line};
 
-use super::messages::MessageFigures;
+use super::messages::{MessageFigures, Recording};
 use crate::engine::locate::java_complaint;
 use crate::record::{Distribution, Outcome, StableLatencies, Status, Validity, results, results_edn};
 
@@ -35,11 +34,12 @@ const OUT_OF_MEMORY_MESSAGES: [&str; 3] =
 pub(super) struct RunFiles {
     store: PathBuf,
     history: OnceCell<Option<History>>,
+    recording: OnceCell<Option<Recording>>,
 }
 
 impl RunFiles {
     pub(super) fn new(store: PathBuf) -> RunFiles {
-        RunFiles { store, history: OnceCell::new() }
+        RunFiles { store, history: OnceCell::new(), recording: OnceCell::new() }
     }
 
     fn text(&self, name: &str) -> Option<String> {
@@ -83,13 +83,8 @@ impl RunFiles {
     /// Returns the findings that the runner stored, or else judges what Maelstrom left.
     pub(super) fn findings(&self, settings: &Settings) -> Findings {
         let from_files = || {
-            let mut history = self.history().filter(|_| self.store.join("results.edn").exists())?.clone();
-            history.set_nodes(&node_names(settings.node_count), settings.client_count());
-            let report = verdict::check(&history, settings);
-            let mut findings =
-                Findings::from_history(&history, settings, &report, &report.workload.stories, None);
-            findings.add_logs(&self.store, &history);
-            Some(findings)
+            let is_complete = self.store.join("results.edn").exists();
+            Some(self.recording(settings).filter(|_| is_complete)?.findings(&self.store, settings))
         };
         Findings::read(&self.store).or_else(from_files).unwrap_or_default()
     }
@@ -101,8 +96,12 @@ impl RunFiles {
 
     /// Computes the routes and the lateness from Maelstrom's journal.
     pub(super) fn journal_figures(&self, settings: &Settings, is_ok: bool) -> MessageFigures {
-        let read = |history| MessageFigures::read(&self.store, history, settings, is_ok);
-        self.history().map(read).unwrap_or_default()
+        self.recording(settings).map(|it| it.figures(settings, is_ok)).unwrap_or_default()
+    }
+
+    fn recording(&self, settings: &Settings) -> Option<&Recording> {
+        let read = || Some(Recording::read(&self.store, self.history()?.clone(), settings));
+        self.recording.get_or_init(read).as_ref()
     }
 
     /// Returns the 99th percentile of how late the runner's timers fired.

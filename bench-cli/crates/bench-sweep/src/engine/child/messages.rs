@@ -1,12 +1,15 @@
-//! Takes from Maelstrom's journal the figures that our own runner stores with a run.
+//! Derives from Maelstrom's files the findings and figures that our own runner stores with a run.
 
 use std::path::Path;
 use std::time::Duration;
 
 use bench_harness::history::History;
 use bench_harness::settings::{Fault, Settings, node_names};
+use bench_harness::verdict;
+use bench_test::judge::Findings;
 use bench_test::routes::{self, Followed};
 use bench_test::runner::Lateness;
+use bench_test::store::journal::Journal;
 use bench_test::store::net_journal;
 
 #[derive(Default)]
@@ -15,22 +18,37 @@ pub(super) struct MessageFigures {
     pub(super) timer_p99: Option<Duration>,
 }
 
-impl MessageFigures {
-    /// Reads the journal in `store`. Follows the values only if the run `is_ok`.
-    pub(super) fn read(store: &Path, history: &History, settings: &Settings, is_ok: bool) -> MessageFigures {
-        let mut history = history.clone();
+/// The history and the messages of a run of Maelstrom.
+pub(super) struct Recording {
+    history: History,
+    journal: Result<Journal, net_journal::Error>,
+}
+
+impl Recording {
+    /// Reads the journal in `store`.
+    pub(super) fn read(store: &Path, mut history: History, settings: &Settings) -> Recording {
         history.set_nodes(&node_names(settings.node_count), settings.client_count());
-        let journal = net_journal::read(store, &mut history);
-        let routes = (is_ok && routes::exist_in(&history)).then(|| {
-            journal
-                .as_ref()
-                .map_err(ToString::to_string)
-                .and_then(|journal| routes::follow(&history, journal))
-        });
+        Recording { journal: net_journal::read(store, &mut history), history }
+    }
+
+    pub(super) fn findings(&self, store: &Path, settings: &Settings) -> Findings {
+        let (history, journal) = (&self.history, self.journal.as_ref().ok());
+        let report = verdict::check(history, settings);
+        let mut findings =
+            Findings::from_history(history, settings, &report, &report.workload.stories, journal);
+        findings.add_logs(store, history);
+        findings
+    }
+
+    /// Follows the values only if the run `is_ok`.
+    pub(super) fn figures(&self, settings: &Settings, is_ok: bool) -> MessageFigures {
+        let journal = self.journal.as_ref();
+        let routes = (is_ok && routes::exist_in(&self.history))
+            .then(|| routes::follow(&self.history, journal.map_err(ToString::to_string)?));
         // The messages for a node that is down wait, however idle the machine is.
         let halts = [Fault::Kill, Fault::Pause].into_iter().any(|it| settings.nemesis.faults.contains(it));
         let lateness =
-            journal.ok().filter(|_| !halts).and_then(|it| Lateness::from_journal(&it, settings.latency));
+            journal.ok().filter(|_| !halts).and_then(|it| Lateness::from_journal(it, settings.latency));
         MessageFigures { routes, timer_p99: lateness.map(|lateness| lateness.p99) }
     }
 }

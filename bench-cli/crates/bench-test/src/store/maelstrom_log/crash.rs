@@ -12,6 +12,7 @@ use super::{refusals, tail, without_class};
 use crate::error::RunError;
 use crate::output_tail::OutputTail;
 use crate::store::abort::on_one_line;
+use crate::store::net_journal::Recording;
 use crate::store::node_logs;
 use crate::wire::protocol_error::ProtocolError;
 
@@ -104,8 +105,12 @@ fn set_up_reason(mut error: SetupError, directory: &Path) -> String {
     let refused =
         refusals.into_iter().find(|(name, refusal)| is_cause(refusal) && [name, UNNAMED].contains(&&**node));
     if node == UNNAMED {
-        match &refused {
-            Some((name, _)) => node.clone_from(name),
+        let from_journal = || {
+            let reply = (!is_silent).then_some("error");
+            Recording::read(directory).ok()?.node_that_replied(rpc, reply).map(str::to_owned)
+        };
+        match refused.as_ref().map(|(name, _)| name.clone()).or_else(from_journal) {
+            Some(name) => *node = name,
             None => return error.to_string().replacen(&format!("node {UNNAMED}"), "a node", 1),
         }
     }

@@ -42,6 +42,16 @@ impl Head {
 }
 
 impl Recording {
+    /// Returns the first node that got a request of type `rpc`, and whose reply has the type `reply`, or is missing.
+    pub(in crate::store) fn node_that_replied(&self, rpc: &str, reply: Option<&str>) -> Option<&str> {
+        let heads: Vec<_> = self.messages.iter().map(|it| (it, Head::new(&it.body))).collect();
+        let (request, _) = heads.iter().filter(|(_, head)| head.kind == rpc).find(|(request, head)| {
+            let mut replies = heads.iter().filter(|(it, _)| (it.src, it.dest) == (request.dest, request.src));
+            replies.find(|(_, it)| it.in_reply_to == head.msg_id).map(|(_, it)| &*it.kind) == reply
+        })?;
+        Some(&self.names[request.dest])
+    }
+
     pub(super) fn into_journal(self, history: &mut History) -> Result<Journal, Error> {
         let damaged = || Error::Unknown(FOLDER.to_owned());
         let init = self.messages.iter().map(|message| Head::new(&message.body)).find(|it| it.kind == "init");
