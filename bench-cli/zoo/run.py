@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ZOO = Path(__file__).resolve().parent
+ZOOS = [".", "more", "blind"]
 METHODS = {
     "soak": "search for each bug",
     "plans": "also check that each plan fails, even after two lines are inserted, and passes without the bug",
@@ -30,9 +31,21 @@ Bug = dict[str, str]
 def build(sources: Path, folder: Path, with_race_detector: bool) -> dict[str, Path]:
     """Returns the program of each language."""
     go = folder / ("go-race" if with_race_detector else "go")
+    folder.mkdir(exist_ok=True)
     subprocess.run(["go", "build", *["-race"] * with_race_detector, "-o", go], cwd=sources / "go", check=True)
-    subprocess.run(["cargo", "build", "-q", "--release", "--locked", "--target-dir", folder], cwd=sources / "rust", check=True)
+    if (sources / "rust").is_dir():
+        subprocess.run(["cargo", "build", "-q", "--release", "--locked", "--target-dir", folder], cwd=sources / "rust", check=True)
     return {"go": go, "rust": folder / "release" / sources.name, "python": sources / "python/main.py"}
+
+
+def read_bugs(sources: Path, names: list[str]) -> list[Bug]:
+    with open(sources / "bugs.tsv", newline="") as file:
+        return [bug for bug in csv.DictReader(file, delimiter="\t") if bug["name"] in names or not names]
+
+
+def bug_command(bench_cli: Path, words: list[str], bug: Bug, program: Path) -> list[str | Path]:
+    faults = ["--nemesis", bug["nemesis"]] * (words[0] == "soak" or bug["nemesis"] != "none")
+    return [bench_cli, *words, "--bin", program, "-w", bug["workload"], *faults, *bug["flags"].split(), "--", bug["node"]]
 
 
 def build_edited(sources: Path, folder: Path) -> dict[str, Path]:
@@ -58,10 +71,7 @@ def check_plan(options: argparse.Namespace, bug: Bug, output: str) -> str:
 
 def run(options: argparse.Namespace, bug: Bug, words: list[str], name: str) -> tuple[int, str]:
     """Runs a command of bench-cli with the bug called `name`, and returns its exit status and output."""
-    command = [options.bench_cli, *words, "--bin", options.programs[bug["language"]], "-w", bug["workload"]]
-    if words[0] == "soak" or bug["nemesis"] != "none":
-        command += ["--nemesis", bug["nemesis"]]
-    command += [*bug["flags"].split(), "--", bug["node"]]
+    command = bug_command(options.bench_cli, words, bug, options.programs[bug["language"]])
     environment = {**os.environ, "BUG": name, "GORACE": "halt_on_error=1"}
     done = subprocess.run(command, cwd=options.store, env=environment, stdout=subprocess.PIPE, text=True)
     return done.returncode, done.stdout
@@ -106,12 +116,10 @@ def main() -> None:
     options = parser.parse_intermixed_args()
     sources = ZOO / (options.zoo or "")
     folder = options.bench_cli.parent / sources.name
-    folder.mkdir(exist_ok=True)
     options.programs = build(sources, folder, options.method == "race")
     if options.method == "plans":
         options.edited = build_edited(sources, folder / "edited")
-    with open(sources / "bugs.tsv", newline="") as file:
-        bugs = [bug for bug in csv.DictReader(file, delimiter="\t") if bug["name"] in options.names or not options.names]
+    bugs = read_bugs(sources, options.names)
     if options.method == "race":
         bugs = [bug for bug in bugs if bug["language"] == "go"]
     if options.method == "correct":

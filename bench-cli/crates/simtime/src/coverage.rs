@@ -27,6 +27,7 @@ struct State {
     included: Vec<String>,
     main_library: Option<String>,
     hosts: BTreeMap<Location, String>,
+    map_users: HashSet<Location>,
 }
 
 impl Coverage {
@@ -51,6 +52,12 @@ impl Coverage {
     #[doc(hidden)]
     pub fn host(&self, location: &Location) -> Option<String> {
         self.state().hosts.get(location).cloned()
+    }
+
+    /// Returns whether a line reads or writes a Go map.
+    #[doc(hidden)]
+    pub fn uses_map(&self, location: &Location) -> bool {
+        self.state().map_users.contains(location)
     }
 
     /// Returns all sites, sorted by location, and whether each was reached.
@@ -84,6 +91,7 @@ impl Coverage {
         sites: &Arc<[Site]>,
         main_library: Option<&str>,
         hosts: &BTreeMap<Location, String>,
+        map_users: &[Location],
     ) -> Vec<bool> {
         let mut state = self.state();
         if let Some(name) = main_library {
@@ -92,6 +100,7 @@ impl Coverage {
         if !state.modules.iter().any(|known| Arc::ptr_eq(known, sites)) {
             state.modules.push(Arc::clone(sites));
             state.hosts.extend(hosts.clone());
+            state.map_users.extend(map_users.iter().cloned());
         }
         sites.iter().map(|site| !state.reached.contains(&site.location)).collect()
     }

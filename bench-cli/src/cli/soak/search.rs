@@ -58,9 +58,10 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         Progress::Stage(SearchStage::Reduce(failing)) => {
             bar.set_message(format!("; shrinking a failure: {}", size(failing)))
         }
-        Progress::Failed(number, report) => bar.suspend(|| {
+        Progress::Failed(number, report, tactics) => bar.suspend(|| {
             let lead = report.judgement.lead().map(Finding::headline).unwrap_or_default();
             outln!("Run {number} failed after {}: {lead}", took());
+            args.without.iter().for_each(|_| outln!("Its tactics: {}", tactics.join(" ")));
             outln!("Its command: {}", report.command(&invocation::program()));
         }),
         Progress::RealTime(reason) => bar.suspend(|| {

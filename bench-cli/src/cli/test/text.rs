@@ -235,6 +235,12 @@ fn print_challenge_verdict(report: &RunReport) {
     }
     outln!("\n{}", report.sentence());
     ranking(report).iter().for_each(|ranking| outln!("{ranking}"));
+    if report.verdict == Verdict::Passed
+        && report.case.challenge.is_some_and(|(challenge, _)| challenge.demands_partitions())
+    {
+        let command = report.case.soak_command(&invocation::program());
+        outln!("The challenge also demands that no value is lost in a partition. To check that: {command}");
+    }
     if report.verdict != Verdict::Passed {
         // Scripts look for this line.
         outln!("Challenge {name} is not passed.");

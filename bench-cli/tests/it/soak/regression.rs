@@ -13,7 +13,11 @@ const FLAGS: &str = "-w unique-ids --node-count 1 --nemesis none --rate 60 --tim
 
 /// Builds `shared_state.go` as `node`, with one text replaced.
 fn build(folder: &Path, old: &str, new: &str) {
-    let source = fs::read_to_string(fixture_node("workloads/shared_state.go")).unwrap();
+    build_fixture("workloads/shared_state.go", folder, old, new);
+}
+
+fn build_fixture(name: &str, folder: &Path, old: &str, new: &str) {
+    let source = fs::read_to_string(fixture_node(name)).unwrap();
     assert!(source.contains(old));
     fs::write(folder.join("main.go"), source.replacen(old, new, 1)).unwrap();
     assert!(
@@ -92,6 +96,45 @@ fn only_a_map_without_a_lock_fails() {
     assert!(status == 0 && !text.contains("never took effect"), "{text}");
     let (text, status) = soak(&folder.join("node"), &format!("{FLAGS} --runs 16 -- sync-map"), folder);
     assert_eq!(status, 0, "{text}");
+}
+
+#[test]
+fn a_map_is_found_that_escapes_its_lock_or_is_filled_during_the_set_up() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    build_fixture("workloads/gossip_maps.go", folder, "", "");
+    let flags = "-w broadcast --node-count 3 --topology total --nemesis none --recovery 2s --shrink-runs 0 --runs 20 --";
+    for mode in ["escapes", "topology"] {
+        let (text, status) = soak(&folder.join("node"), &format!("{flags} {mode}"), folder);
+        assert!(status == 1 && text.contains("concurrent map"), "{text}");
+        let plan = fs::read_to_string(folder.join("store/latest/plan.txt")).unwrap();
+        assert_eq!([mode, "locked"].map(|mode| replay(folder, &plan, mode).1), [255, 0], "{plan}");
+        let older = plan.replace("option early-stalls", "");
+        assert_eq!(replay(folder, &older, mode).1 == 0, mode == "topology", "{plan}");
+    }
+}
+
+#[test]
+fn a_node_that_spins_is_told_its_line() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let spin = "var isSet bool; time.AfterFunc(time.Millisecond, func() { isSet = true }); for !isSet {}";
+    build_fixture(
+        "workloads/gossip_maps.go",
+        folder.path(),
+        "var in message",
+        &format!("var in message; {spin}"),
+    );
+    let source = fs::read_to_string(folder.path().join("main.go")).unwrap();
+    let line = 1 + source.lines().position(|line| line.contains(spin)).unwrap();
+    let flags = "test -w broadcast --node-count 1 --time-limit 1 --recovery 0s --bin ./node -- locked";
+    let (text, _) = run(&flags.split(' ').collect::<Vec<_>>(), folder.path());
+    assert!(text.contains(&format!("without waiting at main.go:{line}")), "{text}");
 }
 
 #[test]

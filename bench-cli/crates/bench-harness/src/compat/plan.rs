@@ -13,7 +13,7 @@ pub use crate::schedule::{
 };
 use crate::settings::Settings;
 
-/// A view of [`schedule::Plan`].
+/// A view of [`schedule::Plan`], without its options.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
     pub operations: Vec<PlannedOperation>,
@@ -97,8 +97,11 @@ impl Outage {
 macro_rules! convert {
     ($from:ident => $to:ident, Kill $kill:tt => $converted:expr) => {
         impl From<$from::Plan> for $to::Plan {
-            fn from($from::Plan { operations, faults, stalls }: $from::Plan) -> Self {
-                Self { operations, faults: faults.into_iter().map(Into::into).collect(), stalls }
+            fn from($from::Plan { operations, faults, stalls, .. }: $from::Plan) -> Self {
+                let mut plan = Self::default();
+                (plan.operations, plan.stalls) = (operations, stalls);
+                plan.faults = faults.into_iter().map(Into::into).collect();
+                plan
             }
         }
 

@@ -29,6 +29,7 @@
 //! |---|---|
 //! | `TIME client N FUNCTION [VALUE]` | an operation; the value is EDN, as in `history.edn` |
 //! | `TIME stall NODE at LOCATION for DURATION` | a thread is held at a line |
+//! | `option NAME` | a [`PlanOption`] |
 //! | `TIME ACTION` | a fault at a time |
 //! | `[after TIME] when NODE sends TYPE ACTION` | a fault at the first such message; `NODE` may be `any node` |
 //! | `[after TIME] when NODE receives TYPE ACTION` | the same, at the receiver |
@@ -61,6 +62,7 @@ mod tests;
 mod words;
 mod write;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use self::read::PlanError;
@@ -75,7 +77,19 @@ pub struct Plan {
     pub operations: Vec<PlannedOperation>,
     pub faults: Vec<PlannedFault>,
     pub stalls: Vec<PlannedStall>,
+    pub options: BTreeSet<PlanOption>,
 }
+
+/// A change of how a plan is executed. Plans that do not ask for it keep their runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PlanOption {
+    /// Stalls at time 0 are armed when their node starts, and so can hold it during `init` and `topology`.
+    EarlyStalls,
+    /// A restarted process is seeded by its node and its time, so that deleting another kill leaves its random draws.
+    StableRestarts,
+}
+
+crate::named!(PlanOption, "option", EarlyStalls => "early-stalls", StableRestarts => "stable-restarts");
 
 impl Plan {
     /// Sorts each list by time, which is the order of the text format. Simultaneous entries keep their order.
@@ -83,6 +97,12 @@ impl Plan {
         self.operations.sort_by_key(|operation| operation.at);
         self.faults.sort_by_key(|fault| fault.trigger.sort_key());
         self.stalls.sort_by_key(|stall| stall.from);
+    }
+
+    /// Returns the number of entries.
+    #[allow(clippy::len_without_is_empty)]
+    pub fn len(&self) -> usize {
+        self.operations.len() + self.faults.len() + self.stalls.len()
     }
 
     pub fn kills_nodes(&self) -> bool {

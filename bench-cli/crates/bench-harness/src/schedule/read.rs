@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::operations::OperationReader;
 use super::words::{Words, parse_duration, unquote};
 use super::{
-    DataLoss, Direction, FaultAction, Flag, Plan, PlannedFault, PlannedOperation, PlannedStall, Target,
-    Trigger,
+    DataLoss, Direction, FaultAction, Flag, Plan, PlanOption, PlannedFault, PlannedOperation, PlannedStall,
+    Target, Trigger,
 };
 use crate::address::NodeId;
 use crate::settings::Settings;
@@ -53,10 +53,15 @@ impl Reader<'_> {
         if words.peek().is_empty() || words.accept("test") || words.accept("source") {
             return Ok(());
         }
-        match self.trigger(&mut words)? {
-            Trigger::At(at) if words.accept("client") => self.operation(line, at, &mut words)?,
-            Trigger::At(from) if words.accept("stall") => self.stall(from, &mut words)?,
-            trigger => self.fault(trigger, &mut words)?,
+        if words.accept("option") {
+            let option = words.name("an option")?.parse::<PlanOption>();
+            self.plan.options.insert(option.map_err(|error| error.to_string())?);
+        } else {
+            match self.trigger(&mut words)? {
+                Trigger::At(at) if words.accept("client") => self.operation(line, at, &mut words)?,
+                Trigger::At(from) if words.accept("stall") => self.stall(from, &mut words)?,
+                trigger => self.fault(trigger, &mut words)?,
+            }
         }
         match words.take_rest() {
             "" => Ok(()),

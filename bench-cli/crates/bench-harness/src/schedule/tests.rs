@@ -163,12 +163,14 @@ proptest! {
         seed in any::<u64>(),
         faults in prop::collection::vec(fault(), 0..6),
         stalls in prop::collection::vec(stall(), 0..3),
+        options in prop::sample::subsequence(PlanOption::ALL, 0..=2),
     ) {
         let (settings, names) = (settings(workload), ["n0", "N0", "it", "my node"].map(str::to_owned));
-        let mut plan = Plan { operations: Plan::generate_operations(&settings, seed), faults, stalls };
+        let mut plan = Plan { operations: Plan::generate_operations(&settings, seed), faults, stalls, ..Plan::default() };
+        prop_assert_eq!(&Plan::from(crate::plan::Plan::from(plan.clone())), &plan);
+        plan.options = options.into_iter().collect();
         let text = plan.to_text(&names);
         plan.sort();
-        prop_assert_eq!(&Plan::from(crate::plan::Plan::from(plan.clone())), &plan);
         prop_assert_eq!(Plan::from_text(&text, &names, &settings), Ok(plan));
     }
 

@@ -17,7 +17,8 @@ impl Plan {
         let operations = self.operations.iter().map(|operation| (operation.at, operation.to_text()));
         let mut lines: Vec<(Duration, String)> = faults.chain(stalls).chain(operations).collect();
         lines.sort_by_key(|(time, _)| *time);
-        lines.into_iter().map(|(_, line)| line + "\n").collect()
+        let options = self.options.iter().map(|option| format!("option {option}"));
+        options.chain(lines.into_iter().map(|(_, line)| line)).map(|line| line + "\n").collect()
     }
 }
 

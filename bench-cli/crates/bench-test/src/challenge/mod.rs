@@ -143,6 +143,12 @@ impl Challenge {
         Challenge::ALL.iter().flat_map(lines).collect()
     }
 
+    /// Returns whether the challenge's text demands that a node survives partitions, although no stage has them.
+    #[doc(hidden)]
+    pub fn demands_partitions(&self) -> bool {
+        self.limits.is_some()
+    }
+
     /// Returns the hardest stage, which sweeps and searches use.
     pub fn last_stage(&self) -> &'static Stage {
         self.stages.last().expect("every challenge has a stage")

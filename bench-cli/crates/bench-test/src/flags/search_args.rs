@@ -17,7 +17,7 @@ use crate::options::setting_table::SettingDef;
 use crate::options::usage::UsageError;
 use crate::options::value_list::ValueList;
 use crate::parallel::cores;
-use crate::search::{Explorer, Search};
+use crate::search::{Explorer, Search, tactic_named};
 
 /// How long a search runs if neither `--for` nor `--runs` is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(300);
@@ -50,6 +50,9 @@ pub struct SearchArgs {
     /// Add stalls and coverage in a dependency, such as go.etcd.io/raft or a crate's name; repeatable
     #[arg(long, value_name = "DEPENDENCY", requires = "bin", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     include: Vec<String>,
+    /// Name the tactics of the run that fails, and do not use these
+    #[arg(long, value_name = "TACTICS", requires = "bin", hide = true, num_args = 0.., value_delimiter = ',', value_parser = tactic_named)]
+    pub without: Option<Vec<&'static str>>,
     /// Number of parallel runs [default: one per core]
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
@@ -93,6 +96,7 @@ impl SearchArgs {
             has_clock_faults,
             shrink_runs: self.shrink_runs,
             included: self.include.clone(),
+            without: self.without.clone().unwrap_or_default(),
             ..Explorer::new(search)
         })
     }
@@ -151,7 +155,11 @@ impl SearchArgs {
                     format!("soak searches one challenge at a time; run it once for each of {name}");
                 return Err(UsageError::new(problem).into());
             };
-            return Ok(challenge.last_stage().settings());
+            let mut settings = challenge.last_stage().settings();
+            if challenge.demands_partitions() {
+                settings.nemesis.faults = Faults::partition();
+            }
+            return Ok(settings);
         }
         let workload = self.settings.given.get("workload").ok_or_else(challenge::nothing_to_test)?;
         Ok(workload_settings(workload.0.parse()?))
@@ -205,6 +213,10 @@ mod tests {
         assert_eq!(of("-w pn-counter").nemesis.faults, Faults::partition());
         assert_eq!(of("-w txn-rw-register").consistency_models.to_string(), "read-committed");
         assert_eq!((of("--challenge 5b").node_count, of("--challenge 5b --node-count 3").node_count), (2, 3));
+        assert_eq!(
+            ["3b", "3d", "3e"].map(|name| of(&format!("--challenge {name}")).nemesis.faults.is_empty()),
+            [true, false, false]
+        );
         assert_eq!(of("-w g-set --nemesis none").nemesis.faults, Faults::NONE);
     }
 }

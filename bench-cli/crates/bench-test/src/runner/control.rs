@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bench_harness::address::NodeId;
 use bench_harness::history::History;
-use bench_harness::schedule::{FiredFault, Plan};
+use bench_harness::schedule::{FiredFault, Plan, PlanOption};
 use simtime::{Coverage, StallEvent};
 
 use crate::store::journal::Journal;
@@ -44,6 +44,10 @@ impl RunControl {
     pub(super) fn dependencies(&self) -> Vec<String> {
         let planned = || self.plan.as_deref().map(stalled_dependencies).unwrap_or_default();
         self.coverage.as_ref().map_or_else(planned, Coverage::included)
+    }
+
+    pub(super) fn has(&self, option: PlanOption) -> bool {
+        self.plan.as_ref().is_some_and(|plan| plan.options.contains(&option))
     }
 
     pub(super) fn cuts_power(&self) -> bool {

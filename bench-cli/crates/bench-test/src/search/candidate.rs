@@ -1,5 +1,6 @@
-//! One run of a search, and the strategy that drew it.
+//! One run of a search, and what drew it.
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use bench_harness::schedule::Plan;
@@ -7,6 +8,7 @@ use bench_harness::settings::Settings;
 
 use super::Trial;
 use super::aimed::Probes;
+use super::strategy::Strategy;
 use crate::challenge::maelstrom_defaults;
 use crate::challenge::{Challenge, Stage};
 
@@ -23,15 +25,15 @@ pub(super) struct Candidate {
     pub(super) probes: Option<Probes>,
     /// Whether this is such a second run.
     pub(super) is_follow_up: bool,
+    pub(super) strategy: Strategy,
+    /// The names of the tactics that drew the run.
+    pub(super) tactics: Vec<&'static str>,
 }
 
 impl Candidate {
-    pub(super) fn strategy(&self) -> Strategy {
-        match &self.plan {
-            Some(plan) if plan.stalls.is_empty() => Strategy::AimedFaults,
-            Some(_) => Strategy::Stalls,
-            None => Strategy::Random,
-        }
+    /// Returns a hash of all that decides the run.
+    pub(super) fn fingerprint(&self) -> u64 {
+        BuildHasherDefault::<DefaultHasher>::default().hash_one(format!("{:?} {:?}", self.trial, self.plan))
     }
 
     pub(super) fn seeded(trial: Trial) -> Candidate {
@@ -42,6 +44,8 @@ impl Candidate {
             challenge: None,
             probes: None,
             is_follow_up: false,
+            strategy: Strategy::Random,
+            tactics: Vec::new(),
         }
     }
 
@@ -60,28 +64,5 @@ impl Candidate {
         };
         let trial = Trial { settings, operations: None, output_kill: None, ..trial };
         Candidate { plan: Some(Arc::new(plan)), ..Candidate::seeded(trial) }
-    }
-}
-
-/// The kinds of run that a search draws.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Strategy {
-    Stalls,
-    AimedFaults,
-    Random,
-}
-
-impl Strategy {
-    pub(super) const ALL: [Strategy; 3] = [Strategy::Stalls, Strategy::AimedFaults, Strategy::Random];
-
-    /// Returns the strategy's share of the processor time, relative to the others.
-    pub(super) fn share(self, has_faults: bool) -> u64 {
-        match self {
-            Strategy::Stalls => 3,
-            Strategy::AimedFaults if has_faults => 6,
-            // All that is left to aim at is the services.
-            Strategy::AimedFaults => 2,
-            Strategy::Random => 2,
-        }
     }
 }

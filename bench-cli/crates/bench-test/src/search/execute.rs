@@ -2,6 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
+use simtime::Coverage;
+
 use super::FailedTrial;
 use super::candidate::Candidate;
 use super::explorer::Session;
@@ -98,6 +100,14 @@ impl Session<'_> {
     pub(super) fn recurs(&self, candidate: &Candidate, failure: &Failure) -> Option<bool> {
         let again = self.execute(candidate, ClockKind::Simulated).ok()?;
         Some(again.failure.is_some_and(|again| again.is_like(failure)))
+    }
+
+    /// Returns the locations that are reached once `candidate` has run. The run is not judged.
+    pub(super) fn sites_of(&self, candidate: &Candidate) -> Vec<String> {
+        // Like all runs of a search, it must not let its nodes run ahead on other threads.
+        in_parallel(1, std::iter::once(candidate), |run| self.execute(run, ClockKind::Simulated), |_| true);
+        let sites = self.coverage.iter().flat_map(Coverage::sites);
+        sites.filter(|(_, is_reached)| *is_reached).map(|(site, _)| site.location.to_string()).collect()
     }
 
     fn execute(&self, candidate: &Candidate, clock: ClockKind) -> Result<Checked, RunError> {

@@ -1,23 +1,21 @@
 //! The search loop: draws runs in batches until one fails, and then shrinks that run.
 
+use std::collections::HashSet;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
-use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::Fault;
-use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings};
 use rustix::process::Signal;
 use simtime::Coverage;
 
-use super::candidate::{Candidate, Strategy};
+use super::candidate::Candidate;
 use super::coverage::LineCoverage;
 use super::knowledge::Knowledge;
 use super::ledger::Ledger;
-use super::trial::choose_weighted;
-use super::{FailedTrial, Failure, Search, SearchStage, ShrunkFailure, Trial};
+use super::{FailedTrial, Failure, Search, SearchStage, ShrunkFailure};
 use crate::challenge::Challenge;
 use crate::error::RunError;
 use crate::options::engine::ClockKind;
@@ -32,23 +30,12 @@ const SCRIPT_SHRINK_BUDGET: (u64, usize) = (400, 250);
 /// The runs for each of the two steps of shrinking that must not be skipped once the budget is spent.
 const SHRINK_RESERVE: u64 = 300;
 
-/// The number of runs in the first batch. Each later batch is twice as large, up to `MAX_BATCH`, and uses
-/// what the earlier batches revealed about the node. The sizes are fixed, so that the result does not depend
-/// on `--jobs`.
-const FIRST_BATCH: u64 = 4;
+/// Batches of runs grow up to this size, and each uses what the earlier ones revealed about the node. The sizes are
+/// fixed, so that the result does not depend on `--jobs`.
 const MAX_BATCH: u64 = 128;
-/// The number of runs, three batches, in which the strategies take turns.
-const RUNS_IN_TURN: u64 = 7 * FIRST_BATCH;
-
-/// When searching with a challenge, one in this many runs uses the challenge's official settings.
-const CHALLENGE_PERIOD: u64 = 64;
-/// The number of initial runs whose latency is capped at the challenge's latency. The search thus tends to
-/// find failures under the official latency before those that need a slower network.
-const RUNS_AT_CHALLENGE_LATENCY: u64 = 48;
 
 /// The number of parallel runs per core in real time, where runs spend most of their time sleeping.
 const REAL_TIME_JOBS_PER_CORE: usize = 4;
-const REAL_TIME_LIMIT: Duration = Duration::from_secs(5);
 
 /// A search with all its options.
 #[derive(Clone, Debug)]
@@ -61,6 +48,8 @@ pub struct Explorer {
     pub shrink_runs: Option<u64>,
     /// Stalls and coverage include the dependencies whose source paths contain one of these.
     pub included: Vec<String>,
+    /// The tactics that are switched off.
+    pub without: Vec<&'static str>,
 }
 
 pub struct Exploration {
@@ -89,8 +78,8 @@ pub enum Progress<'a> {
     Stage(SearchStage<'a>),
     /// The search has fallen back from simulated to real time. Holds the reason.
     RealTime(&'a str),
-    /// The run with this number has failed, and is stored.
-    Failed(u64, &'a RunReport),
+    /// The run with this number has failed, and is stored. Holds its tactics, too.
+    Failed(u64, &'a RunReport, &'a [&'static str]),
 }
 
 /// The state of a running search.
@@ -103,6 +92,8 @@ pub(super) struct Session<'a> {
     /// The runs that are left. Unlike time, they run out at the same point on any machine.
     pub(super) budget: AtomicU64,
     pub(super) messages_per_run: usize,
+    /// The fingerprints of the candidates that shrinking has tried.
+    pub(super) tried: Mutex<HashSet<u64>>,
 }
 
 impl Session<'_> {
@@ -123,7 +114,14 @@ impl Session<'_> {
 
 impl Explorer {
     pub fn new(search: Search) -> Explorer {
-        Explorer { search, challenge: None, has_clock_faults: false, shrink_runs: None, included: Vec::new() }
+        Explorer {
+            search,
+            challenge: None,
+            has_clock_faults: false,
+            shrink_runs: None,
+            included: Vec::new(),
+            without: Vec::new(),
+        }
     }
 
     /// Searches, and stores the runs that the user may want to see in the store in `directory`.
@@ -142,21 +140,22 @@ impl Explorer {
             deadline: search.time.map(|time| Instant::now() + time),
             budget: search.runs.unwrap_or(u64::MAX).into(),
             messages_per_run: usize::MAX,
+            tried: Mutex::default(),
         };
         let mut knowledge = Knowledge::new(&search.node.bin);
+        knowledge.idle_sites = session.sites_of(&self.idle_run());
         let (mut ledger, mut drawn, mut failed, mut stored) = (Ledger::default(), 0, None, None);
         while failed.is_none() && session.may_continue() {
             let (is_real_time, known) = (session.is_real_time(), knowledge.clone());
-            let candidates =
-                self.next_batch(drawn, is_real_time).map(|number| self.draw(number, &known, is_real_time));
+            let candidates = self.draw(self.next_batch(drawn, is_real_time), &known, is_real_time);
             let outcome = session.first_failing(candidates, None, &mut |checked| {
                 drawn += u64::from(!checked.candidate.is_follow_up);
-                checked.observation.iter().for_each(|observation| knowledge.add(observation));
+                knowledge.add(&checked.candidate, checked.observation.as_ref());
                 ledger.add(&checked.judgement, &mut checked.run);
                 watch(Progress::Stage(SearchStage::Search));
                 if let Some(run) = checked.run.take_if(|_| checked.failure.is_some()) {
                     let report = run.store(directory);
-                    watch(Progress::Failed(ledger.runs(), &report));
+                    watch(Progress::Failed(ledger.runs(), &report, &checked.candidate.tactics));
                     stored = Some((checked.candidate.clone(), report));
                 }
             });
@@ -208,6 +207,8 @@ impl Explorer {
             () => "",
         }];
         untried.retain(|text| !text.is_empty());
+        untried
+            .extend(self.owes_stage(&known.spending).then_some("the challenge's own run (test --challenge)"));
         if !self.search.settings.nemesis.faults.contains(Fault::Kill) {
             untried.push("restarts (--nemesis kill)");
         } else if !self.search.settings.nemesis.faults.has_power_loss() {
@@ -218,7 +219,7 @@ impl Explorer {
 
     fn next_batch(&self, start: u64, is_real_time: bool) -> Range<u64> {
         // In real time, runs do not depend on the results of earlier runs, so one batch holds them all.
-        let size = if is_real_time { u64::MAX } else { (start + FIRST_BATCH).min(MAX_BATCH) };
+        let size = if is_real_time { u64::MAX } else { (3 * start + 1).min(MAX_BATCH) };
         start..start.saturating_add(size).min(self.search.runs.unwrap_or(u64::MAX))
     }
 
@@ -238,84 +239,6 @@ impl Explorer {
         } else {
             first.clone()
         }
-    }
-
-    /// Generates the run with index `number`.
-    fn draw(&self, number: u64, known: &Knowledge, is_real_time: bool) -> Candidate {
-        if number == 0 || (self.challenge.is_some() && number.is_multiple_of(CHALLENGE_PERIOD)) {
-            return self.full_test(number);
-        }
-        let mut candidate = match self.strategy(number, known) {
-            _ if is_real_time => Candidate::seeded(self.short(self.search.draw(number))),
-            Strategy::Stalls => self.draw_stalls(number, known),
-            Strategy::AimedFaults => self.draw_aimed_faults(number, known),
-            Strategy::Random => Candidate::seeded(self.search.draw(number)),
-        };
-        if self.challenge.is_some() && number < RUNS_AT_CHALLENGE_LATENCY {
-            let (latency, official) = (&mut candidate.trial.settings.latency, self.search.settings.latency);
-            *latency = Latency { mean: latency.mean.min(official.mean), ..official };
-        }
-        candidate
-    }
-
-    /// Chooses the kind of a run. They take turns at first, and then share the processor time, since a random
-    /// run can cost far more than a planned one.
-    fn strategy(&self, number: u64, known: &Knowledge) -> Strategy {
-        let has_faults = self.search.allows_faults() || self.has_clock_faults;
-        let applies = |strategy: &Strategy| match strategy {
-            Strategy::Stalls => number >= FIRST_BATCH && known.has_sites(),
-            Strategy::AimedFaults => number >= FIRST_BATCH && (has_faults || known.messages.has_services()),
-            Strategy::Random => true,
-        };
-        let strategies: Vec<Strategy> = Strategy::ALL.into_iter().filter(applies).collect();
-        let weighted = |strategy: &Strategy| {
-            Some((*strategy, (strategy.share(has_faults) << 32) / known.mean_cost(*strategy)?.max(1)))
-        };
-        let weights: Option<Vec<_>> = strategies.iter().map(weighted).collect();
-        let rng = &mut RngStream::new(self.search.seed.wrapping_add(number).rotate_left(32), Purpose::Soak);
-        let drawn =
-            weights.filter(|_| number >= RUNS_IN_TURN).and_then(|weights| choose_weighted(rng, weights));
-        drawn.unwrap_or(strategies[number as usize % strategies.len()])
-    }
-
-    /// Returns a run with the settings of one of the challenge's stages. Without a challenge, returns a run
-    /// that has no message faults and is long enough for the nodes to elect a leader.
-    fn full_test(&self, number: u64) -> Candidate {
-        let search = &self.search;
-        let challenge = self.challenge.map(|challenge| {
-            let stages = challenge.stages;
-            (challenge, &stages[stages.len() - 1 - (number / CHALLENGE_PERIOD) as usize % stages.len()])
-        });
-        let mut trial = search.draw(number);
-        trial.output_kill = None;
-        trial.settings = match challenge {
-            Some((_, stage)) => {
-                let official = stage.settings();
-                let allowed = official
-                    .nemesis
-                    .faults
-                    .kinds()
-                    .filter(|kind| search.settings.nemesis.faults.contains(*kind));
-                Settings { nemesis: Nemesis { faults: Faults::of(allowed), ..official.nemesis }, ..official }
-            }
-            None => Settings {
-                time_limit: Duration::from_secs(10),
-                node_count: search.settings.node_count.min(3),
-                message_faults: MessageFaults::default(),
-                ..trial.settings
-            },
-        };
-        Candidate { is_full_test: true, challenge, ..Candidate::seeded(search.normalise(trial)) }
-    }
-
-    /// Adapts a trial to real time, which has neither crash points nor modelled noise.
-    fn short(&self, mut trial: Trial) -> Trial {
-        if trial.output_kill.take().is_some() {
-            trial.settings.nemesis.faults = self.search.settings.nemesis.faults;
-        }
-        trial.settings.time_limit = trial.settings.time_limit.min(REAL_TIME_LIMIT);
-        trial.settings.noise = Noise::Idle;
-        self.search.normalise(trial)
     }
 }
 

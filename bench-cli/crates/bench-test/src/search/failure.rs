@@ -13,6 +13,7 @@ use bench_harness::verdict;
 
 use super::Search;
 use super::candidate::Candidate;
+use super::focus::Focus;
 use super::recorded;
 use crate::challenge::{Challenge, Stage};
 use crate::error::RunError;
@@ -34,7 +35,8 @@ pub struct Failure {
     pub faults: usize,
     /// The plan that the run followed, if any.
     pub(super) plan: Option<Arc<Plan>>,
-    /// A plan made of the operations, faults and stalls that actually took effect in the run.
+    pub(super) focus: Arc<Focus>,
+    /// For a run without a plan: a plan made of its operations and faults.
     pub(super) recorded: Option<Arc<Plan>>,
     /// For a run without a plan: `recorded`, with the latency of each message as a fault.
     pub(super) exact: Option<Arc<Plan>>,
@@ -89,6 +91,7 @@ impl Failure {
             operations: 0,
             faults: 0,
             plan: None,
+            focus: Arc::default(),
             recorded: None,
             exact: None,
             challenge: None,
@@ -125,16 +128,18 @@ impl Failure {
         if !failure.can_shrink() {
             return Some(Failure { challenge: candidate.challenge, ..failure });
         }
-        let recorded = match &candidate.plan {
-            Some(plan) => {
-                (failure.operations, failure.faults) = (plan.operations.len(), run.injections.faults.len());
-                Some(recorded::effective(plan, &run.injections))
-            }
-            None => run.history().map(|history| recorded::from_history(history, &run.spec)),
-        };
-        let seeded = recorded.as_ref().zip(run.journal()).filter(|_| candidate.plan.is_none());
+        if let Some(plan) = &candidate.plan {
+            (failure.operations, failure.faults) = (plan.operations.len(), run.injections.faults.len());
+            let focus = run
+                .history()
+                .map(|history| Focus::new(plan, run, history, &failure.causes[0]))
+                .unwrap_or_default();
+            return Some(Failure { plan: Some(Arc::clone(plan)), focus: Arc::new(focus), ..failure });
+        }
+        let recorded = run.history().map(|history| recorded::from_history(history, &run.spec));
+        let seeded = recorded.as_ref().zip(run.journal());
         let exact = seeded.and_then(|(plan, journal)| recorded::with_latencies(plan, journal)).map(Arc::new);
-        Some(Failure { plan: candidate.plan.clone(), recorded: recorded.map(Arc::new), exact, ..failure })
+        Some(Failure { recorded: recorded.map(Arc::new), exact, ..failure })
     }
 
     /// Returns the number of stalls in the run's plan.

@@ -3,14 +3,15 @@
 use std::path::Path;
 use std::time::Duration;
 
-use bench_harness::history::{OpType, Process};
+use bench_harness::history::{Op, OpType, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
 use simtime::Coverage;
 use simtime::Location;
 
-use super::candidate::{Candidate, Strategy};
+use super::candidate::Candidate;
 use super::message_types::MessageTypes;
+use super::strategy::Spending;
 use crate::program;
 use crate::runner::TestResult;
 
@@ -18,15 +19,16 @@ use crate::runner::TestResult;
 const START_COST: u64 = 100;
 const STALL_COST: u64 = 5;
 
+const MIN_ELECTION_TIME: Duration = Duration::from_millis(100);
+
 /// What one run showed.
 #[derive(Clone, Debug)]
 pub(super) struct Observation {
-    strategy: Strategy,
-    /// Whether the run repeats an earlier one with probes, and so adds to the cost of that.
-    is_follow_up: bool,
     messages: MessageTypes,
     /// When the first operation succeeded, in a run without a plan or faults.
     first_success: Option<Duration>,
+    /// Whether some node completed no operation in such a run.
+    has_refuser: bool,
     /// An estimate of the run's processor time, in messages. Measured time would differ from search to search.
     cost: u64,
 }
@@ -35,19 +37,19 @@ impl Observation {
     pub(super) fn new(candidate: &Candidate, result: &TestResult) -> Observation {
         let TestResult { history, journal, .. } = result;
         let faults = timeline::periods(history);
-        let success = history
-            .events()
-            .iter()
-            .find(|event| event.kind == OpType::Ok && event.process != Process::Nemesis);
+        let is_success = |event: &&Op| event.kind == OpType::Ok && event.process != Process::Nemesis;
+        let success = history.events().iter().find(is_success);
+        let has_succeeded = |node: &String| {
+            history.events().iter().filter(is_success).any(|event| history.node_of(event.process) == *node)
+        };
         let starts =
             history.nodes().len() + faults.iter().filter(|period| period.fault == Fault::Kill).count();
         let stalls = candidate.plan.as_ref().map_or(0, |plan| plan.stalls.len());
         let is_calm = candidate.plan.is_none() && faults.is_empty();
         Observation {
-            strategy: candidate.strategy(),
-            is_follow_up: candidate.is_follow_up,
             messages: MessageTypes::from_journal(journal),
             first_success: success.filter(|_| is_calm).map(|event| Duration::from_nanos(event.time)),
+            has_refuser: candidate.is_full_test && is_calm && !history.nodes().iter().all(has_succeeded),
             cost: (journal.messages().len() + journal.others().len()) as u64
                 + START_COST * starts as u64
                 + STALL_COST * stalls as u64,
@@ -61,15 +63,20 @@ pub(super) struct Knowledge {
     pub(super) sites: Vec<String>,
     /// The same inside writes to Go maps. A stall there costs ten times as much, since the thread is stepped to it.
     pub(super) map_writes: Vec<String>,
+    /// Those of `sites` that read or write a Go map.
+    pub(super) map_users: Vec<String>,
+    /// Those of both kinds that a node reaches without any operation: in its set-up, and in its timers.
+    pub(super) idle_sites: Vec<String>,
     /// The shortest stall that lets another thread run, in nanoseconds.
     pub(super) min_stall: u64,
     pub(super) messages: MessageTypes,
     /// Whether the node is a script. Its interpreter or virtual machine makes restarts expensive.
     pub(super) is_script: bool,
+    /// Whether some node refuses all requests, as a follower does that does not forward them.
+    pub(super) has_refuser: bool,
     /// Sorted.
     first_successes: Vec<Duration>,
-    /// The number of drawn runs and their total cost, for each [`Strategy`].
-    costs: [(u64, u64); Strategy::ALL.len()],
+    pub(super) spending: Spending,
 }
 
 impl Knowledge {
@@ -86,27 +93,29 @@ impl Knowledge {
         let reached = coverage.sites().into_iter().filter(|(_, is_reached)| *is_reached);
         let (map_writes, lines): (Vec<_>, Vec<_>) =
             reached.map(|(site, _)| site.location).partition(Location::is_map_write);
-        [self.sites, self.map_writes] =
-            [lines, map_writes].map(|locations| locations.iter().map(ToString::to_string).collect());
+        let map_users = lines.iter().filter(|line| coverage.uses_map(line)).cloned().collect();
+        [self.sites, self.map_writes, self.map_users] = [lines, map_writes, map_users]
+            .map(|locations| locations.iter().map(ToString::to_string).collect());
         self.min_stall = coverage.min_stall();
     }
 
-    pub(super) fn add(&mut self, observation: &Observation) {
+    /// Learns from a run. One that has ended early shows nothing.
+    pub(super) fn add(&mut self, candidate: &Candidate, observation: Option<&Observation>) {
+        let cost = observation.map_or(self.spending.expected_cost(candidate.strategy), |it| it.cost);
+        self.spending.add(candidate.strategy, u64::from(!candidate.is_follow_up), cost);
+        let Some(observation) = observation else { return };
+        self.has_refuser |= observation.has_refuser;
         self.messages.add(&observation.messages);
         if let Some(time) = observation.first_success {
             self.first_successes.insert(self.first_successes.partition_point(|other| *other < time), time);
         }
-        let (runs, cost) = &mut self.costs[observation.strategy as usize];
-        (*runs, *cost) = (*runs + u64::from(!observation.is_follow_up), *cost + observation.cost);
     }
 
-    /// Returns the median time that a new cluster takes to complete an operation.
-    pub(super) fn time_to_first_success(&self) -> Option<Duration> {
-        self.first_successes.get(self.first_successes.len() / 2).copied()
-    }
-
-    pub(super) fn mean_cost(&self, strategy: Strategy) -> Option<u64> {
-        let (runs, cost) = self.costs[strategy as usize];
-        cost.checked_div(runs)
+    /// Returns the median time that a new cluster takes to complete an operation, if that is long enough for an election.
+    pub(super) fn election_time(&self) -> Option<Duration> {
+        self.first_successes
+            .get(self.first_successes.len() / 2)
+            .copied()
+            .filter(|time| *time >= MIN_ELECTION_TIME)
     }
 }

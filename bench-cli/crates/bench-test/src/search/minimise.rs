@@ -1,12 +1,14 @@
 //! Shrinks a failing run: first its settings, and then its plan, by deleting and simplifying entries.
 
 use std::sync::atomic::Ordering;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bench_harness::schedule::Plan;
 use bench_harness::settings::{Latency, LatencyDistribution, MessageFaults, Noise, Settings, Topology};
 
 use super::candidate::Candidate;
+use super::execute::Checked;
 use super::explorer::Session;
 use super::shrink::reduce;
 use super::{FailedTrial, SearchStage, Trial, simplify};
@@ -22,6 +24,10 @@ const MAX_SEEDED_OPERATIONS: usize = 20;
 const MAX_SEEDED_FAULTS: usize = 3;
 
 type Watch<'a> = &'a mut dyn FnMut(SearchStage<'_>);
+
+fn plan_of(failed: &FailedTrial) -> Plan {
+    failed.failure.plan.as_deref().cloned().unwrap_or_default()
+}
 
 impl Session<'_> {
     /// Shrinks within the budget. Two steps must not be skipped, and get `reserve` runs each once it is spent.
@@ -93,47 +99,67 @@ impl Session<'_> {
         candidates: impl IntoIterator<Item = Candidate, IntoIter: Send>,
         watch: Watch<'_>,
     ) -> bool {
-        let mut watch = |_: &mut _| watch(SearchStage::Reduce(smallest));
+        self.improve_counting(smallest, candidates, watch).is_some()
+    }
+
+    /// Like [`Session::improve`], but returns the index of the candidate.
+    fn improve_counting(
+        &self,
+        smallest: &mut FailedTrial,
+        candidates: impl IntoIterator<Item = Candidate, IntoIter: Send>,
+        watch: Watch<'_>,
+    ) -> Option<usize> {
+        // Runs are deterministic, so none is worth repeating.
+        let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
+        let (known, indices) = (tried.clone(), Mutex::new(Vec::new()));
+        let is_new = |(index, candidate): &(usize, Candidate)| {
+            // A plan without operations is stale once the node is fixed.
+            let is_new = !known.contains(&candidate.fingerprint())
+                && candidate.plan.as_ref().is_none_or(|plan| !plan.operations.is_empty());
+            indices.lock().unwrap_or_else(PoisonError::into_inner).extend(is_new.then_some(*index));
+            is_new
+        };
+        let candidates = candidates.into_iter().enumerate().filter(is_new).map(|(_, candidate)| candidate);
+        let mut runs = 0;
+        let mut count = |checked: &mut Checked| {
+            runs += 1;
+            tried.insert(checked.candidate.fingerprint());
+            watch(SearchStage::Reduce(smallest));
+        };
         // A runner error counts as not reproducing the failure.
-        let found =
-            self.first_failing(candidates.into_iter(), Some(&smallest.failure), &mut watch).ok().flatten();
-        found.map(|found| *smallest = found).is_some()
+        *smallest = self.first_failing(candidates, Some(&smallest.failure), &mut count).ok()??;
+        Some(indices.into_inner().unwrap_or_else(PoisonError::into_inner)[runs - 1])
     }
 
     /// Like [`Session::improve`], for variants of the plan alone.
-    fn try_plans(
-        &self,
-        smallest: &mut FailedTrial,
-        variants: fn(&Plan) -> Vec<Plan>,
-        watch: Watch<'_>,
-    ) -> bool {
-        let (trial, plans) = (smallest.trial.clone(), smallest.failure.plan.as_deref().map(variants));
-        self.improve(
-            smallest,
-            plans.into_iter().flatten().map(|plan| Candidate::planned(trial.clone(), plan)),
-            watch,
-        )
+    fn try_plans(&self, smallest: &mut FailedTrial, plans: Vec<Plan>, watch: Watch<'_>) -> bool {
+        let trial = smallest.trial.clone();
+        self.improve(smallest, plans.into_iter().map(|plan| Candidate::planned(trial.clone(), plan)), watch)
+    }
+
+    /// Cuts what the finding does not point to, for as long as the run still fails.
+    fn cut(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
+        let cuts = |failed: &FailedTrial| {
+            let is_smaller = |cut: &&Plan| cut.len() < plan_of(failed).len();
+            failed.failure.focus.cuts.iter().filter(is_smaller).cloned().collect()
+        };
+        while self.try_plans(smallest, cuts(smallest), watch) {}
     }
 
     /// Tries once to delete or simplify each entry of the failing run's plan. Returns whether the plan
     /// changed.
     fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
         let Some(before) = smallest.failure.plan.clone() else { return false };
-        if let Some(effective) = smallest.failure.recorded.clone().filter(|effective| *effective != before) {
-            self.improve(
-                smallest,
-                [Candidate::planned(smallest.trial.clone(), Plan::clone(&effective))],
-                watch,
-            );
-        }
-        if !self.try_plans(smallest, simplify::lone_stalls, watch) {
-            self.try_plans(smallest, simplify::focused_stalls, watch);
+        self.cut(smallest, watch);
+        let alone = simplify::lone_stalls(&plan_of(smallest), &smallest.failure.focus.suspects);
+        if self.try_plans(smallest, alone, watch) {
+            self.cut(smallest, watch);
         }
         self.delete_entries(smallest, |plan| &mut plan.stalls, watch);
-        while self.try_plans(smallest, simplify::by_key, watch) {}
         self.delete_entries(smallest, |plan| &mut plan.faults, watch);
-        self.delete_entries(smallest, |plan| &mut plan.operations, watch);
+        self.cut(smallest, watch);
         while self.improve(smallest, self.simplifications(smallest), watch) {}
+        self.delete_entries(smallest, |plan| &mut plan.operations, watch);
         smallest.failure.plan != Some(before)
     }
 
@@ -145,30 +171,18 @@ impl Session<'_> {
         list: fn(&mut Plan) -> &mut Vec<T>,
         watch: Watch<'_>,
     ) {
-        let current = |failed: &FailedTrial| failed.failure.plan.as_deref().cloned().unwrap_or_default();
-        let mut size = list(&mut current(smallest)).len();
+        let mut size = list(&mut plan_of(smallest)).len();
         while size > 0 && self.may_continue() {
-            let mut end = list(&mut current(smallest)).len();
+            let mut end = list(&mut plan_of(smallest)).len();
             while end > 0 {
-                let (plan, trial, mut tried) = (current(smallest), smallest.trial.clone(), 0);
+                let (plan, trial) = (plan_of(smallest), smallest.trial.clone());
                 let candidates = (1..=end).rev().step_by(size).map(|end| {
                     let mut plan = plan.clone();
                     list(&mut plan).drain(end.saturating_sub(size)..end);
-                    plan
+                    Candidate::planned(trial.clone(), plan)
                 });
-                // A plan without operations is stale once the node is fixed.
-                let candidates = candidates
-                    .filter(|plan| !plan.operations.is_empty())
-                    .map(|plan| Candidate::planned(trial.clone(), plan));
-                let mut count = |_: &mut _| {
-                    tried += 1;
-                    watch(SearchStage::Reduce(smallest));
-                };
-                let Ok(Some(found)) = self.first_failing(candidates, Some(&smallest.failure), &mut count)
-                else {
-                    break;
-                };
-                (*smallest, end) = (found, end.saturating_sub(tried * size));
+                let Some(index) = self.improve_counting(smallest, candidates, watch) else { break };
+                end = end.saturating_sub((index + 1) * size);
             }
             size /= 2;
         }
@@ -176,7 +190,7 @@ impl Session<'_> {
 
     /// Returns variants of the failing run, each with one simplification to its plan or settings.
     fn simplifications(&self, failed: &FailedTrial) -> Vec<Candidate> {
-        let plan = failed.failure.plan.as_deref().cloned().unwrap_or_default();
+        let plan = plan_of(failed);
         let changed = |change: &dyn Fn(&mut Settings), plan: Plan| {
             let mut trial = failed.trial.clone();
             change(&mut trial.settings);
@@ -186,6 +200,7 @@ impl Session<'_> {
         };
         let plans = simplify::single_stalls(&plan)
             .chain(simplify::without_idle_start(&plan))
+            .chain((!plan.options.is_empty()).then(|| Plan { options: [].into(), ..plan.clone() }))
             .chain(simplify::milder_kills(&plan))
             .chain(simplify::earlier_tears(&plan))
             .chain(simplify::fewer_restarts(&plan))

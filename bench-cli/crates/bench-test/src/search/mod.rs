@@ -11,9 +11,11 @@
 mod aimed;
 mod candidate;
 mod coverage;
+mod draw;
 mod execute;
 mod explorer;
 mod failure;
+mod focus;
 mod knowledge;
 mod ledger;
 mod message_types;
@@ -22,6 +24,8 @@ mod recorded;
 pub mod shrink;
 mod simplify;
 mod stalls;
+mod strategy;
+mod tactics;
 mod trial;
 
 use std::collections::BTreeSet;
@@ -37,6 +41,7 @@ pub use self::coverage::LineCoverage;
 pub use self::explorer::{Exploration, Explorer, FirstFailure, Progress};
 pub use self::failure::Failure;
 pub use self::ledger::{Ledger, SearchAnswer, Tally};
+pub use self::tactics::tactic_named;
 pub use self::trial::Trial;
 use crate::config::TestConfig;
 use crate::config::Verbosity;

@@ -11,7 +11,6 @@ use bench_harness::schedule::{DataLoss, FaultAction, Plan, PlannedFault, Planned
 use bench_harness::settings::Fault;
 
 use crate::config::TestConfig;
-use crate::runner::Injections;
 use crate::store::journal::{Journal, Message};
 
 /// How long a node stays down after `--kill-after-output` has killed it.
@@ -21,18 +20,6 @@ const CRASH_DOWNTIME: Duration = Duration::from_millis(100);
 const MAX_RECORDED_MESSAGES: usize = 20_000;
 /// How much earlier or later than in the recorded run a message may be sent, and still get its latency.
 const MAX_MARGIN: Duration = Duration::from_millis(100);
-
-/// Returns `plan` without the faults and stalls that never took effect.
-pub(super) fn effective(plan: &Plan, injections: &Injections) -> Plan {
-    let (fired, begun) = injections.indices();
-    let faults = plan.faults.iter().enumerate().filter(|(index, _)| fired.contains(index));
-    let stalls = plan.stalls.iter().enumerate().filter(|(index, _)| begun.contains(index));
-    Plan {
-        operations: plan.operations.clone(),
-        faults: faults.map(|(_, fault)| fault.clone()).collect(),
-        stalls: stalls.map(|(_, stall)| stall.clone()).collect(),
-    }
-}
 
 /// Builds a plan from the history of a randomly generated run. It is only an approximation: message
 /// latencies are not recorded, and every partition becomes a split of the cluster into two groups.
@@ -71,7 +58,7 @@ pub(super) fn from_history(history: &History, config: &TestConfig) -> Plan {
         let action = FaultAction::kill(Target::Node(node), CRASH_DOWNTIME);
         Some(PlannedFault::new(Trigger::Output { node, start: 0, outputs: kill.outputs }, action))
     }));
-    let mut plan = Plan { operations: operations.collect(), faults, stalls: Vec::new() };
+    let mut plan = Plan { operations: operations.collect(), faults, ..Plan::default() };
     plan.sort();
     plan
 }

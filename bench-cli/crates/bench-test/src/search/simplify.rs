@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
-use bench_harness::history::OpValue;
 use bench_harness::schedule::{
     DataLoss, FaultAction, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger,
 };
@@ -32,41 +31,25 @@ pub(super) fn single_stalls(plan: &Plan) -> impl Iterator<Item = Plan> {
     })
 }
 
-/// Returns plans with the stalls of only one location, and then with only one stall, which may be as long as all.
-/// Deleting stalls in chunks can get stuck, since each shifts the later ones.
-pub(super) fn lone_stalls(plan: &Plan) -> Vec<Plan> {
-    let locations: BTreeSet<&String> = plan.stalls.iter().map(|stall| &stall.location).collect();
-    let at =
-        |location: &String| plan.stalls.iter().filter(|stall| stall.location == *location).cloned().collect();
-    let groups = locations.into_iter().map(at).filter(|stalls: &Vec<_>| stalls.len() > 1);
+/// Returns plans that stall at only one line, for each of `suspects` in turn. Deleting stalls in chunks can get stuck,
+/// since each shifts the later ones.
+///
+/// The line has its stall alone, or one for many requests. If that line is in the race's window, the race happens again
+/// without the stalls that steered the threads into it.
+pub(super) fn lone_stalls(plan: &Plan, suspects: &[PlannedStall]) -> Vec<Plan> {
     let total: Duration = plan.stalls.iter().map(|stall| stall.duration).sum();
-    let long =
-        plan.stalls.iter().map(|stall| PlannedStall { duration: total.min(MAX_LONE_STALL), ..stall.clone() });
-    let all = groups.chain(plan.stalls.iter().cloned().chain(long).map(|stall| vec![stall]));
-    all.filter(|stalls| stalls.len() < plan.stalls.len())
-        .map(|stalls| Plan { stalls, ..plan.clone() })
-        .collect()
-}
-
-/// Returns plans that stall at only one of the plan's lines, but for many requests. If that line is in the race's
-/// window, the race happens again without the stalls that steered the threads into it.
-pub(super) fn focused_stalls(plan: &Plan) -> Vec<Plan> {
-    /// For every how many requests a thread is stalled, and for how many milliseconds at least.
-    const PATTERNS: [(usize, u64); 2] = [(1, 3), (3, 12)];
-    let lines: BTreeSet<_> = plan.stalls.iter().map(|stall| (&stall.location, stall.node)).collect();
-    let shortest = plan.stalls.iter().map(|stall| stall.duration).min().unwrap_or_default();
-    let patterns = PATTERNS.into_iter().filter(|_| lines.len() > 2);
-    let focused = |(period, millis): (usize, u64), &(location, node): &(&String, NodeId)| {
-        let duration = shortest.max(Duration::from_millis(millis));
-        let stall = |operation: &PlannedOperation| PlannedStall {
-            node,
-            from: operation.at,
-            location: location.clone(),
-            duration,
-        };
-        Plan { stalls: plan.operations.iter().step_by(period).map(stall).collect(), ..plan.clone() }
-    };
-    patterns.flat_map(|pattern| lines.iter().map(move |line| focused(pattern, line))).collect()
+    let mut lines = BTreeSet::new();
+    let mut variants = Vec::new();
+    for suspect in suspects.iter().filter(|_| plan.stalls.len() > 1) {
+        variants.push(vec![suspect.clone()]);
+        variants.push(vec![PlannedStall { duration: total.min(MAX_LONE_STALL), ..suspect.clone() }]);
+        let has_other_lines = plan.stalls.iter().any(|stall| stall.location != suspect.location);
+        if has_other_lines && plan.stalls.len() > 2 && lines.insert((&suspect.location, suspect.node)) {
+            let stall = |operation: &PlannedOperation| PlannedStall { from: operation.at, ..suspect.clone() };
+            variants.push(plan.operations.iter().step_by(2).map(stall).collect());
+        }
+    }
+    variants.into_iter().map(|stalls| Plan { stalls, ..plan.clone() }).collect()
 }
 
 /// Returns plans in which a stall is added to its neighbour. Many stalls matter only for the time that they take.
@@ -149,23 +132,6 @@ pub(super) fn without_idle_start(plan: &Plan) -> Option<Plan> {
     plan.faults
         .retain(|fault| !matches!(fault.trigger, Trigger::Message { until: Some(Duration::ZERO), .. }));
     Some(plan)
-}
-
-/// Returns plans without the `lin-kv` operations on one key, or with only those. The operations on a key are
-/// spread over the plan, so deleting consecutive entries rarely removes them all.
-pub(super) fn by_key(plan: &Plan) -> Vec<Plan> {
-    let key = |operation: &PlannedOperation| match &operation.value {
-        OpValue::Edn(value) => value.items()?.first()?.as_int(),
-        _ => None,
-    };
-    let keys: BTreeSet<i64> = plan.operations.iter().filter_map(key).collect();
-    let filtered = |(chosen, is_kept): (i64, bool)| {
-        let mut plan = plan.clone();
-        plan.operations.retain(|operation| (key(operation) == Some(chosen)) == is_kept);
-        plan
-    };
-    let choices = [true, false].into_iter().flat_map(|is_kept| keys.iter().map(move |key| (*key, is_kept)));
-    if keys.len() > 1 { choices.map(filtered).collect() } else { Vec::new() }
 }
 
 /// Renumbers a plan for a cluster of `nodes` without node `removed`. Returns `None` if an entry needs that node.
@@ -261,12 +227,13 @@ mod tests {
     }
 
     #[test]
-    fn a_focused_plan_stalls_at_one_line_for_each_request_or_each_third() {
+    fn a_suspect_is_tried_alone_then_for_longer_and_then_for_many_requests() {
         let stalls = "0ms stall n0 at a.go:1 for 1ms\n0ms stall n0 at a.go:2 for 9ms\n0ms stall n0 at a.go:3 for 9ms\n";
-        let plans = focused_stalls(&plan(&format!("{stalls}{}", "1ms client 0 generate\n".repeat(4)), 1));
-        assert_eq!(plans.iter().map(|plan| plan.stalls.len()).collect::<Vec<_>>(), [4, 4, 4, 2, 2, 2]);
-        assert!(
-            plans[1].stalls.iter().all(|stall| stall.location == "a.go:2" && stall.from.as_millis() == 1)
-        );
+        let plan = plan(&format!("{stalls}{}", "1ms client 0 generate\n".repeat(4)), 1);
+        let millis =
+            |plan: &Plan| plan.stalls.iter().map(|stall| stall.duration.as_millis()).collect::<Vec<_>>();
+        let plans = lone_stalls(&plan, &plan.stalls[1..2]);
+        assert_eq!(plans.iter().map(millis).collect::<Vec<_>>(), [vec![9], vec![19], vec![9, 9]]);
+        assert!(plans.iter().flat_map(|plan| &plan.stalls).all(|stall| stall.location == "a.go:2"));
     }
 }

@@ -4,37 +4,50 @@
 use std::time::Duration;
 
 use bench_harness::address::NodeId;
+use bench_harness::edn::Value;
+use bench_harness::function::Function;
 use bench_harness::rng_streams::{Purpose, RngStream};
-use bench_harness::schedule::{Plan, PlannedStall};
-use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings};
+use bench_harness::schedule::{Plan, PlanOption, PlannedOperation, PlannedStall};
+use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings, WorkloadKind};
 
 use super::candidate::Candidate;
 use super::explorer::Explorer;
 use super::knowledge::Knowledge;
+use super::tactics::Tactics;
 use super::trial::{choose, has_keys};
 
-const OPERATIONS: usize = 120;
-const STALLS_PER_NODE: usize = 50;
+const OPERATIONS: usize = 80;
+const STALLS_PER_NODE: usize = 60;
 /// The upper bound on the random time added to a stall's minimum duration. It is long enough for further
 /// requests to arrive, but much shorter than any timeout.
 const MAX_EXTRA_STALL_MS: u64 = 12;
-/// How long some runs wait before sending requests, so that the nodes have time to elect a leader.
-const WARM_UP: Duration = Duration::from_secs(3);
-/// Nodes that take longer to complete their first operation are warmed up in most runs.
-const SLOW_START: Duration = Duration::from_millis(100);
+/// One in this many runs has its stalls during the set-up.
+const EARLY_PERIOD: u64 = 8;
 
 impl Explorer {
-    pub(super) fn draw_stalls(&self, number: u64, known: &Knowledge) -> Candidate {
+    /// Generates the run with index `number`, after `earlier` runs with stalls.
+    pub(super) fn draw_stalls(
+        &self,
+        number: u64,
+        earlier: u64,
+        known: &Knowledge,
+        tactics: &mut Tactics,
+    ) -> Candidate {
         let search = &self.search;
         let mut trial = search.draw(number);
         let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
-        let node_count =
-            if search.has_all_nodes { trial.settings.node_count } else { choose(rng, &[1, 2, 2, 3]) };
+        let is_early = earlier % EARLY_PERIOD == 1 && !known.idle_sites.is_empty();
+        let early = is_early.then(|| tactics.draw("early", 1.0)).flatten();
+        let node_count = match () {
+            () if search.has_all_nodes => trial.settings.node_count,
+            () if early.is_some() => 3,
+            () => choose(rng, &[1, 2, 2, 2, 3]),
+        };
         let mut settings = Settings {
             node_count: node_count.min(search.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 6])),
             // The lowest rate makes the run long enough for requests to overlap with the node's timers.
-            rate: choose(rng, &[60.0, 400.0, 1_000.0, 1_000.0]),
+            rate: choose(rng, &[60.0, 400.0, 400.0, 1_000.0]),
             time_limit: Duration::from_secs(2),
             noise: Noise::Idle,
             nemesis: Nemesis::default(),
@@ -46,43 +59,45 @@ impl Explorer {
         settings.latency.mean = settings.latency.mean.min(Duration::from_millis(choose(rng, &[0, 0, 5])));
         if has_keys(&settings) {
             // Replace keys after only a few writes, to exercise the node's code for creating a key.
-            settings.key_count = choose(rng, &[1, 1, 2]);
+            settings.key_count = choose(rng, &[1, 2]);
             settings.max_writes_per_key = choose(rng, &[2, 4, 16]);
         }
         (trial.settings, trial.output_kill) = (settings, None);
         let trial = search.normalise(trial);
-
-        let mut operations = Plan::generate_operations(&trial.settings, trial.seed);
-        operations.truncate(OPERATIONS);
-        let start = match known.time_to_first_success().filter(|time| *time >= SLOW_START) {
-            _ if rng.chance(0.2) => choose(rng, &[Duration::ZERO, WARM_UP]),
-            time => Duration::from_millis(2 * time.unwrap_or_default().as_millis() as u64),
-        };
-        operations.iter_mut().for_each(|operation| operation.at += start);
-
-        // Most runs stall at only a subset of the lines. Stalling at every line slows all handlers equally,
-        // which hides some races.
-        let is_on_maps = !known.map_writes.is_empty() && rng.chance(0.3);
-        let mut subset = |sites: &[String]| {
-            let mut sites = sites.to_vec();
-            rng.shuffle(&mut sites);
-            sites.truncate(sites.len().div_ceil(choose(rng, &[1, 2, 4, 12])));
-            sites
-        };
-        let (lines, map_writes) = (subset(&known.sites), subset(&known.map_writes));
-        // The other user of a map may be a timer, which only a long stall meets. It may also be a thread that has
-        // released the lock too early, and must itself be held until the write begins.
-        let (max_extra, map_share) = if is_on_maps {
-            (MAX_EXTRA_STALL_MS * choose(rng, &[1, 10]), choose(rng, &[0.3, 0.5]))
-        } else {
-            (MAX_EXTRA_STALL_MS, 0.0)
-        };
         let nodes = trial.settings.node_count;
-        let count = if operations.is_empty() { 0 } else { STALLS_PER_NODE * nodes.min(3) };
+
+        let operations = Plan::generate_operations(&trial.settings, trial.seed);
+        let mut plan = Plan { operations, ..Plan::default() };
+        plan.operations.truncate(if early.is_some() { 10 } else { OPERATIONS });
+        // Nodes that elect a leader need their time, though a race may be in that very election.
+        let warm_up = known.election_time().filter(|_| rng.chance(0.9)).unwrap_or_default();
+        let start = Duration::from_millis(2 * warm_up.as_millis() as u64);
+        plan.operations.iter_mut().for_each(|operation| operation.at += start);
+        if let Some(mut rng) = early {
+            plan.stalls = early_stalls(earlier / EARLY_PERIOD, nodes, known, &mut rng);
+            plan.options.insert(PlanOption::EarlyStalls);
+            return Candidate::planned(trial, plan);
+        }
+        if trial.settings.workload == WorkloadKind::Kafka
+            && let Some(mut rng) = tactics.draw("assign", 0.5)
+        {
+            assign_often(&mut plan.operations, &mut rng);
+        }
+
+        // A map's other user may have released the lock too early, and must be held until the write begins. Or it is a
+        // timer, which only a long stall meets.
+        let has_maps = !known.map_writes.is_empty() && !known.map_users.is_empty();
+        let kinds = match has_maps.then(|| tactics.draw("maps", 0.4)).flatten() {
+            Some(mut rng) => [
+                (&known.map_writes, MAX_EXTRA_STALL_MS * choose(&mut rng, &[1, 1, 10])),
+                (&known.map_users, MAX_EXTRA_STALL_MS / 2),
+            ],
+            None => [(&known.sites, MAX_EXTRA_STALL_MS); 2],
+        };
+        let count = if plan.operations.is_empty() { 0 } else { STALLS_PER_NODE * nodes.min(3) };
         let stalls = (0..count).map(|_| {
-            let operation = &operations[rng.index(operations.len())];
-            let (sites, max_extra) =
-                if rng.chance(map_share) { (&map_writes, max_extra) } else { (&lines, MAX_EXTRA_STALL_MS) };
+            let operation = &plan.operations[rng.index(plan.operations.len())];
+            let (sites, max_extra) = choose(rng, &kinds);
             PlannedStall {
                 node: NodeId((operation.client % nodes) as u32),
                 // Arm some stalls before the first request, to catch initialisation code that runs only once.
@@ -91,9 +106,48 @@ impl Explorer {
                 duration: Duration::from_millis(known.min_stall.div_ceil(1_000_000) + rng.below(max_extra)),
             }
         });
-        let mut plan = Plan { stalls: stalls.collect(), operations, faults: Vec::new() };
-        self.add_burst_faults(&mut plan, &trial.settings, known, rng);
+        plan.stalls = stalls.collect();
+        self.add_burst_faults(&mut plan, &trial.settings, known, rng, tactics);
         plan.sort();
         Candidate::planned(trial, plan)
+    }
+}
+
+/// Holds each node at one line of its set-up, for long enough that its timers fire meanwhile. The first turns are for
+/// the writes to maps.
+fn early_stalls(turn: u64, nodes: usize, known: &Knowledge, rng: &mut RngStream) -> Vec<PlannedStall> {
+    let map_write = known.map_writes.iter().filter(|site| known.idle_sites.contains(site)).nth(turn as usize);
+    let of_node = |node: u32| {
+        let stall = |location: &str, millis| PlannedStall {
+            node: NodeId(node),
+            from: Duration::ZERO,
+            location: location.to_owned(),
+            duration: Duration::from_millis(millis),
+        };
+        // A node is stalled for at most half of a second.
+        let Some(write) = map_write else {
+            return vec![stall(&known.idle_sites[rng.index(known.idle_sites.len())], 480)];
+        };
+        // Go detects nothing while a map is empty, so the second write is held too. A thread is not held twice in a
+        // row at one location, but a loop passes the start of the line in between.
+        let line = write.trim_end_matches("+map");
+        vec![stall(line, 1), stall(write, 1), stall(line, 1), stall(write, 480)]
+    };
+    (0..nodes as u32).flat_map(of_node).collect()
+}
+
+/// Turns some polls into assignments of the key that was last sent to. Clients list and commit offsets only after an
+/// assignment, which Maelstrom's generator draws once in 64 operations.
+fn assign_often(operations: &mut [PlannedOperation], rng: &mut RngStream) {
+    let mut key = None;
+    for operation in operations {
+        match (operation.function, &key) {
+            (Function::Send, _) => key = super::focus::keys(operation).first().copied().cloned(),
+            (Function::Poll, Some(key)) if rng.chance(0.4) => {
+                (operation.function, operation.value) =
+                    (Function::Assign, Value::Vector(vec![key.clone()]).into());
+            }
+            _ => {}
+        }
     }
 }

@@ -50,7 +50,7 @@ impl Breakpoints {
         let count = table.sites.len();
         let is_uncovered = coverage.map_or_else(
             || vec![false; count],
-            |all| all.add_module(&table.sites, table.main_library.as_deref(), &table.hosts),
+            |all| all.add_module(&table.sites, table.main_library.as_deref(), &table.hosts, &table.map_users),
         );
         let new = Breakpoints { table, armed_for: None, bias, is_uncovered, armed: BTreeSet::new() };
         new.update(tid, (0..count).filter(|site| new.is_uncovered[*site]))?;

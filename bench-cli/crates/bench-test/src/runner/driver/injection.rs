@@ -2,6 +2,7 @@
 
 use bench_harness::address::NodeId;
 use bench_harness::run::RunPhase;
+use bench_harness::schedule::{PlanOption, PlannedStall};
 use simtime::Stall;
 
 use super::Driver;
@@ -35,11 +36,19 @@ impl Driver<'_> {
         if crash_point.is_some() {
             self.with_simulated(node, |process| process.kill_after(crash_point))?;
         }
+        self.arm_stalls(node, Some(self.origin()))
+    }
+
+    /// Arms the stalls whose times count from `origin`, or without one those that may begin during the set-up.
+    pub(super) fn arm_stalls(&mut self, node: NodeId, origin: Option<u64>) -> Result<(), RunError> {
         let Some(plan) = self.control.plan.clone() else { return Ok(()) };
-        let (origin, is_restart) = (self.origin(), self.restarts[node.index()] > 0);
+        let is_restart = self.restarts[node.index()] > 0;
+        let is_early =
+            |stall: &PlannedStall| stall.from.is_zero() && self.control.has(PlanOption::EarlyStalls);
+        let is_due = |stall: &PlannedStall| stall.node == node && is_early(stall) == origin.is_none();
         let mut stalls = Vec::new();
-        for (index, planned) in plan.stalls.iter().enumerate().filter(|(_, stall)| stall.node == node) {
-            let from = origin + planned.from.as_nanos() as u64;
+        for (index, planned) in plan.stalls.iter().enumerate().filter(|(_, stall)| is_due(stall)) {
+            let from = origin.unwrap_or_default() + planned.from.as_nanos() as u64;
             // After a restart, skip stalls whose start time has passed: they were meant for the previous
             // process.
             if let (Ok(location), false) =

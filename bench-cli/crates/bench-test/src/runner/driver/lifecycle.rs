@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use bench_harness::address::NodeId;
 use bench_harness::run::{ProcessAction, SetupError};
+use bench_harness::schedule::PlanOption;
 use node::Time;
 use rustix::process::Signal;
 
@@ -16,8 +17,13 @@ use crate::runner::clock::Clock;
 impl Driver<'_> {
     /// Starts a node's process, which begins to run at `at` in simulated time.
     pub(super) fn start(&mut self, node: NodeId, at: Time) -> Result<NodeProcess, RunError> {
-        // Mix in the start count, so that a restarted node does not repeat its random numbers.
-        let seed = self.spec.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(self.starts);
+        // A restarted node must not repeat its random numbers.
+        let start = if self.restarts[node.index()] > 0 && self.control.has(PlanOption::StableRestarts) {
+            (at.as_nanos() / 1_000_000) << 20 | node.index() as u64
+        } else {
+            self.starts
+        };
+        let seed = self.spec.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(start);
         self.starts += 1;
         let log = self.log_path(node);
         let host = match self.clock {

@@ -266,6 +266,7 @@ impl<'a> Driver<'a> {
             for (after, node) in self.launches.clone() {
                 let process = self.start(node, start + after)?;
                 self.nodes.add(node, process);
+                self.arm_stalls(node, None)?;
             }
             if self.is_parallel() {
                 self.names.nodes().for_each(|node| {

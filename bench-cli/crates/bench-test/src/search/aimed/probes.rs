@@ -21,6 +21,7 @@ use crate::runner::TestResult;
 use crate::search::candidate::Candidate;
 use crate::search::knowledge::Knowledge;
 use crate::search::message_types::{Event, Wanted};
+use crate::search::tactics::Tactics;
 use crate::search::trial::choose;
 
 /// A type of message that a run has more often than this marks no change of role.
@@ -44,15 +45,16 @@ impl Probes {
     }
 
     /// Returns faults of the network that make changes of role frequent, and keep a node in the middle of one.
-    pub(super) fn faults(&self, known: &Knowledge, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
-        let mut rules = Vec::new();
-        if rng.chance(0.7) {
-            rules.push(Rule::draw(Tactic::VANISH, known, rng));
+    pub(super) fn faults(&self, known: &Knowledge, scale: Scale, tactics: &mut Tactics) -> Vec<PlannedFault> {
+        let mut faults = Vec::new();
+        if let Some(rng) = &mut tactics.draw(Tactic::VANISH.name, 0.7) {
+            faults.extend(Rule::draw(Tactic::VANISH, known, rng).faults(scale, rng));
         }
-        if rng.chance(0.7) {
-            rules.extend(self.events.iter().map(|event| Rule::at(Tactic::LINGER, event.clone(), rng)));
+        if let Some(rng) = &mut tactics.draw(Tactic::LINGER.name, 0.7) {
+            let linger = |event: &Event| Rule::at(Tactic::LINGER, event.clone(), rng).faults(scale, rng);
+            faults.extend(self.events.iter().flat_map(linger));
         }
-        rules.iter().flat_map(|rule| rule.faults(scale, rng)).collect()
+        faults
     }
 
     /// Returns `candidate` with a request at each event of its run, unless that had none.
@@ -89,7 +91,12 @@ impl Probes {
         }
         plan.operations.extend(added);
         plan.sort();
-        Some(Candidate { is_follow_up: true, ..Candidate::planned(candidate.trial.clone(), plan) })
+        Some(Candidate {
+            is_follow_up: true,
+            strategy: candidate.strategy,
+            tactics: candidate.tactics.clone(),
+            ..Candidate::planned(candidate.trial.clone(), plan)
+        })
     }
 
     /// Returns the time and the node of each event, and whether it is a restart.

@@ -15,7 +15,7 @@ use crate::search::trial::choose;
 /// The maximum number of windows per rule. It is lower for kills, since restarts are expensive.
 const MAX_KILLS: u32 = 40;
 const MAX_FAULTS: u32 = 80;
-/// A long cut lasts up to twice this, as one of Maelstrom's may. That outlasts the retries of many nodes.
+/// A long cut lasts up to twice this, as one of Maelstrom's may.
 const LONG_CUT: Duration = Duration::from_secs(10);
 /// How long a node takes to react to a message.
 pub(super) const REACTION: Duration = Duration::from_millis(1);
@@ -31,8 +31,6 @@ pub(super) struct Rule {
     target: Target,
     /// The number of chances for a fault in the time that the nodes take to recover.
     frequency: f64,
-    /// Whether the last partition lasts [`LONG_CUT`] or more.
-    ends_long: bool,
 }
 
 impl Rule {
@@ -47,13 +45,7 @@ impl Rule {
             && tactic.effects != [Effect::Straggle]
             && rng.chance(0.15);
         let target = if is_on_peer { Target::Peer } else { Target::Subject };
-        Rule {
-            tactic,
-            event,
-            target,
-            frequency: choose(rng, tactic.frequencies),
-            ends_long: rng.chance(0.15),
-        }
+        Rule { tactic, event, target, frequency: choose(rng, tactic.frequencies) }
     }
 
     pub(super) fn at(tactic: Tactic, event: Event, rng: &mut RngStream) -> Rule {
@@ -62,7 +54,6 @@ impl Rule {
             event: Some(event),
             target: Target::Subject,
             frequency: choose(rng, tactic.frequencies),
-            ends_long: false,
         }
     }
 
@@ -77,20 +68,10 @@ impl Rule {
             ((scale.length.div_duration_f64(scale.pace) * self.frequency).ceil() as u32).clamp(1, max);
         let width = Duration::from_millis((scale.length / windows).as_millis().max(1) as u64);
         let probability = choose(rng, &[0.6, 1.0, 1.0]);
-        let (mut faults, mut last) = (Vec::new(), 0);
+        let mut faults = Vec::new();
         for from in (0..windows).map(|window| scale.start + width * window) {
             if rng.chance(probability) {
-                last = faults.len();
                 faults.extend(self.faults_in(from, width, scale, rng));
-            }
-        }
-        let length = LONG_CUT + up_to(LONG_CUT, rng);
-        for fault in faults[last..].iter_mut().filter(|_| self.ends_long) {
-            if let FaultAction::IsolateOnly { duration, .. }
-            | FaultAction::Cut { duration, .. }
-            | FaultAction::Partition { duration, .. } = &mut fault.action
-            {
-                *duration = length;
             }
         }
         faults
@@ -216,6 +197,17 @@ impl Rule {
         }
         up_to(choose(rng, &[2 * scale.round_trip, 6 * scale.round_trip, scale.pace / 4]), rng)
     }
+}
+
+/// Lengthens the last cut of the network, so that it outlasts the retries of many nodes.
+pub(super) fn lengthen_last_cut(faults: &mut [PlannedFault], rng: &mut RngStream) {
+    let last = faults.iter_mut().rev().find_map(|fault| match &mut fault.action {
+        FaultAction::IsolateOnly { duration, .. }
+        | FaultAction::Cut { duration, .. }
+        | FaultAction::Partition { duration, .. } => Some(duration),
+        _ => None,
+    });
+    last.into_iter().for_each(|duration| *duration = LONG_CUT + up_to(LONG_CUT, rng));
 }
 
 /// Draws crash points among the first outputs of some processes. With `tears`, every other one waits for a write to tear.

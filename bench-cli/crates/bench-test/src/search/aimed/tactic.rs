@@ -67,6 +67,7 @@ impl Effect {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Tactic {
+    pub(super) name: &'static str,
     /// How often it is drawn, relative to the other allowed ones.
     pub(super) weight: u64,
     pub(super) aim: Aim,
@@ -76,7 +77,7 @@ pub(super) struct Tactic {
 }
 
 const RARE: &[f64] = &[0.1, 0.3];
-const SPARSE: &[f64] = &[0.3, 0.5];
+const SPARSE: &[f64] = &[0.4, 0.7];
 const REGULAR: &[f64] = &[0.3, 0.6, 1.0];
 const VARIED: &[f64] = &[0.3, 0.6, 2.0];
 const FREQUENT: &[f64] = &[1.0, 3.0, 3.0];
@@ -85,49 +86,55 @@ const DENSE: &[f64] = &[1.0, 4.0, 16.0];
 impl Tactic {
     /// A node breaks a promise that it has just sent, unless it has saved it.
     pub(super) const AMNESIA: Tactic =
-        Tactic::new(4, Aim::At(Wanted::Promise(Direction::Sends)), &[Effect::Restart], FREQUENT);
+        Tactic::new("amnesia", 4, Aim::At(Wanted::Promise(Direction::Sends)), &[Effect::Restart], FREQUENT);
     /// Two nodes compete for a quorum, and only the nodes between them keep both from winning.
     pub(super) const RIVALS: Tactic =
-        Tactic::new(1, Aim::Window, &[Effect::Bridge, Effect::Blackout], SPARSE);
-    pub(super) const SLOW: Tactic = Tactic::new(3, Aim::Window, &[Effect::Slow], SPARSE);
+        Tactic::new("rivals", 1, Aim::Window, &[Effect::Bridge, Effect::Blackout], SPARSE);
+    pub(super) const SLOW: Tactic = Tactic::new("slow", 3, Aim::Window, &[Effect::Slow], SPARSE);
 
     /// A node is cut off as it acknowledges a write, so its successor may not know that the write is committed.
     pub(super) const VANISH: Tactic =
-        Tactic::new(1, Aim::At(Wanted::Acknowledgement), &[Effect::Isolate], FREQUENT);
+        Tactic::new("vanish", 1, Aim::At(Wanted::Acknowledgement), &[Effect::Isolate], FREQUENT);
     /// Only for runs with stalls: a node acknowledges a write that a race has kept from its disk.
     pub(super) const RETRACT: Tactic =
-        Tactic::new(0, Aim::At(Wanted::Acknowledgement), &[Effect::Restart], FREQUENT);
+        Tactic::new("retract", 0, Aim::At(Wanted::Acknowledgement), &[Effect::Restart], FREQUENT);
     /// Only for the events of [`Probes`](super::Probes).
-    pub(super) const LINGER: Tactic = Tactic::new(0, Aim::AnyMessage, &[Effect::Linger], FREQUENT);
+    pub(super) const LINGER: Tactic = Tactic::new("linger", 0, Aim::AnyMessage, &[Effect::Linger], FREQUENT);
 
     pub(super) const ALL: &[Tactic] = &[
         // Each new leader is deposed with entries that it has not replicated, or not committed.
-        Tactic::new(6, Aim::At(Wanted::Promise(Direction::Receives)), &[Effect::Isolate], FREQUENT),
+        Tactic::new("depose", 6, Aim::At(Wanted::Promise(Direction::Receives)), &[Effect::Isolate], FREQUENT),
         Tactic::VANISH,
         Tactic::AMNESIA,
-        Tactic::new(2, Aim::AnyMessage, &[Effect::Crash], REGULAR),
-        Tactic::new(2, Aim::Outputs, &[Effect::Restart], RARE),
+        Tactic::new("crash", 2, Aim::AnyMessage, &[Effect::Crash], REGULAR),
+        Tactic::new("crash-point", 2, Aim::Outputs, &[Effect::Restart], RARE),
         // What a node makes of a torn write may show only after its next restart.
-        Tactic::new(1, Aim::Outputs, &[Effect::Tear], RARE),
-        Tactic::new(1, Aim::AnyMessage, &[Effect::Blackout], RARE),
-        Tactic::new(3, Aim::AnyMessage, &[Effect::Pause], REGULAR),
-        Tactic::new(5, Aim::AnyMessage, &[Effect::Clock], VARIED),
-        Tactic::new(2, Aim::Window, &[Effect::Bridge], RARE),
+        Tactic::new("tear", 1, Aim::Outputs, &[Effect::Tear], RARE),
+        Tactic::new("blackout", 1, Aim::AnyMessage, &[Effect::Blackout], RARE),
+        Tactic::new("pause", 3, Aim::AnyMessage, &[Effect::Pause], REGULAR),
+        Tactic::new("clock", 5, Aim::AnyMessage, &[Effect::Clock], VARIED),
+        Tactic::new("bridge", 2, Aim::Window, &[Effect::Bridge], RARE),
         Tactic::RIVALS,
         Tactic::SLOW,
         // The answers to a node's first attempt at a quorum arrive during its next.
-        Tactic::new(2, Aim::Window, &[Effect::Slow, Effect::Blackout], SPARSE),
-        Tactic::new(2, Aim::AnyTime, &[Effect::Partition], VARIED),
-        Tactic::new(1, Aim::At(Wanted::BetweenNodes), &[Effect::Cut], VARIED),
-        Tactic::new(3, Aim::At(Wanted::Request), &[Effect::Straggle], SPARSE),
-        Tactic::new(2, Aim::At(Wanted::BetweenServers), &[Effect::Delay], DENSE),
-        Tactic::new(6, Aim::At(Wanted::WithService), &[Effect::Timeout], VARIED),
-        Tactic::new(1, Aim::At(Wanted::BetweenNodes), &[Effect::Drop], DENSE),
-        Tactic::new(3, Aim::At(Wanted::BetweenNodes), &[Effect::Duplicate], DENSE),
+        Tactic::new("slow-start", 2, Aim::Window, &[Effect::Slow, Effect::Blackout], SPARSE),
+        Tactic::new("partition", 2, Aim::AnyTime, &[Effect::Partition], VARIED),
+        Tactic::new("cut", 1, Aim::At(Wanted::BetweenNodes), &[Effect::Cut], VARIED),
+        Tactic::new("straggle", 3, Aim::At(Wanted::Request), &[Effect::Straggle], SPARSE),
+        Tactic::new("delay", 2, Aim::At(Wanted::BetweenServers), &[Effect::Delay], DENSE),
+        Tactic::new("timeout", 6, Aim::At(Wanted::WithService), &[Effect::Timeout], VARIED),
+        Tactic::new("drop", 1, Aim::At(Wanted::BetweenNodes), &[Effect::Drop], DENSE),
+        Tactic::new("duplicate", 3, Aim::At(Wanted::BetweenNodes), &[Effect::Duplicate], DENSE),
     ];
 
-    const fn new(weight: u64, aim: Aim, effects: &'static [Effect], frequencies: &'static [f64]) -> Tactic {
-        Tactic { weight, aim, effects, frequencies }
+    const fn new(
+        name: &'static str,
+        weight: u64,
+        aim: Aim,
+        effects: &'static [Effect],
+        frequencies: &'static [f64],
+    ) -> Tactic {
+        Tactic { name, weight, aim, effects, frequencies }
     }
 
     pub(super) fn has(self, property: fn(Effect) -> bool) -> bool {

@@ -12,7 +12,8 @@ fn plans(workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
     let mut known = Knowledge::default();
     known.messages = MessageTypes::example();
     let text = |number| {
-        let Candidate { trial, plan, .. } = explorer.draw_aimed_faults(number, &known);
+        let Candidate { trial, plan, .. } =
+            explorer.draw_aimed_faults(number, &known, &mut Tactics::new(number, &[]));
         let (plan, names) = (plan.expect("a plan"), node_names(trial.settings.node_count));
         let text = plan.to_text(&names);
         assert_eq!(Plan::from_text(&text, &names, &trial.settings).as_ref(), Ok(&*plan), "{text}");

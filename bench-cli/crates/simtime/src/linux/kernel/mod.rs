@@ -7,6 +7,7 @@ mod polling;
 mod progress;
 mod scheduler;
 mod signals;
+mod spinning;
 mod stall_queue;
 mod stalls;
 mod stops;

@@ -101,9 +101,10 @@ impl Kernel {
         let elapsed = Duration::from_nanos(sample.simulated_time - start.simulated_time);
         let is_slower = cost * sharers > elapsed;
         match sample.has_poller {
-            true if is_slower && cost > scaled(LONGEST_COMPUTATION) => {
-                Err("it polls without sleeping, and simulating that is slower than real time".to_owned())
-            }
+            true if is_slower && cost > scaled(LONGEST_COMPUTATION) => Err(format!(
+                "it polls without sleeping{}, and simulating that is slower than real time",
+                self.spinning_place()
+            )),
             false if is_slower && cost > scaled(MAX_BUSY_TIME) => Err(format!(
                 "its threads run for {} s without all of them waiting",
                 scaled(MAX_BUSY_TIME).as_secs()

@@ -158,7 +158,8 @@ impl Kernel {
                     if computed > scaled(LONGEST_COMPUTATION) {
                         let seconds = scaled(LONGEST_COMPUTATION).as_secs_f64();
                         return Err(TraceError::Unsupported(format!(
-                            "it computes for {seconds:.1} s without waiting"
+                            "it computes for {seconds:.1} s without waiting{}",
+                            self.spinning_place()
                         )));
                     }
                 }

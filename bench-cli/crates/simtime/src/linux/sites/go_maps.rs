@@ -21,6 +21,8 @@ const MAX_STEPS: usize = 2_000;
 pub struct MapCode {
     /// The entry points of the functions that assign and delete.
     writers: Vec<u64>,
+    /// Those of the functions that look up and iterate.
+    readers: Vec<u64>,
     /// The functions that a write may execute before it sets its mark. None of them makes a system call.
     prologue: Vec<Range<u64>>,
 }
@@ -29,6 +31,12 @@ impl MapCode {
     pub(super) fn add_function(&mut self, name: &str, range: &Range<u64>) {
         if ["runtime.mapassign", "runtime.mapdelete"].iter().any(|prefix| name.starts_with(prefix)) {
             self.writers.push(range.start);
+        }
+        if ["runtime.mapaccess", "runtime.mapiter", "runtime.mapIter"]
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
+        {
+            self.readers.push(range.start);
         }
         let is_hash = ["runtime.", "type", "aeshash"].iter().any(|prefix| name.starts_with(prefix))
             && name.contains("hash");
@@ -39,6 +47,10 @@ impl MapCode {
 
     pub(super) fn is_writer(&self, address: u64) -> bool {
         self.writers.contains(&address)
+    }
+
+    pub(super) fn is_reader(&self, address: u64) -> bool {
+        self.readers.contains(&address)
     }
 
     /// Steps a thread from a call of a writer until the write is marked. Returns false if the call goes elsewhere first,

@@ -54,8 +54,14 @@ impl<'a> Lines<'a> {
         )
     }
 
-    /// Returns each site with the addresses of its breakpoints.
-    pub(super) fn sites(&self, text: &Text, maps: &MapCode, included: &[String]) -> Vec<(Site, Vec<u64>)> {
+    /// Returns each site with the addresses of its breakpoints, and the lines that use a Go map.
+    pub(super) fn sites(
+        &self,
+        text: &Text,
+        maps: &MapCode,
+        included: &[String],
+    ) -> (Vec<(Site, Vec<u64>)>, Vec<Location>) {
+        let mut map_users = BTreeSet::new();
         let mut disassembler = Disassembler::new(text.bytes, text.address);
         let mut lines: BTreeMap<(&Path, u32, bool), Line> = BTreeMap::new();
         for function @ Function { name, range } in self.functions {
@@ -70,6 +76,11 @@ impl<'a> Lines<'a> {
                     continue;
                 };
                 let is_map_write = instruction.target.is_some_and(|target| maps.is_writer(target));
+                if address < row.end
+                    && (is_map_write || instruction.target.is_some_and(|target| maps.is_reader(target)))
+                {
+                    map_users.insert((&*row.path, row.line));
+                }
                 if address != row.address
                     && !(address < row.end && (is_map_write || targets.contains(&address)))
                 {
@@ -97,7 +108,8 @@ impl<'a> Lines<'a> {
                     addresses,
                 )
             });
-        sites.collect()
+        let location = |(path, line)| Some(Location(Place::Line { path: names.get(path)?.clone(), line }));
+        (sites.collect(), map_users.into_iter().filter_map(location).collect())
     }
 }
 

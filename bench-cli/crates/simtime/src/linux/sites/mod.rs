@@ -59,6 +59,10 @@ pub struct SiteTable {
     pub main_library: Option<String>,
     /// For each site whose function was inlined, the symbol that contains its code.
     pub hosts: BTreeMap<Location, String>,
+    /// The lines that read or write a Go map.
+    pub map_users: Vec<Location>,
+    /// The code of each of the user's own lines, with its file's name and its number.
+    lines: Vec<(Range<u64>, String)>,
     by_address: HashMap<u64, usize>,
     by_number: HashMap<u64, Vec<usize>>,
 }
@@ -126,6 +130,13 @@ impl SiteTable {
         self.by_address.get(&address).copied()
     }
 
+    /// Returns the user's own line that the code at `address` belongs to, such as `main.go:30`.
+    pub fn line_at(&self, address: u64) -> Option<&str> {
+        let (code, line) =
+            self.lines[..self.lines.partition_point(|(code, _)| code.start <= address)].last()?;
+        code.contains(&address).then_some(line)
+    }
+
     /// Returns the index of a site. A line may be named by any suffix of its path.
     pub fn find(&self, location: &Location) -> Option<usize> {
         let candidates = self.by_number.get(&number(location))?.iter().copied();
@@ -159,6 +170,7 @@ fn parse(file: File, path: &Path, included: &[String]) -> Option<SiteTable> {
     let text = Text { address: section.address(), bytes: section.data().ok()? };
     let symbol = |name| elf.dynamic_symbols().find(|symbol| symbol.name() == Ok(name));
     let (mut maps, mut main_library, mut hosts) = (MapCode::default(), None, BTreeMap::new());
+    let (mut own_lines, mut map_users) = (Vec::new(), Vec::new());
     let found = if let Some(unlock) = symbol(PYTHON_UNLOCK).filter(|symbol| symbol.is_definition()) {
         let addresses = python::release_methods(&elf).unwrap_or_else(|| vec![unlock.address()]);
         let location = Location(Place::Symbol(PYTHON_UNLOCK.to_owned()));
@@ -175,16 +187,28 @@ fn parse(file: File, path: &Path, included: &[String]) -> Option<SiteTable> {
             .iter()
             .filter(|_| is_go)
             .for_each(|Function { name, range }| maps.add_function(name, range));
+        own_lines.extend(rows.iter().filter_map(|Row { address, end, path, line }| {
+            Some((*address..*end, format!("{}:{line}", path.file_name()?.to_string_lossy())))
+        }));
+        own_lines.sort_by_key(|(code, _): &(Range<u64>, _)| (code.start, code.end));
         let lines = Lines::new(&functions, rows);
         main_library = lines.main_library();
-        let mut sites = lines.sites(&text, &maps, included);
+        let mut sites;
+        (sites, map_users) = lines.sites(&text, &maps, included);
         if !is_go && !sites.is_empty() {
             hosts = Symbolizer::new(&elf).map(|symbolizer| symbolizer.rename(&mut sites)).unwrap_or_default();
         }
         if sites.is_empty() && !is_go { atomics(&text, &functions, name) } else { sites }
     };
-    Some(SiteTable { maps, main_library, hosts, ..SiteTable::new(elf.entry(), &text, found) })
-        .filter(|table| !table.sites.is_empty())
+    Some(SiteTable {
+        maps,
+        main_library,
+        hosts,
+        map_users,
+        lines: own_lines,
+        ..SiteTable::new(elf.entry(), &text, found)
+    })
+    .filter(|table| !table.sites.is_empty())
 }
 
 fn atomics(text: &Text, functions: &[Function], module: &str) -> Vec<(Site, Vec<u64>)> {

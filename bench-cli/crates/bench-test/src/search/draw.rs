@@ -1,0 +1,152 @@
+//! Draws the runs of a search: chooses the strategy of each, and generates those without a plan.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use bench_harness::settings::{Faults, Latency, MessageFaults, Nemesis, Noise, Settings};
+
+use super::Trial;
+use super::candidate::Candidate;
+use super::explorer::Explorer;
+use super::knowledge::Knowledge;
+use super::strategy::{Spending, Strategy};
+use super::tactics::Tactics;
+use crate::challenge::{Challenge, Stage};
+
+/// The number of runs before a challenge's own, which can cost as much as a hundred others. Their latency is at most the
+/// challenge's, so that a failure on its network comes before one that needs a slower one.
+const CHEAP_RUNS: u64 = 32;
+const REAL_TIME_LIMIT: Duration = Duration::from_secs(5);
+
+impl Explorer {
+    /// Generates the runs with these indices.
+    pub(super) fn draw(
+        &self,
+        numbers: Range<u64>,
+        known: &Knowledge,
+        is_real_time: bool,
+    ) -> impl Iterator<Item = Candidate> + Send {
+        let (shares, mut spending) = (self.shares(known, is_real_time), known.spending.clone());
+        numbers.map(move |number| {
+            let is_forced = number == 0 || self.owes_stage(&spending) && number >= self.cheap_runs();
+            let strategy = match spending.neediest(&shares) {
+                _ if is_forced => Strategy::FullTest,
+                Strategy::FullTest if self.owes_stage(&spending) => spending.neediest(&shares[1..]),
+                strategy => strategy,
+            };
+            let mut tactics = Tactics::new(self.search.seed.wrapping_add(number), &self.without);
+            tactics.used.extend(strategy.tactic());
+            let mut candidate = match strategy {
+                Strategy::FullTest => self.full_test(number, spending.runs(strategy)),
+                Strategy::Stalls => self.draw_stalls(number, spending.runs(strategy), known, &mut tactics),
+                Strategy::AimedFaults => self.draw_aimed_faults(number, known, &mut tactics),
+                Strategy::Random if is_real_time => Candidate::seeded(self.short(self.search.draw(number))),
+                Strategy::Random => Candidate::seeded(self.search.draw(number)),
+            };
+            spending.add(strategy, 1, spending.expected_cost(strategy));
+            if self.challenge.is_some() && candidate.challenge.is_none() && number < CHEAP_RUNS {
+                let (latency, official) =
+                    (&mut candidate.trial.settings.latency, self.search.settings.latency);
+                *latency = Latency { mean: latency.mean.min(official.mean), ..official };
+            }
+            Candidate { strategy, tactics: tactics.used, ..candidate }
+        })
+    }
+
+    fn cheap_runs(&self) -> u64 {
+        self.search.runs.map_or(CHEAP_RUNS, |runs| CHEAP_RUNS.min(runs / 2))
+    }
+
+    /// Returns whether a stage of the challenge has yet to be run. The first full test is a calm one.
+    pub(super) fn owes_stage(&self, spending: &Spending) -> bool {
+        self.challenge
+            .is_some_and(|challenge| spending.runs(Strategy::FullTest) <= challenge.stages.len() as u64)
+    }
+
+    /// Returns each strategy's share of the processor time.
+    fn shares(&self, known: &Knowledge, is_real_time: bool) -> [(Strategy, u64); 4] {
+        let has_faults = self.search.allows_faults() || self.has_clock_faults;
+        let aimed = match () {
+            () if is_real_time || !self.can_aim(known) => 0,
+            () if has_faults => 7,
+            // All that is left to aim is delays.
+            () => 2,
+        };
+        let shares = [
+            // In real time, no cost is known when the runs are drawn.
+            (Strategy::FullTest, u64::from(self.challenge.is_some() && !is_real_time)),
+            (Strategy::Stalls, if known.has_sites() && !is_real_time { 4 } else { 0 }),
+            (Strategy::AimedFaults, aimed),
+            (Strategy::Random, 1),
+        ];
+        let is_on = |strategy: Strategy| strategy.tactic().is_none_or(|name| !self.without.contains(&name));
+        shares.map(|(strategy, share)| (strategy, if is_on(strategy) { share } else { 0 }))
+    }
+
+    /// Returns a run that has no faults and is long enough for the nodes to elect a leader. After `earlier` ones,
+    /// returns a stage of the challenge, the hardest first.
+    fn full_test(&self, number: u64, earlier: u64) -> Candidate {
+        let search = &self.search;
+        let challenge = self.challenge.filter(|_| earlier > 0).and_then(|challenge: &'static Challenge| {
+            Some((challenge, challenge.stages.iter().rev().cycle().nth(earlier as usize - 1)?))
+        });
+        let mut trial = Trial { output_kill: None, ..search.draw(number) };
+        let node_count = if search.has_all_nodes { trial.settings.node_count } else { 3 };
+        trial.settings = match challenge {
+            Some((_, stage)) => self.with_allowed_faults(stage),
+            None => Settings {
+                time_limit: Duration::from_secs(10),
+                node_count: search.settings.node_count.min(node_count),
+                message_faults: MessageFaults::default(),
+                ..trial.settings
+            },
+        };
+        Candidate { is_full_test: true, challenge, ..Candidate::seeded(search.normalise(trial)) }
+    }
+
+    fn with_allowed_faults(&self, stage: &Stage) -> Settings {
+        let (official, allowed) = (stage.settings(), self.search.settings.nemesis.faults);
+        let faults = Faults::of(official.nemesis.faults.kinds().filter(|kind| allowed.contains(*kind)));
+        Settings { nemesis: Nemesis { faults, ..official.nemesis }, ..official }
+    }
+
+    /// Returns a run without operations, which shows the lines of the set-up and of timers.
+    pub(super) fn idle_run(&self) -> Candidate {
+        let trial = self.full_test(0, 0).trial;
+        let settings =
+            Settings { time_limit: Duration::from_secs(1), recovery: Duration::ZERO, ..trial.settings };
+        Candidate::seeded(Trial { settings, operations: Some(0), ..trial })
+    }
+
+    /// Adapts a trial to real time, which has neither crash points nor modelled noise.
+    fn short(&self, mut trial: Trial) -> Trial {
+        if trial.output_kill.take().is_some() {
+            trial.settings.nemesis.faults = self.search.settings.nemesis.faults;
+        }
+        trial.settings.time_limit = trial.settings.time_limit.min(REAL_TIME_LIMIT);
+        trial.settings.noise = Noise::Idle;
+        self.search.normalise(trial)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_harness::settings::WorkloadKind;
+
+    use super::*;
+    use crate::search::Search;
+    use crate::search::trial::tests::search;
+
+    #[test]
+    fn each_stage_of_a_challenge_runs_after_the_cheap_runs_even_in_a_short_search() {
+        let challenge = Challenge::from_name("6b").ok();
+        for (runs, expected) in [(None, [32, 33]), (Some(10), [5, 6])] {
+            let search = Search { runs, ..search(WorkloadKind::TxnRwRegister, &[]) };
+            let (explorer, known) = (Explorer { challenge, ..Explorer::new(search) }, Knowledge::default());
+            let drawn = (0..).zip(explorer.draw(0..runs.unwrap_or(40), &known, false));
+            let (numbers, stages): (Vec<u64>, Vec<&Stage>) =
+                drawn.filter_map(|(number, run)| Some((number, run.challenge?.1))).take(2).unzip();
+            assert!(numbers == expected && stages[0] != stages[1], "{numbers:?}");
+        }
+    }
+}
