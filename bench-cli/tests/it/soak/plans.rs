@@ -63,7 +63,7 @@ fn a_correct_node_passes_with_its_coverage_and_one_that_refuses_fails_at_once() 
         soak(&node, "-w unique-ids --node-count 2 --rate 50 --nemesis kill,clock --runs 16", folder);
     assert!(status == 0 && text.contains(" lines ran.") && text.contains("in main.perTick"), "{text}");
     let (text, status) = soak(&node, &format!("{FLAGS} -- refuses"), folder);
-    assert!(status == 1 && text.contains("Run 1 failed"), "{text}");
+    assert!(status == 1 && text.contains("Run 2 failed"), "{text}");
     assert_eq!(repeat(&text, folder).1, 1, "{text}");
 }
 

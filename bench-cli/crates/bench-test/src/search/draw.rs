@@ -13,7 +13,7 @@ use super::strategy::{Spending, Strategy};
 use super::tactics::Tactics;
 use crate::challenge::{Challenge, Stage};
 
-/// The number of runs before a challenge's own, which can cost as much as a hundred others. Their latency is at most the
+/// The number of runs before the full tests, of which a challenge's own can cost as much as a hundred others. Their latency is at most the
 /// challenge's, so that a failure on its network comes before one that needs a slower one.
 const CHEAP_RUNS: u64 = 32;
 const REAL_TIME_LIMIT: Duration = Duration::from_secs(5);
@@ -28,10 +28,15 @@ impl Explorer {
     ) -> impl Iterator<Item = Candidate> + Send {
         let (shares, mut spending) = (self.shares(known, is_real_time), known.spending.clone());
         numbers.map(move |number| {
-            let is_forced = number == 0 || self.owes_stage(&spending) && number >= self.cheap_runs();
+            let owes_test = self.owes_test(&spending);
             let strategy = match spending.neediest(&shares) {
-                _ if is_forced => Strategy::FullTest,
-                Strategy::FullTest if self.owes_stage(&spending) => spending.neediest(&shares[1..]),
+                _ if number == 0 && self.cheap_runs() > 0 => Strategy::Random,
+                // Nodes that elect a leader show in a long run how long that takes.
+                _ if spending.runs(Strategy::FullTest) == 0 && !known.is_prompt() && !is_real_time => {
+                    Strategy::FullTest
+                }
+                _ if owes_test && number >= self.cheap_runs() => Strategy::FullTest,
+                Strategy::FullTest if owes_test => spending.neediest(&shares[1..]),
                 strategy => strategy,
             };
             let mut tactics = Tactics::new(self.search.seed.wrapping_add(number), &self.without);
@@ -57,10 +62,10 @@ impl Explorer {
         self.search.runs.map_or(CHEAP_RUNS, |runs| CHEAP_RUNS.min(runs / 2))
     }
 
-    /// Returns whether a stage of the challenge has yet to be run. The first full test is a calm one.
-    pub(super) fn owes_stage(&self, spending: &Spending) -> bool {
-        self.challenge
-            .is_some_and(|challenge| spending.runs(Strategy::FullTest) <= challenge.stages.len() as u64)
+    /// Returns whether the calm run, or a stage of the challenge, has yet to be run.
+    pub(super) fn owes_test(&self, spending: &Spending) -> bool {
+        spending.runs(Strategy::FullTest)
+            <= self.challenge.map_or(0, |challenge| challenge.stages.len() as u64)
     }
 
     /// Returns each strategy's share of the processor time.
@@ -77,7 +82,8 @@ impl Explorer {
             (Strategy::FullTest, u64::from(self.challenge.is_some() && !is_real_time)),
             (Strategy::Stalls, if known.has_sites() && !is_real_time { 4 } else { 0 }),
             (Strategy::AimedFaults, aimed),
-            (Strategy::Random, 1),
+            // The bugs of nodes that elect a leader are beyond random runs, which cost most with these.
+            (Strategy::Random, if known.election_time().is_some() { 1 } else { 2 }),
         ];
         let is_on = |strategy: Strategy| strategy.tactic().is_none_or(|name| !self.without.contains(&name));
         shares.map(|(strategy, share)| (strategy, if is_on(strategy) { share } else { 0 }))
@@ -90,7 +96,8 @@ impl Explorer {
         let challenge = self.challenge.filter(|_| earlier > 0).and_then(|challenge: &'static Challenge| {
             Some((challenge, challenge.stages.iter().rev().cycle().nth(earlier as usize - 1)?))
         });
-        let mut trial = Trial { output_kill: None, ..search.draw(number) };
+        // The first trial is the mildest.
+        let mut trial = Trial { seed: search.seed.wrapping_add(number), ..search.draw(0) };
         let node_count = if search.has_all_nodes { trial.settings.node_count } else { 3 };
         trial.settings = match challenge {
             Some((_, stage)) => self.with_allowed_faults(stage),

@@ -102,12 +102,15 @@ impl Session<'_> {
         Some(again.failure.is_some_and(|again| again.is_like(failure)))
     }
 
-    /// Returns the locations that are reached once `candidate` has run. The run is not judged.
-    pub(super) fn sites_of(&self, candidate: &Candidate) -> Vec<String> {
+    /// Returns the locations that `candidate` reaches. The run is not judged.
+    pub(super) fn sites_of(&mut self, candidate: &Candidate) -> Vec<String> {
+        let own = Coverage::including(self.coverage.as_ref().map(Coverage::included).unwrap_or_default());
+        let shared = self.coverage.replace(own.clone());
         // Like all runs of a search, it must not let its nodes run ahead on other threads.
         in_parallel(1, std::iter::once(candidate), |run| self.execute(run, ClockKind::Simulated), |_| true);
-        let sites = self.coverage.iter().flat_map(Coverage::sites);
-        sites.filter(|(_, is_reached)| *is_reached).map(|(site, _)| site.location.to_string()).collect()
+        self.coverage = shared;
+        let reached = own.sites().into_iter().filter(|(_, is_reached)| *is_reached);
+        reached.map(|(site, _)| site.location.to_string()).collect()
     }
 
     fn execute(&self, candidate: &Candidate, clock: ClockKind) -> Result<Checked, RunError> {

@@ -143,7 +143,6 @@ impl Explorer {
             tried: Mutex::default(),
         };
         let mut knowledge = Knowledge::new(&search.node.bin);
-        knowledge.idle_sites = session.sites_of(&self.idle_run());
         let (mut ledger, mut drawn, mut failed, mut stored) = (Ledger::default(), 0, None, None);
         while failed.is_none() && session.may_continue() {
             let (is_real_time, known) = (session.is_real_time(), knowledge.clone());
@@ -167,6 +166,14 @@ impl Explorer {
                 outcome => failed = outcome?,
             }
             knowledge.update_sites(&coverage);
+            if drawn > 1
+                && failed.is_none()
+                && knowledge.idle_sites.is_empty()
+                && knowledge.has_sites()
+                && !session.is_real_time()
+            {
+                knowledge.idle_sites = session.sites_of(&self.idle_run());
+            }
         }
         let (first, found) = match failed.zip(stored) {
             Some((failed, (candidate, report))) => {
@@ -207,8 +214,8 @@ impl Explorer {
             () => "",
         }];
         untried.retain(|text| !text.is_empty());
-        untried
-            .extend(self.owes_stage(&known.spending).then_some("the challenge's own run (test --challenge)"));
+        let owes_stage = self.challenge.is_some() && self.owes_test(&known.spending);
+        untried.extend(owes_stage.then_some("the challenge's own run (test --challenge)"));
         if !self.search.settings.nemesis.faults.contains(Fault::Kill) {
             untried.push("restarts (--nemesis kill)");
         } else if !self.search.settings.nemesis.faults.has_power_loss() {

@@ -111,6 +111,11 @@ impl Knowledge {
         }
     }
 
+    /// Returns whether a new cluster is known to complete operations at once.
+    pub(super) fn is_prompt(&self) -> bool {
+        !self.first_successes.is_empty() && self.election_time().is_none()
+    }
+
     /// Returns the median time that a new cluster takes to complete an operation, if that is long enough for an election.
     pub(super) fn election_time(&self) -> Option<Duration> {
         self.first_successes

@@ -12,6 +12,7 @@ use bench_harness::schedule::{
 const NEARBY_LINES: u32 = 4;
 /// More stalls than this are left to deletion, since each one costs 18 runs here.
 const MAX_REPLACED_STALLS: usize = 4;
+const MAX_SUSPECTS: usize = 16;
 const MAX_LONE_STALL: Duration = Duration::from_millis(200);
 
 /// Returns plans in which one long stall replaces several.
@@ -40,7 +41,7 @@ pub(super) fn lone_stalls(plan: &Plan, suspects: &[PlannedStall]) -> Vec<Plan> {
     let total: Duration = plan.stalls.iter().map(|stall| stall.duration).sum();
     let mut lines = BTreeSet::new();
     let mut variants = Vec::new();
-    for suspect in suspects.iter().filter(|_| plan.stalls.len() > 1) {
+    for suspect in suspects.iter().filter(|_| plan.stalls.len() > 1).take(MAX_SUSPECTS) {
         variants.push(vec![suspect.clone()]);
         variants.push(vec![PlannedStall { duration: total.min(MAX_LONE_STALL), ..suspect.clone() }]);
         let has_other_lines = plan.stalls.iter().any(|stall| stall.location != suspect.location);

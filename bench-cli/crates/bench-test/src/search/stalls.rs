@@ -36,7 +36,7 @@ impl Explorer {
         let search = &self.search;
         let mut trial = search.draw(number);
         let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
-        let is_early = earlier % EARLY_PERIOD == 1 && !known.idle_sites.is_empty();
+        let is_early = earlier % EARLY_PERIOD == 4 && !known.idle_sites.is_empty();
         let early = is_early.then(|| tactics.draw("early", 1.0)).flatten();
         let node_count = match () {
             () if search.has_all_nodes => trial.settings.node_count,

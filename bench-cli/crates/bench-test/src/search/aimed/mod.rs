@@ -17,7 +17,7 @@ use std::time::Duration;
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::schedule::{DataLoss, FaultAction, Plan, PlanOption, PlannedFault};
 use bench_harness::settings::{
-    Concurrency, Fault, FaultKind, MessageFaults, Nemesis, Settings, WorkloadKind,
+    Concurrency, Fault, FaultKind, Faults, MessageFaults, Nemesis, Settings, WorkloadKind,
 };
 
 pub(super) use self::probes::Probes;
@@ -42,10 +42,11 @@ pub(super) struct Scale {
     /// Faults begin from this time on, for `length`.
     start: Duration,
     length: Duration,
+    allowed: Faults,
 }
 
 impl Scale {
-    pub(super) fn new(settings: &Settings, pace: Duration, faults: Range<Duration>) -> Scale {
+    fn new(settings: &Settings, allowed: Faults, pace: Duration, faults: Range<Duration>) -> Scale {
         let round_trip = 2 * (settings.latency.mean + Duration::from_millis(1));
         Scale {
             nodes: settings.node_count,
@@ -53,6 +54,7 @@ impl Scale {
             round_trip,
             start: faults.start,
             length: faults.end - faults.start,
+            allowed,
         }
     }
 }
@@ -96,7 +98,8 @@ impl Explorer {
         (trial.settings, trial.output_kill) = (settings, None);
         let mut trial = search.normalise(trial);
         let settings = &mut trial.settings;
-        let scale = Scale::new(settings, pace, Duration::ZERO..settings.time_limit);
+        let scale =
+            Scale::new(settings, search.settings.nemesis.faults, pace, Duration::ZERO..settings.time_limit);
 
         let probes = tactics.draw("probes", 0.1).map(|mut rng| Probes::draw(known, &mut rng));
         let has_cuts =
@@ -113,14 +116,7 @@ impl Explorer {
         if faults.iter().any(is_on_messages) && !search.fixed.contains("availability") {
             settings.availability = None;
         }
-        let mut operations = Plan::generate_operations(settings, trial.seed);
-        // A replica that has missed a write cannot be elected, so pauses in the load make elections closer.
-        let is_in_burst = |at: Duration| at.as_millis() / pace.as_millis() % 2 == 1;
-        if operations.iter().any(|operation| is_in_burst(operation.at))
-            && tactics.draw("bursts", 0.25).is_some()
-        {
-            operations.retain(|operation| is_in_burst(operation.at));
-        }
+        let operations = Plan::generate_operations(settings, trial.seed);
         let mut plan = Plan { operations, faults, ..Plan::default() };
         plan.sort();
         if settings.workload == WorkloadKind::LinKv {
@@ -156,14 +152,15 @@ impl Explorer {
             && let Some(rng) = &mut tactics.draw(Tactic::RETRACT.name, probability)
         {
             let pace = Duration::from_millis((burst.end - burst.start).as_millis() as u64 / 3 + 1);
-            let scale = Scale::new(settings, pace, burst);
+            let scale = Scale::new(settings, faults, pace, burst);
             plan.faults =
                 self.with_power_losses(Rule::draw(Tactic::RETRACT, known, rng).faults(scale, rng), rng);
             if settings.workload == WorkloadKind::LinKv {
                 audit::rewrite(plan, settings.client_count(), scale, known, rng);
             }
         } else if rng.chance(0.3) {
-            plan.faults = self.draw_faults(known, Scale::new(settings, MIN_PACE, burst), rng, tactics);
+            plan.faults =
+                self.draw_faults(known, Scale::new(settings, faults, MIN_PACE, burst), rng, tactics);
         }
     }
 
@@ -212,9 +209,8 @@ impl Explorer {
     /// Lists the tactics that the user or the challenge allows, with their weights.
     fn allowed_tactics(&self, known: &Knowledge) -> Vec<(Tactic, u64)> {
         let Settings { nemesis, message_faults, .. } = &self.search.settings;
-        let is_allowed = |effect: &Effect| match effect {
+        let is_allowed = |effect: Effect| match effect {
             Effect::Crash | Effect::Restart | Effect::Blackout => nemesis.faults.contains(Fault::Kill),
-            Effect::Tear => nemesis.faults.has_power_loss(),
             Effect::Pause => nemesis.faults.contains(Fault::Pause),
             Effect::Clock => self.has_clock_faults,
             // No network or service promises to deliver in time.
@@ -223,17 +219,16 @@ impl Explorer {
             }
             Effect::Timeout => known.messages.has_services(),
             Effect::Duplicate => message_faults.duplication > 0.0,
-            Effect::Drop if message_faults.loss > 0.0 => true,
-            // A node that tolerates partitions must also tolerate a single dropped or delayed message.
+            // A node that tolerates partitions must also tolerate delayed messages.
             _ => nemesis.faults.contains(Fault::Partition),
         };
         // Favour the tactics that can have an effect, and those that are cheap.
         let factor = |tactic: Tactic| match () {
-            () if tactic.has(Effect::is_on_links) && !known.messages.has_peer_traffic() => 1,
-            () if tactic.has(Effect::kills) && known.is_script => 4,
+            () if tactic.effect.is_on_links() && !known.messages.has_peer_traffic() => 1,
+            () if tactic.effect.kills() && known.is_script => 4,
             // A lost write matters if it is torn, or if no replica has it.
             () if nemesis.faults.has_power_loss()
-                && (tactic.aim == Aim::Outputs || tactic.effects == [Effect::Blackout]) =>
+                && (tactic.aim == Aim::Outputs || tactic.effect == Effect::Blackout) =>
             {
                 36
             }
@@ -241,7 +236,7 @@ impl Explorer {
         };
         let allowed = Tactic::ALL
             .iter()
-            .filter(|tactic| tactic.effects.iter().all(is_allowed) && !self.without.contains(&tactic.name));
+            .filter(|tactic| is_allowed(tactic.effect) && !self.without.contains(&tactic.name));
         allowed.map(|tactic| (*tactic, factor(*tactic) * tactic.weight)).collect()
     }
 }
