@@ -46,8 +46,7 @@ impl<'a> Lines<'a> {
             }
         }
         equations.dedup();
-        let routes =
-            breakdown::explain(series, bend.as_ref().is_none_or(|(_, bend)| bend.cause().is_none()));
+        let routes = breakdown::explain(series, bend.as_ref().is_none_or(|(_, bend)| bend.cause().is_none()));
         let bend = bend.map(|(quantile, bend)| format!("{} is {bend}.", quantile.name()));
         Lines { series: &series.name, equations, remarks: bend.into_iter().chain(routes).collect() }
     }

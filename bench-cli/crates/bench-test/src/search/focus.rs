@@ -46,10 +46,11 @@ impl Focus {
         let named = || operations.iter().filter(|operation| operation.is_witness);
         let longest_stall = plan.stalls.iter().map(|stall| stall.duration).max().unwrap_or_default();
         let from = named().map(|it| *it.span.start()).min().unwrap_or_default();
+        let last_end = named().map(|it| *it.span.end()).max().unwrap_or(Duration::MAX);
         let until = match anomaly {
             // A final read shows the effect of any fault.
             Some(_) if named().count() < witnesses.len() => Duration::MAX,
-            Some(_) => named().map(|it| *it.span.end()).max().unwrap_or(Duration::MAX),
+            Some(_) => last_end,
             None if *cause != Cause::Stuck || witnesses.is_empty() => Duration::MAX,
             // Two stalls in a row can close a deadlock.
             None => from + 2 * longest_stall,
@@ -91,6 +92,7 @@ impl Focus {
             cut(until, &|it| it.is_witness, &is_near),
             cut(until, &|it| it.is_witness || is_near(&it.span), &is_near),
             cut(until, &|it| it.is_witness || shares_key(it) || keys(it.planned).is_empty(), &|_| true),
+            cut(until, &|it| *it.span.start() <= last_end, &|_| true),
             cut(until, &|_| true, &|_| true),
             cut(Duration::MAX, &|_| true, &|_| true),
         ];

@@ -6,8 +6,7 @@ use std::time::Duration;
 use bench_harness::history::{Op, OpType, Process};
 use bench_harness::nemesis::timeline;
 use bench_harness::settings::Fault;
-use simtime::Coverage;
-use simtime::Location;
+use simtime::{Coverage, Location, Site};
 
 use super::candidate::Candidate;
 use super::message_types::MessageTypes;
@@ -67,6 +66,8 @@ pub(super) struct Knowledge {
     pub(super) map_users: Vec<String>,
     /// Those of both kinds that a node reaches without any operation: in its set-up, and in its timers.
     pub(super) idle_sites: Vec<String>,
+    /// The first line of `main`.
+    pub(super) entry: Option<String>,
     /// The shortest stall that lets another thread run, in nanoseconds.
     pub(super) min_stall: u64,
     pub(super) messages: MessageTypes,
@@ -91,6 +92,9 @@ impl Knowledge {
 
     pub(super) fn update_sites(&mut self, coverage: &Coverage) {
         let reached = coverage.sites().into_iter().filter(|(_, is_reached)| *is_reached);
+        let is_main = |site: &Site| site.function.rsplit(['.', ':']).next() == Some("main");
+        self.entry =
+            reached.clone().find(|(site, _)| is_main(site)).map(|(site, _)| site.location.to_string());
         let (map_writes, lines): (Vec<_>, Vec<_>) =
             reached.map(|(site, _)| site.location).partition(Location::is_map_write);
         let map_users = lines.iter().filter(|line| coverage.uses_map(line)).cloned().collect();

@@ -151,8 +151,12 @@ impl Session<'_> {
     fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
         let Some(before) = smallest.failure.plan.clone() else { return false };
         self.cut(smallest, watch);
-        let alone = simplify::lone_stalls(&plan_of(smallest), &smallest.failure.focus.suspects);
-        if self.try_plans(smallest, alone, watch) {
+        let plan = plan_of(smallest);
+        let alone = [
+            simplify::lone_stalls(&plan, &smallest.failure.focus.suspects),
+            simplify::early_crash_points(&plan),
+        ];
+        if self.try_plans(smallest, alone.concat(), watch) {
             self.cut(smallest, watch);
         }
         self.delete_entries(smallest, |plan| &mut plan.stalls, watch);
@@ -202,7 +206,6 @@ impl Session<'_> {
             .chain(simplify::without_idle_start(&plan))
             .chain((!plan.options.is_empty()).then(|| Plan { options: [].into(), ..plan.clone() }))
             .chain(simplify::milder_kills(&plan))
-            .chain(simplify::earlier_tears(&plan))
             .chain(simplify::fewer_restarts(&plan))
             .chain(simplify::merged_stalls(&plan));
         let mut candidates: Vec<_> =

@@ -1,6 +1,6 @@
 //! Searches for a run in which a node fails, and shrinks that run.
 //!
-//! [`Explorer`] has the loop. It draws three kinds of run, each of which `bench-cli test` can repeat:
+//! [`Explorer`] has the loop. `draw` shares the processor among three kinds of run, each of which `bench-cli test` can repeat:
 //!
 //! | module | runs | finds |
 //! |---|---|---|

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::schedule::{
-    DataLoss, FaultAction, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger,
+    FaultAction, Plan, PlannedFault, PlannedOperation, PlannedStall, Target, Trigger,
 };
 
 /// How many lines before and after a stall are tried in its place.
@@ -41,9 +41,11 @@ pub(super) fn lone_stalls(plan: &Plan, suspects: &[PlannedStall]) -> Vec<Plan> {
     let total: Duration = plan.stalls.iter().map(|stall| stall.duration).sum();
     let mut lines = BTreeSet::new();
     let mut variants = Vec::new();
-    for suspect in suspects.iter().filter(|_| plan.stalls.len() > 1).take(MAX_SUSPECTS) {
-        variants.push(vec![suspect.clone()]);
-        variants.push(vec![PlannedStall { duration: total.min(MAX_LONE_STALL), ..suspect.clone() }]);
+    for (rank, suspect) in suspects.iter().filter(|_| plan.stalls.len() > 1).enumerate() {
+        if rank < MAX_SUSPECTS {
+            variants.push(vec![suspect.clone()]);
+            variants.push(vec![PlannedStall { duration: total.min(MAX_LONE_STALL), ..suspect.clone() }]);
+        }
         let has_other_lines = plan.stalls.iter().any(|stall| stall.location != suspect.location);
         if has_other_lines && plan.stalls.len() > 2 && lines.insert((&suspect.location, suspect.node)) {
             let stall = |operation: &PlannedOperation| PlannedStall { from: operation.at, ..suspect.clone() };
@@ -174,21 +176,19 @@ pub(super) fn without_node(plan: &Plan, removed: usize, nodes: usize) -> Option<
     Some(plan)
 }
 
-/// Returns plans in which one torn write is the first that can tear, and so does not depend on a count of outputs.
-pub(super) fn earlier_tears(plan: &Plan) -> impl Iterator<Item = Plan> {
-    (0..plan.faults.len()).filter_map(|index| {
-        let PlannedFault {
-            trigger: Trigger::Output { node, start, outputs: 1.. },
-            action: FaultAction::Kill { loss: DataLoss::TornWrite, .. },
-            ..
-        } = plan.faults[index]
-        else {
-            return None;
-        };
-        let mut earlier = plan.clone();
-        earlier.faults[index].trigger = Trigger::Output { node, start, outputs: 0 };
-        Some(earlier)
-    })
+/// Returns plans whose only fault is one of the crash points, at one of the first outputs of the first process. Deleting
+/// other entries rarely gets there, since it changes what is counted.
+pub(super) fn early_crash_points(plan: &Plan) -> Vec<Plan> {
+    const OUTPUTS: u64 = 8;
+    let last = plan.faults.iter().rev().find_map(|fault| match fault.trigger {
+        Trigger::Output { node, start, outputs } => Some((fault, node, start, outputs)),
+        _ => None,
+    });
+    let Some((fault, node, start, outputs)) = last else { return Vec::new() };
+    let end = if plan.faults.len() == 1 && start == 0 { outputs.min(OUTPUTS) } else { OUTPUTS };
+    let early =
+        |outputs| PlannedFault { trigger: Trigger::Output { node, start: 0, outputs }, ..fault.clone() };
+    (0..end).map(|outputs| Plan { faults: vec![early(outputs)], ..plan.clone() }).collect()
 }
 
 #[cfg(test)]
@@ -223,6 +223,8 @@ mod tests {
         let two =
             plan("1ms power off n0 for 1ms\nwhen n0 reaches output 2 after restart 1 kill it for 1ms", 1);
         assert_eq!(fewer_restarts(&two), [plan("when n0 reaches output 2 kill it for 1ms", 1)]);
+        assert_eq!(early_crash_points(&two)[1], plan("when n0 reaches output 1 kill it for 1ms", 1));
+        assert!(early_crash_points(&plan("when n0 reaches output 0 kill it for 1ms", 1)).is_empty());
         let milder = plan("1ms kill n0 for 1ms\nwhen n0 reaches output 2 after restart 1 kill it for 1ms", 1);
         assert_eq!(milder_kills(&two).collect::<Vec<_>>(), [milder]);
     }

@@ -8,7 +8,7 @@ use bench_harness::edn::Value;
 use bench_harness::function::Function;
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::schedule::{Plan, PlanOption, PlannedOperation, PlannedStall};
-use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings, WorkloadKind};
+use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings, Topology, WorkloadKind};
 
 use super::candidate::Candidate;
 use super::explorer::Explorer;
@@ -21,8 +21,6 @@ const STALLS_PER_NODE: usize = 60;
 /// The upper bound on the random time added to a stall's minimum duration. It is long enough for further
 /// requests to arrive, but much shorter than any timeout.
 const MAX_EXTRA_STALL_MS: u64 = 12;
-/// One in this many runs has its stalls during the set-up.
-const EARLY_PERIOD: u64 = 8;
 
 impl Explorer {
     /// Generates the run with index `number`, after `earlier` runs with stalls.
@@ -36,8 +34,8 @@ impl Explorer {
         let search = &self.search;
         let mut trial = search.draw(number);
         let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
-        let is_early = earlier % EARLY_PERIOD == 4 && !known.idle_sites.is_empty();
-        let early = is_early.then(|| tactics.draw("early", 1.0)).flatten();
+        let turn = early_turn(earlier, known);
+        let early = turn.and_then(|turn| Some((turn, tactics.draw("early", 1.0)?)));
         let node_count = match () {
             () if search.has_all_nodes => trial.settings.node_count,
             () if early.is_some() => 3,
@@ -50,6 +48,8 @@ impl Explorer {
             rate: choose(rng, &[60.0, 400.0, 400.0, 1_000.0]),
             time_limit: Duration::from_secs(2),
             noise: Noise::Idle,
+            // Loops over the neighbours then have several passes.
+            topology: if early.is_some() { Topology::Total } else { trial.settings.topology },
             nemesis: Nemesis::default(),
             message_faults: MessageFaults::default(),
             // Do not check availability: a stalled node may hit its own timeouts and reply with errors.
@@ -73,8 +73,8 @@ impl Explorer {
         let warm_up = known.election_time().filter(|_| rng.chance(0.9)).unwrap_or_default();
         let start = Duration::from_millis(2 * warm_up.as_millis() as u64);
         plan.operations.iter_mut().for_each(|operation| operation.at += start);
-        if let Some(mut rng) = early {
-            plan.stalls = early_stalls(earlier / EARLY_PERIOD, nodes, known, &mut rng);
+        if let Some((turn, mut rng)) = early {
+            plan.stalls = early_stalls(turn, nodes, known, &mut rng);
             plan.options.insert(PlanOption::EarlyStalls);
             return Candidate::planned(trial, plan);
         }
@@ -113,27 +113,38 @@ impl Explorer {
     }
 }
 
-/// Holds each node at one line of its set-up, for long enough that its timers fire meanwhile. The first turns are for
-/// the writes to maps.
-fn early_stalls(turn: u64, nodes: usize, known: &Knowledge, rng: &mut RngStream) -> Vec<PlannedStall> {
-    let map_write = known.map_writes.iter().filter(|site| known.idle_sites.contains(site)).nth(turn as usize);
-    let of_node = |node: u32| {
+/// Returns how many runs had stalls during the set-up, if the run after `earlier` ones is such a run. They get rarer as
+/// the search goes on.
+fn early_turn(earlier: u64, known: &Knowledge) -> Option<usize> {
+    let turn = earlier.checked_sub(4).filter(|_| !known.idle_sites.is_empty())?;
+    let root = turn.isqrt();
+    (root * root == turn).then_some(root as usize)
+}
+
+/// Holds each node at one line of its set-up, for long enough that its timers fire meanwhile. The writes to maps come
+/// first. The last node starts late, so that the timers of the others are running when `topology` comes.
+fn early_stalls(turn: usize, nodes: usize, known: &Knowledge, rng: &mut RngStream) -> Vec<PlannedStall> {
+    let map_writes: Vec<_> = known.map_writes.iter().filter(|site| known.idle_sites.contains(site)).collect();
+    let of_node = |node: usize| {
         let stall = |location: &str, millis| PlannedStall {
-            node: NodeId(node),
+            node: NodeId(node as u32),
             from: Duration::ZERO,
             location: location.to_owned(),
             duration: Duration::from_millis(millis),
         };
         // A node is stalled for at most half of a second.
-        let Some(write) = map_write else {
-            return vec![stall(&known.idle_sites[rng.index(known.idle_sites.len())], 480)];
-        };
-        // Go detects nothing while a map is empty, so the second write is held too. A thread is not held twice in a
-        // row at one location, but a loop passes the start of the line in between.
-        let line = write.trim_end_matches("+map");
-        vec![stall(line, 1), stall(write, 1), stall(line, 1), stall(write, 480)]
+        match (&known.entry, map_writes.get(turn * (nodes - 1).max(1) + node)) {
+            (Some(entry), _) if node > 0 && node == nodes - 1 => vec![stall(entry, 240)],
+            // Go detects nothing while a map is empty, so the second write is held too. A thread is not held twice in
+            // a row at one location, but a loop passes the start of the line in between.
+            (_, Some(write)) => {
+                let line = write.trim_end_matches("+map");
+                vec![stall(line, 1), stall(write, 240), stall(line, 1), stall(write, 240)]
+            }
+            (_, None) => vec![stall(&known.idle_sites[rng.index(known.idle_sites.len())], 480)],
+        }
     };
-    (0..nodes as u32).flat_map(of_node).collect()
+    (0..nodes).flat_map(of_node).collect()
 }
 
 /// Turns some polls into assignments of the key that was last sent to. Clients list and commit offsets only after an
