@@ -99,8 +99,14 @@ impl Focus {
         cuts.dedup();
 
         let mut suspects: Vec<_> = stalls.iter().filter(|(_, span)| *span.start() <= until).collect();
-        let overlaps = |span: &Span| named().filter(|witness| overlap(&witness.span, span)).count();
-        suspects.sort_by_key(|(_, span)| std::cmp::Reverse((overlaps(span), *span.end())));
+        // A race is mostly at the node that got the operations.
+        let suspicion = |stall: &PlannedStall, span: &Span| {
+            let is_at_node =
+                |it: &Invoked<'_>| it.planned.client % run.spec.names.len() == stall.node.index();
+            let during = || named().filter(|witness| overlap(&witness.span, span));
+            (during().filter(|it| is_at_node(it)).count(), during().count(), *span.end())
+        };
+        suspects.sort_by_cached_key(|(stall, span)| std::cmp::Reverse(suspicion(stall, span)));
         Focus { cuts, suspects: suspects.into_iter().map(|(stall, _)| stall.clone()).collect() }
     }
 }

@@ -151,12 +151,15 @@ impl Session<'_> {
     fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
         let Some(before) = smallest.failure.plan.clone() else { return false };
         self.cut(smallest, watch);
-        let plan = plan_of(smallest);
-        let alone = [
-            simplify::lone_stalls(&plan, &smallest.failure.focus.suspects),
-            simplify::early_crash_points(&plan),
-        ];
-        if self.try_plans(smallest, alone.concat(), watch) {
+        let alone = |failed: &FailedTrial| {
+            let plan = plan_of(failed);
+            [
+                simplify::lone_stalls(&plan, &failed.failure.focus.suspects),
+                simplify::early_crash_points(&plan),
+            ]
+            .concat()
+        };
+        while self.try_plans(smallest, alone(smallest), watch) {
             self.cut(smallest, watch);
         }
         self.delete_entries(smallest, |plan| &mut plan.stalls, watch);

@@ -12,7 +12,7 @@ use bench_harness::schedule::{
 const NEARBY_LINES: u32 = 4;
 /// More stalls than this are left to deletion, since each one costs 18 runs here.
 const MAX_REPLACED_STALLS: usize = 4;
-const MAX_SUSPECTS: usize = 16;
+const MAX_SUSPECTS: usize = 8;
 const MAX_LONE_STALL: Duration = Duration::from_millis(200);
 
 /// Returns plans in which one long stall replaces several.
@@ -35,24 +35,32 @@ pub(super) fn single_stalls(plan: &Plan) -> impl Iterator<Item = Plan> {
 /// Returns plans that stall at only one line, for each of `suspects` in turn. Deleting stalls in chunks can get stuck,
 /// since each shifts the later ones.
 ///
-/// The line has its stall alone, or one for many requests. If that line is in the race's window, the race happens again
-/// without the stalls that steered the threads into it.
+/// The line first gets a stall for every second request. If it is in the race's window, the race happens again without
+/// the stalls that steered the threads into it.
 pub(super) fn lone_stalls(plan: &Plan, suspects: &[PlannedStall]) -> Vec<Plan> {
     let total: Duration = plan.stalls.iter().map(|stall| stall.duration).sum();
+    let longest = plan.stalls.iter().map(|stall| stall.duration).max().unwrap_or_default();
+    let has_lines =
+        plan.stalls.len() > 2 && plan.stalls.iter().any(|it| it.location != plan.stalls[0].location);
     let mut lines = BTreeSet::new();
-    let mut variants = Vec::new();
-    for (rank, suspect) in suspects.iter().filter(|_| plan.stalls.len() > 1).enumerate() {
-        if rank < MAX_SUSPECTS {
-            variants.push(vec![suspect.clone()]);
-            variants.push(vec![PlannedStall { duration: total.min(MAX_LONE_STALL), ..suspect.clone() }]);
-        }
-        let has_other_lines = plan.stalls.iter().any(|stall| stall.location != suspect.location);
-        if has_other_lines && plan.stalls.len() > 2 && lines.insert((&suspect.location, suspect.node)) {
-            let stall = |operation: &PlannedOperation| PlannedStall { from: operation.at, ..suspect.clone() };
-            variants.push(plan.operations.iter().step_by(2).map(stall).collect());
-        }
-    }
-    variants.into_iter().map(|stalls| Plan { stalls, ..plan.clone() }).collect()
+    let repeated =
+        suspects.iter().filter(|it| has_lines && lines.insert((&it.location, it.node))).map(|suspect| {
+            let duration = longest.min(4 * suspect.duration);
+            let stall = |operation: &PlannedOperation| PlannedStall {
+                from: operation.at,
+                duration,
+                ..suspect.clone()
+            };
+            plan.operations.iter().step_by(2).map(stall).collect()
+        });
+    let alone = suspects.iter().filter(|_| plan.stalls.len() > 1).take(MAX_SUSPECTS).flat_map(|suspect| {
+        [suspect.duration, total.min(MAX_LONE_STALL)]
+            .map(|duration| vec![PlannedStall { duration, ..suspect.clone() }])
+    });
+    let mut alone: Vec<Vec<PlannedStall>> = alone.collect();
+    // The likeliest suspect alone is worth a try first.
+    let rest = alone.split_off(alone.len().min(1));
+    alone.into_iter().chain(repeated).chain(rest).map(|stalls| Plan { stalls, ..plan.clone() }).collect()
 }
 
 /// Returns plans in which a stall is added to its neighbour. Many stalls matter only for the time that they take.
@@ -230,13 +238,13 @@ mod tests {
     }
 
     #[test]
-    fn a_suspect_is_tried_alone_then_for_longer_and_then_for_many_requests() {
+    fn a_suspect_is_tried_alone_then_for_many_requests_and_then_for_longer() {
         let stalls = "0ms stall n0 at a.go:1 for 1ms\n0ms stall n0 at a.go:2 for 9ms\n0ms stall n0 at a.go:3 for 9ms\n";
         let plan = plan(&format!("{stalls}{}", "1ms client 0 generate\n".repeat(4)), 1);
         let millis =
             |plan: &Plan| plan.stalls.iter().map(|stall| stall.duration.as_millis()).collect::<Vec<_>>();
         let plans = lone_stalls(&plan, &plan.stalls[1..2]);
-        assert_eq!(plans.iter().map(millis).collect::<Vec<_>>(), [vec![9], vec![19], vec![9, 9]]);
+        assert_eq!(plans.iter().map(millis).collect::<Vec<_>>(), [vec![9], vec![9, 9], vec![19]]);
         assert!(plans.iter().flat_map(|plan| &plan.stalls).all(|stall| stall.location == "a.go:2"));
     }
 }

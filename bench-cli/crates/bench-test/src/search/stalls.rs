@@ -38,7 +38,7 @@ impl Explorer {
         let early = turn.and_then(|turn| Some((turn, tactics.draw("early", 1.0)?)));
         let node_count = match () {
             () if search.has_all_nodes => trial.settings.node_count,
-            () if early.is_some() => 3,
+            () if early.is_some() => 4,
             () => choose(rng, &[1, 2, 2, 2, 3]),
         };
         let mut settings = Settings {
@@ -135,11 +135,11 @@ fn early_stalls(turn: usize, nodes: usize, known: &Knowledge, rng: &mut RngStrea
         // A node is stalled for at most half of a second.
         match (&known.entry, map_writes.get(turn * (nodes - 1).max(1) + node)) {
             (Some(entry), _) if node > 0 && node == nodes - 1 => vec![stall(entry, 240)],
-            // Go detects nothing while a map is empty, so the second write is held too. A thread is not held twice in
+            // Go detects nothing while a map is empty, so further writes are held too. A thread is not held twice in
             // a row at one location, but a loop passes the start of the line in between.
             (_, Some(write)) => {
                 let line = write.trim_end_matches("+map");
-                vec![stall(line, 1), stall(write, 240), stall(line, 1), stall(write, 240)]
+                std::iter::repeat_n([stall(line, 1), stall(write, 160)], 3).flatten().collect()
             }
             (_, None) => vec![stall(&known.idle_sites[rng.index(known.idle_sites.len())], 480)],
         }
