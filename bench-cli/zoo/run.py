@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures how many of the bugs in bugs.tsv, more/bugs.tsv or blind/bugs.tsv are found.
+"""Measures how many of the bugs in the bugs.tsv of a zoo are found.
 The nodes and their bugs were written by a language model that had not seen the search."""
 
 import argparse
@@ -112,7 +112,8 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=1000, help="for each correct node")
     parser.add_argument("--jobs", type=int, default=1, help="bugs at a time")
     parser.add_argument("--more", dest="zoo", action="store_const", const="more", help="use the bugs in more/")
-    parser.add_argument("--blind", dest="zoo", action="store_const", const="blind", help="use those in blind/, on which the search is not tuned")
+    parser.add_argument("--blind", dest="zoo", action="store_const", const="blind", help="use those in blind/")
+    parser.add_argument("--unseen", dest="zoo", action="store_const", const="unseen", help="use those in unseen/, on which the search is not tuned")
     options = parser.parse_intermixed_args()
     sources = ZOO / (options.zoo or "")
     folder = options.bench_cli.parent / sources.name

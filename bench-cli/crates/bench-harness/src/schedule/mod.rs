@@ -99,12 +99,6 @@ impl Plan {
         self.stalls.sort_by_key(|stall| stall.from);
     }
 
-    /// Returns the number of entries.
-    #[allow(clippy::len_without_is_empty)]
-    pub fn len(&self) -> usize {
-        self.operations.len() + self.faults.len() + self.stalls.len()
-    }
-
     pub fn kills_nodes(&self) -> bool {
         self.faults.iter().any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
     }

@@ -31,6 +31,13 @@ struct Invoked<'a> {
     is_witness: bool,
 }
 
+impl Invoked<'_> {
+    /// Returns the operation at the time at which its client was free, so that it stays there when others are deleted.
+    fn pinned(&self) -> PlannedOperation {
+        PlannedOperation { at: whole_millis(*self.span.start()).max(self.planned.at), ..self.planned.clone() }
+    }
+}
+
 impl Focus {
     pub(super) fn new(plan: &Plan, run: &ExecutedRun, history: &History, cause: &Cause) -> Focus {
         let anomaly = match cause {
@@ -73,7 +80,7 @@ impl Focus {
                 let operations = operations.iter().filter(|it| *it.span.start() <= until && operation(it));
                 let stalls = stalls.iter().filter(|(_, span)| *span.start() <= until && stall(span));
                 let faults = fired.iter().filter(|fault| fault.at <= until);
-                let operations: Vec<_> = operations.map(|it| it.planned.clone()).collect();
+                let operations: Vec<_> = operations.map(Invoked::pinned).collect();
                 Plan {
                     // A node may fail before the first operation, but a plan needs one.
                     operations: if operations.is_empty() {
@@ -96,6 +103,10 @@ impl Focus {
             cut(until, &|_| true, &|_| true),
             cut(Duration::MAX, &|_| true, &|_| true),
         ];
+        // Within a millisecond, pinned operations may change their order.
+        let effective = cuts[cuts.len() - 1].clone();
+        cuts.push(Plan { operations: plan.operations.clone(), ..effective });
+        cuts.iter_mut().for_each(Plan::sort);
         cuts.dedup();
 
         let mut suspects: Vec<_> = stalls.iter().filter(|(_, span)| *span.start() <= until).collect();
@@ -111,6 +122,10 @@ impl Focus {
     }
 }
 
+fn whole_millis(time: Duration) -> Duration {
+    Duration::from_millis(time.as_millis() as u64)
+}
+
 fn overlap(one: &Span, other: &Span) -> bool {
     one.start() <= other.end() && other.start() <= one.end()
 }
@@ -119,7 +134,7 @@ fn overlap(one: &Span, other: &Span) -> bool {
 fn pinned(stall: &PlannedStall, began: Duration) -> PlannedStall {
     // At a symbol, the time also decides how many calls pass first.
     let is_symbol = !stall.location.contains([':', '+']);
-    let from = if is_symbol { stall.from } else { Duration::from_millis(began.as_millis() as u64) };
+    let from = if is_symbol { stall.from } else { whole_millis(began) };
     PlannedStall { from: from.max(stall.from), ..stall.clone() }
 }
 

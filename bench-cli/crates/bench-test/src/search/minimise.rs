@@ -140,8 +140,8 @@ impl Session<'_> {
     /// Cuts what the finding does not point to, for as long as the run still fails.
     fn cut(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
         let cuts = |failed: &FailedTrial| {
-            let is_smaller = |cut: &&Plan| cut.len() < plan_of(failed).len();
-            failed.failure.focus.cuts.iter().filter(is_smaller).cloned().collect()
+            let plan = plan_of(failed);
+            failed.failure.focus.cuts.iter().take_while(|cut| **cut != plan).cloned().collect()
         };
         while self.try_plans(smallest, cuts(smallest), watch) {}
     }
