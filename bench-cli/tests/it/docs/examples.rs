@@ -1,4 +1,4 @@
-//! The nodes in `examples/nodes`. The tests of `soak` cover `log.py`, and `readme` runs the other scripts.
+//! The nodes in `examples/nodes`. The tests of `soak` cover `log.py`, and `readme` runs `echo.py`.
 
 use std::process::Command;
 

@@ -1,8 +1,9 @@
-//! Runs the README's commands in order, in an empty folder, and compares their output with what it shows.
+//! Runs the commands of the README and of the walkthrough in order, in an empty folder, and compares their
+//! output with what the page shows.
 //!
 //! A `text` block after an `sh` block shows lines of the output. Lines may be omitted between them, and `…`
 //! stands for the rest of a line. Commands must succeed, unless they end in a comment such as `# exit status
-//! 1`.
+//! 1`. A `diff` block edits `main.go` before the next commands.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -12,21 +13,20 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, program, repository, stderr, stdout};
 
 /// The prefixes of commands that are not run, with the reason.
-const NOT_RUN: [(&str, &str); 5] = [
-    ("maelstrom test", "it needs Maelstrom and Java"),
-    ("bench-cli soak -w kafka", "it takes long, and the tests of soak run the same search"),
+const NOT_RUN: [(&str, &str); 3] = [
     ("make sweep", "it builds; a test below runs it with the built program"),
     ("make test", "this test is part of it"),
     ("cargo install", "it builds and installs; the test has the built program on its PATH"),
 ];
 
-fn readme() -> String {
-    fs::read_to_string(repository().join("README.md")).unwrap()
+fn read(page: &str) -> String {
+    fs::read_to_string(repository().join(page)).unwrap()
 }
 
-/// A block of commands, and the output that is shown below it.
+/// A block of commands, the diff above it, and the output that is shown below it.
 #[derive(Debug, Default, PartialEq)]
 struct Example {
+    diff: Vec<String>,
     commands: Vec<String>,
     shown: Vec<String>,
 }
@@ -34,12 +34,13 @@ struct Example {
 fn examples(markdown: &str) -> Vec<Example> {
     let mut examples: Vec<Example> = Vec::new();
     let mut block = "";
+    let mut diff: Vec<String> = Vec::new();
     for line in markdown.lines() {
         match (line.strip_prefix("```"), block) {
             (Some(language), "") => {
                 block = language;
                 if language == "sh" {
-                    examples.push(Example::default());
+                    examples.push(Example { diff: std::mem::take(&mut diff), ..Example::default() });
                 }
             }
             (Some(_), _) => block = "",
@@ -51,6 +52,7 @@ fn examples(markdown: &str) -> Vec<Example> {
                     None => commands.push(line.to_owned()),
                 }
             }
+            (None, "diff") => diff.push(line.to_owned()),
             (None, "text") => examples.last_mut().unwrap().shown.push(line.to_owned()),
             _ => {}
         }
@@ -68,11 +70,33 @@ fn first_difference<'a>(shown: &'a [String], printed: &str) -> Option<&'a str> {
     missing.map(String::as_str)
 }
 
+/// Applies a diff without headers, whose old lines must occur once in `source`.
+fn patched(source: &str, diff: &[String]) -> String {
+    let without = |sign: char| -> String {
+        diff.iter().filter(|line| !line.starts_with(sign)).flat_map(|line| [&line[1..], "\n"]).collect()
+    };
+    let (old, new) = (without('+'), without('-'));
+    assert_eq!(source.matches(old.as_str()).count(), 1, "these lines must occur once:\n{old}");
+    source.replace(old.as_str(), &new)
+}
+
 #[test]
 fn commands_run_as_they_are_and_print_the_shown_output() {
-    if !has(Tool::Python) {
-        return;
+    if has(Tool::Python) {
+        run_examples("README.md");
     }
+}
+
+/// Needs simulated time, since only stalls expose the node's race.
+#[cfg(simulated)]
+#[test]
+fn the_walkthrough_leads_from_a_broken_node_to_a_gate() {
+    if has(Tool::Go) {
+        run_examples("bench-cli/docs/walkthrough.md");
+    }
+}
+
+fn run_examples(page: &str) {
     let folder = tempfile::tempdir().unwrap();
     let programs = folder.path().join(".programs");
     fs::create_dir(&programs).unwrap();
@@ -81,7 +105,12 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
     symlink(repository().join("bench-cli/examples"), folder.path().join("bench-cli/examples")).unwrap();
     let path = std::env::var_os("PATH").unwrap_or_default();
     let path = std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).unwrap();
-    for Example { commands, shown } in examples(&readme()) {
+    for Example { diff, commands, shown } in examples(&read(page)) {
+        if !diff.is_empty() {
+            let file = folder.path().join("main.go");
+            let source = fs::read_to_string(&file).unwrap();
+            fs::write(&file, patched(&source, &diff)).unwrap();
+        }
         let mut printed = String::new();
         for command in &commands {
             if NOT_RUN.iter().any(|(begin, _)| command.starts_with(begin)) {
@@ -97,7 +126,7 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
             printed += &said;
         }
         let difference = first_difference(&shown, &printed);
-        assert_eq!(difference, None, "README.md shows a line that {commands:#?} do not print:\n{printed}");
+        assert_eq!(difference, None, "{page} shows a line that {commands:#?} do not print:\n{printed}");
     }
 }
 
@@ -132,7 +161,7 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
 
 #[test]
 fn every_skipped_command_is_still_in_the_readme() {
-    let examples = examples(&readme());
+    let examples = examples(&read("README.md"));
     for (begin, why) in NOT_RUN {
         let is_there = examples.iter().flat_map(|one| &one.commands).any(|one| one.starts_with(begin));
         assert!(is_there, "README.md no longer has {begin} ({why}): delete it from NOT_RUN");
@@ -147,7 +176,14 @@ fn examples_are_read_with_their_output() {
     let shown = vec!["x".to_owned(), "y…".to_owned()];
     assert_eq!(first_difference(&shown, "w\nx \nz\nyes\n"), None);
     assert_eq!(first_difference(&shown, "yes\nx\n"), Some("y…"));
-    assert_eq!(examples(markdown), [Example { commands, shown }]);
+    assert_eq!(examples(markdown), [Example { diff: Vec::new(), commands, shown }]);
+}
+
+#[test]
+fn a_diff_edits_the_source_before_the_next_commands() {
+    let examples = examples("```diff\n a\n-b\n+c\n```\n```sh\none\n```\n```sh\ntwo\n```\n");
+    assert_eq!(patched("b\na\nb\n", &examples[0].diff), "b\na\nc\n");
+    assert!(examples[1].diff.is_empty());
 }
 
 #[test]
