@@ -46,13 +46,11 @@ func main() {
 		if err := json.Unmarshal(lines.Bytes(), &request); err != nil {
 			log.Fatal(err)
 		}
-		handle(request)
+		go handle(request)
 	}
 }
 
 func handle(request message) {
-	mu.Lock()
-	defer mu.Unlock()
 	body := request.Body
 	reply := object{"type": body.Type + "_ok", "in_reply_to": body.MsgID}
 	switch body.Type {
@@ -85,6 +83,8 @@ func handle(request message) {
 }
 
 func flush() {
+	mu.Lock()
+	defer mu.Unlock()
 	for peer, values := range outbox {
 		if len(values) > 0 {
 			send(peer, object{"type": "batch", "values": keys(values)})
