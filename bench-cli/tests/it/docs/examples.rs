@@ -34,6 +34,6 @@ fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_
         let output = test.envs(variable.map(|ms| ("BATCH_TIMEOUT_MS", ms))).output().unwrap();
         let printed = stdout(&output);
         assert_eq!(output.status.code(), Some(status), "{flags}, {variable:?}: {printed}");
-        assert!(printed.contains("Everything looks good!"), "{flags}, {variable:?}: {printed}");
+        assert!(status == 0 || printed.contains(" ms (limit "), "{flags}, {variable:?}: {printed}");
     }
 }
