@@ -70,10 +70,12 @@ pub struct CompareArgs {
 
 /// Parses a percentage such as `5%` into a fraction.
 fn percent(text: &str) -> Result<f64, String> {
-    let number = text.trim().strip_suffix('%').and_then(|number| number.trim().parse().ok());
+    // Only zero means the same as a percentage and as a fraction.
+    let zero = || text.trim().parse().ok().filter(|number: &f64| *number == 0.0);
+    let number = text.trim().strip_suffix('%').and_then(|number| number.trim().parse().ok()).or_else(zero);
     let fraction =
         number.map(|percent: f64| percent / 100.0).filter(|fraction| (0.0..1e3).contains(fraction));
-    fraction.ok_or_else(|| "write a percentage of at least 0, such as 5%".to_owned())
+    fraction.ok_or_else(|| "write a percentage with %, from 0% to below 100000%, such as 5%".to_owned())
 }
 
 /// The values of `--format`.
@@ -259,7 +261,7 @@ mod tests {
 
     #[test]
     fn a_threshold_is_a_percentage() {
-        assert_eq!((percent("5%"), percent("0.5 %")), (Ok(0.05), Ok(0.005)));
+        assert_eq!((percent("5%"), percent("0.5 %"), percent("0")), (Ok(0.05), Ok(0.005), Ok(0.0)));
         for wrong in ["5", "0.05", "-1%", "x%"] {
             assert!(percent(wrong).unwrap_err().contains("such as 5%"), "{wrong}");
         }

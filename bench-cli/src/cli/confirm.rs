@@ -30,7 +30,7 @@ use super::sweep::read;
 #[command(after_help = "Examples:
   bench-cli confirm results/reference --limit 3d,3e
   bench-cli confirm results/reference-simulated --limit 3d --engine embedded
-  bench-cli confirm results/mine --max-latency 1s --repetitions 10
+  bench-cli confirm results/mine --max-latency 1s --runs 10
 
 For each set of limits, confirm runs the configuration with the fewest messages and the one with the lowest latency.
 
@@ -40,8 +40,9 @@ pub struct ConfirmArgs {
     /// The folder of the sweep that recommends, or its CSV
     #[arg(value_name = "SWEEP")]
     csv: PathBuf,
-    /// Runs of each configuration
-    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
+    /// Number of runs of each configuration
+    #[arg(long = "runs", alias = "repetitions", value_name = "N", default_value_t = 5)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     repetitions: u32,
     #[command(flatten)]
     engine: EngineArgs,

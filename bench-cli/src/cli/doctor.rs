@@ -1,7 +1,6 @@
 //! `bench-cli doctor`: does this machine have everything a sweep needs?
 
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
@@ -12,46 +11,66 @@ use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::{Finding, Severity, machine, maelstrom, node, tools};
 use bench_sweep::spec::file::SpecFile;
 use bench_sweep::spec::{Node, RunSpec, SweepSpec};
+use bench_test::flags::settings_args::{self, SettingsArgs};
+use bench_test::flags::shared::BuildArgs;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
-use bench_test::options::value_list::ValueList;
 use bench_test::runner::probe;
 use bench_test::{out, outln};
-use clap::Args;
+use clap::{Arg, Args};
 
 use super::container;
-use super::flags::description::{ParameterArgs, ProgramArgs};
-use super::flags::engine::{EngineArgs, engine_help};
+use super::flags::description::DescriptionArgs;
+use super::flags::display::PlotsArgs;
+use super::flags::engine::EngineArgs;
+use super::flags::limits::LimitArgs;
+use super::flags::runs::{OutputDirArgs, RunArgs};
 
 /// Check that this machine and your node are ready for a sweep
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
   bench-cli doctor
   bench-cli doctor --bin ./my-node --jobs 2
-  bench-cli doctor --bin ./my-counter -w g-counter
+  bench-cli doctor --bin ./my-counter --challenge 4
   bench-cli doctor --bin ./my-node --node-args '--wait {batch_timeout_ms}'
 
 doctor starts the node as the first run of a sweep with the same flags would. It also runs the workload briefly in \
 simulated time, to predict whether runs fall back to real time.
 
 Exit status: 0 if a sweep can run, even if there are notes; 1 if something must be fixed; 2 if the flags are wrong.")]
-#[command(mut_arg("engine", |arg| arg.long_help(engine_help("auto"))))]
+#[command(mut_args(settings_args::with_lists), mut_args(adapted))]
 pub struct DoctorArgs {
     #[command(flatten)]
-    program: ProgramArgs,
+    description: DescriptionArgs,
     #[command(flatten)]
-    parameters: ParameterArgs,
-    /// Workload whose requests the node must answer [default: none; doctor only starts the node]
-    #[arg(short = 'w', long, value_name = "NAME")]
-    workload: Option<WorkloadKind>,
+    runs: RunArgs,
     #[command(flatten)]
-    engine: EngineArgs,
-    /// Number of parallel runs
-    #[arg(long, value_name = "N", default_value_t = NonZeroUsize::MIN)]
-    jobs: NonZeroUsize,
-    /// Output folder of a sweep
-    #[arg(long, value_name = "DIR", default_value = "results")]
-    out: PathBuf,
+    build: BuildArgs,
+    #[command(flatten)]
+    place: OutputDirArgs,
+    #[command(flatten)]
+    _plots: PlotsArgs,
+    #[command(flatten)]
+    settings: SettingsArgs,
+    #[command(flatten)]
+    limits: LimitArgs,
+}
+
+/// Adapts the help of a sweep's flags. Those that no check depends on are accepted, but not listed.
+fn adapted(arg: Arg) -> Arg {
+    let help = match arg.get_id().as_str() {
+        "workload" => {
+            "Workload whose requests the node must answer [default: that of --challenge or --spec, else none]"
+        }
+        "jobs" => "Number of parallel runs of the sweep [default: 1]",
+        "out" => "Output folder of the sweep [default: results]",
+        "repetitions" | "sample" | "x" | "label" | "seed" | "run_timeout" | "keep" | "skip_preflight"
+        | "verbose" | "name" | "no_plots" | "limit" | "max_msgs_per_op" | "max_median" | "max_latency" => {
+            return arg.hide(true);
+        }
+        _ => return arg,
+    };
+    arg.help(help).long_help(None)
 }
 
 /// Prints the result of each check. Exits with 1 if something must be fixed.
@@ -59,16 +78,23 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     /// The number of runs in a default sweep, for estimating disk space.
     const RUNS: usize = 18;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let engine = args.engine.engine.flatten();
-    let spec = args.spec(engine.unwrap_or(EngineKind::Embedded))?;
-    let mut findings = runtime.block_on(check_node(spec.first_run()?, args.workload));
+    let (flags, is_quiet) = (&args.description.engine, args.runs.verbosity.quiet);
+    let file = args.description.merged(&args.settings, &args.limits)?;
+    let engine = flags.clock.engine().unwrap_or(file.engine);
+    let has_workload = file.parameters.contains_key("workload");
+    let out = if args.place.given() { args.place.directory("sweep")? } else { "results".into() };
+    args.build.run(is_quiet)?;
+    let spec = resolved(&file, engine)?;
+    let run = spec.first_run()?;
+    let workload = has_workload.then_some(run.settings.workload);
+    let mut findings = runtime.block_on(check_node(run, workload));
     if let Some(started) = findings.first_mut() {
-        runtime.block_on(node::suggest_format(started, &spec, &args.engine.programs()?));
+        runtime.block_on(node::suggest_format(started, &spec, &flags.programs()?));
     }
-    findings.extend(check_maelstrom(&args.engine, engine)?);
-    findings.extend([machine::disk(&args.out, RUNS), machine::cores(args.jobs)]);
+    findings.extend(check_maelstrom(flags, engine)?);
+    findings.extend([machine::disk(&out, RUNS), machine::cores(args.runs.jobs.unwrap_or(NonZeroUsize::MIN))]);
     findings.extend([machine::timers(), machine::clock()]);
-    for finding in &findings {
+    for finding in findings.iter().filter(|finding| !is_quiet || finding.severity != Severity::Fine) {
         outln!("{finding}");
     }
     if let Node::Program(bin) = &spec.first_run()?.node {
@@ -83,18 +109,17 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-impl DoctorArgs {
-    /// Returns the spec that `sweep` would execute with the same flags.
-    fn spec(&self, engine: EngineKind) -> anyhow::Result<SweepSpec> {
-        let workload = ("workload".to_owned(), ValueList(self.workload.unwrap_or_default().to_string()));
-        let file = SpecFile {
-            node: self.program.node(None)?,
-            parameters: self.parameters.parameters.iter().cloned().chain([workload]).collect(),
-            ..SpecFile::default()
-        };
-        let spec = file.resolve(engine, 0).map_err(|error| UsageError::caused_by(&error))?;
+/// Returns the spec that `sweep` would execute. Without an `engine`, any that has the sweep's settings will do.
+fn resolved(file: &SpecFile, engine: Option<EngineKind>) -> anyhow::Result<SweepSpec> {
+    let on = |engine| {
+        let spec = SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0);
+        let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
         ensure_runnable(&spec)?;
-        Ok(spec)
+        anyhow::Ok(spec)
+    };
+    match engine {
+        Some(engine) => on(engine),
+        None => on(EngineKind::Embedded).or_else(|error| on(EngineKind::Simulated).map_err(|_| error)),
     }
 }
 
@@ -137,7 +162,7 @@ fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
 fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Result<Vec<Finding>> {
     if let Some(EngineKind::Embedded | EngineKind::Simulated) = engine {
         // Called only to reject a --maelstrom that would have no effect.
-        return args.choose(None, |_| None).map(|_| Vec::new());
+        return args.choose(engine, |_| None).map(|_| Vec::new());
     }
     let found = Places::of_process(args.maelstrom.clone()).find();
     let tools = tools::check(found.as_ref().ok().and_then(Option::as_ref));

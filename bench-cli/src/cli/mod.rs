@@ -207,8 +207,53 @@ fn guarded<T>(work: impl FnOnce() -> T) -> T {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::collections::BTreeSet;
+
+    use bench_test::flags::refusal::{self, SIBLINGS};
     use clap::CommandFactory as _;
+    use clap::error::ErrorKind;
+
+    use super::*;
+
+    /// The flags that each of the five commands accepts, besides the settings.
+    const SHARED: &str = "--bin --node-args --node-env --batch-timeout --param --build --challenge --runs --seed \
+                          --engine --real-time -q -v --node-count --nemesis -w --duration";
+
+    #[test]
+    fn a_flag_of_one_command_is_accepted_by_its_siblings_or_refused_with_a_reason() {
+        let commands = SIBLINGS.map(|name| (name, manual::command(name).unwrap()));
+        let mut flags: BTreeSet<String> = SHARED.split_whitespace().map(str::to_owned).collect();
+        for arg in commands.iter().flat_map(|(_, command)| command.get_arguments()) {
+            let names = arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default());
+            let names = names.map(|name| format!("--{name}")).chain(arg.get_short().map(|c| format!("-{c}")));
+            flags.extend(names.filter(|_| !arg.is_hide_set()));
+        }
+        assert!(flags.len() > 80, "{flags:?}");
+        for (name, mut command) in commands {
+            for flag in &flags {
+                let Err(error) = command.try_get_matches_from_mut([name, flag]) else { continue };
+                // Any other error is about the missing value or `--bin`.
+                if error.kind() == ErrorKind::UnknownArgument {
+                    assert!(!SHARED.split_whitespace().any(|own| own == flag), "{name} lacks {flag}");
+                    let text = refusal::explained(name, error).to_string();
+                    let tips: Vec<&str> = text.lines().filter(|line| line.contains("tip: ")).collect();
+                    let is_reason =
+                        |tip: &str| tip.contains(&format!("tip: {name} ")) && !tip.contains("no such");
+                    assert!(matches!(tips[..], [tip] if is_reason(tip)), "{name} {flag}: {text}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn no_error_advises_to_pass_a_flag_as_a_value() {
+        for line in ["sweep --threshold", "tune --quite", "plot -q", "compare -v", "check --jobs"] {
+            let words: Vec<&str> = line.split(' ').collect();
+            let error = Cli::try_parse_from([&["bench-cli"], &words[..]].concat()).unwrap_err();
+            let text = refusal::explained(words[0], error).to_string();
+            assert!(text.contains(words[1]) && !text.contains("'-- -"), "{text}");
+        }
+    }
 
     /// clap wraps longer lines, and a wrapped command cannot be pasted into a shell.
     #[test]

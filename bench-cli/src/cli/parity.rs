@@ -34,7 +34,7 @@ use super::usage::one_of;
 #[command(after_help = "Examples:
   # Sweep the tree on the embedded runner, and compare
   bench-cli parity
-  bench-cli parity --engine simulated --repetitions 25 --reference tree
+  bench-cli parity --engine simulated --runs 25 --reference tree
   # The same program under both runners
   bench-cli parity --bin ./article --reference article
   # Compare a sweep that was done before
@@ -43,7 +43,7 @@ use super::usage::one_of;
   bench-cli parity --recorded results/reference/sweep.csv --engine simulated
   bench-cli parity --recorded a --from b
 
-Medians of repetitions must lie within 10 % of each other (latencies) and 3 % (messages per operation); those of \
+Medians of repetitions must lie within 10 % of each other (latencies) and 3 % (msgs/op); those of \
 the simulated engine, within 5 % and 2 %. Next to each ratio of medians is its 95 % \
 confidence interval (Mann and Whitney).
 
@@ -52,7 +52,7 @@ be compared; 2 if the flags are wrong; 4 if runs or values are missing; 130 if i
 pub struct ParityArgs {
     /// The folder of a sweep to compare, or its CSV, instead of a new sweep
     #[arg(long, value_name = "SWEEP", conflicts_with_all =
-        ["engine", "maelstrom", "bin", "repetitions", "jobs", "run_timeout", "keep", "seed", "force"])]
+        ["engine", "real_time", "maelstrom", "bin", "repetitions", "jobs", "run_timeout", "keep", "seed", "force"])]
     from: Option<PathBuf>,
     /// Another node with the protocol of the bundled node's tree, such as the tutorial's own
     ///
@@ -69,7 +69,8 @@ pub struct ParityArgs {
     #[arg(long, value_name = "SWEEP", conflicts_with = "reference")]
     recorded: Option<PathBuf>,
     /// Number of runs of each configuration [default: 7; with --recorded, the same as in that sweep]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long = "runs", alias = "repetitions", value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     repetitions: Option<u32>,
     #[command(flatten)]
     runs: RunArgs,

@@ -38,8 +38,8 @@ const RESULTS: &str = "results.edn";
   bench-cli simulate --nemesis partition --loss 0.05 --out /tmp/run
   bench-cli simulate --nemesis kill,pause --nemesis-interval 2s --check
 
-Exit status: 0 if the run is valid; 1 if it is not, if --check finds a fault, or if the run cannot be executed; 2 if it is \
-unknown whether the run is valid, or if the flags are wrong.")]
+Exit status: 0 if the run passed; 1 if it or --check failed, or if the run cannot be executed; 2 if it is undecided, or \
+if the flags are wrong.")]
 pub struct SimulateArgs {
     /// The node's strategy: tree, hub or direct
     #[arg(long, value_name = "NAME", default_value = "hub", value_parser = strategy)]

@@ -5,6 +5,7 @@ use bench_sweep::campaign::sweep::Watch;
 use bench_test::options::shell;
 use std::path::Path;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::bail;
 use bench_harness::plural::count;
@@ -23,6 +24,8 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
+use bench_test::flags::shared::BuildArgs;
+use bench_test::options::durations::DefaultUnit;
 use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::options::list::Choice;
 use bench_test::options::usage;
@@ -64,7 +67,7 @@ use super::usage::one_of;
   bench-cli tune --spec results/mine --name best
   bench-cli tune --limit 3e --engine maelstrom --node-count 9
   bench-cli tune --bin ./my-node --node-args '--wait {batch_timeout_ms}'
-  bench-cli tune --budget 200 --bin ./gossip --param k=1..=5 \\
+  bench-cli tune --for 10m --bin ./gossip --param k=1..=5 \\
       --param period=50ms,500ms --node-args '{k} {period_ms}'
 
 A configuration has one value for each parameter. tune chooses among the listed values. Of numbers and durations, it \
@@ -84,14 +87,19 @@ are wrong; 130 if it was interrupted.")]
 pub struct TuneArgs {
     /// Minimize msgs, median or max
     ///
-    /// These are the messages per operation, and the median and the maximum stable latency.
+    /// These are msgs/op, the median latency and the max latency.
     #[arg(long, alias = "prefer", value_name = "WHAT", value_parser = one_of(&MINIMIZE), default_value = "msgs")]
     #[arg(hide_possible_values = true)]
     minimize: Metric,
-    /// Most runs or most time, such as 200 or 30m
+    /// How long to search, such as 30m
     ///
-    /// It includes the runs that check the answer. [default: none]
-    #[arg(long, value_name = "RUNS|TIME")]
+    /// It includes the runs that check the answer. [default: no limit]
+    #[arg(long = "for", value_name = "TIME", conflicts_with = "budget")]
+    #[arg(value_parser = |text: &str| settings_args::positive(text, DefaultUnit::Seconds))]
+    time: Option<Duration>,
+    /// Most runs of the search and its checks together [default: no limit]
+    // This also takes a time, as it did before there was `--for`.
+    #[arg(long, value_name = "N", hide_short_help = true)]
     budget: Option<Budget>,
     /// Print what would run, and run nothing
     #[arg(long)]
@@ -101,12 +109,16 @@ pub struct TuneArgs {
     #[command(flatten)]
     runs: RunArgs,
     #[command(flatten)]
+    build: BuildArgs,
+    #[command(flatten)]
     place: OutputDirArgs,
     /// Replace an earlier search in the same folder
     ///
     /// Without it, the search is resumed.
     #[arg(long)]
     force: bool,
+    #[command(flatten)]
+    formats: FormatArgs,
     #[command(flatten)]
     plots: PlotsArgs,
     #[command(flatten)]
@@ -128,7 +140,7 @@ const SPEC_HELP: &str = "A sweep to start from, with its runs: its folder or swe
 /// The strategies that are searched by default.
 const STRATEGIES: &str = "hub,direct";
 
-/// The help of `--repetitions`.
+/// The help of `--runs`.
 fn repetitions_help() -> String {
     let [simulated, real] = [EngineKind::Simulated, EngineKind::Embedded].map(tune::check_runs);
     format!(
@@ -138,7 +150,8 @@ fn repetitions_help() -> String {
 }
 
 /// The values of `--minimize`.
-const MINIMIZE: [(&str, Metric); 5] = [
+const MINIMIZE: [(&str, Metric); 6] = [
+    ("msgs/op", Metric::MsgsPerOp),
     ("msgs", Metric::MsgsPerOp),
     ("median", Metric::P50),
     ("max", Metric::Max),
@@ -149,6 +162,10 @@ const MINIMIZE: [(&str, Metric); 5] = [
 /// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
+    match &args.build.command {
+        Some(command) if args.dry_run => outln!("{command}"),
+        _ => args.build.run(args.runs.verbosity.quiet)?,
+    }
     let spec = args.spec(&directory)?;
     let commands = Commands::new(std::env::args_os(), &directory);
     artifacts::ensure_no_foreign_files(&directory)?;
@@ -184,7 +201,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         &directory,
         Extent::Files,
         &args.limits,
-        &FormatArgs::default(),
+        &args.formats,
         args.plots.plots(),
     )?;
     print_tally(&found, given.as_ref());
@@ -233,9 +250,14 @@ impl TuneArgs {
         let mut sweep = description::complete(file, directory, !self.force, usage::random_seed)?;
         self.description.engine.probe_node(&mut sweep, choice)?;
         if sweep.grid.repetitions < 2 {
-            bail!(UsageError::new("--repetitions 1 is not enough for a check; give at least 2"));
+            bail!(UsageError::new("--runs 1 is not enough for a check; give at least 2"));
         }
-        Ok(TuneSpec { sweep, limits, minimize: self.minimize, budget: self.budget })
+        Ok(TuneSpec {
+            sweep,
+            limits,
+            minimize: self.minimize,
+            budget: self.time.map(Budget::Time).or(self.budget),
+        })
     }
 }
 

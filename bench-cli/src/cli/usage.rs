@@ -6,19 +6,25 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use bench_test::errln;
+use bench_test::flags::refusal;
+pub(super) use bench_test::flags::shared::one_of;
 use bench_test::options::shell;
 use bench_test::options::usage::UsageError;
 use bench_test::program::{build_instead, is_executable, on_path};
-use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 pub(super) const WRONG_USAGE: u8 = 2;
 
-/// Adds a tip to the error if the unexpected argument may be the rest of an unquoted value with a space.
+/// Explains an unknown flag, or an unexpected argument that may be the rest of an unquoted value with a space.
 pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
     let stray = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(argument)) if !argument.starts_with('-') => argument.clone(),
-        _ => return error,
+        _ => {
+            return refusal::explained(
+                &std::env::args_os().nth(1).unwrap_or_default().to_string_lossy(),
+                error,
+            );
+        }
     };
     if error.kind() == ErrorKind::UnknownArgument {
         let words: Vec<String> =
@@ -112,16 +118,6 @@ fn with_wrong_dash(words: &[String], flags: impl Fn(&str) -> Vec<String>) -> Vec
 /// Maps an error to an exit status: 2 for a usage error, else 1.
 pub(super) fn exit_status(error: &anyhow::Error) -> ExitCode {
     if error.is::<UsageError>() { ExitCode::from(WRONG_USAGE) } else { ExitCode::FAILURE }
-}
-
-/// Returns a clap parser that maps each of the given names to its value.
-pub(super) fn one_of<T: Copy + Send + Sync + 'static>(
-    all: &'static [(&'static str, T)],
-) -> impl TypedValueParser<Value = T> {
-    // Ignore case here: clap has already rejected a wrong case unless the flag allows it.
-    let named = |name: &str| all.iter().find(|(own, _)| own.eq_ignore_ascii_case(name));
-    let value = move |name: String| named(&name).expect("clap refuses other names").1;
-    PossibleValuesParser::new(all.iter().map(|(name, _)| *name)).map(value)
 }
 
 #[cfg(test)]

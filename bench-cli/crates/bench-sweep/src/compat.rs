@@ -2,7 +2,6 @@
 
 use std::ops::RangeInclusive;
 
-use bench_test::options::shell;
 use bench_test::spacing::evenly_spaced;
 
 use crate::analysis::advice::{Assessed, Predicted};
@@ -12,7 +11,6 @@ use crate::analysis::{Analysis, FitRange, Metric, Series, Warning};
 use crate::engine::in_process::SimulatedRun;
 use crate::record::{Metrics, Outcome, RunRecord};
 use crate::spec::file::SpecFile;
-use crate::spec::template::ArgsTemplate;
 use crate::spec::{Grid, Limits, SweepSpec};
 use crate::stats::groups::Groups;
 use crate::stats::lack_of_fit::LackOfFit;
@@ -66,15 +64,6 @@ impl SweepSpec {
     #[deprecated(note = "set the field `grid`; a run's seed does not depend on the grid")]
     pub fn extended_to(&self, grid: Grid) -> SweepSpec {
         SweepSpec { grid, ..self.clone() }
-    }
-}
-
-impl ArgsTemplate {
-    #[doc(hidden)]
-    #[deprecated(note = "parse the quoted arguments, with their braces doubled")]
-    pub fn literal(args: &[String]) -> ArgsTemplate {
-        let escaped: Vec<String> = args.iter().map(|arg| arg.replace('{', "{{").replace('}', "}}")).collect();
-        shell::join(&escaped).parse().unwrap_or_default()
     }
 }
 

@@ -5,6 +5,8 @@ use bench_harness::history::History;
 use bench_harness::run::SetupError;
 
 use crate::error::RunError;
+use crate::options::shell;
+use crate::options::template::ArgsTemplate;
 use crate::store::journal::{Journal, Message};
 
 impl RunError {
@@ -13,6 +15,15 @@ impl RunError {
     pub fn is_silence(&self) -> bool {
         let RunError::SetUp { error: SetupError::Silent { .. }, tail } = self else { return false };
         tail.stdout.is_empty() && tail.unfinished.is_empty()
+    }
+}
+
+impl ArgsTemplate {
+    #[doc(hidden)]
+    #[deprecated(note = "parse the quoted arguments, with their braces doubled")]
+    pub fn literal(args: &[String]) -> ArgsTemplate {
+        let escaped: Vec<String> = args.iter().map(|arg| arg.replace('{', "{{").replace('}', "}}")).collect();
+        shell::join(&escaped).parse().unwrap_or_default()
     }
 }
 

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Parser;
 
 use crate::errln;
+use crate::flags::refusal;
 use crate::flags::search_args::SearchArgs;
 use crate::flags::test_args::Invocation;
 use crate::options::usage::PROGRAM;
@@ -29,7 +30,7 @@ const STACK_BYTES: usize = 16 << 20;
 /// If the command would exit with a status other than 0. The error explains the failure, and names the folder
 /// with the files of the run.
 pub fn test_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
-    let invocation = Invocation::parse(&arguments(bin.as_ref(), flags));
+    let invocation = Invocation::prepare(&arguments(bin.as_ref(), flags));
     let Invocation { suite, warnings, .. } = invocation.map_err(|exit| NodeFailure(exit.text))?;
     warnings.iter().for_each(|warning| errln!("warning: {warning}"));
     run_suite(suite)
@@ -53,7 +54,9 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
         args: SearchArgs,
     }
     let bin = bin.as_ref();
-    let flags = Flags::try_parse_from(arguments(bin, flags)).map_err(NodeFailure::new)?;
+    let flags = Flags::try_parse_from(arguments(bin, flags))
+        .map_err(|error| NodeFailure::new(refusal::explained("soak", error)))?;
+    flags.args.prepare().map_err(NodeFailure::new)?;
     let explorer = flags.args.explorer(bin).map_err(NodeFailure::new)?;
     let search = &explorer.search;
     flags.args.warnings(search).iter().for_each(|warning| errln!("warning: {warning}"));

@@ -39,10 +39,14 @@ pub struct DescriptionArgs {
     #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "LIST", value_parser = timeouts)]
     #[arg(long_help = timeouts_help(DEFAULT_BATCH_TIMEOUTS))]
     batch_timeout: Option<ValueList>,
-    #[command(flatten)]
-    parameters: ParameterArgs,
+    /// Another parameter, such as fanout=1..=5
+    ///
+    /// Its values are numbers, words, durations or ranges, as in period=50ms,1s. Repeatable.
+    #[arg(long = "param", value_name = "NAME=LIST", value_parser = parameter)]
+    parameters: Vec<(String, ValueList)>,
     /// Number of runs of each configuration [default: 3]
-    #[arg(long, alias = "runs", value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long = "runs", aliases = ["repetitions", "test-count"], value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) repetitions: Option<u32>,
     /// Number of configurations to measure, spread evenly over all combinations (Sobol sequence) [default:
     /// all]
@@ -57,16 +61,6 @@ pub struct DescriptionArgs {
     /// Seed from which each run's seed is derived [default: chosen at random; 1 with --shard]
     #[arg(long, value_name = "N", hide_short_help = true)]
     seed: Option<u64>,
-}
-
-/// The `--param` flag.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct ParameterArgs {
-    /// Another parameter, such as fanout=1..=5
-    ///
-    /// Its values are numbers, words, durations or ranges, as in period=50ms,1s. Repeatable.
-    #[arg(long = "param", value_name = "NAME=LIST", value_parser = parameter)]
-    pub(crate) parameters: Vec<(String, ValueList)>,
 }
 
 /// The flags that select and label the node.
@@ -85,11 +79,11 @@ pub struct NodeArgs {
 
 /// The flags that say how to start the user's node.
 #[derive(Clone, Debug, Args)]
-pub(crate) struct ProgramArgs {
+struct ProgramArgs {
     /// Your node, a program [default: the bundled node]
     ///
     /// It speaks Maelstrom's protocol on its standard input and output.
-    #[arg(long, value_name = "PATH")]
+    #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
     /// Arguments of your node, such as '-k {fanout}'
     ///
@@ -126,7 +120,7 @@ pub(crate) fn strategies_help(default: &str) -> String {
 
 impl ProgramArgs {
     /// Converts these flags into the node table of a `sweep.toml`.
-    pub(crate) fn node(&self, label: Option<String>) -> anyhow::Result<NodeTable> {
+    fn node(&self, label: Option<String>) -> anyhow::Result<NodeTable> {
         let ProgramArgs { bin, node_args: mut args, node_env, trailing_args } = self.clone();
         if !trailing_args.is_empty() {
             let all = args.unwrap_or_default().extended(&trailing_args);
@@ -184,16 +178,7 @@ impl DescriptionArgs {
         limits: &LimitArgs,
         resumed: Option<&Path>,
     ) -> anyhow::Result<(SpecFile, EngineReason)> {
-        let file = match &self.spec {
-            Some(path) if path.is_dir() => SpecFile::read(&path.join(SPEC_FILE))?,
-            Some(path) => SpecFile::read(path)?,
-            None => SpecFile::default(),
-        };
-        let challenge = self.challenge.clone().unwrap_or_default();
-        let (described, flags) = (file, self.flags(settings, limits)?);
-        let mut file = described.clone().overlaid(challenge).overlaid(flags.clone());
-        no_effect::of_respellings(&file);
-        no_effect::of_inherited(&described, &flags.node, &file.node);
+        let mut file = self.merged(settings, limits)?;
         let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
         let (engine, reason) =
             self.engine.choose_for_folder(file.engine, resumed.and_then(folder::engine_in), on_engine)?;
@@ -202,6 +187,21 @@ impl DescriptionArgs {
         }
         file.engine = Some(engine);
         Ok((file, reason))
+    }
+
+    /// Merges `--spec`, `--challenge` and the other flags, except those for the engine.
+    pub(crate) fn merged(&self, settings: &SettingsArgs, limits: &LimitArgs) -> anyhow::Result<SpecFile> {
+        let described = match &self.spec {
+            Some(path) if path.is_dir() => SpecFile::read(&path.join(SPEC_FILE))?,
+            Some(path) => SpecFile::read(path)?,
+            None => SpecFile::default(),
+        };
+        let challenge = self.challenge.clone().unwrap_or_default();
+        let flags = self.flags(settings, limits)?;
+        let file = described.clone().overlaid(challenge).overlaid(flags.clone());
+        no_effect::of_respellings(&file);
+        no_effect::of_inherited(&described, &flags.node, &file.node);
+        Ok(file)
     }
 
     /// Returns the folder of the sweep that `--spec` names, or `None` if it names some other file.
@@ -227,7 +227,7 @@ impl DescriptionArgs {
     fn flags(&self, settings: &SettingsArgs, limits: &LimitArgs) -> anyhow::Result<SpecFile> {
         let NodeArgs { strategy, program, label } = &self.node;
         let mut parameters = settings.given.clone();
-        parameters.extend(self.parameters.parameters.iter().cloned());
+        parameters.extend(self.parameters.iter().cloned());
         if let Some(timeouts) = &self.batch_timeout {
             parameters.insert(BATCH_TIMEOUT.to_owned(), timeouts.clone());
         }

@@ -81,6 +81,7 @@ impl PlotsArgs {
 /// The values of `--format`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum ResultFormat {
+    #[value(alias = "text")]
     Csv,
     Json,
     Markdown,

@@ -11,20 +11,18 @@ use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
 use bench_sweep::spec::SweepSpec;
+use bench_test::flags::shared::ClockArgs;
 use bench_test::options::engine::{ClockKind, EngineKind};
 use bench_test::options::usage::UsageError;
 use bench_test::runner::probe;
 use clap::Args;
 
-use crate::cli::usage::one_of;
-
 /// The flags that choose the engine.
 #[derive(Clone, Debug, Args)]
+#[command(mut_arg("engine", |arg| arg.long_help(engine_help("that of --spec, else auto"))))]
 pub struct EngineArgs {
-    /// maelstrom, simulated, embedded or auto
-    #[arg(long, value_parser = one_of(&ENGINES), ignore_case = true, hide_possible_values = true)]
-    #[arg(long_help = engine_help("that of --spec, else auto"))]
-    pub(crate) engine: Option<EngineChoice>,
+    #[command(flatten)]
+    pub(crate) clock: ClockArgs,
     /// Maelstrom's script, folder or jar [default: MAELSTROM, then PATH, then ./maelstrom/maelstrom]
     #[arg(long, value_name = "PATH", hide_short_help = true)]
     pub(crate) maelstrom: Option<PathBuf>,
@@ -39,16 +37,6 @@ pub(crate) fn engine_help(default: &str) -> String {
          [default: {default}]"
     )
 }
-
-/// A value of `--engine`. `None` means `auto`.
-type EngineChoice = Option<EngineKind>;
-
-const ENGINES: [(&str, EngineChoice); 4] = [
-    ("auto", None),
-    ("maelstrom", Some(EngineKind::Maelstrom)),
-    ("embedded", Some(EngineKind::Embedded)),
-    ("simulated", Some(EngineKind::Simulated)),
-];
 
 /// The reason why an engine was chosen.
 #[derive(Debug)]
@@ -87,9 +75,9 @@ impl EngineArgs {
         earlier: Option<EngineKind>,
         on_engine: impl Fn(EngineKind) -> Option<SweepSpec>,
     ) -> anyhow::Result<(EngineKind, EngineReason)> {
-        let asked = self.engine.unwrap_or(described).or(earlier);
+        let asked = self.clock.engine().unwrap_or(described).or(earlier);
         let source = match asked {
-            _ if self.engine.flatten().is_some() => EngineSource::Flag,
+            _ if self.clock.engine().flatten().is_some() => EngineSource::Flag,
             None => EngineSource::Auto,
             _ if asked == earlier => EngineSource::EarlierRuns,
             _ => EngineSource::Description,
@@ -98,7 +86,11 @@ impl EngineArgs {
             Some(kind @ (EngineKind::Embedded | EngineKind::Simulated)) => {
                 let useless = || format!("--maelstrom has no effect with --engine {kind}; leave it out");
                 ensure!(self.maelstrom.is_none(), UsageError::new(useless()));
-                let why = if source == EngineSource::Flag { "as --engine says" } else { "as in sweep.toml" };
+                let why = match source {
+                    EngineSource::Flag if self.clock.real_time => "as --real-time says",
+                    EngineSource::Flag => "as --engine says",
+                    _ => "as in sweep.toml",
+                };
                 (kind, why.to_owned())
             }
             None if self.maelstrom.is_none() => auto(on_engine)?,

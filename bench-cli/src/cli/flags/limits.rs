@@ -1,12 +1,10 @@
 //! The flags that set limits on messages and latency.
 
-use std::time::Duration;
-
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::conditions::Conditions;
 use bench_sweep::spec::{Limits, SweepSpec};
-use bench_test::flags::settings_args::positive;
-use bench_test::options::durations::DefaultUnit;
+use bench_test::challenge::RunLimits;
+use bench_test::flags::shared::OwnLimitArgs;
 use bench_test::options::usage::setting_flags;
 use clap::{ArgAction, Args};
 
@@ -19,17 +17,8 @@ pub struct LimitArgs {
         "{}; both: 3d,3e [default: those of sweep.toml, else both for 25 nodes at 100 op/s and 100 ms]",
         challenges()))]
     limit: Vec<Limits>,
-    /// Most messages between nodes per operation
-    #[arg(long, value_name = "N", value_parser = messages)]
-    max_msgs_per_op: Option<f64>,
-    /// Longest median stable latency, the time until every read shows a value
-    #[arg(long, value_name = "TIME", value_parser = latency, hide_short_help = true)]
-    max_median: Option<Duration>,
-    /// Longest time until every read shows a value
-    ///
-    /// This is the maximum stable latency.
-    #[arg(long, value_name = "TIME", value_parser = latency)]
-    max_latency: Option<Duration>,
+    #[command(flatten)]
+    own: OwnLimitArgs,
 }
 
 /// Lists the challenges and their limits, for the help of `--limit`.
@@ -41,12 +30,8 @@ pub(crate) fn challenges() -> String {
 impl LimitArgs {
     /// Returns the limits given on the command line.
     pub fn given(&self) -> Vec<Limits> {
-        let own = Limits {
-            name: "",
-            msgs_per_op: self.max_msgs_per_op,
-            median: self.max_median,
-            max: self.max_latency,
-        };
+        let RunLimits { msgs_per_op, median, max } = self.own.limits();
+        let own = Limits { name: "", msgs_per_op, median, max };
         let own = (!own.is_empty()).then_some(own);
         self.limit.iter().copied().chain(own).collect()
     }
@@ -83,17 +68,10 @@ pub(crate) fn why_no_verdict(series: &[Series<'_>]) -> Option<String> {
     ))
 }
 
-fn latency(text: &str) -> Result<Duration, String> {
-    positive(text, DefaultUnit::Milliseconds)
-}
-
-fn messages(text: &str) -> Result<f64, String> {
-    let number = text.parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
-    number.ok_or_else(|| "give messages for each operation as a number above 0, such as 20".to_owned())
-}
-
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use bench_harness::settings::Faults;
     use bench_sweep::examples::example;
     use bench_sweep::record::RunRecord;

@@ -9,6 +9,7 @@ use anyhow::{Context as _, bail};
 use bench_sweep::campaign::sweep::{Existing, Keep, Options};
 use bench_sweep::spec::SweepSpec;
 use bench_test::flags::settings_args::positive;
+use bench_test::flags::shared::VerbosityArgs;
 use bench_test::options::durations;
 use bench_test::options::durations::DefaultUnit;
 use bench_test::options::usage::UsageError;
@@ -23,30 +24,27 @@ use crate::cli::usage::one_of;
 
 /// The flags that say how runs are executed.
 #[derive(Clone, Debug, Args)]
+#[command(mut_arg("quiet", |arg| arg.hide_short_help(true)))]
+#[command(mut_arg("verbose", |arg| arg.long_help(
+    "Print all tables, warnings and recommendations\n\nWithout progress bars, also print each run's phases.")))]
 pub struct RunArgs {
     /// Number of parallel runs
     ///
     /// [default: 1 with Maelstrom, 1 per core in simulated time, 4 per core in real time; fewer if the first
     /// run of --bin needs much CPU]
     #[arg(long, alias = "parallel", value_name = "N")]
-    jobs: Option<NonZeroUsize>,
+    pub(crate) jobs: Option<NonZeroUsize>,
     /// Kill a run in real time after this long [default: derived from its time limit]
     #[arg(long, value_name = "TIME", hide_short_help = true, value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     run_timeout: Option<Duration>,
     /// The runs whose files to keep; a run of Maelstrom takes about 15 MB
-    #[arg(long, value_parser = one_of(&KEEP), default_value = "all", hide_short_help = true)]
+    #[arg(long, value_parser = one_of(&KEEP), default_value = "all", ignore_case = true, hide_short_help = true)]
     keep: Keep,
     /// Skip the checks before the first run: that the node answers, and that Maelstrom has what it needs
     #[arg(long, hide_short_help = true)]
     skip_preflight: bool,
-    /// Print only warnings, errors and the summary
-    #[arg(short, long, conflicts_with = "verbose", hide_short_help = true)]
-    quiet: bool,
-    /// Print all tables, warnings and recommendations
-    ///
-    /// Without progress bars, also print each run's phases.
-    #[arg(short, long)]
-    verbose: bool,
+    #[command(flatten)]
+    pub(crate) verbosity: VerbosityArgs,
 }
 
 /// The flags that say where results go.
@@ -144,11 +142,11 @@ impl RunArgs {
     }
 
     pub(crate) fn extent(&self) -> Extent {
-        Extent::from_verbose(self.verbose)
+        Extent::from_verbose(self.verbosity.verbose)
     }
 
     pub(crate) fn detail(&self) -> Detail {
-        match (self.quiet, self.verbose) {
+        match (self.verbosity.quiet, self.verbosity.verbose) {
             (true, _) => Detail::Quiet,
             (false, true) => Detail::Phases,
             (false, false) => Detail::Runs,

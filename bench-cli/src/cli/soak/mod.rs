@@ -17,7 +17,7 @@ use bench_test::output::sheet::Sheet;
 #[doc(hidden)]
 pub use bench_test::search_node;
 use clap::{ArgAction, Args};
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use node::StrategyKind;
 
 use super::output;
@@ -39,7 +39,7 @@ soak reduces a failing run to a smaller one that fails in the same way, and prin
 The runs have the faults that the node's challenge has. --nemesis, --loss and --duplication name others. The value of any \
 other flag is the same in all runs.
 
-Exit status: 0 if no run fails; 1 if one does, or none can be judged; 2 if the flags are wrong, or --bin cannot be run; \
+Exit status: 0 if all runs passed; 1 if one failed, or none can be judged; 2 if the flags are wrong, or --bin cannot be run; \
 4 if it is undecided; 130 if interrupted.")]
 pub struct SoakArgs {
     /// Strategies of the bundled node to choose from [default: all]
@@ -56,6 +56,7 @@ pub struct SoakArgs {
 /// If the flags are wrong, or the node cannot run in simulated time.
 pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
     let strategies = if args.strategy.is_empty() { &StrategyKind::ALL[..] } else { &args.strategy };
+    args.search.prepare()?;
     match &args.search.bin {
         Some(bin) => search::run(&args.search, bin),
         None => Ok(soak_bundled_node(&args.search, strategies)),
@@ -71,6 +72,9 @@ fn soak_bundled_node(args: &SearchArgs, strategies: &[StrategyKind]) -> ExitCode
         None => "{pos}/{len} runs [{wide_bar}] {elapsed} so far, {eta} left",
     });
     let bar = ProgressBar::new(runs).with_style(style.expect("the template is well-formed"));
+    if args.verbosity.quiet {
+        bar.set_draw_target(ProgressDrawTarget::hidden());
+    }
     let (mut passed, mut failed) = (Vec::new(), None);
     bundled_soak::run(numbers, args.jobs().get(), strategies, |case, verdict| {
         bar.inc(1);
@@ -81,7 +85,9 @@ fn soak_bundled_node(args: &SearchArgs, strategies: &[StrategyKind]) -> ExitCode
         failed.is_none() && args.time.is_none_or(|time| started.elapsed() < time)
     });
     bar.finish_and_clear();
-    outln!("{}", table(&passed).text(0, output::width()));
+    if !args.verbosity.quiet {
+        outln!("{}", table(&passed).text(0, output::width()));
+    }
     if let Some((case, failure)) = failed {
         report(&case, &failure);
         return ExitCode::FAILURE;

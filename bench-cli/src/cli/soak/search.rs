@@ -39,17 +39,13 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         return Err(UsageError::new(advice.unwrap_or_else(plain)).into());
     }
     args.warnings(search).iter().for_each(|warning| errln!("warning: {warning}"));
-    outln!("Searching runs of {} with {}.", search.settings.workload, faults(&explorer));
-    // The default is that of the challenges, which may be weaker than the default of `test`.
-    if SettingDef::named("consistency_models").is_some_and(|setting| setting.scope.includes(&search.settings))
-    {
-        outln!(
-            "They must be {}; --consistency-models demands another model.",
-            search.settings.consistency_models
-        );
+    let is_quiet = args.verbosity.quiet;
+    if !is_quiet {
+        print_subject(&explorer);
     }
     let style = ProgressStyle::with_template("runs: {pos}, {elapsed}{wide_msg}");
-    let bar = ProgressBar::no_length().with_style(style.expect("the template is well-formed"));
+    let bar = if is_quiet { ProgressBar::hidden() } else { ProgressBar::no_length() };
+    let bar = bar.with_style(style.expect("the template is well-formed"));
     bar.enable_steady_tick(Duration::from_millis(500));
     let started = Instant::now();
     let took = || humantime::format_duration(Duration::from_secs(started.elapsed().as_secs())).to_string();
@@ -77,7 +73,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     })?;
     let mut is_interrupted = exploration.signal.is_some();
     match exploration.first.as_ref().zip(exploration.found.as_ref()) {
-        None => print_account(&explorer, &exploration, &took()),
+        None => print_account(&explorer, &exploration, &took(), is_quiet),
         Some((first, found)) if first.has_recurred == Some(true) => {
             is_interrupted = print_smallest(&explorer, &first.report, found, &took());
         }
@@ -97,11 +93,21 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     })
 }
 
+fn print_subject(explorer: &Explorer) {
+    let settings = &explorer.search.settings;
+    outln!("Searching runs of {} with {}.", settings.workload, faults(explorer));
+    // The default is that of the challenges, which may be weaker than the default of `test`.
+    if SettingDef::named("consistency_models").is_some_and(|setting| setting.scope.includes(settings)) {
+        outln!("They must be {}; --consistency-models demands another model.", settings.consistency_models);
+    }
+}
+
 /// Says what a search without a failure has covered, and what it has not.
 fn print_account(
     explorer: &Explorer,
     Exploration { ledger, coverage, untried, .. }: &Exploration,
     took: &str,
+    is_quiet: bool,
 ) {
     outln!("{} passed in {took}: {}.", count(ledger.passed as usize, "run"), tried(explorer));
     let print = |tally: &Tally, sentence: &dyn Fn(String, String) -> String| {
@@ -118,6 +124,9 @@ fn print_account(
     });
     for tally in [&ledger.doubted, &ledger.unresolved] {
         print(tally, &|runs, first| format!("{runs} could not be judged. In the first, {first}."));
+    }
+    if is_quiet {
+        return;
     }
     coverage.iter().for_each(|coverage| outln!("{coverage}"));
     if !untried.is_empty() {

@@ -1,6 +1,5 @@
 //! `bench-cli sweep`: builds a spec from the flags, executes it, and writes the tables and plots.
 
-mod build;
 pub(super) mod derived;
 mod dry_run;
 mod shard;
@@ -23,6 +22,7 @@ use bench_sweep::spec::{RunSpec, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
+use bench_test::flags::shared::BuildArgs;
 use bench_test::options::engine::ClockKind;
 use bench_test::options::shell;
 use bench_test::options::usage::random_seed;
@@ -80,20 +80,19 @@ Pareto front: the configurations that no other beats in messages and latency bey
 effects.png shows the effect of each one, and a table says how much of the variance it explains.
 
 A run that fails is recorded with its reason, and the sweep continues. The same command resumes a stopped sweep. More \
-repetitions or other values extend it. If the program that --bin names was modified since the first run, bench-cli \
+runs or other values extend it. If the program that --bin names was modified since the first run, bench-cli \
 refuses to resume. It does not notice changes to files that the program starts. --force starts over.
 
-Exit status: 0 if every run in sweep.csv is ok; 1 if a run failed or nothing could be measured; 2 if the flags are \
-wrong; 3 if every run is ok and a --fail-if holds; 4 if a --fail-if cannot be decided; 130 if it was interrupted."
+Exit status: 0 if every run in sweep.csv passed; 1 if a run failed or nothing could be measured; 2 if the flags are \
+wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided; 130 if it was interrupted."
 )]
 pub struct SweepArgs {
     #[command(flatten)]
     pub(super) description: DescriptionArgs,
     #[command(flatten)]
     pub(super) runs: RunArgs,
-    /// A shell command to run before the sweep, such as 'go build -o my-node .'
-    #[arg(long, value_name = "COMMAND", hide_short_help = true)]
-    pub(super) build: Option<String>,
+    #[command(flatten)]
+    pub(super) build: BuildArgs,
     #[command(flatten)]
     place: OutputDirArgs,
     /// Execute only part I of N, for sweeps on several machines
@@ -144,8 +143,8 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         // Shards get no live report: rewriting it after each run would load a shared file system.
         screen = screen.with_report(LiveReport::new(&directory, &args.limits));
     }
-    if let Some(command) = args.build.as_ref().filter(|_| !args.dry_run) {
-        build::run(command, &screen)?;
+    if !args.dry_run {
+        args.build.run(args.runs.verbosity.quiet)?;
     }
     let existing = args.existing();
     let resumes = existing != Existing::Replace;
@@ -162,7 +161,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
     }
     if args.dry_run {
-        if let Some(command) = &args.build {
+        if let Some(command) = &args.build.command {
             outln!("{command}");
         }
         sweep::validate(&spec, &options)?;

@@ -19,7 +19,7 @@ use bench_test::options::usage::random_seed;
 use bench_test::{errln, out, outln};
 use clap::Args;
 
-use super::{SweepArgs, build, exit_status};
+use super::{SweepArgs, exit_status};
 use crate::cli::output;
 use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
@@ -87,7 +87,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             // Do everything that can fail before removing the old results.
             client::find_sbatch()?;
             let scripts = scripts(args, &options, sweep.shards)?;
-            args.build.as_ref().map_or(Ok(()), |command| build::run(command, &screen))?;
+            args.build.run(args.runs.verbosity.quiet)?;
             if replaces {
                 remove(&directory)?;
             }

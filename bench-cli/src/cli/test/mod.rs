@@ -24,7 +24,7 @@ use super::container;
 
 /// Runs the command with the arguments that follow its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
-    ExitCode::from(match Invocation::parse(&arguments.collect::<Vec<_>>()) {
+    ExitCode::from(match Invocation::prepare(&arguments.collect::<Vec<_>>()) {
         Ok(invocation) => run(invocation),
         Err(EarlyExit { text, status }) => {
             // Maelstrom prints errors on stdout, too.
@@ -34,7 +34,7 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     })
 }
 
-fn run(Invocation { suite, format, is_quiet, warnings }: Invocation) -> u8 {
+fn run(Invocation { suite, format, is_quiet, is_verbose, warnings }: Invocation) -> u8 {
     // Skip this if a sweep started the test: the sweep has already checked the flags and killed any leftover
     // nodes.
     if !orphans::is_marked() {
@@ -42,7 +42,9 @@ fn run(Invocation { suite, format, is_quiet, warnings }: Invocation) -> u8 {
         orphans::end(Path::new(".")).iter().for_each(|message| errln!("{message}"));
     }
     match format {
-        TestFormat::Text if is_quiet || std::io::stdout().is_terminal() => brief::run(suite, is_quiet),
+        TestFormat::Text if is_quiet || !is_verbose && std::io::stdout().is_terminal() => {
+            brief::run(suite, is_quiet)
+        }
         TestFormat::Text => text::run(&suite),
         TestFormat::Json => formats::run(suite, formats::json_lines),
         TestFormat::Junit => formats::run(suite, formats::junit),

@@ -8,8 +8,17 @@ const KEYED: [&str; 2] = ["param", "node-env"];
 /// therefore not expanded in their values.
 const LITERAL: [&str; 6] = ["name", "out", "label", "build", "bin", "sbatch"];
 /// Flags that a node is unlikely to have. After `--`, they were probably meant for bench-cli.
-const OWN: [&str; 8] =
-    ["--name", "--out", "--repetitions", "--force", "--dry-run", "--challenge", "--engine", "--fail-if"];
+const OWN: [&str; 9] = [
+    "--name",
+    "--out",
+    "--runs",
+    "--repetitions",
+    "--force",
+    "--dry-run",
+    "--challenge",
+    "--engine",
+    "--fail-if",
+];
 
 /// Checks `words`, the arguments of `command`. Returns a warning for each flag that is overridden by a later
 /// one, contains a placeholder that is not expanded, or is passed to the node by mistake.
@@ -118,7 +127,7 @@ mod tests {
                 "test -w echo --workload=kafka",
                 "--workload echo has no effect, since it is followed by --workload kafka",
             ),
-            ("sweep --runs 2 -q --repetitions 3", "--repetitions 2 has no effect"),
+            ("sweep --runs 2 -q --repetitions 3", "--runs 2 has no effect"),
             ("tune --param k=1 --param k=2", "--param k=1 has no effect"),
             ("sweep --node-env A=1 --node-env A=2", "--node-env A=1 has no effect"),
             ("plot a -oa.svg -o b.svg", "--output a.svg has no effect"),

@@ -154,8 +154,7 @@ fn a_part_of_the_baseline_passes_only_on_request() {
     let mut part = steady("new");
     part.records.retain(|record| record.batch_timeout_ms() != Some(300));
     part.spec.as_mut().unwrap().grid.give("batch_timeout", "100,200").unwrap();
-    let expected =
-        "undecided: new lacks hub at 300 ms of old…--out new --batch-timeout 100,200,300 --repetitions 3";
+    let expected = "undecided: new lacks hub at 300 ms of old…--out new --batch-timeout 100,200,300 --runs 3";
     assert_says(&compared(&steady("old"), &part), expected);
     assert_says(&on_a_par(&steady("old"), &part), expected);
     assert_says(&compared_with(&steady("old"), &part, &[], Required::Subset), "pass: …2 configurations");
@@ -188,16 +187,13 @@ fn missing_values_are_named() {
 #[test]
 fn too_few_runs_ask_for_more() {
     let single = |folder, factor| sweep(folder, 1, move |_, _| factor);
-    let more = "undecided: single runs…--out new --batch-timeout 100,200,300 --repetitions 3 $ …--out old";
+    let more = "undecided: single runs…--out new --batch-timeout 100,200,300 --runs 3 $ …--out old";
     assert_says(&compared(&single("old", 1.0), &single("new", 6.0)), more);
     assert_says(&compared(&steady("old"), &single("new", 1.0)), "undecided: single runs");
     assert_says(&on_a_par(&steady("old"), &single("new", 1.0)), "undecided: single runs");
     assert_says(&held_to(&single("new", 1.0), "unmet"), "pass");
     let wild = |folder| sweep(folder, 2, |_, repetition| f64::from(repetition).powi(2));
-    assert_says(
-        &compared(&wild("old"), &wild("new")),
-        "undecided: too few runs to exclude +100 %…--repetitions 4",
-    );
+    assert_says(&compared(&wild("old"), &wild("new")), "undecided: too few runs to exclude +100 %…--runs 4");
 }
 
 #[test]

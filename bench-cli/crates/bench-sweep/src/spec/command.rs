@@ -63,7 +63,7 @@ impl SweepSpec {
         if self.grid.users().next().is_none() && self.grid.values(&Parameter::BatchTimeout).is_empty() {
             flag("batch-timeout", NO_BATCH_TIMEOUT.to_owned());
         }
-        flag("repetitions", self.grid.repetitions.to_string());
+        flag("runs", self.grid.repetitions.to_string());
         if existing.is_none_or(|(existing, _)| existing.limits != self.limits) {
             Limits::flags(&self.limits).into_iter().for_each(|(name, value)| flag(name, value));
         }
@@ -93,7 +93,7 @@ mod tests {
     fn a_sweep_is_one_command() {
         assert_eq!(
             spec().command(None),
-            "bench-cli sweep --engine embedded --strategy tree,hub --batch-timeout 50,400 --repetitions 2"
+            "bench-cli sweep --engine embedded --strategy tree,hub --batch-timeout 50,400 --runs 2"
         );
     }
 
@@ -118,7 +118,7 @@ mod tests {
         more.grid.repetitions = 5;
         assert_eq!(
             more.command(Some((&spec(), "my sweep"))),
-            "bench-cli sweep --spec 'my sweep' --out 'my sweep' --strategy hub --batch-timeout 75 --repetitions 5"
+            "bench-cli sweep --spec 'my sweep' --out 'my sweep' --strategy hub --batch-timeout 75 --runs 5"
         );
     }
 
@@ -137,7 +137,7 @@ mod tests {
         let command = spec.command(None);
         assert!(
             command.ends_with(
-                " --node-count 25,5 --rate 12.5 --latency 20ms --nemesis partition --availability total --repetitions 2"
+                " --node-count 25,5 --rate 12.5 --latency 20ms --nemesis partition --availability total --runs 2"
             ),
             "{command}"
         );

@@ -29,7 +29,7 @@ use super::template::{ArgsTemplate, EnvTemplate};
 pub const SPEC_FILE: &str = "sweep.toml";
 /// The default of `--batch-timeout`, in milliseconds.
 pub const DEFAULT_BATCH_TIMEOUTS: &str = "50,100,150,300,500,800";
-/// The default of `--repetitions`.
+/// The default of `--runs`.
 pub const DEFAULT_REPETITIONS: u32 = 3;
 
 /// A possibly partial sweep specification, from `sweep.toml` or from flags.

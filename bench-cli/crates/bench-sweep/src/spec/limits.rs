@@ -1,8 +1,7 @@
 //! Upper limits on a run's metrics, from a Gossip Glomers challenge or from the user.
 
 use bench_harness::settings::Settings;
-use bench_test::challenge::EfficiencyLimits;
-use bench_test::challenge::{Challenge, Stage};
+use bench_test::challenge::{Challenge, EfficiencyLimits, RunLimits, Stage};
 use bench_test::options::setting_table::SettingDef;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,7 +9,6 @@ use std::str::FromStr;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use bench_test::options::durations;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -99,13 +97,8 @@ impl Limits {
             several.iter().partition(|limits| limits.name.is_empty());
         let names = challenges.iter().map(|limits| limits.challenge()).collect::<Vec<_>>().join(",");
         let own = own.first().copied().copied().unwrap_or_default();
-        let flags = [
-            ("limit", (!names.is_empty()).then_some(names)),
-            ("max-msgs-per-op", own.msgs_per_op.map(|limit| limit.to_string())),
-            ("max-median", own.median.map(durations::typed)),
-            ("max-latency", own.max.map(durations::typed)),
-        ];
-        flags.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+        let own = RunLimits { msgs_per_op: own.msgs_per_op, median: own.median, max: own.max };
+        (!names.is_empty()).then_some(("limit", names)).into_iter().chain(own.flags()).collect()
     }
 
     /// Returns a heading: the challenge's name, or else the limits themselves.

@@ -24,7 +24,7 @@ pub(crate) mod sample;
 mod seed;
 pub mod shard;
 pub mod sweep;
-pub mod template;
+pub use bench_test::options::template;
 mod test_command;
 
 pub use bench_test::options::node::Node;

@@ -14,7 +14,7 @@ use node::StrategyKind;
 use super::run::RunSpec;
 
 /// The name of the batch timeout parameter.
-pub const BATCH_TIMEOUT: &str = "batch_timeout";
+pub const BATCH_TIMEOUT: &str = super::template::BATCH_TIMEOUT;
 /// The value of [`BATCH_TIMEOUT`] for a node that has none.
 pub const NO_BATCH_TIMEOUT: &str = "none";
 /// The name of the bundled node's strategy parameter.

@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use super::run::RunSpec;
 use super::sweep::SweepSpec;
-use super::template::as_text;
+use bench_test::as_text;
 
 /// One of several parts of a sweep, numbered from 1: `3/16` is the third of 16.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -9,7 +9,7 @@ use bench_harness::settings::{
     Availability, Concurrency, ConsistencyModels, Faults, Latency, Nemesis, Settings, WorkloadKind,
 };
 
-pub use self::verdict::{ChallengeOutcome, ChallengeVerdict};
+pub use self::verdict::{ChallengeOutcome, ChallengeVerdict, RunLimits};
 
 use crate::options::setting_table::SettingDef;
 use crate::options::usage::UsageError;

@@ -9,6 +9,7 @@ use bench_harness::checker;
 use super::{Challenge, EfficiencyLimits, Stage};
 use crate::config::TestConfig;
 use crate::judge::{Cause, Finding};
+use crate::options::durations;
 use crate::runner::{Measurements, TestResult};
 
 /// The verdict on a valid run of one stage. Displays as a sentence.
@@ -89,18 +90,65 @@ impl ChallengeOutcome {
         let ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms } = *self else {
             return Vec::new();
         };
+        RunLimits::from(limits).metrics([msgs_per_op, median_ms, max_ms])
+    }
+}
+
+/// Exclusive upper bounds on a run's msgs/op and latencies. `None` means unlimited.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct RunLimits {
+    pub msgs_per_op: Option<f64>,
+    pub median: Option<Duration>,
+    pub max: Option<Duration>,
+}
+
+impl From<EfficiencyLimits> for RunLimits {
+    fn from(EfficiencyLimits { msgs_per_op, median_latency, max_latency }: EfficiencyLimits) -> RunLimits {
+        RunLimits { msgs_per_op: Some(msgs_per_op), median: Some(median_latency), max: Some(max_latency) }
+    }
+}
+
+impl RunLimits {
+    /// Returns the limits that a run meets if it meets both `self` and `other`.
+    pub(crate) fn and(self, other: RunLimits) -> RunLimits {
+        RunLimits {
+            msgs_per_op: self.msgs_per_op.into_iter().chain(other.msgs_per_op).reduce(f64::min),
+            median: self.median.into_iter().chain(other.median).min(),
+            max: self.max.into_iter().chain(other.max).min(),
+        }
+    }
+
+    /// Returns the flags that set these limits, with their values.
+    pub fn flags(self) -> impl Iterator<Item = (&'static str, String)> {
+        let flags = [
+            ("max-msgs-per-op", self.msgs_per_op.map(|limit| limit.to_string())),
+            ("max-median", self.median.map(durations::typed)),
+            ("max-latency", self.max.map(durations::typed)),
+        ];
+        flags.into_iter().filter_map(|(name, value)| Some((name, value?)))
+    }
+
+    /// Returns the finding of a run that misses a limit.
+    pub(crate) fn finding(self, measured: &Measurements) -> Option<Finding> {
+        let missed = self.metrics(figures(measured)).into_iter().filter(|metric| !metric.is_within_limit());
+        let missed: Vec<String> = missed.map(|metric| metric.to_string()).collect();
+        (!missed.is_empty()).then(|| Finding::new(Cause::Limits, missed.join(", ")))
+    }
+
+    fn metrics(self, [msgs_per_op, median_ms, max_ms]: [f64; 3]) -> Vec<Metric> {
         let latency = |name, value, limit: Duration| Metric {
             name,
             value,
             text: format!("{name} {value} ms"),
-            limit: limit.as_millis() as f64,
+            limit: durations::milliseconds(limit),
         };
         let text = format!("{msgs_per_op:.2} msgs/op");
-        vec![
-            Metric { name: "msgs/op", value: msgs_per_op, text, limit: limits.msgs_per_op },
-            latency("median", median_ms, limits.median_latency),
-            latency("max", max_ms, limits.max_latency),
-        ]
+        let metrics = [
+            self.msgs_per_op.map(|limit| Metric { name: "msgs/op", value: msgs_per_op, text, limit }),
+            self.median.map(|limit| latency("median", median_ms, limit)),
+            self.max.map(|limit| latency("max", max_ms, limit)),
+        ];
+        metrics.into_iter().flatten().collect()
     }
 }
 
@@ -130,12 +178,16 @@ impl fmt::Display for Metric {
     }
 }
 
-/// Compares a broadcast run's measurements with `limits`. A missing measurement is treated as infinite, and
-/// so exceeds its limit.
-fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> ChallengeOutcome {
+/// Returns a run's msgs/op, and its median and max latency in ms. A missing measurement is treated as infinite,
+/// and so exceeds its limit.
+fn figures(measured: &Measurements) -> [f64; 3] {
     let [median_ms, max_ms] =
         measured.stable_latencies.map_or([f64::INFINITY; 2], |ms| [ms.median as f64, ms.max as f64]);
-    let msgs_per_op = measured.msgs_per_op().unwrap_or(f64::INFINITY);
+    [measured.msgs_per_op().unwrap_or(f64::INFINITY), median_ms, max_ms]
+}
+
+fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> ChallengeOutcome {
+    let [msgs_per_op, median_ms, max_ms] = figures(measured);
     ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms }
 }
 

@@ -2,6 +2,7 @@
 
 use bench_harness::settings::{NodeCommand, Settings};
 
+use super::node_args::NodeArgs;
 use super::settings_args::SettingsArgs;
 use crate::options::setting_table::SettingDef;
 
@@ -14,12 +15,13 @@ pub(super) fn settings(args: &SettingsArgs, runs: &[&Settings]) -> Vec<String> {
         .collect()
 }
 
-/// Warns about placeholders in the node's command, because only `sweep` and `tune` expand them. Also warns
-/// about environment variables whose values will be overwritten.
-pub(super) fn node(node: &NodeCommand) -> Vec<String> {
+/// Warns about placeholders in the node's command that no parameter fills. Also warns about environment
+/// variables whose values will be overwritten.
+pub(super) fn node(args: &NodeArgs, node: &NodeCommand) -> Vec<String> {
     let words = node.args.iter().chain(node.env.iter().map(|(_, value)| value));
-    let placeholders = words.filter_map(|word| placeholder(word)).map(|name| {
-        format!("the node gets {{{name}}} as it is, since only sweep and tune expand placeholders; write the value")
+    let placeholders = words.filter(|_| !args.has_parameters()).filter_map(|word| placeholder(word));
+    let placeholders = placeholders.map(|name| {
+        format!("the node gets {{{name}}} as it is; give it a value with --batch-timeout or --param")
     });
     let overwritten = node.env.iter().enumerate().filter_map(|(index, (name, value))| {
         let (_, last) = node.env[index + 1..].iter().rfind(|(other, _)| other == name)?;

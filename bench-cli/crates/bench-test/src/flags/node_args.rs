@@ -1,18 +1,36 @@
-//! The flags `--node-args` and `--node-env` of `test` and `soak`.
+//! The flags of `test` and `soak` that say how to start the node. They are a sweep's, with one value each.
 
 use std::path::Path;
 
+use anyhow::{bail, ensure};
 use bench_harness::settings::NodeCommand;
 use clap::Args;
 
+use crate::options::durations::DefaultUnit;
+use crate::options::list::{self, Choice};
+use crate::options::setting_table::SettingDef;
+use crate::options::template::{self, BATCH_TIMEOUT};
+use crate::options::usage::BATCH_TIMEOUT_VARIABLE;
+
 #[derive(Clone, Debug, Args)]
 pub struct NodeArgs {
-    /// Arguments of the node in one string, such as '-batch 50ms'
+    /// Arguments of your node, such as '-batch 50ms'
+    ///
+    /// With --batch-timeout or --param, a parameter's name in braces becomes its value, as in a sweep:
+    /// {batch_timeout} becomes 50ms, {batch_timeout_ms} 50 and {batch_timeout_s} 0.05.
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true, value_parser = words, requires = "bin")]
     node_args: Option<Words>,
-    /// An environment variable of the node; repeatable
-    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, requires = "bin")]
+    /// An environment variable of the node, with placeholders as in --node-args; repeatable
+    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, requires = "bin", hide_short_help = true)]
     node_env: Vec<(String, String)>,
+    /// The node's batch timeout, such as 200 or 0.5s
+    ///
+    /// As in a sweep, the node finds it in BATCH_TIMEOUT_MS and in placeholders. A number is in milliseconds.
+    #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "TIME", requires = "bin")]
+    batch_timeout: Option<String>,
+    /// Another parameter for placeholders, such as fanout=3; repeatable
+    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, requires = "bin", hide_short_help = true)]
+    param: Vec<(String, String)>,
 }
 
 /// The words of `--node-args`. A newtype is needed because clap would treat a plain `Vec` as a repeated flag.
@@ -21,10 +39,75 @@ struct Words(Vec<String>);
 
 impl NodeArgs {
     /// Returns the node's command. `trailing` are the arguments after `--`, which come last.
-    pub fn command(&self, bin: &Path, trailing: &[String]) -> NodeCommand {
+    ///
+    /// Braces are plain text unless a parameter is given, so that a node's arguments can be JSON.
+    pub fn command(&self, bin: &Path, trailing: &[String]) -> anyhow::Result<NodeCommand> {
         let args = self.node_args.iter().flat_map(|Words(words)| words).chain(trailing).cloned().collect();
-        NodeCommand { bin: bin.to_owned(), args, env: self.node_env.clone() }
+        let mut node = NodeCommand { bin: bin.to_owned(), args, env: self.node_env.clone() };
+        let bindings = self.bindings()?;
+        if bindings.is_empty() {
+            return Ok(node);
+        }
+        let mut words: Vec<_> =
+            node.args.iter_mut().chain(node.env.iter_mut().map(|(_, value)| value)).collect();
+        for (name, ..) in bindings.iter().filter(|(name, ..)| *name != BATCH_TIMEOUT) {
+            ensure!(
+                words.iter().any(|word| template::uses(word, name)),
+                "nothing uses the parameter {name}: write {{{name}}} in --node-args or --node-env where the node should find it"
+            );
+        }
+        for word in &mut words {
+            **word = template::fill(word, &bindings)?;
+        }
+        let timeout = bindings.iter().find(|(name, ..)| *name == BATCH_TIMEOUT);
+        if let Some(timeout) = timeout.and_then(|(_, value, _)| value.as_duration()) {
+            node.env.insert(0, (BATCH_TIMEOUT_VARIABLE.to_owned(), timeout.as_millis().to_string()));
+        }
+        Ok(node)
     }
+
+    /// Returns whether braces in the node's arguments are placeholders.
+    pub(super) fn has_parameters(&self) -> bool {
+        self.bindings().is_ok_and(|bindings| !bindings.is_empty())
+    }
+
+    /// Returns the last value of each parameter.
+    fn bindings(&self) -> anyhow::Result<Vec<template::Binding<'_>>> {
+        let mut bindings: Vec<template::Binding<'_>> = Vec::new();
+        let given = self.param.iter().map(|(name, list)| (name.trim(), list));
+        for (name, list) in given.chain(self.batch_timeout.iter().map(|list| (BATCH_TIMEOUT, list))) {
+            bindings.retain(|(other, ..)| *other != name);
+            if let Some(Choice { value, text }) = single_value(name, list)? {
+                bindings.push((name, value, text));
+            }
+        }
+        Ok(bindings)
+    }
+}
+
+/// Parses the value of the parameter `name`. Returns `None` for `--batch-timeout none`.
+fn single_value(name: &str, list: &str) -> anyhow::Result<Option<Choice>> {
+    if let Some(setting) = SettingDef::named(name) {
+        bail!("{name} is a setting of the run; write --{} {list}", setting.flag());
+    }
+    let (flag, unit) = match name {
+        BATCH_TIMEOUT if list.eq_ignore_ascii_case("none") => return Ok(None),
+        BATCH_TIMEOUT => ("--batch-timeout ".to_owned(), Some(DefaultUnit::Milliseconds)),
+        _ => (format!("--param {name}="), None),
+    };
+    let choices =
+        list::choices(list, unit).map_err(|error| error.context(format!("invalid {flag}{list}")))?;
+    let [choice] = &choices[..] else {
+        bail!(
+            "only a sweep takes lists such as {flag}{list}; give one value, such as {flag}{}",
+            choices[0].text
+        )
+    };
+    ensure!(
+        unit.is_none() || choice.value.as_duration().is_some_and(|time| time.subsec_nanos() % 1_000_000 == 0),
+        "invalid {flag}{list}; a batch timeout is a whole number of milliseconds"
+    );
+    Ok(Some(choice.clone()))
 }
 
 /// Splits `text` into words as a shell does, but without expanding variables or globs.

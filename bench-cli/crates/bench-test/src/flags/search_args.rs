@@ -10,9 +10,11 @@ use clap::{Arg, Args};
 use super::no_effect;
 use super::node_args::NodeArgs;
 use super::settings_args::{SettingsArgs, positive};
+use super::shared::{BuildArgs, ClockArgs, VerbosityArgs};
 use crate::challenge::{self, Challenge, workload_settings};
 use crate::config::{DATA_VARIABLE, ensure_valid_settings};
 use crate::options::durations::DefaultUnit;
+use crate::options::engine::EngineKind;
 use crate::options::setting_table::SettingDef;
 use crate::options::usage::UsageError;
 use crate::options::value_list::ValueList;
@@ -29,7 +31,7 @@ const FAULT_SETTINGS: [&str; 3] = ["nemesis", "loss", "duplication"];
 #[derive(Clone, Debug, Args)]
 #[command(mut_args(without_default))]
 pub struct SearchArgs {
-    /// Program that runs as a node
+    /// Your node, a program [default: the bundled node]
     #[arg(long, value_name = "FILE")]
     pub bin: Option<PathBuf>,
     /// Challenge of Gossip Glomers that the node solves, such as 5b
@@ -39,7 +41,8 @@ pub struct SearchArgs {
     #[arg(long = "for", value_name = "TIME", value_parser = |text: &str| positive(text, DefaultUnit::Seconds))]
     pub time: Option<Duration>,
     /// Number of runs [default: 10000 without --bin and --for]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, aliases = ["test-count", "repetitions"], value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     pub runs: Option<u64>,
     /// Maximum number of runs for shrinking a failure; 0 turns shrinking off [default: 3600, or 1000 for a script]
     #[arg(long, value_name = "N", requires = "bin")]
@@ -54,13 +57,19 @@ pub struct SearchArgs {
     #[arg(long, value_name = "TACTICS", requires = "bin", hide = true, num_args = 0.., value_delimiter = ',', value_parser = tactic_named)]
     pub without: Option<Vec<&'static str>>,
     /// Number of parallel runs [default: one per core]
-    #[arg(long, value_name = "N")]
+    #[arg(long, alias = "parallel", value_name = "N")]
     jobs: Option<NonZeroUsize>,
-    /// Arguments of the node, after --
+    /// Arguments of your node, after --
     #[arg(value_name = "NODE_ARGUMENTS", last = true, requires = "bin")]
     trailing_args: Vec<String>,
     #[command(flatten)]
     node_flags: NodeArgs,
+    #[command(flatten)]
+    build: BuildArgs,
+    #[command(flatten)]
+    clock: ClockArgs,
+    #[command(flatten)]
+    pub verbosity: VerbosityArgs,
     #[command(flatten)]
     settings: SettingsArgs,
 }
@@ -76,11 +85,23 @@ fn without_default(arg: Arg) -> Arg {
             arg.value_parser(parser).help(help).long_help(None).requires("bin")
         }
         Some(setting) => arg.help(setting.help).long_help(None).requires("bin"),
+        // soak has one clock and prints all details anyway, so these flags only let a line of `test` through.
+        None if ["engine", "real_time", "verbose"].contains(&arg.get_id().as_str()) => arg.hide(true),
         None => arg,
     }
 }
 
 impl SearchArgs {
+    /// Refuses a clock that a search cannot use, and runs `--build`.
+    pub fn prepare(&self) -> anyhow::Result<()> {
+        if self.clock.engine().flatten().is_some_and(|engine| engine != EngineKind::Simulated) {
+            let problem = "soak needs simulated time to repeat and shrink a failure, and takes real time only for a node \
+                           that cannot run in it; leave out --real-time and --engine, or use test --real-time --runs 10";
+            return Err(UsageError::new(problem).into());
+        }
+        self.build.run(self.verbosity.quiet)
+    }
+
     pub fn explorer(&self, bin: &Path) -> anyhow::Result<Explorer> {
         let (mut args, mut has_clock_faults) = (self.clone(), false);
         if let Some(ValueList(text)) = args.settings.given.get_mut("nemesis") {
@@ -107,7 +128,7 @@ impl SearchArgs {
 
     /// Builds the search that these flags describe.
     fn search(&self, bin: &Path) -> anyhow::Result<Search> {
-        let node = self.node_flags.command(bin, &self.trailing_args);
+        let node = self.node_flags.command(bin, &self.trailing_args)?;
         if std::env::var_os(DATA_VARIABLE).is_some() || node.env.iter().any(|(name, _)| name == DATA_VARIABLE)
         {
             let problem =
@@ -143,7 +164,7 @@ impl SearchArgs {
     /// Returns a warning for each flag that has no effect on `search`.
     pub fn warnings(&self, search: &Search) -> Vec<String> {
         let mut warnings = no_effect::settings(&self.settings, &[&search.settings]);
-        warnings.extend(no_effect::node(&search.node));
+        warnings.extend(no_effect::node(&self.node_flags, &search.node));
         warnings
     }
 

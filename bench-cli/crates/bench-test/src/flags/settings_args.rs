@@ -29,7 +29,7 @@ impl SettingsArgs {
             match setting.parse_list(text)?.as_slice() {
                 [value] => setting.apply(&mut settings, value)?,
                 _ => bail!(UsageError::new(format!(
-                    "only a sweep takes lists such as --{} {text}",
+                    "only a sweep takes lists such as --{} {text}; give one value",
                     setting.flag()
                 ))),
             }

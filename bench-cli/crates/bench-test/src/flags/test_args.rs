@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use bench_harness::network::latency;
 use bench_harness::results::Plots;
 use bench_harness::settings::{Noise, Settings, node_names};
@@ -13,13 +13,14 @@ use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, ValueEnum};
 
-use super::no_effect;
 use super::node_args::NodeArgs;
 use super::settings_args::{self, SettingsArgs};
-use crate::challenge::{self, Challenge, Stage, maelstrom_defaults};
+use super::shared::{BuildArgs, ClockArgs, OwnLimitArgs, VerbosityArgs};
+use super::{no_effect, refusal};
+use crate::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
 use crate::config::Verbosity;
 use crate::config::{CrashPoint, TestConfig};
-use crate::options::engine::ClockKind;
+use crate::options::engine::{ClockKind, EngineKind};
 use crate::options::setting_table::SettingDef;
 use crate::options::usage::random_seed;
 use crate::suite::plan_file::PlanFile;
@@ -39,6 +40,8 @@ pub struct Invocation {
     pub format: TestFormat,
     /// Whether a passing test prints only its verdict and warnings.
     pub is_quiet: bool,
+    /// Whether a terminal gets all of Maelstrom's output, as a pipe does.
+    pub is_verbose: bool,
     /// One warning for each flag that was given but has no effect.
     pub warnings: Vec<String>,
 }
@@ -67,6 +70,18 @@ impl<E: Into<anyhow::Error>> From<E> for EarlyExit {
 }
 
 impl Invocation {
+    /// Runs `--build`, and then [parses](Invocation::parse) the arguments, which matches a plan against the node.
+    ///
+    /// Only a typed `--build` counts: a plan file cannot run commands.
+    pub fn prepare(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
+        if split_flag(arguments, "--build").0.is_some() {
+            let args = TestArgs::from_arg_matches(&matches(arguments)?)?;
+            let failed = |error| EarlyExit { status: CRASHED_STATUS, ..EarlyExit::from(error) };
+            args.build.run(args.verbosity.quiet).map_err(failed)?;
+        }
+        Invocation::parse(arguments)
+    }
+
     /// Parses the arguments that follow `test`.
     pub fn parse(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
         let (replay, _) = split_flag(arguments, "--replay");
@@ -85,11 +100,7 @@ impl Invocation {
                 Challenge::from_names(name)?.into_iter().flat_map(stages).collect()
             }
         };
-        let words = std::iter::once("test".into()).chain(arguments.iter().cloned());
-        let matches = TestArgs::command().try_get_matches_from(words).map_err(|error| EarlyExit {
-            text: error.render().to_string(),
-            status: if error.use_stderr() { BAD_ARGUMENTS_STATUS } else { 0 },
-        })?;
+        let matches = matches(&arguments)?;
         let args = TestArgs::from_arg_matches(&matches)?;
         let mut notes = Vec::new();
         let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {
@@ -105,7 +116,8 @@ impl Invocation {
             let mut case = TestCase {
                 name,
                 challenge,
-                count: args.test_count,
+                limits: args.limits(&config.settings)?,
+                count: args.runs,
                 strict: args.strict,
                 plan,
                 ..TestCase::new(config)
@@ -121,8 +133,17 @@ impl Invocation {
         let cases: Vec<_> = stages.into_iter().map(case).collect::<Result<_, EarlyExit>>()?;
         let warnings = [args.warnings(&matches, &cases), notes].concat();
         let suite = TestSuite { cases, pages_for_passing_runs: true, keep: args.keep };
-        Ok(Invocation { suite, format: args.format, is_quiet: args.quiet, warnings })
+        let VerbosityArgs { quiet: is_quiet, verbose: is_verbose } = args.verbosity;
+        Ok(Invocation { suite, format: args.format, is_quiet, is_verbose, warnings })
     }
+}
+
+fn matches(arguments: &[OsString]) -> Result<ArgMatches, EarlyExit> {
+    let words = std::iter::once("test".into()).chain(arguments.iter().cloned());
+    TestArgs::command().try_get_matches_from(words).map_err(|error| EarlyExit {
+        status: if error.use_stderr() { BAD_ARGUMENTS_STATUS } else { 0 },
+        text: refusal::explained("test", error).render().to_string(),
+    })
 }
 
 /// Removes the last occurrence of `flag` from the arguments, and returns its value and the remaining
@@ -157,7 +178,7 @@ fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
 ///
 /// Nodes may use Maelstrom's services lin-kv, seq-kv, lww-kv and lin-tso.
 #[derive(Debug, Parser)]
-#[command(mut_args(as_maelstroms), args(ignored()))]
+#[command(mut_args(adapted), args(ignored()))]
 #[command(name = "bench-cli test", bin_name = "bench-cli test", max_term_width = HELP_WIDTH, args_override_self = true)]
 #[command(after_help = "Examples:
   bench-cli test --challenge 3b --bin ./my-node
@@ -165,7 +186,7 @@ fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
 #[command(after_long_help = "Exit status:
   0    All tests passed
   1    A test failed
-  2    Undecided: an :unknown validity, a finding in doubt, or a replay that checked nothing
+  2    Undecided: Maelstrom's :unknown, a finding in doubt, or a replay that checked nothing
   3    The plan of --replay is stale (not in Maelstrom)
   130  Interrupted
   253  bench-cli could not continue, or a node flooded its output (not in Maelstrom)
@@ -192,8 +213,9 @@ pub struct TestArgs {
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     nodes_file: Option<PathBuf>,
     /// Number of runs, until one fails
-    #[arg(long, value_name = "NUMBER", default_value = "1", value_parser = clap::value_parser!(u64).range(1..))]
-    test_count: u64,
+    #[arg(long, aliases = ["test-count", "repetitions"], value_name = "N", default_value = "1")]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    runs: u64,
     /// The runs whose files stay in store/
     #[arg(
         long,
@@ -204,9 +226,8 @@ pub struct TestArgs {
         hide_short_help = true
     )]
     keep: Keep,
-    /// Print only the verdict, and what went wrong
-    #[arg(short, long)]
-    quiet: bool,
+    #[command(flatten)]
+    verbosity: VerbosityArgs,
     /// Show what nodes write on stderr
     #[arg(long)]
     log_stderr: bool,
@@ -217,7 +238,7 @@ pub struct TestArgs {
     #[arg(long, hide_short_help = true)]
     log_net_recv: bool,
     /// Seed of all random choices [default: random]
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, value_name = "N")]
     seed: Option<u64>,
     /// What to print: text for people, a JSON object for each run, or a report for CI servers
     #[arg(long, value_enum, default_value = "text", hide_short_help = true)]
@@ -228,9 +249,8 @@ pub struct TestArgs {
     /// Kill and restart a node after its Nth output since the first operation, such as n1:57
     #[arg(long, value_name = "NODE:N", conflicts_with = "real_time", hide_short_help = true)]
     kill_after_output: Option<CrashPoint>,
-    /// Run the nodes in real time, not in simulated time
-    #[arg(long)]
-    real_time: bool,
+    #[command(flatten)]
+    clock: ClockArgs,
     /// Follow the plan in this file, which soak wrote: its flags, operations, faults and stalls
     #[arg(long = "replay", value_name = "FILE", conflicts_with_all = ["max_operations", "kill_after_output"])]
     _replay: Option<PathBuf>,
@@ -243,24 +263,52 @@ pub struct TestArgs {
     #[command(flatten)]
     node_flags: NodeArgs,
     #[command(flatten)]
+    build: BuildArgs,
+    /// Limits of a challenge without its settings: 3d or 3e
+    ///
+    /// A run fails if it misses any limit, whether of this flag, of the next three, or of --challenge.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', action = ArgAction::Set, value_parser = limits_of)]
+    #[arg(help_heading = "Limits", hide_short_help = true)]
+    limit: Vec<RunLimits>,
+    #[command(flatten, next_help_heading = "Limits")]
+    own_limits: OwnLimitArgs,
+    #[command(flatten)]
     settings: SettingsArgs,
-    /// Arguments of the node, after --
+    /// Arguments of your node, after --
     #[arg(value_name = "NODE_ARGUMENTS")]
     trailing_args: Vec<String>,
 }
 
-/// Adapts a setting's flag to match `maelstrom test`: gives it Maelstrom's default, and removes aliases that
-/// collide with Maelstrom's flags.
-fn as_maelstroms(arg: Arg) -> Arg {
-    let Some(setting) = SettingDef::named(arg.get_id().as_str()) else { return arg };
-    let arg = arg.alias(Resettable::Reset);
+/// Adapts the shared flags to `test`. A setting gets Maelstrom's default, and loses an alias that collides with
+/// Maelstrom's flags.
+fn adapted(arg: Arg) -> Arg {
+    let Some(setting) = SettingDef::named(arg.get_id().as_str()) else {
+        return match arg.get_id().as_str() {
+            "engine" => {
+                arg.help("simulated, or embedded for real time [default: simulated]").hide_short_help(true)
+            }
+            "real_time" => {
+                arg.help("Run the nodes in real time, not in simulated time").hide_short_help(false)
+            }
+            "verbose" => arg.help("Print all of Maelstrom's output, as in a pipe").hide_short_help(true),
+            "max_msgs_per_op" | "max_latency" => arg.hide_short_help(true),
+            _ => arg,
+        };
+    };
     match setting.name {
         "workload" => {
             arg.help("Workload, such as kafka or echo [needed without --challenge]").long_help(None)
         }
-        "node_count" => arg.help("Number of nodes, named n0, n1 and so on").long_help(None),
+        "node_count" => {
+            arg.alias(Resettable::Reset).help("Number of nodes, named n0, n1 and so on").long_help(None)
+        }
         _ => settings_args::described(arg, setting, &maelstrom_defaults()),
     }
+}
+
+fn limits_of(name: &str) -> Result<RunLimits, &'static str> {
+    let limits = Challenge::from_name(name).ok().and_then(|challenge| challenge.limits);
+    limits.map(RunLimits::from).ok_or("use 3d or 3e")
 }
 
 /// Returns the flags of Maelstrom that are accepted and have no effect here.
@@ -287,11 +335,11 @@ impl TestArgs {
         let config = TestConfig {
             settings,
             names,
-            node: self.node_flags.command(&self.bin, &self.trailing_args),
+            node: self.node_flags.command(&self.bin, &self.trailing_args)?,
             seed: self.seed.unwrap_or_else(random_seed),
             max_operations: self.max_operations,
             output_kill: self.kill_after_output.clone(),
-            clock: if self.real_time { ClockKind::Real } else { ClockKind::Simulated },
+            clock: self.clock()?,
             directory: PathBuf::from("."),
             verbosity: Verbosity {
                 silent: false,
@@ -305,6 +353,24 @@ impl TestArgs {
         Ok(config)
     }
 
+    fn clock(&self) -> anyhow::Result<ClockKind> {
+        match self.clock.engine().flatten().unwrap_or(EngineKind::Simulated) {
+            EngineKind::Maelstrom => bail!(
+                "test takes the place of Maelstrom; use --real-time, or sweep --engine maelstrom to run Maelstrom itself"
+            ),
+            engine => Ok(engine.clock()),
+        }
+    }
+
+    fn limits(&self, Settings { workload, .. }: &Settings) -> anyhow::Result<RunLimits> {
+        let limits = self.limit.iter().copied().fold(self.own_limits.limits(), RunLimits::and);
+        ensure!(
+            workload.has_stable_latencies() || limits.median.or(limits.max).is_none(),
+            "{workload} has no median or max latency to limit; use only --max-msgs-per-op"
+        );
+        Ok(limits)
+    }
+
     fn has_names(&self) -> bool {
         self.nodes_file.is_some() || !self.nodes.is_empty() || !self.node.is_empty()
     }
@@ -313,18 +379,19 @@ impl TestArgs {
     fn warnings(&self, matches: &ArgMatches, cases: &[TestCase]) -> Vec<String> {
         let runs: Vec<&Settings> = cases.iter().map(|case| &case.config.settings).collect();
         let mut warnings = no_effect::settings(&self.settings, &runs);
-        warnings.extend(no_effect::node(&self.node_flags.command(&self.bin, &self.trailing_args)));
+        let config = &cases[0].config;
+        warnings.extend(no_effect::node(&self.node_flags, &config.node));
         let conflicts = [
             (
                 self.has_names() && self.settings.given.contains_key("node_count"),
                 "--node, --nodes and --nodes-file have no effect with --node-count, whose nodes are n0, n1 and so on",
             ),
             (
-                self.real_time && runs.iter().any(|run| run.noise != Noise::Idle),
+                config.clock == ClockKind::Real && runs.iter().any(|run| run.noise != Noise::Idle),
                 "--noise does not slow down nodes in real time; remove --real-time",
             ),
             (
-                self.quiet && self.format != TestFormat::Text,
+                self.verbosity.quiet && self.format != TestFormat::Text,
                 "--quiet has no effect with --format json or junit",
             ),
         ];
@@ -349,6 +416,21 @@ impl TestArgs {
         names.extend(self.nodes.iter().chain(&self.node).map(|name| name.trim().to_owned()));
         if names.is_empty() {
             names = (1..=5).map(|i| format!("n{i}")).collect();
+        }
+        // The other commands take `--nodes 5` for five nodes, and a single node passes tests that a cluster fails.
+        if let [name] = &names[..]
+            && name.trim_start_matches('+').starts_with(|first: char| first.is_ascii_digit())
+            && (name.parse::<f64>().is_ok() || name.contains(".."))
+        {
+            let count = name
+                .parse()
+                .ok()
+                .filter(|&count: &usize| count > 0)
+                .map_or("N".to_owned(), |n| n.to_string());
+            bail!(
+                "test takes names of nodes, as Maelstrom does, so this would be one node named {name:?}; for a number \
+                 of nodes, use --node-count {count}"
+            );
         }
         let mut known = BTreeSet::new();
         for name in &names {

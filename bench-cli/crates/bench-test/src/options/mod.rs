@@ -2,6 +2,7 @@
 //!
 //! - [`setting_table`] defines each setting of a run once.
 //! - [`value`], [`durations`], [`list`] and [`value_list`] parse values, lists and ranges.
+//! - [`template`] fills the placeholders in a node's arguments.
 //! - [`engine`] and [`node`] select how a run is executed and which program it tests.
 //! - [`usage`] and [`shell`] report usage errors and print commands that can be pasted.
 
@@ -12,6 +13,7 @@ pub mod node;
 pub mod setting_table;
 pub mod shell;
 pub(crate) mod size_limits;
+pub mod template;
 pub mod usage;
 pub mod value;
 pub mod value_list;

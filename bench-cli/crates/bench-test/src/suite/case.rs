@@ -7,7 +7,9 @@ use bench_harness::checker::Validity;
 use bench_harness::schedule::{FaultAction, Plan};
 use bench_harness::settings::{Fault, FaultKind, Faults, NodeCommand, Settings, node_names};
 
-use crate::challenge::{Challenge, ChallengeVerdict, Stage, maelstrom_defaults, workload_settings};
+use crate::challenge::{
+    Challenge, ChallengeVerdict, RunLimits, Stage, maelstrom_defaults, workload_settings,
+};
 use crate::judge::{Cause, Circumstance, Evidence, Finding, Policy};
 use crate::options::engine::ClockKind;
 use crate::runner::ExecutedRun;
@@ -24,6 +26,8 @@ pub struct TestCase {
     /// The flags that describe the case in JSON and JUnit reports.
     pub name: String,
     pub challenge: Option<(&'static Challenge, &'static Stage)>,
+    /// Limits that each run must meet, in addition to the challenge's.
+    pub limits: RunLimits,
     pub config: TestConfig,
     /// The number of runs.
     pub count: u64,
@@ -41,6 +45,7 @@ impl TestCase {
         TestCase {
             name: String::new(),
             challenge: None,
+            limits: RunLimits::default(),
             config,
             count: 1,
             strict: false,
@@ -54,7 +59,7 @@ impl TestCase {
     }
 
     pub(crate) fn policy(&self) -> Policy {
-        match (self.is_strict(), self.challenge.is_some()) {
+        match (self.is_strict(), self.challenge.is_some() || self.limits != RunLimits::default()) {
             (false, false) => Policy::TEST,
             (false, true) => Policy::CHALLENGE,
             (true, false) if self.plan.is_some() => Policy::SEARCH,
@@ -68,6 +73,9 @@ impl TestCase {
         let mut evidence =
             run.evidence.clone().under(Circumstance::SmallRun, self.policy() == Policy::SEARCH);
         evidence.findings.extend(self.challenge_verdict(run).and_then(|verdict| verdict.finding()));
+        if run.result.as_ref().is_ok_and(|result| result.validity == Validity::Valid) {
+            evidence.findings.extend(self.limits.finding(&run.measurements));
+        }
         evidence.findings.extend(self.unverified.clone());
         if self.plan.as_ref().is_some_and(|plan| plan.operations.is_empty()) {
             evidence
@@ -156,8 +164,9 @@ impl TestCase {
         }
         max_operations.iter().for_each(|max| flag("--max-operations", max.to_string()));
         output_kill.iter().for_each(|kill| flag("--kill-after-output", kill.to_string()));
+        self.limits.flags().for_each(|(name, value)| flag(&format!("--{name}"), value));
         if self.count > 1 {
-            flag("--test-count", self.count.to_string());
+            flag("--runs", self.count.to_string());
         }
         flag("--seed", seed.to_string());
         words.extend((self.strict && self.plan.is_none()).then(|| "--strict".to_owned()));

@@ -153,7 +153,7 @@ impl RunReport {
             return;
         };
         self.headline = if self.verdict == Verdict::Unknown { lead.with_doubt() } else { lead.headline() };
-        self.challenge.take_if(|_| lead.cause != Cause::Limits || lead.doubt.is_some());
+        self.challenge.take_if(|own| lead.cause != Cause::Limits || own.is_passed() || lead.doubt.is_some());
         if self.verdict == Verdict::Stale {
             self.explanation = format!("{}.\n{}", self.headline, self.case.search_advice());
         } else if self.explanation.is_empty() && self.verdict != Verdict::ChallengeFailed {

@@ -168,8 +168,8 @@ impl TuneSpec {
         ensure!(
             runs >= least,
             UsageError::new(format!(
-                "--budget is enough for {}, but half of it is for checks of {} each; give a budget of at least {least} \
-                 runs, or fewer --repetitions",
+                "--for or --budget is enough for {}, but half of it is for checks of {} each; allow at least {least} \
+                 runs, or fewer --runs",
                 count(runs, "run"),
                 count(check, "run"),
             ))

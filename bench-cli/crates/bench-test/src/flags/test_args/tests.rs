@@ -58,12 +58,31 @@ fn defaults_are_maelstroms() {
 fn nodes_can_be_named_and_take_arguments() {
     let spec = |line: &str| parsed(line).expect("a run");
     assert_eq!(spec("-w echo --bin x -n a -n b").names, ["a", "b"]);
+    assert_eq!(spec("-w echo --bin x --nodes 1,2").names, ["1", "2"]);
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, "\u{feff}a\r\nb\r\n").expect("a file");
     let line = format!("-w echo --bin x --nodes-file {}", file.path().display());
     assert_eq!(spec(&line).names, ["a", "b"]);
     assert_eq!(spec("-w echo --bin x --nodes a,b --node-count 1").names, ["n0"]);
     assert_eq!(spec("--bin x -w echo one --rate=3 two").node.args, ["one", "two"]);
+}
+
+#[test]
+fn the_flags_of_a_sweep_give_the_node_what_a_sweep_would() {
+    let line = "-w echo --bin x --engine embedded --batch-timeout 200 --param k=3 --node-env K={k} -- {batch_timeout_s}";
+    let TestConfig { node, clock, .. } = parsed(line).expect("a run");
+    let env: Vec<String> = node.env.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    assert_eq!((node.args.join(" "), env.join(" ")), ("0.2".into(), "BATCH_TIMEOUT_MS=200 K=3".into()));
+    assert_eq!(clock, ClockKind::Real);
+    assert_eq!(parsed("-w echo --bin x -- {{}}").expect("a run").node.args, ["{{}}"]);
+}
+
+#[test]
+fn a_run_must_meet_all_limits_and_its_command_has_them() {
+    let line = "-w broadcast --bin x --limit 3d,3e --max-median 300 --test-count 2 --seed 1";
+    let command = parse(line).expect("a plan").suite.cases[0].command("bench-cli");
+    let flags = "--max-msgs-per-op 20 --max-median 300ms --max-latency 600ms --runs 2 --seed 1";
+    assert!(command.ends_with(flags), "{command}");
 }
 
 #[test]
@@ -78,6 +97,14 @@ fn errors_name_the_flag_and_the_fix() {
         ("-w echo --bin x -n c0", "as clients' do"),
         ("-w echo --bin x --nodes a,a", "twice"),
         ("-w echo --bin x --rate 1,2", "only a sweep takes lists"),
+        ("-w echo --bin x --nodes 5", "use --node-count 5"),
+        ("--challenge 3b --bin x -n 25", "use --node-count 25"),
+        ("-w echo --bin x --batch-timeout 50,100", "such as --batch-timeout 50ms"),
+        ("-w echo --bin x --param k=1", "nothing uses the parameter k"),
+        ("-w echo --bin x --param rate=1", "write --rate 1"),
+        ("-w echo --bin x --engine maelstrom", "sweep --engine maelstrom"),
+        ("-w echo --bin x --limit 3d", "echo has no median or max latency"),
+        ("-w echo --bin x --jobs 2", "test executes one run at a time"),
     ] {
         let error = parsed(line).expect_err("an error");
         assert!(error.contains(hint), "{line}: {error}");

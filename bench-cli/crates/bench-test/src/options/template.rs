@@ -4,13 +4,18 @@ use std::fmt;
 use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
-use bench_test::options::shell;
-use bench_test::options::value::Value;
 
-use super::parameter::BATCH_TIMEOUT;
+use super::shell;
+use super::value::Value;
 
-/// The placeholder values of one run, as (parameter name, value, original spelling).
-pub type Bindings<'a> = [(&'a str, Value, String)];
+/// The name of the batch timeout as a parameter.
+pub const BATCH_TIMEOUT: &str = "batch_timeout";
+
+/// A parameter's name, its value, and the value's original spelling.
+pub type Binding<'a> = (&'a str, Value, String);
+
+/// The placeholder values of one run.
+pub type Bindings<'a> = [Binding<'a>];
 
 /// A node's arguments with unfilled placeholders.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -133,12 +138,12 @@ fn replace(word: &str, mut value: impl FnMut(&str) -> anyhow::Result<String>) ->
     Ok(text + rest)
 }
 
-fn fill(word: &str, bindings: &Bindings<'_>) -> anyhow::Result<String> {
+pub(crate) fn fill(word: &str, bindings: &Bindings<'_>) -> anyhow::Result<String> {
     replace(word, |name| filled(name, bindings).with_context(|| unknown(name, bindings)))
 }
 
 /// Returns whether `word` has a placeholder for `parameter`, with or without a unit suffix.
-fn uses(word: &str, parameter: &str) -> bool {
+pub(crate) fn uses(word: &str, parameter: &str) -> bool {
     let mut is_used = false;
     let found = replace(word, |name| {
         is_used |= name.strip_prefix(parameter).is_some_and(|unit| ["", "_ms", "_s"].contains(&unit));
@@ -189,6 +194,8 @@ impl fmt::Display for ArgsTemplate {
 }
 
 /// Implements `Serialize` and `Deserialize` through `Display` and `FromStr`.
+#[doc(hidden)]
+#[macro_export]
 macro_rules! as_text {
     ($type:ty) => {
         impl serde::Serialize for $type {
@@ -204,8 +211,6 @@ macro_rules! as_text {
         }
     };
 }
-
-pub(super) use as_text;
 
 as_text!(ArgsTemplate);
 as_text!(EnvTemplate);

@@ -1,0 +1,105 @@
+//! Why a command refuses a flag of a sibling command, and what to type instead.
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+/// The commands that run a node, between which users carry their flags.
+pub const SIBLINGS: [&str; 5] = ["test", "soak", "doctor", "sweep", "tune"];
+
+/// Rows of commands, flags and the reason, which continues the sentence that the command's name begins. The first
+/// row that matches counts, and only a command that lacks the flag consults it.
+const REASONS: &[(&str, &str, &str)] = &[
+    ("test soak", "--preset", "calls it --challenge"),
+    ("test", "--jobs --parallel", "executes one run at a time; leave it out, or use soak for parallel runs"),
+    (
+        "test",
+        "--for --budget",
+        "does not search; use --time-limit for a run's length, --runs for more runs, or soak",
+    ),
+    (
+        "test soak",
+        "--out --name",
+        "stores runs in ./store, as Maelstrom does; leave it out, and cd to another folder",
+    ),
+    ("test soak", "--force --retry-failed", "always starts afresh; leave it out"),
+    (
+        "test soak",
+        "--label --x --fit-range --sample --spec",
+        "runs one configuration; leave it out, or use sweep",
+    ),
+    ("test soak", "--maelstrom", "does not run Maelstrom; leave it out, or use sweep --engine maelstrom"),
+    ("test soak", "--skip-preflight", "has no checks before the first run; leave it out"),
+    ("test soak", "--run-timeout", "derives a run's deadline from --time-limit; leave it out"),
+    ("test soak", "--dry-run", "has no list of runs to print; leave it out, or check the node with doctor"),
+    ("test", "--fail-if", "judges single runs; use --max-msgs-per-op, --max-median or --max-latency"),
+    ("test", "--strategy", "runs the program of --bin; use simulate --strategy for the bundled node"),
+    (
+        "soak",
+        "--limit --max-msgs-per-op --max-median --max-latency --fail-if",
+        "varies latencies and faults, so limits do not apply to its runs; leave it out, or use test or sweep",
+    ),
+    ("soak", "--keep --no-plots", "keeps only the run that fails, with its plots; leave it out"),
+    ("soak", "--budget", "takes a time in --for, and a number of runs in --runs"),
+    ("soak", "--format", "prints only text; leave it out, or add it to the test command that soak prints"),
+    ("soak", "--strict", "is always strict; leave it out"),
+    ("doctor", "--format --fit-range --fail-if", "measures nothing, and prints only text; leave it out"),
+    ("doctor", "--force --retry-failed --dry-run", "changes no sweep; leave it out"),
+    ("doctor", "--for --budget", "does not search; leave it out"),
+    ("sweep", "--for --budget", "executes all its runs; use --runs or --sample for fewer, or tune --for"),
+    ("tune", "--fail-if", "fails if no configuration meets the limits; use --limit or --max-msgs-per-op"),
+    ("tune", "--retry-failed", "chooses its runs itself; leave it out, or start over with --force"),
+    (
+        "doctor sweep tune",
+        "--strict",
+        "has fixed rules for what fails a run; leave it out, or use test or soak",
+    ),
+    ("soak doctor sweep tune", "-n --node --nodes-file", "names the nodes itself; use --node-count"),
+    (
+        "soak doctor sweep tune",
+        "--log-stderr --log-net-send --log-net-recv --max-operations --kill-after-output --replay",
+        "leaves the details of a single run to test; leave it out, or use test",
+    ),
+    (
+        "test doctor sweep tune",
+        "--shrink-runs --include",
+        "does not search for failures; leave it out, or use soak",
+    ),
+    (
+        "test soak doctor sweep",
+        "--minimize --prefer",
+        "does not choose a configuration; leave it out, or use tune",
+    ),
+    (
+        "test soak doctor tune",
+        "--shard --shards --on --sbatch",
+        "runs on one machine; leave it out, or use sweep",
+    ),
+];
+
+/// Replaces clap's tips about an unknown flag of `command`, one of which would pass the flag to the node.
+pub fn explained(command: &str, mut error: clap::Error) -> clap::Error {
+    let flag = match error.get(ContextKind::InvalidArg) {
+        Some(ContextValue::String(flag))
+            if error.kind() == ErrorKind::UnknownArgument && flag.starts_with('-') =>
+        {
+            flag.clone()
+        }
+        _ => return error,
+    };
+    let has = |list: &str, word: &str| list.split(' ').any(|own| own == word);
+    let row = REASONS.iter().find(|(commands, flags, _)| has(commands, command) && has(flags, &flag));
+    let tip = match row {
+        Some((.., reason)) => {
+            error.remove(ContextKind::SuggestedArg);
+            format!("{command} {reason}")
+        }
+        // clap's tip is about the position of a subcommand.
+        None if command.starts_with('-') => return error,
+        None if error.get(ContextKind::SuggestedArg).is_some() || !SIBLINGS.contains(&command) => {
+            error.remove(ContextKind::Suggested);
+            return error;
+        }
+        None => format!("{command} has no such flag. Only your node's own arguments go last, after --"),
+    };
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    error
+}

@@ -1,0 +1,131 @@
+//! Flags that `test`, `soak`, `doctor`, `sweep` and `tune` flatten into their own, so that each is defined once.
+
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, bail};
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+
+use super::settings_args::positive;
+use crate::challenge::RunLimits;
+use crate::errln;
+use crate::options::durations::DefaultUnit;
+use crate::options::engine::EngineKind;
+
+/// The flags `-q` and `-v`.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct VerbosityArgs {
+    /// Print only the result, warnings and errors
+    #[arg(short, long, conflicts_with = "verbose")]
+    pub quiet: bool,
+    /// Print all details
+    #[arg(short, long)]
+    pub verbose: bool,
+}
+
+/// The flags that choose between real time and simulated time.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct ClockArgs {
+    /// maelstrom, simulated, embedded or auto
+    #[arg(long, value_parser = one_of(&ENGINES), ignore_case = true, hide_possible_values = true)]
+    engine: Option<EngineChoice>,
+    /// Run the nodes in real time, as --engine embedded does
+    #[arg(long, conflicts_with = "engine", hide_short_help = true)]
+    pub real_time: bool,
+}
+
+/// A value of `--engine`. `None` means `auto`.
+pub type EngineChoice = Option<EngineKind>;
+
+const ENGINES: [(&str, EngineChoice); 4] = [
+    ("auto", None),
+    ("maelstrom", Some(EngineKind::Maelstrom)),
+    ("embedded", Some(EngineKind::Embedded)),
+    ("simulated", Some(EngineKind::Simulated)),
+];
+
+impl ClockArgs {
+    /// Returns the choice of either flag, or `None` if neither is given.
+    pub fn engine(self) -> Option<EngineChoice> {
+        if self.real_time { Some(Some(EngineKind::Embedded)) } else { self.engine }
+    }
+}
+
+/// The flags for limits of the user's own.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub struct OwnLimitArgs {
+    /// Limit on msgs/op, the messages between nodes per operation
+    #[arg(long, value_name = "N", value_parser = messages)]
+    max_msgs_per_op: Option<f64>,
+    /// Limit on the median latency, the time until every read shows a value
+    #[arg(long, value_name = "TIME", value_parser = latency, hide_short_help = true)]
+    max_median: Option<Duration>,
+    /// Limit on the max latency
+    ///
+    /// That is the longest time until every read shows a value.
+    #[arg(long, value_name = "TIME", value_parser = latency)]
+    max_latency: Option<Duration>,
+}
+
+impl OwnLimitArgs {
+    pub const fn limits(self) -> RunLimits {
+        RunLimits { msgs_per_op: self.max_msgs_per_op, median: self.max_median, max: self.max_latency }
+    }
+}
+
+fn latency(text: &str) -> Result<Duration, String> {
+    positive(text, DefaultUnit::Milliseconds)
+}
+
+fn messages(text: &str) -> Result<f64, String> {
+    let number = text.parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
+    number.ok_or_else(|| "give msgs/op as a number above 0, such as 20".to_owned())
+}
+
+/// The `--build` flag.
+#[derive(Clone, Debug, Args)]
+pub struct BuildArgs {
+    /// A shell command to run first, such as 'go build -o my-node .'
+    #[arg(id = "build", long = "build", value_name = "COMMAND", hide_short_help = true)]
+    pub command: Option<String>,
+}
+
+impl BuildArgs {
+    /// Runs the command, if there is one, with `sh`. Reports on stderr unless `is_quiet`.
+    ///
+    /// # Errors
+    /// If the command fails. The error includes its output.
+    pub fn run(&self, is_quiet: bool) -> anyhow::Result<()> {
+        let Some(command) = &self.command else { return Ok(()) };
+        if !is_quiet {
+            errln!("building: {command}");
+        }
+        let started = Instant::now();
+        // Redirect stderr to stdout to preserve the order of the lines.
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("{{ {command}\n}} 2>&1")]).stdin(Stdio::null());
+        let output = shell.output().context("--build: cannot start sh")?;
+        if !output.status.success() {
+            bail!(
+                "--build failed ({}), so nothing was measured: {command}\n{}",
+                output.status,
+                String::from_utf8_lossy(&output.stdout).trim_end()
+            );
+        }
+        if !is_quiet {
+            errln!("built in {:.1} s", started.elapsed().as_secs_f64());
+        }
+        Ok(())
+    }
+}
+
+/// Returns a clap parser that maps each of the given names to its value.
+pub fn one_of<T: Copy + Send + Sync + 'static>(
+    all: &'static [(&'static str, T)],
+) -> impl TypedValueParser<Value = T> {
+    // Ignore case here: clap has already rejected a wrong case unless the flag allows it.
+    let named = |name: &str| all.iter().find(|(own, _)| own.eq_ignore_ascii_case(name));
+    let value = move |name: String| named(&name).expect("clap refuses other names").1;
+    PossibleValuesParser::new(all.iter().map(|(name, _)| *name)).map(value)
+}
