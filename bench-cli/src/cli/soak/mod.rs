@@ -92,13 +92,13 @@ fn soak_bundled_node(args: &SearchArgs, strategies: &[StrategyKind]) -> ExitCode
         report(&case, &failure);
         return ExitCode::FAILURE;
     }
-    outln!("{} clean in {:.1} s", count(passed.len(), "run"), started.elapsed().as_secs_f64());
+    outln!("{} passed in {:.1} s", count(passed.len(), "run"), started.elapsed().as_secs_f64());
     ExitCode::SUCCESS
 }
 
 fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {
     let mut table =
-        Sheet::new(&["strategy", "clean runs", "msgs/op (median, range)", "silent after (median, longest)"]);
+        Sheet::new(&["strategy", "passed runs", "msgs/op (median, range)", "silent after (median, longest)"]);
     for strategy in StrategyKind::ALL {
         let of_strategy = || passed.iter().filter(|(of, _)| *of == strategy).map(|(_, result)| result);
         let messages = Spread::of(of_strategy().map(|result| result.msgs_per_op));

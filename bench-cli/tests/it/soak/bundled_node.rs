@@ -15,5 +15,5 @@ fn a_soak_says_how_many_runs_were_clean() {
         .args(["soak", "--runs", "30", "--strategy", "direct"])
         .assert()
         .success()
-        .stdout(predicate::str::contains("30 runs clean"));
+        .stdout(predicate::str::contains("30 runs passed"));
 }

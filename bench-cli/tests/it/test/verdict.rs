@@ -95,6 +95,21 @@ fn a_pass_is_short_on_a_terminal_and_its_soak_command_runs() {
 }
 
 #[test]
+fn a_built_node_gets_its_batch_timeout_and_fails_on_a_limit() {
+    let place = with_bundled_node();
+    let test = |timeout: &str| {
+        let flags =
+            "test -q --challenge 3b --bin ./built --time-limit 2 --seed 1 --no-plots --max-latency 300";
+        let mut test = place.bench(&flags.split(' ').collect::<Vec<_>>());
+        test.args(["--build", "cp node built", "--batch-timeout", timeout]).output().unwrap()
+    };
+    assert_eq!(stdout(&test("20")), "Challenge 3b is passed.\n");
+    let slow = test("900");
+    assert_eq!(slow.status.code(), Some(1));
+    assert!(stdout(&slow).contains("Test failed: max "), "{}", stdout(&slow));
+}
+
+#[test]
 fn json_xml_and_results_are_valid_whatever_a_node_writes() {
     let Some(place) = with_python_node() else { return };
     for code in [0x1b, 0x7f, 0x9b, 0x202e, 0xffff] {

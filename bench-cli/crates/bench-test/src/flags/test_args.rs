@@ -383,6 +383,10 @@ impl TestArgs {
         warnings.extend(no_effect::node(&self.node_flags, &config.node));
         let conflicts = [
             (
+                config.names.iter().all(|name| name.parse::<u64>().is_ok()),
+                "test takes these numbers as names of nodes, as Maelstrom does; a number of nodes is --node-count",
+            ),
+            (
                 self.has_names() && self.settings.given.contains_key("node_count"),
                 "--node, --nodes and --nodes-file have no effect with --node-count, whose nodes are n0, n1 and so on",
             ),

@@ -307,6 +307,12 @@ impl RunReport {
                 "Test passed.".to_owned()
             }
             (Verdict::Passed, ..) => "Test passed, with warnings.".to_owned(),
+            // The run missed a limit of the user's, not one of the challenge.
+            (Verdict::ChallengeFailed, ..)
+                if self.judgement.lead().is_some_and(|lead| lead.cause == Cause::Limits) =>
+            {
+                format!("Test failed: {headline}.")
+            }
             (Verdict::ChallengeFailed, ..) => format!("{subject} failed: {headline}."),
             (Verdict::Invalid | Verdict::Crashed, ..) => {
                 format!("{subject} failed: {headline}")

@@ -131,6 +131,7 @@ fn a_flag_without_effect_gets_a_warning() {
         ("--nemesis-interval 2", "--nemesis-interval has no effect without --nemesis"),
         ("--real-time --noise busy", "--noise"),
         ("--nodes a,b --node-count 2", "with --node-count"),
+        ("--nodes 5,25", "numbers as names of nodes"),
         ("--no-ssh", "--no-ssh has no effect"),
         ("-q --format json", "--quiet"),
         ("-- -batch={batch_timeout}", "{batch_timeout} as it is"),
