@@ -72,12 +72,12 @@ enum Command {
     #[command(disable_help_flag = true)]
     Test,
     Check(check::CheckArgs),
-    Doctor(doctor::DoctorArgs),
+    Doctor(Box<doctor::DoctorArgs>),
     Sweep(Box<sweep::SweepArgs>),
     Tune(Box<tune::TuneArgs>),
     Compare(compare::CompareArgs),
     Plot(plot::PlotArgs),
-    Soak(soak::SoakArgs),
+    Soak(Box<soak::SoakArgs>),
     Serve(serve::ServeArgs),
     #[command(hide = true)]
     Confirm(confirm::ConfirmArgs),

@@ -248,10 +248,7 @@ fn a_budget_too_small_for_the_check_is_refused_and_replaces_nothing() {
     let small = tune(place.path(), &["--max-latency", "500ms", "--force", "--budget", "37"]);
     let said = common::stderr(&small);
     assert_eq!(small.status.code(), Some(2), "{said}");
-    assert!(
-        said.contains("half of it is for checks of 19 runs each; give a budget of at least 38 runs"),
-        "{said}"
-    );
+    assert!(said.contains("half of it is for checks of 19 runs each; allow at least 38 runs"), "{said}");
     assert_eq!(std::fs::read(&csv).unwrap(), before);
 }
 
