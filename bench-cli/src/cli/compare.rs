@@ -7,10 +7,10 @@ use std::process::ExitCode;
 
 use anyhow::bail;
 use bench_report::comparison::{Comparison, Shown};
-use bench_report::overview::{Overview, Unfinished};
+use bench_report::overview::{Overview, Unfinished, sections_markdown, sections_text};
 use bench_report::plot::page::Page;
 use bench_report::plot::rename::{self, Rename};
-use bench_report::{comparison, failures, markdown, plot, summary};
+use bench_report::{comparison, failures, markdown, plot, slopes, summary};
 use bench_sweep::analysis::compare::{CompareOptions, NEGLIGIBLE, compare, new_failures, standings};
 use bench_sweep::analysis::{Series, Warning, names};
 use bench_sweep::campaign::sweep::StoredSweep;
@@ -172,15 +172,23 @@ pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Resul
     let prose = Overview { unfinished: if is_undecided { &[] } else { &unfinished }, ..overview };
     let failed: Vec<String> =
         named.iter().filter_map(|(label, series)| failures::by_configuration(label, series)).collect();
+    // A gate's answer is the verdict.
+    let verdicts = if gates.is_empty() { overview.verdicts() } else { Vec::new() };
+    let beside_first = |(label, series): &(String, Vec<Series<'_>>)| {
+        slopes::section([(&labels[0], &groups[0]), (label, series)])
+    };
+    let slopes: Vec<_> = named[1..].iter().filter_map(beside_first).collect();
     let width = output::prose_width();
     let shown = if args.all { Shown::All } else { Shown::Relevant };
     match args.format {
         DifferencesFormat::Text => {
-            let (answers, blank) = (answers(gate::text), if gates.is_empty() { "" } else { "\n" });
+            let verdicts: String = verdicts.iter().map(|line| wrapped(line, width)).collect();
             let failed: String = failed.iter().map(|line| wrapped(line, width)).collect();
             out!(
-                "{answers}{blank}{}{}{failed}",
+                "{}{verdicts}\n{}{}{}{failed}",
+                answers(gate::text),
                 prose.text(width),
+                sections_text(&slopes, width),
                 comparison::text(&comparisons, shown, width)
             );
         }
@@ -191,7 +199,10 @@ pub(super) fn run_with(args: &CompareArgs, figure: &Figure<'_>) -> anyhow::Resul
             let failed: String =
                 failed.iter().map(|line| format!("\n{}\n", markdown::escape(line))).collect();
             let tables = comparison::markdown(&comparisons, shown);
-            out!("{}{}{tables}{failed}", answers(gate::markdown), prose.markdown());
+            let verdicts: String =
+                verdicts.iter().map(|line| format!("**{}**\n\n", markdown::escape(line))).collect();
+            let slopes = sections_markdown(&slopes);
+            out!("{}{verdicts}{}{slopes}{tables}{failed}", answers(gate::markdown), prose.markdown());
         }
     }
     if args.format != DifferencesFormat::Text && !gates.is_empty() {
@@ -226,7 +237,7 @@ fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 
     );
     for (rows, name) in [(before, first), (after, other)] {
         if !rows.iter().any(RunRecord::is_ok) {
-            let _ = write!(text, "; no run of {name} is ok");
+            let _ = write!(text, "; no run of {name} passed");
         }
     }
     for (before, after) in names::differences(before, after) {
@@ -276,6 +287,6 @@ mod tests {
         let said = nothing_to_compare([("a", &one), ("b", &other)]);
         assert!(said.ends_with("\n  a: 25 nodes; b: 5 nodes\n  a: 50 ms; b: 100 ms"), "{said}");
         let failed = [run(25, 50).with(|record| record.measured.status = Status::Crashed)];
-        assert!(nothing_to_compare([("a", &one), ("b", &failed)]).ends_with("; no run of b is ok"));
+        assert!(nothing_to_compare([("a", &one), ("b", &failed)]).ends_with("; no run of b passed"));
     }
 }

@@ -122,7 +122,7 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
     }
     ensure!(
         !parity.ratios.is_empty(),
-        "there is nothing to compare: no run that is ok has the strategy and the batch timeout of a run in {}",
+        "there is nothing to compare: no run that passed has the strategy and the batch timeout of a run in {}",
         reference.name
     );
     let engine = records.first().map_or("", |record| record.run.engine.name());

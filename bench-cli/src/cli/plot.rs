@@ -178,7 +178,7 @@ fn redraw(
     }
     ensure!(
         records.iter().any(RunRecord::is_ok),
-        "there is nothing to draw: no run in {} is ok",
+        "there is nothing to draw: no run in {} passed",
         csv.display()
     );
     let recommended = Recommended::all(&series, &limits);

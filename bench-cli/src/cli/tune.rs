@@ -3,6 +3,7 @@
 
 use bench_sweep::campaign::sweep::Watch;
 use bench_test::options::shell;
+use std::io::IsTerminal as _;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -159,6 +160,10 @@ const MINIMIZE: [(&str, Metric); 6] = [
     ("latency", Metric::Max),
 ];
 
+/// These keep the output on a terminal within 30 rows.
+const MAX_WARNING_ROWS: usize = 2;
+const MAX_ADVICE_ROWS: usize = 6;
+
 /// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
@@ -181,12 +186,13 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         }
         return print_outlook(&spec, &options);
     }
-    let mut screen = Screen::new(args.runs.detail());
+    let mut screen = Screen::new(args.runs.detail()).in_rounds();
     if has_unknown_speed(&spec.sweep) {
         screen.await_measurement();
     }
     let found =
         tune::run_from(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
+    drop(screen);
     if args.force && given.is_some() {
         // `screen` was not notified that `--force` replaced the earlier search, so remove the stale reports
         // here.
@@ -204,8 +210,9 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         &args.formats,
         args.plots.plots(),
     )?;
+    output::print_size(&found.searched.records, &options);
     print_tally(&found, given.as_ref());
-    Ok(print_answer(&found, &spec, &directory))
+    Ok(print_answer(&found, &spec, &directory, args.runs.extent()))
 }
 
 /// Returns whether the duration of a run depends on the speed of the node program, as in simulated time.
@@ -318,6 +325,30 @@ fn print_sentence(sentence: &str) {
     out!("{}", wrap::wrapped(sentence, output::prose_width()));
 }
 
+fn sentences(warnings: &[Warning]) -> String {
+    warnings
+        .iter()
+        .map(|warning| wrap::wrapped(&format!("warning: {warning}"), output::prose_width()))
+        .collect()
+}
+
+/// Prints `text`, whose length grows with the number of series. A terminal gets about `rows` rows of it.
+fn print_details(text: &str, rows: usize, extent: Extent) {
+    let is_cut = extent == Extent::Brief && std::io::stdout().is_terminal();
+    let shown = if is_cut { first_rows(text, rows) } else { text };
+    out!("{shown}");
+    if shown.len() < text.len() {
+        outln!("… the rest is in report.html, or with -v");
+    }
+}
+
+/// Returns the first `rows` lines of `text`, and the indented lines that finish the last one.
+fn first_rows(text: &str, rows: usize) -> &str {
+    let lines = text.split_inclusive('\n').enumerate();
+    let kept = lines.take_while(|(row, line)| *row < rows || line.starts_with("    "));
+    &text[..kept.map(|(_, line)| line.len()).sum()]
+}
+
 /// Prints how many configurations were tried, and why the search ended.
 fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
     let earlier = given.map_or(&[][..], |given| &given.records);
@@ -346,10 +377,10 @@ fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
 }
 
 /// Prints the best configuration, or that none meets the limits.
-fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCode {
+fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path, extent: Extent) -> ExitCode {
     let series = Series::group(&found.searched.records);
     let warnings = [Warning::fallbacks(&series), Warning::of_nodes(&series)].concat();
-    warnings.iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
+    print_details(&sentences(&warnings), MAX_WARNING_ROWS, extent);
     let limits = spec.limits.at(found.searched.records.iter().map(RunRecord::settings));
     if let Some(recommendation) = &found.recommended {
         print_recommendation(recommendation, &found.searched.spec, &spec.limits);
@@ -367,12 +398,11 @@ fn print_answer(found: &TuneResult, spec: &TuneSpec, directory: &Path) -> ExitCo
         let failures = found.searched.records.iter().filter(|record| !record.is_ok()).count();
         print_sentence(&format!("{} failed; the first: {}", count(failures, "run"), failed.measured.reason));
     }
-    Warning::lateness(&series).iter().for_each(|warning| print_sentence(&format!("warning: {warning}")));
-    for answer in
-        advice::answers(&series, &[limits], Some(Described { spec: &found.searched.spec, folder: None }))
-    {
-        outln!("{}", output::format_advice(answer, None));
-    }
+    let answers =
+        advice::answers(&series, &[limits], Some(Described { spec: &found.searched.spec, folder: None }));
+    let answers: String =
+        answers.into_iter().map(|answer| output::format_advice(answer, None) + "\n").collect();
+    print_details(&(sentences(&Warning::lateness(&series)) + &answers), MAX_ADVICE_ROWS, extent);
     ExitCode::FAILURE
 }
 
@@ -457,5 +487,16 @@ fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
     match &sweep.node {
         Node::Bundled => words.join(" "),
         Node::Program(program) => format!("{} with {}", program.display(), words.join(", ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn details_are_cut_between_sentences() {
+        let text = "one\n  two,\n    continued\n  three\n";
+        assert_eq!((first_rows(text, 2), first_rows(text, 4)), ("one\n  two,\n    continued\n", text));
     }
 }

@@ -23,7 +23,9 @@ fn each_sweep_is_compared_with_the_first() {
     for words in ["a → b\n", "a → c\n", "\nhub → direct\n", "  hub → direct: ", "drew all.png"] {
         assert!(said.contains(words), "{words}: {said}");
     }
-    assert_eq!(said.matches(" of 3 primary differences ").count(), 2);
+    let lines: Vec<&str> = said.lines().collect();
+    assert!(lines[0].starts_with("b does not differ significantly from a in msgs/op, median, max"), "{said}");
+    assert!(lines[1].starts_with("c ") && !said.contains("Holm"), "{said}");
     assert!(place.path().join("all.png").is_file());
     let other = bench(
         place.path(),
@@ -77,7 +79,8 @@ fn a_higher_latency_is_a_regression_and_another_seed_is_not() {
         command.arg("compare").arg(&before).arg(second).arg("--fail-on-regression");
         command
     };
-    compare(&again).assert().success();
+    let slopes = "Slope of latency against timeout, before → again:\n  direct, median: ";
+    compare(&again).assert().success().stdout(predicate::str::contains(slopes));
     let picture = folder.path().join("both.svg");
     compare(&slower).arg("-o").arg(&picture).assert().code(3).stdout(predicate::str::contains("worse"));
     assert!(fs::read_to_string(picture).unwrap().contains("latency 360 ms (slower)"));
@@ -105,7 +108,7 @@ fn differences_are_printed_as_json_markdown_and_text() {
     let differences = json[0]["differences"].as_array().expect("differences");
     assert!(differences.iter().any(|one| one["x"] == 400.0 && one["figure"] == "max"), "{json}");
     let markdown = compare("markdown");
-    assert!(markdown.starts_with("### one → two\n\n- hub: "), "{markdown}");
+    assert!(markdown.starts_with("**two ") && markdown.contains("### one → two\n\n- hub: "), "{markdown}");
     assert!(markdown.contains("\n\n| series | timeout |"), "{markdown}");
     let rows = |flags: &[&str]| {
         let output = place.bench(&[&["compare", "one", "two"], flags].concat()).output().unwrap();
@@ -120,7 +123,7 @@ fn differences_are_printed_as_json_markdown_and_text() {
 }
 
 #[test]
-fn the_best_passing_configurations_and_changed_verdicts_come_first() {
+fn the_best_passing_configurations_and_changed_verdicts_follow_the_verdict() {
     let place = Place::new();
     assert!(small_sweep(&place, "v2", &["--max-latency", "5s"]).status.success());
     fs::create_dir(place.path("v1")).unwrap();
@@ -131,14 +134,15 @@ fn the_best_passing_configurations_and_changed_verdicts_come_first() {
     write_csv(&place.path("v1/sweep.csv"), &rows);
     let compare = |format: &str| stdout(&bench(place.0.path(), &format!("compare v1 v2 --format {format}")));
     let text = compare("text");
-    let lines: Vec<&str> = text.lines().collect();
+    assert!(text.lines().next().unwrap().ends_with("; 1 verdict on the limits changed."), "{text}");
+    let lines: Vec<&str> = text.lines().skip(2).collect();
     assert!(lines[0].starts_with("Fewest messages within max < 5000 ms"), "{text}");
     assert!(
         lines[1].starts_with("  v1: hub at 50 ms: ") && lines[2].starts_with("  v2: hub at 400 ms: "),
         "{text}"
     );
-    assert_eq!(lines[3], "  verdict changed: hub at 400 ms: fail in v1, pass in v2");
-    assert!(compare("markdown").starts_with("### Fewest messages within "));
+    assert_eq!(lines[3], "  verdict changed: hub at 400 ms: failed in v1, passed in v2");
+    assert!(compare("markdown").contains("**\n\n### Fewest messages within "));
     let json: serde_json::Value = serde_json::from_str(&compare("json")).unwrap();
     assert!(json[0]["best"][0]["first"]["x"] == 50.0 && json[0]["best"][0]["other"]["x"] == 400.0, "{json}");
     assert!(
@@ -152,7 +156,7 @@ fn the_best_passing_configurations_and_changed_verdicts_come_first() {
     fs::remove_file(place.path("v1/sweep.csv")).unwrap();
     write_csv(&place.path("v1/sweep.csv"), &rows[..3]);
     for format in ["text", "markdown"] {
-        assert!(compare(format).lines().next().unwrap().contains("v1 is unfinished: 3 of 4 runs are done."));
+        assert!(compare(format).lines().nth(2).unwrap().contains("v1 is unfinished: 3 of 4 runs are done."));
     }
     let json: serde_json::Value = serde_json::from_str(&compare("json")).unwrap();
     assert_eq!(json[0]["unfinished"], serde_json::json!([{ "sweep": "v1", "done": 3, "planned": 4 }]));
@@ -206,7 +210,7 @@ fn a_sweep_that_its_next_command_extended_is_finished() {
     write_csv(&place.path("v1/sweep.csv"), &rows[..rows.len() - 1]);
     let said = compare();
     assert!(said.contains(&format!("{} of {} runs are done", rows.len() - 1, rows.len())), "{said}");
-    let (_, finish) = said.lines().nth(1).unwrap().split_once(" sweep ").unwrap();
+    let (_, finish) = said.lines().nth(3).unwrap().split_once(" sweep ").unwrap();
     assert!(bench(place.0.path(), &format!("sweep {finish}")).status.success());
     assert_eq!(records(&place.path("v1")).len(), rows.len());
     assert!(!compare().contains("unfinished"), "{}", compare());

@@ -18,9 +18,11 @@ struct Server {
 
 impl Server {
     fn start(folder: &Path) -> Server {
-        let mut serve = bench_cli();
-        serve.args(["serve", "--bind", "127.0.0.1:0"]).arg(folder).stdout(Stdio::piped());
-        let mut process = serve.spawn().unwrap();
+        Server::spawn(bench_cli().arg("serve").arg(folder))
+    }
+
+    fn spawn(serve: &mut std::process::Command) -> Server {
+        let mut process = serve.args(["--bind", "127.0.0.1:0"]).stdout(Stdio::piped()).spawn().unwrap();
         let mut line = String::new();
         BufReader::new(process.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
         let port = line.split("127.0.0.1:").nth(1).unwrap().split('/').next().unwrap();
@@ -86,6 +88,29 @@ fn served() -> Place {
 }
 
 #[test]
+fn tests_are_listed_with_their_verdicts_and_pages() {
+    let place = Place::new();
+    fs::create_dir(place.path("results")).unwrap();
+    fs::write(place.path("notes.txt"), "private").unwrap();
+    place.bench(&["test", "-w", "echo", "--node-count", "1", "--bin", "/usr/bin/false"]).output().unwrap();
+    let old = "echo/20200102T030405.000+0000";
+    fs::create_dir(place.path(&format!("store/{old}"))).unwrap();
+    for (file, text) in [("results.edn", "{:valid? true}"), ("history.edn", ""), ("run.html", "the page")] {
+        fs::write(place.path(&format!("store/{old}/{file}")), text).unwrap();
+    }
+    for (args, prefix) in [(&["serve"][..], "store/"), (&["serve", "store"], "")] {
+        let server = Server::spawn(&mut place.bench(args));
+        let index = server.get("/");
+        let page = format!("/{prefix}{}/run.html", old.replace('+', "%2B"));
+        let at = |text: &str| index.find(text).unwrap_or_else(|| panic!("{text}\n{index}"));
+        assert!(at("2 test runs") < at(">Test failed: ") && at(">Test failed: ") < at("2020-01-02 03:04:05"));
+        at(&format!("href=\".{page}\">Test passed.<"));
+        assert!(server.get(&page).ends_with("the page"));
+        assert_eq!(status(&server.get("/notes.txt")), 404);
+    }
+}
+
+#[test]
 fn sweeps_are_served_read_only_and_nothing_else_is() {
     let place = served();
     fs::write(place.path("secret.txt"), "secret").unwrap();
@@ -98,7 +123,7 @@ fn sweeps_are_served_read_only_and_nothing_else_is() {
         "x-content-type-options: nosniff",
         "<a href=\"./virtual/report.html\">virtual</a>",
         "<a href=\"./deep/real/report.html\">deep/real</a>",
-        "6 runs: 6 ok",
+        "6 runs: 6 passed",
         "1 failed</span>",
     ] {
         assert!(index.contains(part), "{part}\n{index}");
@@ -155,7 +180,7 @@ fn a_running_sweep_shows_its_progress() {
         .unwrap();
     sweep.wait().unwrap();
     let index = server.get("/");
-    assert!(index.contains("1 run: 1 ok, 1 not run yet"), "{index}");
+    assert!(index.contains("1 run: 1 passed, 1 not run yet"), "{index}");
     assert!(!server.get("/live/report.html").contains("http-equiv=\"refresh\""));
 }
 

@@ -124,7 +124,7 @@ impl Answer {
             findings = vec![NO_RECOMMENDATION.to_owned()];
         }
         let contender = advice.contender(series, Metric::MsgsPerOp);
-        findings.extend(contender.map(|one| format!("fewer messages, but unclear: {}", describe(one))));
+        findings.extend(contender.map(|one| format!("fewer messages, but undecided: {}", describe(one))));
         findings.extend(series.iter().map(|series| verdict_ranges(&advice, series)));
         let decide = contender.and_then(|one| {
             Some((format!("To decide {}", one.configuration()), deciding_command(one, series, sweep, asked)?))
@@ -224,7 +224,7 @@ fn verdict_ranges(advice: &Advice, series: &Series<'_>) -> String {
     };
     let parts = Verdict::ALL.iter().map(|&verdict| (verdict, with(verdict)));
     let unit = series.axis_unit();
-    // Name the parameter unless it is the batch timeout: "gossip: pass at fanout 2–3", but "hub: pass at
+    // Name the parameter unless it is the batch timeout: "gossip: passed at fanout 2–3", but "hub: passed at
     // 50–100 ms".
     let axis = match series.axis {
         Parameter::BatchTimeout => String::new(),
@@ -232,7 +232,9 @@ fn verdict_ranges(advice: &Advice, series: &Series<'_>) -> String {
     };
     let phrases: Vec<String> = parts
         .filter(|(_, timeouts)| !timeouts.is_empty())
-        .map(|(verdict, values)| format!("{verdict} at {axis}{values} {unit}").trim_end().to_owned())
+        .map(|(verdict, values)| {
+            format!("{} at {axis}{values} {unit}", verdict.label()).trim_end().to_owned()
+        })
         .collect();
     format!("{}: {}", series.name, phrases.join("; "))
 }
@@ -289,9 +291,9 @@ mod tests {
         let table = crate::summary::points(&series, &limits, crate::summary::spread);
         assert_eq!(table.header.last().map(String::as_str), Some("max < 600 ms"));
         let last: Vec<&str> = table.rows.iter().filter_map(|row| row.last()).map(String::as_str).collect();
-        assert_eq!(last, ["pass", "unclear", "fail"]);
+        assert_eq!(last, ["passed", "undecided", "failed"]);
         let answer = &answers(&series, &limits, None)[0];
-        assert_eq!(answer.findings[2], "hub: pass at 100 ms; unclear at 380 ms; fail at 800 ms");
+        assert_eq!(answer.findings[2], "hub: passed at 100 ms; undecided at 380 ms; failed at 800 ms");
     }
 
     #[test]

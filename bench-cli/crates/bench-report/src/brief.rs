@@ -61,7 +61,7 @@ pub fn render(
     warnings(&mut text, analysis, width);
     if is_missed {
         let valid = records.iter().filter(|record| record.is_ok()).count();
-        let _ = writeln!(text, "{valid} of {} valid", count(records.len(), "run"));
+        let _ = writeln!(text, "{valid} of {} passed", count(records.len(), "run"));
     } else if let Some(all) = failures::ok_rates(series).first() {
         let _ = writeln!(text, "{all}");
     }
@@ -225,7 +225,7 @@ mod tests {
         let text = shown(&records);
         for line in [
             "3 nodes: no line: ",
-            "4 nodes: p50 does not depend clearly on the timeout (0.0",
+            "4 nodes: median does not depend clearly on the timeout (0.0",
             "2 more series in fits.csv",
         ] {
             assert!(text.contains(line), "{line}\n{text}");

@@ -67,7 +67,7 @@ impl Comparison<'_> {
         format!("{} → {}", self.first, self.other)
     }
 
-    /// Returns one line per series, such as `hub: -12.0 % messages, +40.0 % median latency`, followed
+    /// Returns one line per series, such as `hub: -12.0 % msgs/op, +40.0 % median latency`, followed
     /// by one line per new failure.
     fn ratios(&self) -> Vec<String> {
         let primary: Vec<&Difference> = self.primary().collect();
@@ -88,26 +88,44 @@ impl Comparison<'_> {
         group.map(line).chain(self.failures.iter().map(failure)).collect()
     }
 
-    /// Returns the paragraph below the table: how many differences are significant, and how many are hidden.
-    fn conclusion(&self, shown: Shown) -> String {
-        let primary = self.primary().count();
-        let significant = self.primary().filter(|one| one.is_significant()).count();
-        let mut text = format!(
-            "{significant} of {} {} significant (p < {SIGNIFICANCE} after Holm's correction, and more than {} %), {} of them \
-             for the worse. Values are means over runs, and the interval of that test is in brackets.",
-            count(primary, "primary difference"),
-            are(if primary == 1 { 1 } else { significant }),
-            self.question.threshold * 100.0,
-            self.worse()
-        );
-        if self.shown(shown).any(|one| one.x.is_none() && one.means.is_some()) {
-            text.push_str(" Those in the rows 'all' are geometric means.");
+    /// Says in which primary metrics the other sweep is better or worse.
+    pub(crate) fn verdict(&self) -> String {
+        let Comparison { first, other, .. } = self;
+        let mut worse = self.metrics(|one| one.conclusion == Conclusion::Worse);
+        worse.extend((!self.failures.is_empty()).then(|| "failed runs".to_owned()));
+        let worse = worse.join(", ");
+        let better = self.metrics(|one| one.conclusion == Conclusion::Better).join(", ");
+        let is_tested = |one: &Difference| one.conclusion != Conclusion::SingleRuns || is_equal(one);
+        let tested = self.metrics(is_tested).join(", ");
+        match (worse.is_empty(), better.is_empty()) {
+            (false, false) => format!("{other} is worse than {first} in {worse}, and better in {better}"),
+            (false, true) => format!("{other} is worse than {first} in {worse}"),
+            (true, false) => format!("{other} is better than {first} in {better}"),
+            (true, true) if tested.is_empty() => {
+                format!(
+                    "undecided: too few runs to tell whether {other} differs from {first}; add --repetitions"
+                )
+            }
+            (true, true) => format!("{other} does not differ significantly from {first} in {tested}"),
         }
-        if self.shown(shown).any(|one| !one.is_primary()) {
-            text.push_str(
-                " Exploratory differences are only hints: among many tests, some are significant by chance.",
-            );
-        }
+    }
+
+    /// Names the metrics with a primary difference that `is_meant`, and in how many series unless in all.
+    fn metrics(&self, is_meant: impl Fn(&Difference) -> bool) -> Vec<String> {
+        let name = |metric: Metric| {
+            let all = || self.primary().filter(move |one| one.figure == metric);
+            match (all().filter(|one| is_meant(one)).count(), all().count()) {
+                (0, _) => None,
+                (meant, all) if meant == all => Some(metric.label().to_owned()),
+                (meant, all) => Some(format!("{} ({meant} of {all} series)", metric.label())),
+            }
+        };
+        Metric::ALL.into_iter().filter_map(name).collect()
+    }
+
+    /// Returns the legend of the table, which says how many differences are hidden.
+    fn legend(&self, shown: Shown) -> String {
+        let mut text = "Means; in brackets, the confidence interval of the change.".to_owned();
         let hidden = self.differences.len() - self.shown(shown).count();
         if hidden > 0 {
             let (differences, them) =
@@ -140,7 +158,7 @@ pub fn text(comparisons: &[Comparison<'_>], shown: Shown, width: usize) -> Strin
         }
         let table = table(comparison, shown, width.min(WIDEST));
         let _ = writeln!(text, "\n{table}");
-        let _ = writeln!(text, "{}", wrapped(&comparison.conclusion(shown), width));
+        let _ = writeln!(text, "{}", wrapped(&comparison.legend(shown), width));
     }
     text
 }
@@ -196,8 +214,8 @@ pub fn markdown(comparisons: &[Comparison<'_>], shown: Shown) -> String {
         sheet.numbers = NUMBERS;
         sheet.rows = comparison.shown(shown).map(|one| cells(one).to_vec()).collect();
         let (title, ratios) = (escape(&comparison.title()), markdown::list(&comparison.ratios()));
-        let (table, conclusion) = (markdown::table(&sheet), comparison.conclusion(shown));
-        let _ = write!(text, "### {title}\n\n{ratios}{table}\n{conclusion}\n\n");
+        let (table, legend) = (markdown::table(&sheet), comparison.legend(shown));
+        let _ = write!(text, "### {title}\n\n{ratios}{table}\n{legend}\n\n");
     }
     text.truncate(text.trim_end().len());
     text.push('\n');
@@ -301,7 +319,7 @@ fn verdict(difference: &Difference) -> &'static str {
     }
 }
 
-/// Describes a change: `-88.6 % messages (8.8 × fewer)`, `+3.0 % max latency (not significant, n = 3)`.
+/// Describes a change: `-88.6 % msgs/op (8.8 × fewer)`, `+3.0 % max latency (not significant, n = 3)`.
 fn ratio(difference: &Difference) -> String {
     /// The smallest ratio that is also written as a factor.
     const MIN_FACTOR: f64 = 2.0;
@@ -370,9 +388,25 @@ mod tests {
              |---|---|---|---:|---:|---:|---:|---|\n\
              | hub \\| 25 nodes | 50 | max | 100 ms | 150 ms | +50 % (+40 to +61) | \\< 0.001 | worse |\n\
              | hub \\| 25 nodes | all | max |  |  | +50.0 % | – | single runs |\n\n\
-             1 of 2 primary differences is significant (p < 0.01 after Holm's correction, and more than 2 %), \
-             1 of them for the worse. Values are means over runs, and the interval of that test is in brackets.\n"
+             Means; in brackets, the confidence interval of the change.\n"
         );
+    }
+
+    #[test]
+    fn the_verdict_names_what_is_worse_and_what_is_better() {
+        let [worse, single] = differences();
+        let with = |figure, conclusion| Difference { figure, conclusion, ..worse.clone() };
+        let verdict =
+            |differences: &[Difference]| comparison(differences, &CompareOptions::default()).verdict();
+        let (better, same) =
+            (with(Metric::MsgsPerOp, Conclusion::Better), with(Metric::Max, Conclusion::NotSignificant));
+        assert_eq!(
+            verdict(&[worse.clone(), better.clone(), same.clone()]),
+            "branch is worse than main in max (1 of 2 series), and better in msgs/op"
+        );
+        assert_eq!(verdict(&[better, same.clone()]), "branch is better than main in msgs/op");
+        assert_eq!(verdict(&[same]), "branch does not differ significantly from main in max");
+        assert!(verdict(&[single]).starts_with("undecided: too few runs"));
     }
 
     #[test]
@@ -444,8 +478,8 @@ mod tests {
             ratio(&Difference { figure: metric, relative, conclusion, runs, p: Some(0.5), ..worse })
         };
         let better = |metric, relative| said(metric, relative, Conclusion::Better, (3, 3));
-        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 8.8 - 1.0), "-88.6 % messages (8.8 × fewer)");
-        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 24.0 - 1.0), "-95.8 % messages (24 × fewer)");
+        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 8.8 - 1.0), "-88.6 % msgs/op (8.8 × fewer)");
+        assert_eq!(better(Metric::MsgsPerOp, 1.0 / 24.0 - 1.0), "-95.8 % msgs/op (24 × fewer)");
         assert_eq!(better(Metric::P50, 1.0 / 1.4 - 1.0), "-28.6 % median latency");
         assert_eq!(
             said(Metric::Max, 0.42, Conclusion::NotSignificant, (3, 5)),

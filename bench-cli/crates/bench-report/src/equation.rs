@@ -10,13 +10,13 @@ pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, Fit { line, .. }
     let (slope, intercept) =
         (interval(line.slope, line.slope_margin()), interval(line.intercept, line.intercept_margin()));
     let (sign, intercept) = intercept.strip_prefix('-').map_or(('+', &*intercept), |rest| ('−', rest));
-    format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.name())
+    format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.label())
 }
 
-/// Says that the slope may be 0, as in `p50 does not depend clearly on the timeout (0.07 ± 0.13)`.
+/// Says that the slope may be 0, as in `median does not depend clearly on the timeout (0.07 ± 0.13)`.
 pub(crate) fn unclear(series: &Series<'_>, quantile: Quantile, Fit { line, .. }: &Fit) -> String {
     let slope = interval(line.slope, line.slope_margin());
-    format!("{} does not depend clearly on the {} ({slope})", quantile.name(), axis(series))
+    format!("{} does not depend clearly on the {} ({slope})", quantile.label(), axis(series))
 }
 
 fn axis(series: &Series<'_>) -> String {

@@ -80,7 +80,7 @@ pub(crate) fn headline(records: &[RunRecord]) -> String {
         0 => String::new(),
         failed => {
             let (runs, are) = (count(records.len(), "run"), are(failed));
-            format!("{failed} of {runs} {are} not ok and left out of medians and fits")
+            format!("{failed} of {runs} did not pass and {are} left out of medians and fits")
         }
     }
 }
@@ -113,10 +113,10 @@ pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
     sentences
 }
 
-/// Formats a count such as `4 of 5 runs ok, 1 of them after a retry`.
+/// Formats a count such as `4 of 5 runs passed, 1 of them after a retry`.
 fn rate(records: &[&RunRecord]) -> String {
     let ok: Vec<&&RunRecord> = records.iter().filter(|record| record.is_ok()).collect();
-    let mut text = format!("{} of {} ok", ok.len(), count(records.len(), "run"));
+    let mut text = format!("{} of {} passed", ok.len(), count(records.len(), "run"));
     let again = ok.iter().filter(|record| record.measured.attempts > 1).count();
     if again > 0 {
         text.push_str(&format!(", {again} of them after a retry"));
@@ -155,8 +155,8 @@ mod tests {
                 (Status::TimedOut, "hub 100 ms #2".to_owned())
             ]
         );
-        assert_eq!(headline(&records), "5 of 6 runs are not ok and left out of medians and fits");
-        assert_eq!(headline(&records[..2]), "1 of 2 runs is not ok and left out of medians and fits");
+        assert_eq!(headline(&records), "5 of 6 runs did not pass and are left out of medians and fits");
+        assert_eq!(headline(&records[..2]), "1 of 2 runs did not pass and is left out of medians and fits");
         assert_eq!(headline(&records[1..2]), "");
     }
 
@@ -168,11 +168,11 @@ mod tests {
         assert_eq!(
             ok_rates(&Series::group(&records)),
             [
-                "3 of 4 runs ok, 1 of them after a retry",
-                "hub 200 ms: 1 of 2 runs ok",
-                "hub 300 ms: 1 of 1 run ok, 1 of them after a retry",
+                "3 of 4 runs passed, 1 of them after a retry",
+                "hub 200 ms: 1 of 2 runs passed",
+                "hub 300 ms: 1 of 1 run passed, 1 of them after a retry",
             ]
         );
-        assert_eq!(ok_rates(&Series::group(&records[..2])), ["2 of 2 runs ok"]);
+        assert_eq!(ok_rates(&Series::group(&records[..2])), ["2 of 2 runs passed"]);
     }
 }

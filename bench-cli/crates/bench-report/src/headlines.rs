@@ -47,7 +47,7 @@ impl<'a> Lines<'a> {
         }
         equations.dedup();
         let routes = breakdown::explain(series, bend.as_ref().is_none_or(|(_, bend)| bend.cause().is_none()));
-        let bend = bend.map(|(quantile, bend)| format!("{} is {bend}.", quantile.name()));
+        let bend = bend.map(|(quantile, bend)| format!("{} is {bend}.", quantile.label()));
         Lines { series: &series.name, equations, remarks: bend.into_iter().chain(routes).collect() }
     }
 }
@@ -91,7 +91,8 @@ fn verdict(series: &[Series<'_>], advice: &Advice) -> Vec<String> {
     };
     let Some(best) = advice.best(Metric::MsgsPerOp) else {
         let unclear = advice.assessed.iter().filter(|one| one.verdict == Verdict::Unclear).count();
-        let more = format!(" for certain; more --runs would decide {}", count(unclear, "unclear verdict"));
+        let more =
+            format!(" for certain; add --runs for {}", count(unclear, "undecided configuration"));
         return vec![format!(
             "{name}: no measured configuration passes{}",
             if unclear > 0 { &more } else { "" }
@@ -109,11 +110,7 @@ fn verdict(series: &[Series<'_>], advice: &Advice) -> Vec<String> {
         messages(best)
     );
     let unclear = advice.contender(series, Metric::MsgsPerOp).map(|one| {
-        format!(
-            "{name}: {} has only {:.2} msgs/op, but its verdict is unclear",
-            one.configuration(),
-            messages(one)
-        )
+        format!("{name}: {} has only {:.2} msgs/op, but is undecided", one.configuration(), messages(one))
     });
     [passes].into_iter().chain(unclear).collect()
 }

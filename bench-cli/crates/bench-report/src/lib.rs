@@ -48,6 +48,8 @@ pub mod page;
 pub mod parity;
 pub mod plot;
 mod runs;
+#[doc(hidden)]
+pub mod slopes;
 pub mod summary;
 
 use bench_sweep::analysis::{Analysis, FitRange, Series};

@@ -67,13 +67,11 @@ pub fn render(
 pub fn medians(series: &[Series<'_>], limits: &[Limits]) -> String {
     let mut sheet = summary::points(series, limits, summary::median);
     let is_all_ok = series.iter().flat_map(|one| &one.records).all(|record| record.is_ok());
-    let omitted = [summary::ABOVE_MODEL, "p95", "p99"].into_iter().chain(is_all_ok.then_some("ok"));
+    let omitted = [summary::ABOVE_MODEL, "p95", "p99"].into_iter().chain(is_all_ok.then_some("passed"));
     omitted.chain((series.len() == 1).then_some("series")).for_each(|column| sheet.remove(column));
     for title in &mut sheet.header {
-        match title.as_str() {
-            "p50" => "median (ms)".clone_into(title),
-            "timeout" | "max" => title.push_str(" (ms)"),
-            _ => {}
+        if ["timeout", "median", "max"].contains(&title.as_str()) {
+            title.push_str(" (ms)");
         }
     }
     sheet.numbers = usize::from(series.len() > 1)..sheet.header.len() - limits.len();
@@ -153,7 +151,7 @@ mod tests {
     #[test]
     fn without_limits_there_are_no_verdicts() {
         let small = summary(Sweep { records: &[with_nodes(5, 100, 1)], spec: None, axis: None, limits: &[] });
-        assert!(small.contains("| max | ok |\n") && !small.contains("3d"), "{small}");
+        assert!(small.contains("| max | passed |\n") && !small.contains("3d"), "{small}");
     }
 
     #[test]

@@ -4,6 +4,7 @@
 use std::fmt::Write as _;
 
 use anyhow::Context as _;
+use bench_harness::plural::count;
 use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::advice::Assessed;
 use bench_sweep::analysis::advice::describe::describe;
@@ -49,21 +50,29 @@ impl Overview<'_> {
             text.push_str(&wrapped(&format!("{} To finish it:", unfinished.sentence()), width));
             let _ = writeln!(text, "  {}\n", unfinished.command);
         }
-        for (heading, lines) in self.sections() {
-            text.push_str(&wrapped(&format!("{heading}:"), width));
-            text.extend(lines.iter().map(|line| wrapped(&format!("  {line}"), width)));
-            text.push('\n');
-        }
-        text
+        text + &sections_text(&self.sections(), width)
     }
 
     /// Formats the overview as Markdown. Omits commands, whose paths mean nothing on another machine.
     pub fn markdown(&self) -> String {
         let unfinished = self.unfinished.iter().map(|one| format!("**{}**\n\n", escape(&one.sentence())));
-        let section = |(heading, lines): (String, Vec<String>)| {
-            format!("### {}\n\n{}", escape(&heading), markdown::list(&lines))
+        unfinished.collect::<String>() + &sections_markdown(&self.sections())
+    }
+
+    /// Returns one sentence for each comparison, which says whether the other sweep is better or worse.
+    #[doc(hidden)]
+    pub fn verdicts(&self) -> Vec<String> {
+        let verdict = |(comparison, standings): (&Comparison<'_>, &Vec<Standing>)| match standings
+            .iter()
+            .map(|standing| standing.changes.len())
+            .sum()
+        {
+            0 => format!("{}.", comparison.verdict()),
+            changes => {
+                format!("{}; {} on the limits changed.", comparison.verdict(), count(changes, "verdict"))
+            }
         };
-        unfinished.chain(self.sections().into_iter().map(section)).collect()
+        self.comparisons.iter().zip(self.standings).map(verdict).collect()
     }
 
     /// Formats the comparisons as [`comparison::json`] does, with the keys `best`, `changed_verdicts` and
@@ -120,6 +129,7 @@ impl Overview<'_> {
                     None => format!("{sweep}: no configuration reliably meets the limits"),
                 });
                 let changed = changes.iter().map(|VerdictChange { configuration, before, after }| {
+                    let (before, after) = (before.label(), after.label());
                     format!("verdict changed: {configuration}: {before} in {first}, {after} in {other}")
                 });
                 let unchanged = changes.is_empty().then(|| "no verdict changed".to_owned());
@@ -129,6 +139,27 @@ impl Overview<'_> {
         }
         sections
     }
+}
+
+/// Formats headings, each with its lines, for a terminal of `width` columns.
+#[doc(hidden)]
+pub fn sections_text(sections: &[(String, Vec<String>)], width: usize) -> String {
+    let mut text = String::new();
+    for (heading, lines) in sections {
+        text.push_str(&wrapped(&format!("{heading}:"), width));
+        text.extend(lines.iter().map(|line| wrapped(&format!("  {line}"), width)));
+        text.push('\n');
+    }
+    text
+}
+
+/// Formats headings, each with its lines, as Markdown.
+#[doc(hidden)]
+pub fn sections_markdown(sections: &[(String, Vec<String>)]) -> String {
+    let section = |(heading, lines): &(String, Vec<String>)| {
+        format!("### {}\n\n{}", escape(heading), markdown::list(lines))
+    };
+    sections.iter().map(section).collect()
 }
 
 fn configuration(best: &Assessed) -> Value {

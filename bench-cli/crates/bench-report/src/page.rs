@@ -98,7 +98,7 @@ pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
 fn lead(Sweep { records, axis, .. }: Sweep<'_>) -> String {
     let ok = records.iter().filter(|record| record.is_ok()).count();
     let runs = count(records.len(), "run");
-    let outcome = if ok == records.len() { "all ok".to_owned() } else { format!("{ok} ok") };
+    let outcome = if ok == records.len() { "all passed".to_owned() } else { format!("{ok} passed") };
     let default = || Parameter::default_axis(records.iter().map(|record| &record.run));
     let axis = axis.cloned().unwrap_or_else(default);
     let varying = Parameter::varying(records.iter().map(|record| &record.run));
@@ -182,7 +182,7 @@ fn measurements(report: &SweepReport<'_>, analysis: &Analysis<'_>) -> Markup {
         summary::FRONT | summary::EFFECTS => folded(&part),
         summary::FITS if !part.sheet.rows.is_empty() => {
             let robust = Part { title: "Robust fits", remarks: Vec::new(), ..part.clone() };
-            ["robust k", "robust b"].into_iter().for_each(|column| part.sheet.remove(column));
+            ["robust slope", "robust intercept"].into_iter().for_each(|column| part.sheet.remove(column));
             html! { (shown(&part)) (folded(&robust)) }
         }
         _ => shown(&part),
@@ -394,7 +394,8 @@ mod tests {
             failed(100, 2, Status::TimedOut).with(|record| record.measured.reason = "killed".to_owned());
         let page = page(&report(&[example(100, 1), failed]));
         assert!(
-            page.contains("1 of 2 runs is not ok") && page.contains("<td class=\"text prose\">killed</td>")
+            page.contains("1 of 2 runs did not pass")
+                && page.contains("<td class=\"text prose\">killed</td>")
         );
         assert!(page.contains("href=\"./runs/hub-50ms-r1/log.txt\""));
         assert!(page.contains("<li>Warning: no line for hub: a fit needs at least 3 usable runs"), "{page}");

@@ -81,7 +81,7 @@ pub fn render(
 /// Returns the legend of [`points`]. If there are limits, the legend ends in a colon, because the caller
 /// lists them next.
 fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
-    let mut legend = "Latencies in ms; medians over ok runs, and their range".to_owned();
+    let mut legend = "Latencies in ms; medians over the runs that passed, and their range".to_owned();
     if series.iter().any(|series| series.message_model().is_some()) {
         legend.push_str(
             "; above model: excess messages over the model for this hop count and timeout. The model \
@@ -92,7 +92,7 @@ fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
     legend.push('.');
     if !limits.is_empty() {
         legend.push_str(
-            " pass: the next run would meet the limits (95 % confidence); fail: the next run would miss a \
+            " passed: the next run would meet the limits (95 % confidence); failed: the next run would miss a \
              limit, every run missed one, or a run failed. Limits:",
         );
     }
@@ -103,7 +103,7 @@ fn points_legend(series: &[Series<'_>], limits: &[Limits]) -> String {
 pub fn fits_legend(series: &[Series<'_>]) -> String {
     let axis = series.first().map_or_else(String::new, |series| series.axis.words());
     let latency = Series::latency_name(series);
-    format!("{latency} = k · {axis} + b (least squares, 95 % intervals; robust: Theil–Sen)")
+    format!("{latency} = slope · {axis} + intercept (least squares, 95 % intervals; robust: Theil–Sen)")
 }
 
 /// The title of the column that compares measured messages with the message model.
@@ -117,8 +117,8 @@ pub fn points(
     format_metric: fn(Option<Spread>, usize) -> String,
 ) -> Sheet {
     let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", ABOVE_MODEL]);
-    sheet.header.extend(Quantile::ALL.map(|quantile| quantile.name().to_owned()));
-    sheet.header.push("ok".to_owned());
+    sheet.header.extend(Quantile::ALL.map(|quantile| quantile.label().to_owned()));
+    sheet.header.push("passed".to_owned());
     sheet.header.extend(limits.iter().map(Limits::short));
     for series in series {
         let model = series.message_model();
@@ -133,7 +133,7 @@ pub fn points(
             cells.push(above.unwrap_or_else(|| "–".to_owned()));
             cells.extend(point.latencies.map(|latency| format_metric(latency, 0)));
             cells.push(format!("{}/{}", point.ok, point.runs));
-            cells.extend(verdicts.iter().map(|assessed| assessed[index].verdict.to_string()));
+            cells.extend(verdicts.iter().map(|assessed| assessed[index].verdict.label().to_owned()));
             sheet.rows.push(cells);
         }
     }
@@ -162,13 +162,13 @@ fn front(series: &[Series<'_>]) -> Option<Part> {
     if front.len() == compared {
         let remark = format!(
             "All {compared} configurations with results are on the Pareto front of messages against median or \
-             maximum latency."
+             max latency."
         );
         return Some(Part { title, sheet: Sheet::new(&[]), legend, remarks: vec![remark] });
     }
     let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
     front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
-    let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", "p50", "max", "front of"]);
+    let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", "median", "max", "front of"]);
     sheet.rows.extend(front.iter().map(|Standing { series, point, fronts, .. }| {
         let latency = |quantile: Quantile| spread(point.latency(quantile), 0);
         vec![
@@ -199,7 +199,7 @@ fn front_legend(standings: &[Standing<'_>]) -> String {
         ),
     };
     format!(
-        "Pareto front of messages against median latency, maximum latency, or both: no other \
+        "Pareto front of messages against median latency, max latency, or both: no other \
          configuration is better in one metric and at least as good in the other, {noise}.{kept}"
     )
 }
@@ -268,13 +268,13 @@ pub(crate) fn fit_table(analysis: &Analysis<'_>) -> Sheet {
     let header = [
         "series",
         "",
-        "k",
+        "slope",
         "theory",
-        "b (ms)",
+        "intercept (ms)",
         "theory",
         "R²",
-        "robust k",
-        "robust b",
+        "robust slope",
+        "robust intercept",
         "fitted on",
         "linear",
         "runs",
@@ -284,11 +284,11 @@ pub(crate) fn fit_table(analysis: &Analysis<'_>) -> Sheet {
         sheet.header[9] = format!("fitted on ({})", series.axis_unit());
     }
     for (series, quantile, fit) in analysis.lines() {
-        let names = [series.name.clone(), quantile.name().to_owned()];
+        let names = [series.name.clone(), quantile.label().to_owned()];
         sheet.rows.push(names.into_iter().chain(fit_cells(fit)).collect());
     }
     if sheet.rows.iter().all(|row| row[3].is_empty()) {
-        // Two columns are titled "theory": one for the slope k, and one for the intercept b.
+        // Two columns are titled "theory": one for the slope, and one for the intercept.
         sheet.remove("theory");
         sheet.remove("theory");
     }
@@ -349,7 +349,7 @@ mod tests {
         let records =
             [with_nodes(5, 100, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(1))];
         let sheet = points(&Series::group(&records), &[], spread);
-        assert_eq!(sheet.header.last().map(String::as_str), Some("ok"));
+        assert_eq!(sheet.header.last().map(String::as_str), Some("passed"));
         assert_eq!(sheet.rows[0].len(), sheet.header.len());
         let text = text(
             Sweep { records: &records, spec: None, axis: None, limits: &[] },

@@ -5,6 +5,7 @@ pub mod files;
 pub mod invocation;
 pub mod live;
 pub mod progress;
+mod ticker;
 
 use std::path::{Component, Path};
 
@@ -12,7 +13,8 @@ use bench_harness::results::Plots;
 use bench_report::advice::{Answer, Described};
 use bench_report::{Sweep, advice, brief, summary};
 use bench_sweep::analysis::{Analysis, Series};
-use bench_sweep::campaign::sweep::{CSV_FILE, SweepResult};
+use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
+use bench_sweep::record::RunRecord;
 use bench_test::output::{terminal, wrap};
 use bench_test::{out, outln};
 
@@ -47,6 +49,11 @@ pub fn write_reports(
     print(sweep, &analysis, directory, extent);
     write_all(sweep, &analysis, &Outputs::next_to(&directory.join(CSV_FILE)), formats, plots)?.print(extent);
     Ok(())
+}
+
+/// Prints how much disk space a large sweep takes.
+pub(super) fn print_size(records: &[RunRecord], options: &Options) {
+    size_note(records, options).iter().for_each(|note| out!("{}", wrap::wrapped(note, prose_width())));
 }
 
 /// Prints the tables of a sweep, and which configurations meet the limits.

@@ -1,6 +1,7 @@
 //! The progress of a sweep: bars on a terminal, plain lines elsewhere.
 
 use std::collections::BTreeMap;
+use std::io::IsTerminal as _;
 use std::time::Duration;
 
 use bench_harness::plural::{are, count};
@@ -14,12 +15,15 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::artifacts;
 use super::live::LiveReport;
+use super::ticker::Ticker;
 use crate::cli::flags::display::Detail;
 
 /// Shows a sweep's progress on the terminal.
 pub struct Screen {
     detail: Detail,
     live: Option<LiveReport>,
+    /// Takes the notes of a search, which is a series of small sweeps.
+    ticker: Option<Ticker>,
     begun: bool,
     /// The overall bar, which counts finished runs.
     sweep: ProgressBar,
@@ -39,6 +43,7 @@ impl Screen {
         Screen {
             detail,
             live: None,
+            ticker: None,
             begun: false,
             sweep,
             runs,
@@ -51,6 +56,12 @@ impl Screen {
     /// Also keeps `report.html` up to date as runs finish.
     pub(crate) fn with_report(self, live: LiveReport) -> Screen {
         Screen { live: Some(live), ..self }
+    }
+
+    /// On a terminal, lets the notes of each round replace those of the last, unless `--verbose` was given.
+    pub(crate) fn in_rounds(self) -> Screen {
+        let has_ticker = self.detail == Detail::Runs && std::io::stderr().is_terminal();
+        Screen { ticker: has_ticker.then(Ticker::new), ..self }
     }
 
     /// Withholds time estimates until a run has finished. In simulated time, the duration of a run depends on
@@ -85,8 +96,10 @@ impl Screen {
         if plan.replaced {
             artifacts::remove(plan.directory)?;
         }
+        if !(self.begun && self.ticker.is_some()) {
+            self.announce(plan);
+        }
         self.begun = true;
-        self.announce(plan);
         if let Some(live) = &mut self.live {
             live.planned = plan.done + plan.runs;
         }
@@ -159,8 +172,12 @@ impl Screen {
         let left = Some(left).filter(|left| *left >= Duration::from_secs(1) && !self.has_bars());
         let left = left.map(|left| format!("; about {} left", rounded(left))).unwrap_or_default();
         let (start, timing) = (format!("[{done}/{all}] {name}"), format!(" ({seconds:.0} s{left})"));
-        if !(record.is_ok() && self.has_bars() && self.detail == Detail::Runs) {
-            self.note(&result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX)));
+        let line = result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX));
+        let is_on_bar = self.has_bars() && self.detail == Detail::Runs;
+        match &mut self.ticker {
+            Some(ticker) if !record.is_ok() => ticker.keep(&line),
+            None if !(record.is_ok() && is_on_bar) => self.note(&line),
+            _ => {}
         }
         // A failed update is not fatal: the final report is written when the sweep ends.
         if let Some(Err(error)) = self.live.as_mut().map(LiveReport::update) {
@@ -172,8 +189,15 @@ impl Screen {
 impl Observer for Screen {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         match event {
-            Event::Noted(text) => self.note(text),
-            Event::Warned(text) => errln!("{text}"),
+            Event::Noted(text) => match &mut self.ticker {
+                Some(ticker) if self.begun => ticker.show(text),
+                Some(ticker) => ticker.keep(text),
+                None => self.note(text),
+            },
+            Event::Warned(text) => match &mut self.ticker {
+                Some(ticker) => ticker.warn(text),
+                None => errln!("{text}"),
+            },
             Event::Planned(plan) => self.planned(plan)?,
             Event::Started(index, name) => self.started(index, name),
             Event::Entered(index, phase) => {
@@ -185,7 +209,7 @@ impl Observer for Screen {
             }
             Event::Paced(jobs, why) => {
                 self.jobs = jobs.get();
-                if self.sweep.length() > Some(1) {
+                if self.sweep.length() > Some(1) && self.ticker.is_none() {
                     self.note(&match why {
                         Pace::Cost(cores) => format!(
                             "the first run took {cores:.2} cores: {jobs} at a time from now on; --jobs sets another number"

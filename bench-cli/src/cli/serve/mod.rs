@@ -1,14 +1,15 @@
-//! `bench-cli serve`: shows all sweeps below a folder in a browser, including the progress of running ones.
+//! `bench-cli serve`: shows tests and sweeps in a browser, including the progress of running sweeps.
 //!
 //! The server is read-only, and listens on localhost by default. [`files`] decides which files a URL may
-//! reach, and [`sweeps`] finds the sweeps.
+//! reach, [`sweeps`] finds the sweeps, and [`stored_runs`] the tests.
 
 mod files;
+mod stored_runs;
 mod sweeps;
 
 use std::convert::Infallible;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +31,8 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::files::{PAGE, TEXT};
 
+/// The folder in which tests store their runs.
+const STORE: &str = "store";
 /// How long the server waits for a request's headers.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failed `accept`, so that other connections can close and free file descriptors.
@@ -78,8 +81,10 @@ pub fn run(args: &ServeArgs) -> anyhow::Result<ExitCode> {
         UsageError::new(format!("{} is not a folder; name the one that holds the sweeps", folder.display()))
     );
     let root = folder.canonicalize().with_context(|| format!("cannot read {}", folder.display()))?;
+    let store = Path::new(STORE).canonicalize().ok().filter(|store| args.folder.is_none() && store.is_dir());
+    let site = Site { shown: folder.display().to_string(), root, store };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(serve(args.bind, Arc::new(Site { shown: folder.display().to_string(), root })))?;
+    runtime.block_on(serve(args.bind, Arc::new(site)))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -90,6 +95,8 @@ struct Site {
     shown: String,
     /// The canonical path.
     root: PathBuf,
+    /// Unless the user named a folder, the canonical path of `./store`, which is served as `/store`.
+    store: Option<PathBuf>,
 }
 
 async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
@@ -100,7 +107,8 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
         format!("cannot listen on {bind}; choose another port with --bind, or any free one with --bind 0")
     })?;
     let address = listener.local_addr()?;
-    outln!("serving {} on http://{address}/ (Ctrl-C ends it)", site.shown);
+    let store = if site.store.is_some() { " and store" } else { "" };
+    outln!("serving {}{store} on http://{address}/ (Ctrl-C ends it)", site.shown);
     loop {
         let stream = tokio::select! {
             _ = interrupt.recv() => return Ok(()),
@@ -152,18 +160,25 @@ impl Site {
 
     fn read(&self, path: &str) -> HttpResponse {
         if path == "/" {
-            return respond(
-                StatusCode::OK,
-                (PAGE, false),
-                index::page(&self.shown, sweeps::below(&self.root)).into_bytes(),
-            );
+            let store = self.store.clone().or_else(|| files::find(&self.root, STORE));
+            // The served folder may itself be a store.
+            let stores = store.map(|store| ("store/", store)).into_iter().chain([("", self.root.clone())]);
+            let tests = stored_runs::newest(&stores.collect::<Vec<_>>());
+            let page = index::page_with(&self.shown, sweeps::below(&self.root), &tests);
+            return respond(StatusCode::OK, (PAGE, false), page.into_bytes());
         }
-        match files::find(&self.root, path) {
-            Some(folder) if folder.is_dir() => match files::listing(&self.root, &folder, path) {
+        let in_store = || {
+            let below =
+                path.strip_prefix("/store").filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
+            let store = self.store.as_ref()?;
+            Some((store.parent()?, files::find(store, below)?))
+        };
+        match files::find(&self.root, path).map(|found| (self.root.as_path(), found)).or_else(in_store) {
+            Some((root, folder)) if folder.is_dir() => match files::listing(root, &folder, path) {
                 Ok(page) => respond(StatusCode::OK, (PAGE, false), page.into_bytes()),
                 Err(_) => text(StatusCode::NOT_FOUND, "this folder cannot be read"),
             },
-            Some(file) => match std::fs::read(&file) {
+            Some((_, file)) => match std::fs::read(&file) {
                 Ok(bytes) => respond(StatusCode::OK, files::content_type(&file), bytes),
                 Err(_) => text(StatusCode::NOT_FOUND, "this file cannot be read"),
             },

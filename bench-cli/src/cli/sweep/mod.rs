@@ -200,6 +200,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
                 &args.formats,
                 args.plots.plots(),
             )?;
+            output::print_size(&ended.records, &options);
         }
     }
     if ended.stopped {

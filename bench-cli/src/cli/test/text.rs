@@ -30,21 +30,40 @@ pub(in crate::cli) const CHECKING_REPETITION: &str = "Checking that the seed rep
 
 /// Runs the suite, printing each run as it ends. Returns the exit status.
 pub(super) fn run(suite: &TestSuite) -> u8 {
-    suite
-        .run(&mut Printer { cases: suite.cases.len(), runs_left: 0, spinner: ProgressBar::hidden() })
-        .exit_status()
+    let mut printer = Printer {
+        cases: suite.cases.len(),
+        cases_left: 0,
+        runs_left: 0,
+        has_failure: false,
+        spinner: ProgressBar::hidden(),
+    };
+    let report = suite.run(&mut printer);
+    // The verdict of a later challenge must not pass for that of the test.
+    if let Some(failure) = report.failure()
+        && report.runs.last().is_some_and(|last| last.verdict == Verdict::Passed)
+    {
+        let others = report.runs.iter().filter(|run| run.verdict != Verdict::Passed);
+        let names: Vec<&str> = others.filter_map(|run| run.case.challenge_name()).collect();
+        let outcome = if failure.verdict == Verdict::Unknown { "is undecided" } else { "failed" };
+        outln!("\nTest {outcome}: see challenge {} above.", names.join(", "));
+    }
+    report.exit_status()
 }
 
 struct Printer {
     cases: usize,
+    /// The number of test cases that have not started yet.
+    cases_left: usize,
     /// The number of runs of the current test case that have not started yet.
     runs_left: u64,
+    /// Whether any run so far has not passed.
+    has_failure: bool,
     spinner: ProgressBar,
 }
 
 impl Observer for Printer {
     fn case_started(&mut self, index: usize, case: &TestCase) {
-        self.runs_left = case.count;
+        (self.cases_left, self.runs_left) = (self.cases - index - 1, case.count);
         if let Some((_, stage)) = case.challenge.filter(|_| self.cases > 1) {
             outln!("Run {} of {}: {}", index + 1, self.cases, stage.flags());
         }
@@ -88,48 +107,44 @@ impl Observer for Printer {
         if let Some(advice) = soak_advice(report).filter(|_| is_last && !orphans::is_marked()) {
             outln!("\n{advice}");
         }
-        let repeat = || outln!("\n{}", report.repeat_advice(&invocation::program()));
-        let valid = || outln!("\n\nEverything looks good! ヽ(‘ー`)ノ");
+        self.has_failure |= report.verdict != Verdict::Passed;
+        let ends_challenge = is_last && report.case.challenge.is_some();
+        if ends_challenge {
+            print_challenge_notes(report);
+        } else if adds_to_results(report) {
+            outln!("\n{}", report.sentence());
+        }
+        if report.verdict.blames_node() {
+            outln!("\n{}", report.repeat_advice(&invocation::program()));
+        }
+        // These are Maelstrom's last lines, which scripts look for.
         match report.verdict {
-            Verdict::Passed => {
-                // A challenge's verdict follows below.
-                if report.reservation().is_some() && !(is_last && report.case.challenge.is_some()) {
-                    outln!("\n{}", report.sentence());
-                }
-                valid();
+            Verdict::Passed if is_last && self.cases_left == 0 && !self.has_failure => {
+                outln!("\n\nEverything looks good! ヽ(‘ー`)ノ");
             }
-            Verdict::ChallengeFailed => {
-                valid();
-                repeat();
+            Verdict::Invalid => outln!("\n\nAnalysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻"),
+            Verdict::Unknown => outln!("\n\nErrors occurred during analysis, but no anomalies found. ಠ~ಠ"),
+            Verdict::Crashed | Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale => {
+                outln!("The run broke: {}", explanation(report));
             }
-            Verdict::Invalid => {
-                // The explanation of an anomaly has already said why the run is invalid.
-                if report.witnesses.is_empty() || report.validity != Some(Validity::Invalid) {
-                    outln!("\n{}", report.sentence());
-                }
-                repeat();
-                outln!("\n\nAnalysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻");
-            }
-            Verdict::Unknown => {
-                // Maelstrom's results say why its checker cannot decide, but not what else is in doubt.
-                if report.validity != Some(Validity::Unknown) {
-                    outln!("\n{}", report.sentence());
-                }
-                repeat();
-                outln!("\n\nErrors occurred during analysis, but no anomalies found. ಠ~ಠ");
-            }
-            Verdict::Crashed => {
-                repeat();
-                outln!("The run broke: {}", report.explanation);
-            }
-            Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale => {
-                outln!("The run broke: {}", explanation(report))
-            }
-            Verdict::Interrupted => {}
+            Verdict::Passed | Verdict::ChallengeFailed | Verdict::Interrupted => {}
         }
-        if is_last {
-            print_challenge_verdict(report);
+        if ends_challenge
+            && report.signal.is_none()
+            && !matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale)
+        {
+            outln!("\n{}", report.sentence());
         }
+    }
+}
+
+/// Returns whether the verdict's sentence says something that Maelstrom's results and the explanation do not.
+fn adds_to_results(report: &RunReport) -> bool {
+    match report.verdict {
+        Verdict::Passed => report.reservation().is_some(),
+        Verdict::Invalid => report.witnesses.is_empty() || report.validity != Some(Validity::Invalid),
+        Verdict::Unknown => report.validity != Some(Validity::Unknown),
+        _ => false,
     }
 }
 
@@ -173,7 +188,7 @@ pub(in crate::cli) fn spinner(message: &'static str) -> ProgressBar {
 /// Draws the plots of a run, and prints its results, explanation and warnings.
 fn print_results(report: &RunReport, result: &TestResult) {
     draw_plots(report, result).iter().for_each(|warning| outln!("{warning}"));
-    outln!("{}", result.results.pretty());
+    outln!("{}", result.results.compact());
     if !report.explanation.is_empty() {
         outln!("\n{}", report.explanation);
     }
@@ -228,22 +243,14 @@ fn print_interrupted(run: &ExecutedRun) {
     outln!("\nThe run was interrupted, so what seems lost may only have been on its way.");
 }
 
-fn print_challenge_verdict(report: &RunReport) {
-    let Some(name) = report.case.challenge_name() else { return };
-    if report.signal.is_some() || matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale) {
-        return;
-    }
-    outln!("\n{}", report.sentence());
+/// Prints how a passed challenge ranks, and what it has not checked.
+fn print_challenge_notes(report: &RunReport) {
     ranking(report).iter().for_each(|ranking| outln!("{ranking}"));
     if report.verdict == Verdict::Passed
         && report.case.challenge.is_some_and(|(challenge, _)| challenge.demands_partitions())
     {
         let command = report.case.soak_command(&invocation::program());
         outln!("The challenge also demands that no value is lost in a partition. To check that: {command}");
-    }
-    if report.verdict != Verdict::Passed {
-        // Scripts look for this line.
-        outln!("Challenge {name} is not passed.");
     }
 }
 

@@ -35,5 +35,10 @@ fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_
         let printed = stdout(&output);
         assert_eq!(output.status.code(), Some(status), "{flags}, {variable:?}: {printed}");
         assert!(status == 0 || printed.contains(" ms (limit "), "{flags}, {variable:?}: {printed}");
+        assert_eq!(
+            printed.contains("Everything looks good!"),
+            status == 0,
+            "{flags}, {variable:?}: {printed}"
+        );
     }
 }

@@ -19,7 +19,7 @@ fn plotting_another_csv_keeps_the_files_of_the_sweep() {
     let before = files();
     let refused = place.bench(&["plot", "out/none.csv"]).output().unwrap();
     assert_eq!(refused.status.code(), Some(1));
-    assert!(stderr(&refused).contains("no run in out/none.csv is ok"), "{}", stderr(&refused));
+    assert!(stderr(&refused).contains("no run in out/none.csv passed"), "{}", stderr(&refused));
     assert!(files() == before);
 
     fs::write(place.path("out/half.csv"), text.lines().take(3).collect::<Vec<_>>().join("\n") + "\n")

@@ -42,8 +42,8 @@ fn one_line_is_drawn_printed_and_exported() {
     );
     assert!(read("msgs-per-op.svg").contains("3e: msgs/op &lt; 20<"));
     assert!(
-        read("report.html").contains("<td class=\"pass\">")
-            && read("report.html").contains("<td class=\"fail\">")
+        read("report.html").contains("<td class=\"passed\">")
+            && read("report.html").contains("<td class=\"failed\">")
     );
 }
 

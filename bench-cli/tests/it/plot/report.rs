@@ -183,7 +183,7 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
         &format!("--print-to-pdf={}", paper.display()),
     ];
     let (document, _) = opened_with(&chromium, &format!("file://{}", read.display()), &flags);
-    assert!(between(&document, "data-seen=\"", "\"").ends_with(" max ok 3d 3e"));
+    assert!(between(&document, "data-seen=\"", "\"").ends_with(" max passed 3d 3e"));
 
     // Plots cover most of the screenshot, so they must be dark, too.
     let screen = Pixmap::load_png(screen).unwrap();

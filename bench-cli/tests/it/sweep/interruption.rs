@@ -233,8 +233,8 @@ fn a_run_is_retried_if_maelstrom_lost_replies_but_not_if_nodes_were_silent() {
         );
         let said = common::stdout(&output);
         let rate = match case {
-            "unheard" => "1 of 1 run ok, 1 of them after a retry",
-            _ => "0 of 1 run ok",
+            "unheard" => "1 of 1 run passed, 1 of them after a retry",
+            _ => "0 of 1 run passed",
         };
         assert!(said.contains(rate), "{said}");
     }

@@ -97,7 +97,7 @@ fn runs_that_fail_are_recorded_and_left_out() {
     assert!(place.path("out/report.html").is_file() && place.path("out/latency-fit.svg").is_file());
     // Undo the line wrapping.
     let said = stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(said.contains("5 of 9 runs are not ok") && said.contains(crashed), "{said}");
+    assert!(said.contains("5 of 9 runs did not pass") && said.contains(crashed), "{said}");
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn a_plot_without_data_is_left_out_and_the_others_are_drawn() {
     let said = stderr(&output);
     assert!(output.status.success(), "{said}");
     assert!(
-        said.contains("left out frontier: there is nothing to draw: none of the 3 ok runs has"),
+        said.contains("left out frontier: there is nothing to draw: none of the 3 passed runs has"),
         "{said}"
     );
     assert!(place.path("out/report.html").is_file() && place.path("out/latency-fit.svg").is_file());

@@ -43,9 +43,10 @@ const HELP: &str = r##"
 const wait = (ms) => new Promise((done) => setTimeout(done, ms));
 // Under virtual time, Chromium rarely draws a frame.
 window.requestAnimationFrame = (frame) => setTimeout(frame, 16);
+const until = async (is) => { for (let n = 0; n < 100 && !is(); n++) await wait(50); return is(); };
+await until(() => "ready" in document.documentElement.dataset);
 isDue = false;
 refresh();
-const until = async (is) => { for (let n = 0; n < 100 && !is(); n++) await wait(50); return is(); };
 const press = (key) => document.body.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true, cancelable: true }));
 const type = (text) => { $("follow").value = text; $("follow").dispatchEvent(new Event("change")); };
 const point = (name, x, y) => {
@@ -183,7 +184,7 @@ fn a_large_run_has_a_small_page_and_a_diagram() {
     let page =
         RunPage { title: "", validity: Validity::Valid, history: &history, stories: &[], sent, problems: "" };
     let files = std::collections::BTreeMap::from_iter(page.stored_files());
-    assert!(files["run.html"].len() < 15_000_000);
+    assert!(files["run.html"].len() < 500_000);
     assert!(files["messages.svg"].contains("60 of 1999 messages"));
     assert!(!files.contains_key("explanation.html"));
     let names = page.files().map(|(name, _)| name);
@@ -194,11 +195,18 @@ fn a_large_run_has_a_small_page_and_a_diagram() {
 #[test]
 fn messages_and_names_of_nodes_are_escaped() {
     let place = Place::new();
+    // With these, the page compresses the bodies.
+    let long = |digit: &str| format!(r#"{{"type":"é<{}"}}"#, digit.repeat(19_000));
+    let long = ["1", "2", "3", "4"].map(long);
     let bodies = [
         r#"{"type":"</script><script>document.title='gone'</script>","é":"<!--<script>"}"#,
         r#"{"type":"</script><script>document.title='gone'</script>","é":"\u0000\u2028<&amp;"}"#,
         "{\"type\":\r \"\u{2028}𝄞x\"}",
         "{\"type\":\r \"\u{2028}𝄢y\"}",
+        &long[0],
+        &long[1],
+        &long[2],
+        &long[3],
     ];
     let mut journal = Journal::default();
     for (body, at) in bodies.into_iter().zip(1..) {

@@ -227,7 +227,10 @@ fn every_run_of_a_challenge_must_meet_its_limits() {
     let slow = "-- node --strategy hub --batch-timeout 1500ms";
     let output = test(folder.path(), Path::new(&called()), &format!("{flags} {slow}"));
     let said = stdout(&output);
-    assert!(output.status.code() == Some(1) && said.contains("Challenge 3d is not passed"), "{said}");
+    assert!(output.status.code() == Some(1) && !said.contains("looks good"), "{said}");
+    let verdicts: Vec<&str> = said.lines().filter(|line| line.starts_with("Challenge 3d ")).collect();
+    assert_eq!(verdicts, [said.lines().last().unwrap()]);
+    assert!(verdicts[0].starts_with("Challenge 3d failed: ") && said.lines().count() < 100, "{said}");
     let again = said.lines().find_map(|line| line.strip_prefix("To repeat this run: ")).expect("a command");
     assert!(again.contains("--challenge 3d") && again.contains("--seed 4"), "{again}");
     let output = Command::new("sh").args(["-c", again]).current_dir(&folder).output();

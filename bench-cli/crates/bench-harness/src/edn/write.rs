@@ -7,17 +7,35 @@ use super::Value;
 /// The line width of [`Value::pretty`]: the default of fipp, Maelstrom's pretty-printer.
 const MAX_WIDTH: usize = 70;
 
+/// The collections that get one line per element if they do not fit on their line.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Wrapped {
+    All,
+    Maps,
+}
+
 impl Value {
     /// Pretty-prints the value. A collection that does not fit on its line gets one line per element.
     pub fn pretty(&self) -> String {
+        self.wrapped(Wrapped::All)
+    }
+
+    /// Like [`Value::pretty`], but keeps each list, vector and set on one line.
+    #[doc(hidden)]
+    pub fn compact(&self) -> String {
+        self.wrapped(Wrapped::Maps)
+    }
+
+    fn wrapped(&self, wrapped: Wrapped) -> String {
         let mut out = String::new();
-        let _ = self.write(&mut out, Some(0));
+        let _ = self.write(&mut out, Some(0), wrapped);
         out
     }
 
     /// Writes the value, wrapping it if it does not fit when it starts at `column`. `None` disables wrapping.
-    fn write(&self, out: &mut impl fmt::Write, column: Option<usize>) -> fmt::Result {
+    fn write(&self, out: &mut impl fmt::Write, column: Option<usize>, wrapped: Wrapped) -> fmt::Result {
         let column = column.filter(|column| column + self.to_string().chars().count() > MAX_WIDTH);
+        let items_column = column.filter(|_| wrapped == Wrapped::All);
         match self {
             Value::Nil => out.write_str("nil"),
             Value::Bool(value) => write!(out, "{value}"),
@@ -26,9 +44,9 @@ impl Value {
             Value::Str(text) => write_string(out, text),
             Value::Keyword(name) => write!(out, ":{name}"),
             Value::Number(text) | Value::Symbol(text) => out.write_str(text),
-            Value::List(items) => write_items(out, column, ["(", ")"], items),
-            Value::Vector(items) => write_items(out, column, ["[", "]"], items),
-            Value::Set(items) => write_items(out, column, ["#{", "}"], items),
+            Value::List(items) => write_items(out, items_column, ["(", ")"], items),
+            Value::Vector(items) => write_items(out, items_column, ["[", "]"], items),
+            Value::Set(items) => write_items(out, items_column, ["#{", "}"], items),
             Value::Map(entries) => {
                 out.write_str("{")?;
                 for (i, (key, value)) in entries.iter().enumerate() {
@@ -37,13 +55,17 @@ impl Value {
                         separate(out, column.map(|column| column + 1))?;
                     }
                     write!(out, "{key} ")?;
-                    value.write(out, column.map(|column| column + 2 + key.to_string().chars().count()))?;
+                    value.write(
+                        out,
+                        column.map(|column| column + 2 + key.to_string().chars().count()),
+                        wrapped,
+                    )?;
                 }
                 out.write_str("}")
             }
             Value::Tagged(tag, value) => {
                 write!(out, "#{tag}")?;
-                value.write(out, column.map(|column| column + 1 + tag.len()))
+                value.write(out, column.map(|column| column + 1 + tag.len()), wrapped)
             }
         }
     }
@@ -53,7 +75,7 @@ impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // A formatter that writes to a file is too slow to call for each element of a long read.
         let mut text = String::new();
-        self.write(&mut text, None)?;
+        self.write(&mut text, None, Wrapped::All)?;
         f.write_str(&text)
     }
 }
@@ -70,7 +92,7 @@ fn write_items(
         if i > 0 {
             separate(out, column)?;
         }
-        item.write(out, column)?;
+        item.write(out, column, Wrapped::All)?;
     }
     out.write_str(close)
 }
@@ -167,6 +189,14 @@ mod tests {
         let expected = "{:all {:send-count 160, :recv-count 160, :msgs-per-op 3.2},\n \
                         :servers {:send-count 48, :recv-count 48, :msgs-per-op 3.2}}";
         assert_eq!(net.pretty(), expected);
+    }
+
+    #[test]
+    fn compact_output_wraps_maps_but_not_lists() {
+        let numbers = || (0..100).map(Value::Int).collect();
+        let value = Value::record([("stale", Value::List(numbers())), ("lost", Value::Set(numbers()))]);
+        assert_eq!((value.compact().lines().count(), value.pretty().lines().count()), (2, 200));
+        assert_eq!(crate::edn::parse(&value.compact()), Ok(value));
     }
 
     #[test]

@@ -19,7 +19,7 @@ use bench_sweep::stats::median::Spread;
 /// The title of an axis of stable latencies.
 pub const STABLE_LATENCY: &str = "stable latency (ms)";
 /// The title of an axis that shows message counts.
-pub const MESSAGES: &str = "messages between nodes per operation";
+pub const MESSAGES: &str = "msgs/op (messages per operation)";
 
 /// Pixels to the left of a chart for the labels and the title of its vertical axis.
 pub const LEFT: i32 = 64;

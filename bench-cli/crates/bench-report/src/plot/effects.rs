@@ -89,10 +89,10 @@ fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
 
 pub(super) const fn title(metric: Metric) -> &'static str {
     match metric {
-        Metric::MsgsPerOp => "messages per operation",
+        Metric::MsgsPerOp => "msgs/op",
         Metric::P50 => "median latency (ms)",
         Metric::P95 => "95th percentile (ms)",
-        Metric::Max => "maximum latency (ms)",
+        Metric::Max => "max latency (ms)",
     }
 }
 
@@ -200,8 +200,8 @@ mod tests {
             "push",
             "pull",
             "node count",
-            "messages per operation",
-            "maximum latency (ms)",
+            "msgs/op",
+            "max latency (ms)",
         ] {
             assert!(svg.contains(word), "{word}\n{svg}");
         }

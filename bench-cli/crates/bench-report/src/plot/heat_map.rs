@@ -70,7 +70,7 @@ pub fn draw(Content { series, limits, page, .. }: Content<'_>) -> anyhow::Result
         page,
         title: "Heat map of the configurations",
         subtitle: &[
-            "Each cell is the median of a configuration's ok runs. Lighter is better; ×: no run is ok.",
+            "Each cell is the median of the runs that passed. Lighter is better; ×: no run passed.",
             if limits.is_empty() {
                 ""
             } else {
@@ -162,7 +162,7 @@ impl<'a> HeatMap<'a> {
         }
         let name = if limits.name.is_empty() { "the limits" } else { limits.name };
         let name = if cells.is_empty() { format!("nothing passes {name}") } else { format!("passes {name}") };
-        let remark = if unclear > 0 { format!("{unclear} unclear") } else { String::new() };
+        let remark = if unclear > 0 { format!("{unclear} undecided") } else { String::new() };
         Region { cells, look, entry: Entry { symbol: Symbol::Line(look), name, remark } }
     }
 

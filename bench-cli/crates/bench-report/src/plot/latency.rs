@@ -157,7 +157,7 @@ impl<'a> LatencyPanel<'a> {
         let ok = series.records.iter().filter(|record| record.is_ok()).count();
         let runs = match series.records.len() {
             all if all == ok => count(all, "run"),
-            all => format!("{ok} of {} ok", count(all, "run")),
+            all => format!("{ok} of {} passed", count(all, "run")),
         };
         let curves =
             QUANTILES.into_iter().map(|quantile| FittedCurve::new(series, quantile, range)).collect();
@@ -196,14 +196,14 @@ impl<'a> LatencyPanel<'a> {
                         .concat()
                         .join(", "),
                 ),
-                Err(error) => (curve.quantile.name().to_owned(), error.to_string()),
+                Err(error) => (curve.quantile.label().to_owned(), error.to_string()),
             };
             curves.push((curve.look(), text, remark));
         }
         let mut rows = KeyRow::equations(&curves, (width, page));
         let cause = self.curves.iter().rev().find_map(|curve| {
             let bend = Bend::of(self.series, curve.quantile, curve.fit.as_ref().ok()?)?;
-            Some(format!("{} bends: {}", curve.quantile.name(), bend.cause()?))
+            Some(format!("{} bends: {}", curve.quantile.label(), bend.cause()?))
         });
         rows.extend(cause.iter().flat_map(|cause| KeyRow::wrapped(None, "", cause, width)));
         if self.curves.iter().any(|curve| curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)) {
@@ -299,7 +299,7 @@ mod tests {
         assert_eq!(svg, draw(Content::of(&series)).unwrap());
         assert!(svg.starts_with("<svg width=\"856\""), "{}", &svg[..80]);
         for word in [
-            "p50 = (0.500 ± 0.000) · timeout + (200 ± 0) ms",
+            "median = (0.500 ± 0.000) · timeout + (200 ± 0) ms",
             "batch timeout (ms)",
             "stable latency (ms)",
             "hub (7 runs)",
@@ -372,7 +372,7 @@ mod tests {
         let failed = failed(400, 1, Status::TimedOut);
         let records = [example(50, 1), example(100, 1), failed, of_strategy(StrategyKind::Tree, 50)];
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
-        assert!(svg.contains("hub (2 of 3 runs ok)") && svg.contains("tree (1 run)"));
+        assert!(svg.contains("hub (2 of 3 runs passed)") && svg.contains("tree (1 run)"));
         assert!(svg.contains("a fit needs at least 3 usable runs; there are 2"));
     }
 
@@ -380,6 +380,6 @@ mod tests {
     fn runs_that_failed_are_nothing_to_draw() {
         let error =
             draw(Content::of(&Series::group(&[failed(50, 1, Status::Crashed)]))).unwrap_err().to_string();
-        assert_eq!(error, "there is nothing to draw: none of the 1 runs is ok");
+        assert_eq!(error, "there is nothing to draw: none of the 1 runs passed");
     }
 }

@@ -48,7 +48,7 @@ pub fn draw_on(
         .map(|((name, series), look)| SweepCurve::new(name, series, look))
         .collect();
     if curves.iter().all(|curve| curve.charts.iter().all(Vec::is_empty)) {
-        bail!("there is nothing to draw: no run of these sweeps is ok");
+        bail!("there is nothing to draw: no run of these sweeps passed");
     }
     let max_points = runs::points_per_group(curves.len() * METRICS.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
@@ -118,9 +118,7 @@ fn charts(curves: &[SweepCurve<'_>], x_title: &str) -> [(String, Axis, Axis); ME
     let name = Series::latency_name(std::slice::from_ref(curves[0].series));
     std::array::from_fn(|index| {
         let (title, y) = match METRICS[index] {
-            metric @ Metric::MsgsPerOp => {
-                ("messages per operation".to_owned(), y(&[metric]).titled(axes::MESSAGES))
-            }
+            metric @ Metric::MsgsPerOp => ("msgs/op".to_owned(), y(&[metric]).titled(axes::MESSAGES)),
             latency @ (Metric::P50 | Metric::P95 | Metric::Max) => (
                 format!("{} {name}", latency.label()),
                 y(&[Metric::P50, Metric::Max]).titled(format!("{name} (ms)")),
@@ -180,7 +178,7 @@ mod tests {
             "median stable latency",
             "max stable latency",
             "max 900 ms",
-            "messages per operation",
+            "msgs/op",
         ] {
             assert!(svg.contains(word), "{word}");
         }

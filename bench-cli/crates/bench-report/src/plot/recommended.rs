@@ -50,7 +50,7 @@ impl Recommended {
                             // Custom limits have no name.
                             let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
                             let label =
-                                format!("{}{}{name}", one.label, if is_unclear { ": unclear" } else { "" });
+                                format!("{}{}{name}", one.label, if is_unclear { ": undecided" } else { "" });
                             let new = Recommended { series: one.series.clone(), x: one.x, label, is_unclear };
                             match same {
                                 Some(unclear) => *unclear = new,
@@ -68,7 +68,7 @@ impl Recommended {
     pub fn entry<'a>(all: &[Recommended], series: impl IntoIterator<Item = &'a Series<'a>>) -> Option<Entry> {
         let has_any = series.into_iter().any(|series| all.iter().any(|one| one.series == series.name));
         let text = match all.iter().any(|one| one.is_unclear) {
-            true => "passes with fewest messages; hollow: fewer, but unclear",
+            true => "passes with fewest messages; hollow: fewer, but undecided",
             false => "recommended: passes with fewest messages",
         };
         has_any.then(|| Entry::new(Symbol::Recommended, text))

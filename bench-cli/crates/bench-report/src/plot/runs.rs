@@ -82,9 +82,9 @@ pub fn nothing_to_draw<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> 
     let records: Vec<&RunRecord> =
         series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
     match records.iter().filter(|record| record.is_ok()).count() {
-        0 => format!("there is nothing to draw: none of the {} runs is ok", records.len()),
+        0 => format!("there is nothing to draw: none of the {} runs passed", records.len()),
         ok => format!(
-            "there is nothing to draw: none of the {ok} ok runs has values for both axes \
+            "there is nothing to draw: none of the {ok} passed runs has values for both axes \
              (a logarithmic axis cannot show 0)"
         ),
     }

@@ -16,10 +16,9 @@ mod pairing;
 mod standing;
 mod t_test;
 
-use self::pairing::name;
+pub(crate) use self::pairing::Pair;
 #[doc(hidden)]
-pub use self::pairing::{Configuration, Counts, configurations};
-pub(crate) use self::pairing::{Pair, pairs};
+pub use self::pairing::{Configuration, Counts, configurations, name, pairs};
 pub use self::standing::{Standing, VerdictChange, standings};
 use self::t_test::TTest;
 use super::metric::Metric;

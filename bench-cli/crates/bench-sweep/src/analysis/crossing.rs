@@ -77,7 +77,7 @@ impl Crossing {
 impl fmt::Display for Crossing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let reaches = if self.is_inside { "reaches" } else { "would reach" };
-        write!(f, "{} {reaches} {} ms near {} ms", self.quantile.name(), self.limit_ms, self.timeout_ms)
+        write!(f, "{} {reaches} {} ms near {} ms", self.quantile.label(), self.limit_ms, self.timeout_ms)
     }
 }
 

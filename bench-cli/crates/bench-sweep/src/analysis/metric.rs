@@ -41,7 +41,7 @@ impl Metric {
     #[doc(hidden)]
     pub const fn noun(self) -> &'static str {
         match self {
-            Metric::MsgsPerOp => "messages",
+            Metric::MsgsPerOp => "msgs/op",
             Metric::P50 => "median latency",
             Metric::P95 => "p95 latency",
             Metric::Max => "max latency",

@@ -67,7 +67,7 @@ pub fn describe(settings: &str, record: &RunRecord) -> String {
     let of_run = [record.series()].into_iter().chain(timeout).chain(users).collect::<Vec<_>>().join(", ");
     let latencies = Quantile::ALL.into_iter().filter_map(|quantile| {
         let latency = record.latency(quantile)?;
-        Some(format!("{} {}", quantile.name(), latency.as_millis()))
+        Some(format!("{} {}", quantile.label(), latency.as_millis()))
     });
     let latencies = latencies.collect::<Vec<_>>().join(", ");
     let lines = [

@@ -64,7 +64,7 @@ impl Warning {
                     Ok(fit) => (
                         &mut warnings,
                         misfit(series, *quantile, fit)
-                            .map(|text| format!("{name}, {}: {text}", quantile.name())),
+                            .map(|text| format!("{name}, {}: {text}", quantile.label())),
                     ),
                     Err(reason) => (&mut missing, Some(format!("no line for {name}: {reason}"))),
                 };

@@ -114,7 +114,8 @@ impl<'a> Sweeps<'a> {
             let places = shared.iter().filter(|one| metrics.iter().any(|metric| lacks(one, *metric)));
             if !labels.is_empty() {
                 let (labels, names) = (labels.join(" and "), named(places));
-                checks.doubt(format!("ok runs of {} lack {labels}: {names}", sweep.name), sweep.repeated());
+                checks
+                    .doubt(format!("passed runs of {} lack {labels}: {names}", sweep.name), sweep.repeated());
             }
         }
     }

@@ -69,7 +69,8 @@ fn check_threshold(
     if values == 0 && is_whole {
         crossings = threshold.crossings(sweep.records);
     } else if lacking > 0 {
-        checks.doubt(format!("{} is empty in {}", column.name, count(lacking, "ok run")), sweep.repeated());
+        checks
+            .doubt(format!("{} is empty in {}", column.name, count(lacking, "passed run")), sweep.repeated());
     }
     checks.passed += values.saturating_sub(crossings.len());
     if !crossings.is_empty() {

@@ -175,11 +175,14 @@ fn missing_values_are_named() {
     blank.records[4].metrics_mut().stable = None;
     assert_says(
         &compared(&steady("old"), &blank),
-        "undecided: ok runs of new lack median and max: hub at 200 ms",
+        "undecided: passed runs of new lack median and max: hub at 200 ms",
     );
-    assert_says(&compared(&blank, &steady("new")), "undecided: ok runs of old lack median and max");
-    assert_says(&on_a_par(&steady("old"), &blank), "undecided: ok runs of new lack median and p95 and max");
-    assert_says(&held_to(&blank, "stable_max_ms > 900"), "undecided: stable_max_ms is empty in 1 ok run");
+    assert_says(&compared(&blank, &steady("new")), "undecided: passed runs of old lack median and max");
+    assert_says(
+        &on_a_par(&steady("old"), &blank),
+        "undecided: passed runs of new lack median and p95 and max",
+    );
+    assert_says(&held_to(&blank, "stable_max_ms > 900"), "undecided: stable_max_ms is empty in 1 passed run");
     blank.records.iter_mut().for_each(|record| record.metrics_mut().stable = None);
     assert_says(&held_to(&blank, "unmet"), "fail");
 }

@@ -202,7 +202,13 @@ impl Quantile {
     /// Every quantile, lowest first.
     pub const ALL: [Quantile; 4] = [Quantile::P50, Quantile::P95, Quantile::P99, Quantile::Max];
 
-    /// Returns the short name used in tables and legends.
+    /// Returns the word used in tables, legends and sentences.
+    #[doc(hidden)]
+    pub const fn label(self) -> &'static str {
+        if matches!(self, Quantile::P50) { "median" } else { self.name() }
+    }
+
+    /// Returns the name used in files for programs, such as `fits.csv`.
     pub const fn name(self) -> &'static str {
         match self {
             Quantile::P50 => "p50",

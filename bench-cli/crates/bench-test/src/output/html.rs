@@ -88,7 +88,7 @@ pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
                         // Show a parenthesised range or remark in small print, to leave room for more
                         // columns.
                         td { (value) " " small { "(" (remark) } }
-                    } @else if cell == "pass" || cell == "fail" {
+                    } @else if cell == "passed" || cell == "failed" {
                         td class=(cell) { (cell) }
                     } @else {
                         td { (cell) }

@@ -3,8 +3,10 @@
 //! Times are in microseconds. A message body often shares a long prefix with an earlier body from the same
 //! sender. To save space, the shared prefix is omitted.
 
+use std::io::Write as _;
 use std::ops::Range;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bench_harness::address::{Address, ClientId, NodeId};
 use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::checker::set_full;
@@ -14,6 +16,8 @@ use bench_harness::nemesis::timeline::FaultPeriod;
 use bench_harness::network::Loss;
 use bench_harness::settings::Fault;
 use bench_harness::{history, json};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use maud::{Markup, PreEscaped, html};
 use memchr::memchr2;
 use rustc_hash::FxHashMap;
@@ -28,13 +32,15 @@ use crate::store::journal::{COUNTERS, Journal, LogLine, Message, plain};
 /// The maximum number of messages on a page. A browser opens a page of this size in a second.
 const MAX_MESSAGES: usize = 150_000;
 /// The maximum total size of the message bodies. Together with the next two limits and 4 MB of integer
-/// columns, it keeps a page below 15 MB. Data over a limit is trimmed to the part around the time at which
+/// columns, it keeps the data below 15 MB. Data over a limit is trimmed to the part around the time at which
 /// the diagram opens.
 const MAX_TEXT_BYTES: usize = 6 << 20;
 const MAX_OPERATIONS: usize = 50_000;
 const MAX_LOG_BYTES: usize = 2 << 20;
 /// The length to which message bodies are truncated. A read reply with 4,000 values still fits.
 const MAX_BODY_BYTES: usize = 20 << 10;
+/// Smaller data is not compressed, so that `grep` finds it.
+const MIN_COMPRESSED_BYTES: usize = 64 << 10;
 
 #[derive(Debug, Default, Serialize)]
 struct Data {
@@ -209,10 +215,17 @@ pub(super) fn scripts(
     // Only `<` can end a script element or start a comment in it, so replace it with U+0001, which never
     // occurs unescaped in JSON. `axis.js` reverses the replacement.
     let text = text.replace('<', "\u{1}");
-    html! {
-        script type="application/json" id="data" { (PreEscaped(json)) }
-        script type="text/plain" id="texts" { (PreEscaped(text)) }
-    }
+    html! { (script("data", "application/json", &json)) (script("texts", "text/plain", &text)) }
+}
+
+/// Renders a `<script>` element with `content`, which has no `<`. `load.js` decompresses large content.
+fn script(id: &str, kind: &str, content: &str) -> Markup {
+    let gzip = (content.len() >= MIN_COMPRESSED_BYTES).then(|| {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        let bytes = encoder.write_all(content.as_bytes()).and_then(|()| encoder.finish());
+        BASE64_STANDARD.encode(bytes.expect("writing to memory does not fail"))
+    });
+    html! { script type=(kind) id=(id) data-gzip[gzip.is_some()] { (PreEscaped(gzip.as_deref().unwrap_or(content))) } }
 }
 
 /// Encodes as many lines of stderr as fit into [`MAX_LOG_BYTES`], choosing those around the time `at`.

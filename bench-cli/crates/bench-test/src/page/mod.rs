@@ -2,8 +2,8 @@
 //!
 //! The page is self-contained. [`data`] encodes the run for three scripts: `axis.js` decodes the data,
 //! `draw.js` draws the visible part of the diagram into the elements of [`view`], and `view.js` handles
-//! input. Everything else, including the statistics of [`sent`], is static HTML that can be read without
-//! JavaScript.
+//! input. `load.js` starts them once it has decompressed the data. Everything else, including the statistics of
+//! [`sent`], is static HTML that can be read without JavaScript.
 
 mod data;
 mod sent;
@@ -141,7 +141,10 @@ impl RunPage<'_> {
         };
         let scripts = html! {
             (data::scripts(scene, history, counterexamples, journal))
-            script { (PreEscaped(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("view.js")))) }
+            script type="text/plain" id="viewer" {
+                (PreEscaped(concat!(include_str!("axis.js"), include_str!("draw.js"), include_str!("view.js"))))
+            }
+            script { (PreEscaped(include_str!("load.js"))) }
         };
         html::document(title, None, body, scripts)
     }

@@ -12,6 +12,8 @@ pub mod net_journal;
 pub(crate) mod node_logs;
 pub mod recorded;
 pub(crate) mod settings;
+#[doc(hidden)]
+pub mod verdict;
 
 use std::fs::File;
 use std::io::{BufWriter, Write};

@@ -161,7 +161,7 @@ fn metrics(folder: &Path) -> Option<edn::Value> {
 }
 
 /// Returns why the run in `folder` was aborted, if it was.
-fn crash(folder: &Path) -> Option<String> {
+pub(super) fn crash(folder: &Path) -> Option<String> {
     if folder.join("results.edn").exists() {
         return None;
     }

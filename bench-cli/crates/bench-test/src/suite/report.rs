@@ -19,6 +19,7 @@ use crate::options::usage::PROGRAM;
 use crate::page::{self, Highlights};
 use crate::routes::{self, Followed, ROUTES_FILE};
 use crate::runner::{ExecutedRun, PLAN_FILE, Repetition, TestResult};
+use crate::store::verdict::{self, StoredVerdict};
 
 /// The reports of the runs that a suite executed. A challenge stops at its first failure, so only its last run
 /// can have failed.
@@ -203,7 +204,7 @@ impl RunReport {
     }
 
     /// Adds to the runner's files, if the run has a folder: the plan for `--replay`, the routes for a sweep, the
-    /// findings as they were judged, and on request the page.
+    /// findings as they were judged, the verdict, and on request the page.
     pub(crate) fn write_files(&mut self, run: &ExecutedRun, has_page: bool) {
         let Some(directory) = self.directory.clone() else { return };
         self.plan_file = self.plan_text().and_then(|text| self.write_file(PLAN_FILE, &text));
@@ -214,6 +215,8 @@ impl RunReport {
         if let Some(Err(error)) = (*findings != run.evidence.weighed()).then(|| findings.write(&directory)) {
             self.warnings.push(format!("WARN {error}"));
         }
+        let verdict = StoredVerdict { outcome: self.judgement.answer().into(), sentence: self.sentence() };
+        self.write_file(verdict::FILE, &format!("{}\n", serde_json::json!(verdict)));
         if has_page {
             self.write_page(run);
         }

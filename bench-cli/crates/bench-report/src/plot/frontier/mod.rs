@@ -111,7 +111,7 @@ impl PanelLatency for FrontLatency {
     fn title(self) -> &'static str {
         match self {
             FrontLatency::Median => "Median",
-            FrontLatency::Max => "Maximum",
+            FrontLatency::Max => "Max",
         }
     }
 }

@@ -46,6 +46,18 @@ pub enum Verdict {
 
 named!(Verdict, "verdict", Pass => "pass", Unclear => "unclear", Fail => "fail");
 
+impl Verdict {
+    /// Returns the word used in tables and sentences. Files for programs have the verdict's name.
+    #[doc(hidden)]
+    pub const fn label(self) -> &'static str {
+        match self {
+            Verdict::Pass => "passed",
+            Verdict::Unclear => "undecided",
+            Verdict::Fail => "failed",
+        }
+    }
+}
+
 /// One timeout of one series, with its verdict.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Assessed {

@@ -60,7 +60,8 @@ pub fn configurations<'r>(baseline: &[Series<'r>], other: &[Series<'r>]) -> Vec<
 }
 
 /// Pairs each baseline series with its counterpart, by the rules in the module documentation.
-pub(crate) fn pairs<'a, 'r>(
+#[doc(hidden)]
+pub fn pairs<'a, 'r>(
     before: &'a [Series<'r>],
     after: &'a [Series<'r>],
 ) -> Vec<(&'a Series<'r>, &'a Series<'r>)> {
@@ -96,7 +97,8 @@ pub(crate) fn pairs<'a, 'r>(
 }
 
 /// Returns the display name of a pair of series, such as `hub → direct`.
-pub(super) fn name(before: &Series<'_>, after: &Series<'_>) -> String {
+#[doc(hidden)]
+pub fn name(before: &Series<'_>, after: &Series<'_>) -> String {
     if before.name == after.name {
         before.name.clone()
     } else if before.settings == after.settings {

@@ -43,7 +43,7 @@ pub use self::resume::ended_runs;
 pub(super) use self::resume::{differences, ensure_not_rebuilt, ensure_records_match, recorded};
 use self::scheduler::{Job, Schedule};
 pub use self::scheduler::{Jobs, Pace};
-pub use self::space::disk_warning;
+pub use self::space::{disk_warning, size_note};
 use crate::engine::Backend;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;

@@ -8,6 +8,7 @@ use bench_harness::plural::count;
 use super::{Keep, Options};
 use crate::engine::Backend;
 use crate::preflight::machine;
+use crate::record::RunRecord;
 use crate::spec::RunSpec;
 
 /// Returns the size of the files below `directory`, without following links.
@@ -17,6 +18,20 @@ pub(super) fn size_of(directory: &Path) -> u64 {
         Some(if metadata.is_dir() { size_of(&entry.path()) } else { metadata.len() })
     };
     fs::read_dir(directory).into_iter().flatten().flatten().filter_map(size).sum()
+}
+
+/// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
+#[doc(hidden)]
+pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
+    const MIN_BYTES: u64 = 20_000_000;
+    // Runs in this process have no files, so that `--keep` would not help.
+    let kept = || records.iter().filter(|run| !run.measured.log.is_empty());
+    let bytes = kept().next().map(|_| size_of(&options.directory)).filter(|&bytes| bytes >= MIN_BYTES)?;
+    let advice = match kept().any(RunRecord::is_ok) {
+        true => "--keep failed deletes the files of runs that pass",
+        false => "--keep none deletes the files of all runs",
+    };
+    Some(format!("{} takes {} MB; next time, {advice}", options.directory.display(), bytes / 1_000_000))
 }
 
 /// Estimates the disk space, in bytes, that a successful run of `bench-cli test` takes. Returns 0 for other
@@ -31,8 +46,8 @@ fn expected_bytes(run: &RunSpec) -> u64 {
     let reads =
         if run.settings.workload.has_stable_latencies() { operations * operations / 8.0 } else { 0.0 };
     let history = 500.0 * operations + (operations.max(10.0).log10() + 1.0) * reads;
-    // history.txt and run.html are each about as large as history.edn.
-    (60e3 + 3.0 * history) as u64
+    // history.txt is about as large as history.edn, and run.html a third of that.
+    (60e3 + 2.3 * history) as u64
 }
 
 /// Returns a warning if the files of `runs` would not fit on the disk.
@@ -46,7 +61,7 @@ pub(super) fn warning(needed: u64, runs: usize, options: &Options) -> Option<Str
     (options.keep == Keep::All && needed > free).then(|| {
         format!(
             "warning: {} would write about {} MB, but only {} MB are free for {}; add --keep failed to delete \
-             the files of good runs",
+             the files of runs that pass",
             count(runs, "run"),
             needed >> 20,
             free >> 20,
@@ -63,10 +78,20 @@ mod tests {
     use crate::spec::Node;
 
     #[test]
+    fn only_a_large_sweep_names_its_size() {
+        let folder = tempfile::tempdir().unwrap();
+        let options = Options::new(folder.path()).unwrap();
+        let records = [crate::examples::example(50, 1).with(|run| run.measured.log = "log.txt".to_owned())];
+        assert_eq!(size_note(&records, &options), None);
+        fs::File::create(folder.path().join("log.txt")).unwrap().set_len(25_000_000).unwrap();
+        assert!(size_note(&records, &options).unwrap().contains(" takes 25 MB; next time, --keep failed "));
+    }
+
+    #[test]
     fn a_sweep_that_would_fill_the_disk_names_keep() {
         let mut run = RunSpec::of(EngineKind::Simulated, Node::Program("node".into()));
-        // A run with the settings of challenge 3d was measured at 8.3 MB.
-        assert!((7_500_000..10_000_000).contains(&expected_bytes(&run)));
+        // A run with the settings of challenge 3d was measured at 5.6 MB.
+        assert!((5_000_000..7_500_000).contains(&expected_bytes(&run)));
         let options = Options::new("not/yet").unwrap();
         assert_eq!(disk_warning(&[run.clone()], &options), None);
         run.settings.rate = 1e7;

@@ -1,0 +1,50 @@
+//! The slopes of two sweeps, side by side.
+
+use bench_sweep::analysis::compare::{name, pairs};
+use bench_sweep::analysis::{FitRange, Series};
+use bench_sweep::record::Quantile;
+
+use crate::{equation, summary};
+
+/// Returns a heading, and a line such as `hub, median: 0.50 ± 0.02 → 1.01 ± 0.03` for the median and the maximum of
+/// each pair of series. `None` if no series has a fitted line.
+pub fn section(
+    [(first, before), (other, after)]: [(&str, &[Series<'_>]); 2],
+) -> Option<(String, Vec<String>)> {
+    let mut lines = Vec::new();
+    for (one, counterpart) in pairs(before, after).into_iter().filter(|(one, other)| one.axis == other.axis) {
+        for quantile in [Quantile::P50, Quantile::Max] {
+            let slopes = [one, counterpart].map(|series| slope(series, quantile));
+            if slopes.iter().any(Option::is_some) {
+                let [from, to] = slopes.map(|slope| slope.unwrap_or_else(|| "no line".to_owned()));
+                lines.push(format!("{}, {}: {from} → {to}", name(one, counterpart), quantile.label()));
+            }
+        }
+    }
+    let heading = format!("Slope of latency against {}, {first} → {other}", summary::axis_title(before));
+    (!lines.is_empty()).then_some((heading, lines))
+}
+
+fn slope(series: &Series<'_>, quantile: Quantile) -> Option<String> {
+    let fit = FitRange::ALL.fit(series, quantile).ok()?;
+    let (slope, caveats) =
+        (equation::interval(fit.line.slope, fit.line.slope_margin()), equation::caveats(series, &fit));
+    Some(if caveats.is_empty() { slope } else { format!("{slope} ({})", caveats.join(", ")) })
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::examples::example;
+
+    use super::*;
+
+    #[test]
+    fn each_sweep_has_its_slope_or_no_line() {
+        let records = [100, 200, 400, 800].map(|timeout| example(timeout, 1));
+        let (all, one) = (Series::group(&records), Series::group(&records[..1]));
+        let (heading, lines) = section([("a", &all), ("b", &one)]).unwrap();
+        assert_eq!(heading, "Slope of latency against timeout, a → b");
+        assert_eq!(lines[0], "hub, median: 0.500 ± 0.000 → no line");
+        assert_eq!(section([("a", &one), ("b", &one)]), None);
+    }
+}
