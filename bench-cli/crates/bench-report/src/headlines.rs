@@ -91,8 +91,7 @@ fn verdict(series: &[Series<'_>], advice: &Advice) -> Vec<String> {
     };
     let Some(best) = advice.best(Metric::MsgsPerOp) else {
         let unclear = advice.assessed.iter().filter(|one| one.verdict == Verdict::Unclear).count();
-        let more =
-            format!(" for certain; add --runs for {}", count(unclear, "undecided configuration"));
+        let more = format!(" for certain; add --runs for {}", count(unclear, "undecided configuration"));
         return vec![format!(
             "{name}: no measured configuration passes{}",
             if unclear > 0 { &more } else { "" }

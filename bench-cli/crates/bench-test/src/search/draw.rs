@@ -77,13 +77,17 @@ impl Explorer {
             // All that is left to aim is delays.
             () => 2,
         };
+        // Planned runs find their bugs soon, if at all. Only random ones have slow networks, long faults and high rates,
+        // but the bugs of nodes that elect a leader are beyond them.
+        let is_late =
+            known.spending.runs(Strategy::Stalls) + known.spending.runs(Strategy::AimedFaults) > CHEAP_RUNS;
+        let random = if is_late && known.election_time().is_none() { 7 } else { 2 };
         let shares = [
             // In real time, no cost is known when the runs are drawn.
             (Strategy::FullTest, u64::from(self.challenge.is_some() && !is_real_time)),
             (Strategy::Stalls, if known.has_sites() && !is_real_time { 4 } else { 0 }),
             (Strategy::AimedFaults, aimed),
-            // The bugs of nodes that elect a leader are beyond random runs, which cost most with these.
-            (Strategy::Random, if known.election_time().is_some() { 1 } else { 2 }),
+            (Strategy::Random, random),
         ];
         let is_on = |strategy: Strategy| strategy.tactic().is_none_or(|name| !self.without.contains(&name));
         shares.map(|(strategy, share)| (strategy, if is_on(strategy) { share } else { 0 }))
