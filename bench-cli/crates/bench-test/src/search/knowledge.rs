@@ -26,8 +26,6 @@ pub(super) struct Observation {
     messages: MessageTypes,
     /// When the first operation succeeded, in a run without a plan or faults.
     first_success: Option<Duration>,
-    /// Whether some node completed no operation in such a run.
-    has_refuser: bool,
     /// An estimate of the run's processor time, in messages. Measured time would differ from search to search.
     cost: u64,
 }
@@ -38,9 +36,6 @@ impl Observation {
         let faults = timeline::periods(history);
         let is_success = |event: &&Op| event.kind == OpType::Ok && event.process != Process::Nemesis;
         let success = history.events().iter().find(is_success);
-        let has_succeeded = |node: &String| {
-            history.events().iter().filter(is_success).any(|event| history.node_of(event.process) == *node)
-        };
         let starts =
             history.nodes().len() + faults.iter().filter(|period| period.fault == Fault::Kill).count();
         let stalls = candidate.plan.as_ref().map_or(0, |plan| plan.stalls.len());
@@ -48,7 +43,6 @@ impl Observation {
         Observation {
             messages: MessageTypes::from_journal(journal),
             first_success: success.filter(|_| is_calm).map(|event| Duration::from_nanos(event.time)),
-            has_refuser: candidate.is_full_test && is_calm && !history.nodes().iter().all(has_succeeded),
             cost: (journal.messages().len() + journal.others().len()) as u64
                 + START_COST * starts as u64
                 + STALL_COST * stalls as u64,
@@ -73,8 +67,6 @@ pub(super) struct Knowledge {
     pub(super) messages: MessageTypes,
     /// Whether the node is a script. Its interpreter or virtual machine makes restarts expensive.
     pub(super) is_script: bool,
-    /// Whether some node refuses all requests, as a follower does that does not forward them.
-    pub(super) has_refuser: bool,
     /// Sorted.
     first_successes: Vec<Duration>,
     pub(super) spending: Spending,
@@ -108,7 +100,6 @@ impl Knowledge {
         let cost = observation.map_or(self.spending.expected_cost(candidate.strategy), |it| it.cost);
         self.spending.add(candidate.strategy, u64::from(!candidate.is_follow_up), cost);
         let Some(observation) = observation else { return };
-        self.has_refuser |= observation.has_refuser;
         self.messages.add(&observation.messages);
         if let Some(time) = observation.first_success {
             self.first_successes.insert(self.first_successes.partition_point(|other| *other < time), time);

@@ -16,8 +16,8 @@ use super::knowledge::Knowledge;
 use super::tactics::Tactics;
 use super::trial::{choose, has_keys};
 
-const OPERATIONS: usize = 80;
-const STALLS_PER_NODE: usize = 60;
+const OPERATIONS: usize = 120;
+const STALLS_PER_NODE: usize = 50;
 /// The upper bound on the random time added to a stall's minimum duration. It is long enough for further
 /// requests to arrive, but much shorter than any timeout.
 const MAX_EXTRA_STALL_MS: u64 = 12;
@@ -39,13 +39,13 @@ impl Explorer {
         let node_count = match () {
             () if search.has_all_nodes => trial.settings.node_count,
             () if early.is_some() => 4,
-            () => choose(rng, &[1, 2, 2, 2, 3]),
+            () => choose(rng, &[1, 2, 2, 3]),
         };
         let mut settings = Settings {
             node_count: node_count.min(search.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 6])),
             // The lowest rate makes the run long enough for requests to overlap with the node's timers.
-            rate: choose(rng, &[60.0, 400.0, 400.0, 1_000.0]),
+            rate: choose(rng, &[60.0, 400.0, 1_000.0, 1_000.0]),
             time_limit: Duration::from_secs(2),
             noise: Noise::Idle,
             // Loops over the neighbours then have several passes.
@@ -59,7 +59,7 @@ impl Explorer {
         settings.latency.mean = settings.latency.mean.min(Duration::from_millis(choose(rng, &[0, 0, 5])));
         if has_keys(&settings) {
             // Replace keys after only a few writes, to exercise the node's code for creating a key.
-            settings.key_count = choose(rng, &[1, 2]);
+            settings.key_count = choose(rng, &[1, 1, 2]);
             settings.max_writes_per_key = choose(rng, &[2, 4, 16]);
         }
         (trial.settings, trial.output_kill) = (settings, None);
@@ -84,15 +84,21 @@ impl Explorer {
             assign_often(&mut plan.operations, &mut rng);
         }
 
+        // Stalling at every line slows all handlers equally, which hides some races.
+        let mut lines = known.sites.clone();
+        if let Some(rng) = &mut tactics.draw("subset", 0.75) {
+            rng.shuffle(&mut lines);
+            lines.truncate(lines.len().div_ceil(choose(rng, &[2, 4, 12])));
+        }
         // A map's other user may have released the lock too early, and must be held until the write begins. Or it is a
         // timer, which only a long stall meets.
         let has_maps = !known.map_writes.is_empty() && !known.map_users.is_empty();
-        let kinds = match has_maps.then(|| tactics.draw("maps", 0.4)).flatten() {
+        let kinds = match has_maps.then(|| tactics.draw("maps", 0.3)).flatten() {
             Some(mut rng) => [
                 (&known.map_writes, MAX_EXTRA_STALL_MS * choose(&mut rng, &[1, 1, 10])),
                 (&known.map_users, MAX_EXTRA_STALL_MS / 2),
             ],
-            None => [(&known.sites, MAX_EXTRA_STALL_MS); 2],
+            None => [(&lines, MAX_EXTRA_STALL_MS); 2],
         };
         let count = if plan.operations.is_empty() { 0 } else { STALLS_PER_NODE * nodes.min(3) };
         let stalls = (0..count).map(|_| {

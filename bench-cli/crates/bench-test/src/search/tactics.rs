@@ -7,8 +7,10 @@ use super::aimed;
 use crate::options::usage::UsageError;
 
 /// The tactics other than the rules of aimed faults.
-const OTHERS: [&str; 10] =
-    ["random", "stalls", "early", "maps", "assign", "retract", "audit", "probes", "linger", "long-cut"];
+const OTHERS: [&str; 12] = [
+    "random", "stalls", "early", "maps", "subset", "assign", "retract", "audit", "bursts", "probes",
+    "linger", "long-cut",
+];
 
 /// Returns the tactic with this name.
 pub fn tactic_named(name: &str) -> Result<&'static str, UsageError> {

@@ -17,7 +17,7 @@ use std::time::Duration;
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::schedule::{DataLoss, FaultAction, Plan, PlanOption, PlannedFault};
 use bench_harness::settings::{
-    Concurrency, Fault, FaultKind, Faults, MessageFaults, Nemesis, Settings, WorkloadKind,
+    Concurrency, Fault, FaultKind, MessageFaults, Nemesis, Settings, WorkloadKind,
 };
 
 pub(super) use self::probes::Probes;
@@ -42,11 +42,10 @@ pub(super) struct Scale {
     /// Faults begin from this time on, for `length`.
     start: Duration,
     length: Duration,
-    allowed: Faults,
 }
 
 impl Scale {
-    fn new(settings: &Settings, allowed: Faults, pace: Duration, faults: Range<Duration>) -> Scale {
+    pub(super) fn new(settings: &Settings, pace: Duration, faults: Range<Duration>) -> Scale {
         let round_trip = 2 * (settings.latency.mean + Duration::from_millis(1));
         Scale {
             nodes: settings.node_count,
@@ -54,7 +53,6 @@ impl Scale {
             round_trip,
             start: faults.start,
             length: faults.end - faults.start,
-            allowed,
         }
     }
 }
@@ -77,14 +75,14 @@ impl Explorer {
         let node_count = if search.has_all_nodes {
             trial.settings.node_count
         } else {
-            if rng.chance(0.1) { 5 } else { 3 }
+            if rng.chance(1.0 / 6.0) { 5 } else { 3 }
         };
-        let time_limit = Duration::from_secs((pace * choose(rng, &[6, 10, 16])).as_secs().clamp(1, 40));
+        let time_limit = Duration::from_secs((pace * choose(rng, &[3, 8, 12, 20])).as_secs().clamp(1, 40));
         let mut settings = Settings {
             node_count: node_count.min(search.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 4])),
             // Few requests leave the processor to the faults, and let replicas catch up between requests.
-            rate: (choose(rng, &[2.0, 4.0, 4.0, 8.0, 8.0, 20.0]) / pace.as_secs_f64()).ceil(),
+            rate: (choose(rng, &[3.0, 6.0, 6.0, 6.0, 12.0, 12.0, 30.0]) / pace.as_secs_f64()).ceil(),
             time_limit,
             nemesis: Nemesis { faults: search.settings.nemesis.faults, ..Nemesis::default() },
             message_faults: MessageFaults::default(),
@@ -98,17 +96,16 @@ impl Explorer {
         (trial.settings, trial.output_kill) = (settings, None);
         let mut trial = search.normalise(trial);
         let settings = &mut trial.settings;
-        let scale =
-            Scale::new(settings, search.settings.nemesis.faults, pace, Duration::ZERO..settings.time_limit);
+        let scale = Scale::new(settings, pace, Duration::ZERO..settings.time_limit);
 
-        let probes = tactics.draw("probes", 0.1).map(|mut rng| Probes::draw(known, &mut rng));
+        let probes = tactics.draw("probes", 0.3).map(|mut rng| Probes::draw(known, &mut rng));
         let has_cuts =
             settings.nemesis.faults.contains(Fault::Partition) && known.messages.has_peer_traffic();
         let mut faults = match &probes {
             Some(probes) if has_cuts => probes.faults(known, scale, tactics),
             _ => Vec::new(),
         };
-        let rules = choose(rng, &[1, 1, 2, 2, 3]) - usize::from(!faults.is_empty());
+        let rules = choose(rng, &[1, 1, 2, 2, 3, 4]) - usize::from(!faults.is_empty());
         faults.extend((0..rules).flat_map(|_| self.draw_faults(known, scale, rng, tactics)));
         let is_on_messages = |fault: &PlannedFault| {
             fault.action.is_on_message() || matches!(fault.action, FaultAction::Slow { .. })
@@ -116,12 +113,19 @@ impl Explorer {
         if faults.iter().any(is_on_messages) && !search.fixed.contains("availability") {
             settings.availability = None;
         }
-        let operations = Plan::generate_operations(settings, trial.seed);
+        let mut operations = Plan::generate_operations(settings, trial.seed);
+        // A replica that has missed a write cannot be elected, so pauses in the load make elections closer.
+        let is_in_burst = |at: Duration| at.as_millis() / pace.as_millis() % 2 == 1;
+        if operations.iter().any(|operation| is_in_burst(operation.at))
+            && tactics.draw("bursts", 0.25).is_some()
+        {
+            operations.retain(|operation| is_in_burst(operation.at));
+        }
         let mut plan = Plan { operations, faults, ..Plan::default() };
         plan.sort();
         if settings.workload == WorkloadKind::LinKv {
-            if let Some(rng) = &mut tactics.draw("audit", 0.9) {
-                audit::rewrite(&mut plan, settings.client_count(), scale, known, rng);
+            if let Some(rng) = &mut tactics.draw("audit", 0.7) {
+                audit::rewrite(&mut plan, settings, scale, rng);
             }
         } else if has_cuts && let Some(rng) = &mut tactics.draw("long-cut", 0.25) {
             rule::lengthen_last_cut(&mut plan.faults, rng);
@@ -152,15 +156,14 @@ impl Explorer {
             && let Some(rng) = &mut tactics.draw(Tactic::RETRACT.name, probability)
         {
             let pace = Duration::from_millis((burst.end - burst.start).as_millis() as u64 / 3 + 1);
-            let scale = Scale::new(settings, faults, pace, burst);
+            let scale = Scale::new(settings, pace, burst);
             plan.faults =
                 self.with_power_losses(Rule::draw(Tactic::RETRACT, known, rng).faults(scale, rng), rng);
             if settings.workload == WorkloadKind::LinKv {
-                audit::rewrite(plan, settings.client_count(), scale, known, rng);
+                audit::rewrite(plan, settings, scale, rng);
             }
         } else if rng.chance(0.3) {
-            plan.faults =
-                self.draw_faults(known, Scale::new(settings, faults, MIN_PACE, burst), rng, tactics);
+            plan.faults = self.draw_faults(known, Scale::new(settings, MIN_PACE, burst), rng, tactics);
         }
     }
 
@@ -209,8 +212,9 @@ impl Explorer {
     /// Lists the tactics that the user or the challenge allows, with their weights.
     fn allowed_tactics(&self, known: &Knowledge) -> Vec<(Tactic, u64)> {
         let Settings { nemesis, message_faults, .. } = &self.search.settings;
-        let is_allowed = |effect: Effect| match effect {
+        let is_allowed = |effect: &Effect| match effect {
             Effect::Crash | Effect::Restart | Effect::Blackout => nemesis.faults.contains(Fault::Kill),
+            Effect::Tear => nemesis.faults.has_power_loss(),
             Effect::Pause => nemesis.faults.contains(Fault::Pause),
             Effect::Clock => self.has_clock_faults,
             // No network or service promises to deliver in time.
@@ -219,16 +223,17 @@ impl Explorer {
             }
             Effect::Timeout => known.messages.has_services(),
             Effect::Duplicate => message_faults.duplication > 0.0,
-            // A node that tolerates partitions must also tolerate delayed messages.
+            Effect::Drop if message_faults.loss > 0.0 => true,
+            // A node that tolerates partitions must also tolerate a single dropped or delayed message.
             _ => nemesis.faults.contains(Fault::Partition),
         };
         // Favour the tactics that can have an effect, and those that are cheap.
         let factor = |tactic: Tactic| match () {
-            () if tactic.effect.is_on_links() && !known.messages.has_peer_traffic() => 1,
-            () if tactic.effect.kills() && known.is_script => 4,
+            () if tactic.has(Effect::is_on_links) && !known.messages.has_peer_traffic() => 1,
+            () if tactic.has(Effect::kills) && known.is_script => 4,
             // A lost write matters if it is torn, or if no replica has it.
             () if nemesis.faults.has_power_loss()
-                && (tactic.aim == Aim::Outputs || tactic.effect == Effect::Blackout) =>
+                && (tactic.aim == Aim::Outputs || tactic.effects == [Effect::Blackout]) =>
             {
                 36
             }
@@ -236,7 +241,7 @@ impl Explorer {
         };
         let allowed = Tactic::ALL
             .iter()
-            .filter(|tactic| is_allowed(tactic.effect) && !self.without.contains(&tactic.name));
+            .filter(|tactic| tactic.effects.iter().all(is_allowed) && !self.without.contains(&tactic.name));
         allowed.map(|tactic| (*tactic, factor(*tactic) * tactic.weight)).collect()
     }
 }

@@ -6,8 +6,6 @@ use bench_harness::address::NodeId;
 use bench_harness::rng_streams::RngStream;
 use bench_harness::schedule::{DataLoss, FaultAction, PlannedFault, Target, Trigger};
 
-use bench_harness::settings::Fault;
-
 use super::Scale;
 use super::tactic::{Aim, Effect, Tactic};
 use crate::search::knowledge::Knowledge;
@@ -40,11 +38,11 @@ impl Rule {
         let wanted = match tactic.aim {
             Aim::At(wanted) => Some(wanted),
             Aim::AnyMessage => rng.chance(0.75).then_some(Wanted::Any),
-            Aim::Window | Aim::Outputs => None,
+            Aim::AnyTime | Aim::Window | Aim::Outputs => None,
         };
         let event = wanted.and_then(|wanted| known.messages.draw_event(wanted, rng));
         let is_on_peer = event.as_ref().is_some_and(|event| event.has_peer)
-            && tactic.effect != Effect::Straggle
+            && tactic.effects != [Effect::Straggle]
             && rng.chance(0.15);
         let target = if is_on_peer { Target::Peer } else { Target::Subject };
         Rule { tactic, event, target, frequency: choose(rng, tactic.frequencies) }
@@ -63,12 +61,9 @@ impl Rule {
     /// fault thus does not move another.
     pub(super) fn faults(&self, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
         if self.tactic.aim == Aim::Outputs {
-            return crash_points(scale.allowed.has_power_loss() && rng.chance(0.5), scale, rng);
+            return crash_points(self.tactic.effects == [Effect::Tear], scale, rng);
         }
-        let has_blackouts = rng.chance(self.tactic.blackouts) && scale.allowed.contains(Fault::Kill);
-        let effects: Vec<Effect> =
-            [self.tactic.effect].into_iter().chain(has_blackouts.then_some(Effect::Blackout)).collect();
-        let max = if has_blackouts || self.tactic.effect.kills() { MAX_KILLS } else { MAX_FAULTS };
+        let max = if self.tactic.has(Effect::kills) { MAX_KILLS } else { MAX_FAULTS };
         let windows =
             ((scale.length.div_duration_f64(scale.pace) * self.frequency).ceil() as u32).clamp(1, max);
         let width = Duration::from_millis((scale.length / windows).as_millis().max(1) as u64);
@@ -76,7 +71,7 @@ impl Rule {
         let mut faults = Vec::new();
         for from in (0..windows).map(|window| scale.start + width * window) {
             if rng.chance(probability) {
-                faults.extend(self.faults_in(&effects, from, width, scale, rng));
+                faults.extend(self.faults_in(from, width, scale, rng));
             }
         }
         faults
@@ -84,7 +79,6 @@ impl Rule {
 
     fn faults_in(
         &self,
-        effects: &[Effect],
         from: Duration,
         width: Duration,
         scale: Scale,
@@ -95,7 +89,7 @@ impl Rule {
         let Some((trigger, node, peer)) = self.trigger(from, width, &nodes, rng) else { return Vec::new() };
         let outage = up_to(scale.pace * choose(rng, &[1, 2, 4]), rng);
         let (lag, mut faults) = (self.lag(scale, rng), Vec::new());
-        for effect in effects {
+        for effect in self.tactic.effects {
             let actions = match effect {
                 Effect::Isolate => {
                     vec![FaultAction::IsolateOnly { node, duration: scale.pace * choose(rng, &[2, 4]) }]
@@ -103,6 +97,11 @@ impl Rule {
                 Effect::Bridge => [(node, peer), (peer, node)]
                     .map(|(src, dest)| FaultAction::Cut { src, dest, duration: width })
                     .into(),
+                Effect::Cut => vec![FaultAction::Cut { src: node, dest: peer, duration: outage }],
+                Effect::Partition => {
+                    let side = nodes[..=rng.index((scale.nodes / 2).max(1))].to_vec();
+                    vec![FaultAction::Partition { side, duration: outage }]
+                }
                 Effect::Slow => slow_links(&nodes, width, scale, rng),
                 Effect::Linger => {
                     let delay = 2 * scale.round_trip + up_to(2 * scale.round_trip, rng);
@@ -115,7 +114,7 @@ impl Rule {
                     nodes.iter().map(slow).collect()
                 }
                 Effect::Crash => vec![FaultAction::kill(node, outage)],
-                Effect::Restart => {
+                Effect::Restart | Effect::Tear => {
                     vec![FaultAction::kill(node, quick_restart(rng))]
                 }
                 // The nodes have only just started.
@@ -145,6 +144,7 @@ impl Rule {
                     let timeout = Duration::from_millis(choose(rng, &TIMEOUTS));
                     vec![FaultAction::Delay(timeout + up_to(timeout / 2, rng))]
                 }
+                Effect::Drop => vec![FaultAction::Drop],
                 Effect::Duplicate => vec![FaultAction::Duplicate],
             };
             faults.extend(actions.into_iter().map(|action| PlannedFault {
@@ -167,7 +167,7 @@ impl Rule {
         Some(match &self.event {
             Some(Event { kind, flag, direction, .. }) => {
                 // A node sends to its peers in a fixed order, so the first message would always be the same one.
-                let node = (self.tactic.effect.is_on_message() && rng.chance(0.5)).then_some(nodes[0]);
+                let node = (self.tactic.has(Effect::is_on_message) && rng.chance(0.5)).then_some(nodes[0]);
                 let (until, direction, kind) = (Some(from + width), *direction, kind.clone());
                 let other = if self.target == Target::Peer { Target::Subject } else { Target::Peer };
                 (
@@ -176,7 +176,7 @@ impl Rule {
                     other,
                 )
             }
-            None if self.tactic.effect.is_on_message() => return None,
+            None if self.tactic.has(Effect::is_on_message) => return None,
             None => {
                 let at = if self.tactic.aim == Aim::Window { from } else { from + up_to(width, rng) };
                 (Trigger::At(at), Target::Node(nodes[0]), Target::Node(nodes[1 % nodes.len()]))
@@ -192,7 +192,7 @@ impl Rule {
             } else {
                 0.45
             };
-        if self.event.is_none() || self.tactic.effect.is_on_message() || rng.chance(is_immediate) {
+        if self.event.is_none() || self.tactic.has(Effect::is_on_message) || rng.chance(is_immediate) {
             return Duration::ZERO;
         }
         up_to(choose(rng, &[2 * scale.round_trip, 6 * scale.round_trip, scale.pace / 4]), rng)
@@ -202,7 +202,9 @@ impl Rule {
 /// Lengthens the last cut of the network, so that it outlasts the retries of many nodes.
 pub(super) fn lengthen_last_cut(faults: &mut [PlannedFault], rng: &mut RngStream) {
     let last = faults.iter_mut().rev().find_map(|fault| match &mut fault.action {
-        FaultAction::IsolateOnly { duration, .. } | FaultAction::Cut { duration, .. } => Some(duration),
+        FaultAction::IsolateOnly { duration, .. }
+        | FaultAction::Cut { duration, .. }
+        | FaultAction::Partition { duration, .. } => Some(duration),
         _ => None,
     });
     last.into_iter().for_each(|duration| *duration = LONG_CUT + up_to(LONG_CUT, rng));

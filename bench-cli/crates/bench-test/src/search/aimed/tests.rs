@@ -24,7 +24,7 @@ fn plans(workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
 
 #[test]
 fn plans_have_all_allowed_faults_and_no_others() {
-    let network = ["cut", "delay", "isolate", "slow"];
+    let network = ["cut", "delay", "drop", "isolate", "partition", "slow"];
     for (fault, expected) in [
         (Fault::Partition, &network[..]),
         (Fault::Kill, &["delay", "kill"]),
@@ -49,7 +49,7 @@ fn some_cuts_outlast_retries_and_some_reactions_linger() {
     let text = plans(WorkloadKind::Broadcast, &[Fault::Partition]).concat();
     let is_long = |line: &str| {
         let length = line.rsplit(' ').next().and_then(|word| humantime::parse_duration(word).ok());
-        line.contains("isolate only") && length.is_some_and(|length| length >= Duration::from_secs(13))
+        line.contains("partition") && length.is_some_and(|length| length >= Duration::from_secs(13))
     };
     assert!(text.lines().any(is_long));
     assert!(text.lines().any(|line| line.contains("receives vote_ok")
