@@ -102,9 +102,7 @@ impl Comparison<'_> {
             (false, true) => format!("{other} is worse than {first} in {worse}"),
             (true, false) => format!("{other} is better than {first} in {better}"),
             (true, true) if tested.is_empty() => {
-                format!(
-                    "undecided: too few runs to tell whether {other} differs from {first}; add --repetitions"
-                )
+                format!("undecided: too few runs to tell whether {other} differs from {first}; add --runs")
             }
             (true, true) => format!("{other} does not differ significantly from {first} in {tested}"),
         }

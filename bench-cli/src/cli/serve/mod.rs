@@ -38,13 +38,13 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failed `accept`, so that other connections can close and free file descriptors.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Show all sweeps of a folder in a browser, also while they run
+/// Show sweeps and tests in a browser, also while they run
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Examples:
   bench-cli serve
   bench-cli serve results --bind 127.0.0.1:9000
 
-The server only reads, and shows nothing outside the folder. Ctrl-C ends it. Everyone who can reach the address can read \
+The server only reads, and shows nothing outside the folder, and without DIR ./store. Ctrl-C ends it. Everyone who can reach the address can read \
 the folder. To look at a remote machine's sweeps, use an SSH tunnel:
   ssh -L 8080:127.0.0.1:8080 HOST
 

@@ -118,7 +118,7 @@ impl Printer {
         );
         let mut footer = Vec::new();
         if !self.is_quiet && self.cases_left == 0 {
-            self.notes.extend(text::ranking(report));
+            self.notes.extend(text::ranking(report).into_iter().chain(text::unchecked_demand(report)));
             footer.extend(
                 self.container_advice(report)
                     .iter()

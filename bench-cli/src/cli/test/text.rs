@@ -245,13 +245,24 @@ fn print_interrupted(run: &ExecutedRun) {
 
 /// Prints how a passed challenge ranks, and what it has not checked.
 fn print_challenge_notes(report: &RunReport) {
-    ranking(report).iter().for_each(|ranking| outln!("{ranking}"));
-    if report.verdict == Verdict::Passed
-        && report.case.challenge.is_some_and(|(challenge, _)| challenge.demands_partitions())
+    ranking(report).iter().chain(&unchecked_demand(report)).for_each(|note| outln!("{note}"));
+    let has_verdict =
+        report.signal.is_none() && !matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale);
+    if let Some(name) =
+        report.case.challenge_name().filter(|_| has_verdict && report.verdict != Verdict::Passed)
     {
-        let command = report.case.soak_command(&invocation::program());
-        outln!("The challenge also demands that no value is lost in a partition. To check that: {command}");
+        // Scripts look for this line.
+        outln!("Challenge {name} is not passed.");
     }
+}
+
+/// Names what the text of a passed challenge demands beyond its run, with the command that checks it.
+pub(super) fn unchecked_demand(report: &RunReport) -> Option<String> {
+    let (challenge, _) = report.case.challenge?;
+    (report.verdict == Verdict::Passed && challenge.demands_partitions()).then(|| {
+        let command = report.case.soak_command(&invocation::program());
+        format!("The challenge also demands that no value is lost in a partition. To check that: {command}")
+    })
 }
 
 /// Compares a passing run of challenge 3d or 3e with published solutions.

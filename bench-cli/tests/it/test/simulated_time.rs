@@ -228,7 +228,8 @@ fn every_run_of_a_challenge_must_meet_its_limits() {
     let output = test(folder.path(), Path::new(&called()), &format!("{flags} {slow}"));
     let said = stdout(&output);
     assert!(output.status.code() == Some(1) && !said.contains("looks good"), "{said}");
-    let verdicts: Vec<&str> = said.lines().filter(|line| line.starts_with("Challenge 3d ")).collect();
+    assert!(said.contains("\nChallenge 3d is not passed.\n"), "{said}");
+    let verdicts: Vec<&str> = said.lines().filter(|line| line.starts_with("Challenge 3d failed")).collect();
     assert_eq!(verdicts, [said.lines().last().unwrap()]);
     assert!(verdicts[0].starts_with("Challenge 3d failed: ") && said.lines().count() < 100, "{said}");
     let again = said.lines().find_map(|line| line.strip_prefix("To repeat this run: ")).expect("a command");
