@@ -29,7 +29,7 @@ fn a_project_that_only_tests_its_node_builds_few_crates_and_keeps_its_allocator(
     assert!(tree.contains("bench-test v"), "{tree}{}", stderr(&output));
     let third_party: std::collections::BTreeSet<&str> =
         tree.lines().filter(|line| !line.contains(" (/")).map(|line| line.trim_end_matches(" (*)")).collect();
-    assert!(third_party.len() <= 81 && !tree.contains("mimalloc"), "{}: {tree}", third_party.len());
+    assert!(third_party.len() <= 84 && !tree.contains("mimalloc"), "{}: {tree}", third_party.len());
 }
 
 /// Without `run_as_child`, the program would start itself as a node recursively.

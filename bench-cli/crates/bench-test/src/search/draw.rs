@@ -73,21 +73,16 @@ impl Explorer {
         let has_faults = self.search.allows_faults() || self.has_clock_faults;
         let aimed = match () {
             () if is_real_time || !self.can_aim(known) => 0,
-            () if has_faults => 7,
+            () if has_faults => 6,
             // All that is left to aim is delays.
             () => 2,
         };
-        // Planned runs find their bugs soon, if at all. Only random ones have slow networks, long faults and high rates,
-        // but the bugs of nodes that elect a leader are beyond them.
-        let is_late =
-            known.spending.runs(Strategy::Stalls) + known.spending.runs(Strategy::AimedFaults) > CHEAP_RUNS;
-        let random = if is_late && known.election_time().is_none() { 7 } else { 2 };
         let shares = [
             // In real time, no cost is known when the runs are drawn.
             (Strategy::FullTest, u64::from(self.challenge.is_some() && !is_real_time)),
-            (Strategy::Stalls, if known.has_sites() && !is_real_time { 4 } else { 0 }),
+            (Strategy::Stalls, if known.has_sites() && !is_real_time { 3 } else { 0 }),
             (Strategy::AimedFaults, aimed),
-            (Strategy::Random, random),
+            (Strategy::Random, 3),
         ];
         let is_on = |strategy: Strategy| strategy.tactic().is_none_or(|name| !self.without.contains(&name));
         shares.map(|(strategy, share)| (strategy, if is_on(strategy) { share } else { 0 }))
