@@ -103,6 +103,15 @@ fn shrinking_keeps_to_its_limit() {
 }
 
 #[test]
+fn the_shortest_search_still_has_the_challenges_own_run() {
+    let folder = tempfile::tempdir().unwrap();
+    // On three nodes, this batch timeout loses nothing, but misses the limits.
+    let flags = "--challenge 3d --node-count 3 --time-limit 2 --runs 1 -- --batch-timeout 1500ms";
+    let (text, status) = soak(&built_node(), flags, folder.path());
+    assert!(status == 1 && text.contains("(limit 600)"), "{text}");
+}
+
+#[test]
 fn a_search_without_a_failure_says_what_was_tried() {
     if !has(Tool::Python) {
         return;

@@ -13,9 +13,9 @@ use super::strategy::{Spending, Strategy};
 use super::tactics::Tactics;
 use crate::challenge::{Challenge, Stage};
 
-/// The number of runs before the full tests, of which a challenge's own can cost as much as a hundred others. Their latency is at most the
-/// challenge's, so that a failure on its network comes before one that needs a slower one.
-const CHEAP_RUNS: u64 = 32;
+/// The number of runs before the full tests, since a challenge's own run can cost as much as a hundred others. Their
+/// latency is at most the challenge's, so that a failure at that latency is found first.
+pub(super) const CHEAP_RUNS: u64 = 32;
 const REAL_TIME_LIMIT: Duration = Duration::from_secs(5);
 
 impl Explorer {

@@ -13,6 +13,7 @@ use simtime::Coverage;
 
 use super::candidate::Candidate;
 use super::coverage::LineCoverage;
+use super::draw::CHEAP_RUNS;
 use super::knowledge::Knowledge;
 use super::ledger::Ledger;
 use super::{FailedTrial, Failure, Search, SearchStage, ShrunkFailure};
@@ -144,9 +145,22 @@ impl Explorer {
         };
         let mut knowledge = Knowledge::new(&search.node.bin);
         let (mut ledger, mut drawn, mut failed, mut stored) = (Ledger::default(), 0, None, None);
-        while failed.is_none() && session.may_continue() {
+        while failed.is_none() {
+            let numbers = if session.may_continue() {
+                self.next_batch(drawn, session.is_real_time())
+            } else if self.challenge.is_some()
+                && self.owes_test(&knowledge.spending)
+                && session.signals.arrived().is_none()
+            {
+                // However short the search, it must not pass without the challenge's own run.
+                (session.deadline, session.budget) = (None, 1.into());
+                let number = CHEAP_RUNS.max(drawn);
+                number..number + 1
+            } else {
+                break;
+            };
             let (is_real_time, known) = (session.is_real_time(), knowledge.clone());
-            let candidates = self.draw(self.next_batch(drawn, is_real_time), &known, is_real_time);
+            let candidates = self.draw(numbers, &known, is_real_time);
             let outcome = session.first_failing(candidates, None, &mut |checked| {
                 drawn += u64::from(!checked.candidate.is_follow_up);
                 knowledge.add(&checked.candidate, checked.observation.as_ref());
