@@ -79,7 +79,7 @@ pub enum Progress<'a> {
     Stage(SearchStage<'a>),
     /// The search has fallen back from simulated to real time. Holds the reason.
     RealTime(&'a str),
-    /// The run with this number has failed, and is stored. Holds its tactics, too.
+    /// A run has failed and is stored. Holds its number, its report and the names of its tactics.
     Failed(u64, &'a RunReport, &'a [&'static str]),
 }
 

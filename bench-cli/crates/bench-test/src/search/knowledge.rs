@@ -58,7 +58,7 @@ pub(super) struct Knowledge {
     pub(super) map_writes: Vec<String>,
     /// Those of `sites` that read or write a Go map.
     pub(super) map_users: Vec<String>,
-    /// Those of both kinds that a node reaches without any operation: in its set-up, and in its timers.
+    /// The sites and map writes that a node reaches without any operation: in its set-up and its timers.
     pub(super) idle_sites: Vec<String>,
     /// The first line of `main`.
     pub(super) entry: Option<String>,

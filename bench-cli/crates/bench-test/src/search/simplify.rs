@@ -185,7 +185,7 @@ pub(super) fn without_node(plan: &Plan, removed: usize, nodes: usize) -> Option<
 }
 
 /// Returns plans whose only fault is one of the crash points, at one of the first outputs of the first process. Deleting
-/// other entries rarely gets there, since it changes what is counted.
+/// other entries rarely finds such a plan, since each deletion shifts the output count.
 pub(super) fn early_crash_points(plan: &Plan) -> Vec<Plan> {
     const OUTPUTS: u64 = 8;
     let last = plan.faults.iter().rev().find_map(|fault| match fault.trigger {

@@ -34,7 +34,7 @@ impl Spending {
         self.0[strategy as usize].0
     }
 
-    /// Returns the mean cost of a strategy's runs, or before its first, of all runs.
+    /// Returns the mean cost of a strategy's runs. Falls back to the mean of all runs if it has none yet.
     pub(super) fn expected_cost(&self, strategy: Strategy) -> u64 {
         let mean = |(runs, cost): (u64, u64)| cost.checked_div(runs);
         let all = self.0.iter().fold((0, 0), |sum, spent| (sum.0 + spent.0, sum.1 + spent.1));

@@ -153,7 +153,7 @@ fn add_replies(messages: &mut [Message<Address>]) {
 }
 
 /// Blames a fault for each message that was not received, if the receiver went on to later messages. All others were
-/// still on their way at the `end`.
+/// still in flight at `end`.
 fn add_losses(messages: &mut [Message<Address>], history: &History, end: u64) {
     let periods = timeline::periods(history);
     let delivered = || messages.iter().filter_map(|message| Some((message, message.delivered?)));
