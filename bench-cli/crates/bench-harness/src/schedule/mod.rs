@@ -87,9 +87,14 @@ pub enum PlanOption {
     EarlyStalls,
     /// A restarted process is seeded by its node and its time, so that deleting another kill leaves its random draws.
     StableRestarts,
+    /// A Go node blocks in its reads, as in real time. Another thread then runs its timers while the reader is stalled.
+    BlockingStdin,
 }
 
-crate::named!(PlanOption, "option", EarlyStalls => "early-stalls", StableRestarts => "stable-restarts");
+crate::named!(
+    PlanOption, "option",
+    EarlyStalls => "early-stalls", StableRestarts => "stable-restarts", BlockingStdin => "blocking-stdin"
+);
 
 impl Plan {
     /// Sorts each list by time, which is the order of the text format. Simultaneous entries keep their order.

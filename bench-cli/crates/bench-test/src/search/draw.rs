@@ -71,18 +71,19 @@ impl Explorer {
     /// Returns each strategy's share of the processor time.
     fn shares(&self, known: &Knowledge, is_real_time: bool) -> [(Strategy, u64); 4] {
         let has_faults = self.search.allows_faults() || self.has_clock_faults;
-        let aimed = match () {
-            () if is_real_time || !self.can_aim(known) => 0,
-            () if has_faults => 6,
+        let (stalls, aimed) = match () {
+            () if is_real_time => (0, 0),
             // All that is left to aim is delays.
-            () => 2,
+            () if !has_faults => (7, 3),
+            () if self.is_consensus(known) => (2, 12),
+            () => (5, 5),
         };
         let shares = [
             // In real time, no cost is known when the runs are drawn.
             (Strategy::FullTest, u64::from(self.challenge.is_some() && !is_real_time)),
-            (Strategy::Stalls, if known.has_sites() && !is_real_time { 3 } else { 0 }),
-            (Strategy::AimedFaults, aimed),
-            (Strategy::Random, 3),
+            (Strategy::Stalls, if known.has_sites() { stalls } else { 0 }),
+            (Strategy::AimedFaults, if self.can_aim(known) { aimed } else { 0 }),
+            (Strategy::Random, 2),
         ];
         let is_on = |strategy: Strategy| strategy.tactic().is_none_or(|name| !self.without.contains(&name));
         shares.map(|(strategy, share)| (strategy, if is_on(strategy) { share } else { 0 }))

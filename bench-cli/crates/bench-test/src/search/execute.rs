@@ -120,7 +120,8 @@ impl Session<'_> {
             plan: candidate.plan.clone(),
             coverage: self.coverage.clone(),
             keeps_clock: true,
-            is_strict: true,
+            // While shrinking, a node need not be stuck for long. The smallest run is executed again.
+            is_strict: self.coverage.is_some(),
             is_disposable: true,
         };
         let run = runner::execute(&config, &control, &mut |_| ());

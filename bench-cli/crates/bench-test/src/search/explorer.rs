@@ -191,6 +191,7 @@ impl Explorer {
         }
         let (first, found) = match failed.zip(stored) {
             Some((failed, (candidate, report))) => {
+                (session.deadline, session.coverage) = (None, None);
                 let (first, failed) = confirm(&session, failed, &candidate, report);
                 let mut watch = |stage: SearchStage<'_>| watch(Progress::Stage(stage));
                 let smallest = match first.has_recurred {
@@ -254,7 +255,7 @@ impl Explorer {
         let (runs, messages_per_run) = if known.is_script { SCRIPT_SHRINK_BUDGET } else { SHRINK_BUDGET };
         let (runs, reserve) = self.shrink_runs.map_or((runs, SHRINK_RESERVE), split_shrink_runs);
         session.messages_per_run = messages_per_run;
-        (session.deadline, session.budget, session.coverage) = (None, runs.into(), None);
+        session.budget = runs.into();
         if Failure::can_shrink(&first.failure) {
             session.shrink(first, reserve, watch)
         } else {

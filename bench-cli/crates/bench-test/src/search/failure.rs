@@ -8,7 +8,7 @@ use bench_harness::history::{Op, OpType};
 use bench_harness::nemesis::timeline;
 use bench_harness::network::Loss;
 use bench_harness::schedule::Plan;
-use bench_harness::settings::Settings;
+use bench_harness::settings::{Settings, WorkloadKind};
 use bench_harness::verdict;
 
 use super::Search;
@@ -27,6 +27,7 @@ use crate::suite::{RunReport, TestCase};
 pub struct Failure {
     /// The causes of the findings that fail the run. Shrinking preserves the first.
     pub(super) causes: Vec<Cause>,
+    pub(super) is_of_register: bool,
     /// What is wrong and why, for the case that the run cannot be repeated.
     pub explanation: String,
     /// The number of client operations, excluding the final ones after recovery. 0 if a node crashed.
@@ -87,6 +88,7 @@ impl Failure {
     pub(super) fn new(causes: Vec<Cause>) -> Failure {
         Failure {
             causes,
+            is_of_register: false,
             explanation: String::new(),
             operations: 0,
             faults: 0,
@@ -117,6 +119,7 @@ impl Failure {
         judgement: &Judgement,
     ) -> Option<Failure> {
         let mut failure = Failure::from_judgement(judgement)?;
+        failure.is_of_register = run.spec.settings.workload == WorkloadKind::LinKv;
         let history = run.history().filter(|_| !failure.is_crash());
         if let Some(history) = history {
             let time_limit = run.spec.settings.time_limit.as_nanos() as u64;
@@ -181,6 +184,12 @@ impl Failure {
 
     /// Returns whether this failure has the first cause of `other`.
     pub(super) fn is_like(&self, other: &Failure) -> bool {
+        // A lost write shows as a missing key or as an old value, depending on what came before it.
+        let is_lost_write = |failure: &Failure| {
+            failure.is_of_register
+                && matches!(failure.causes.first(), Some(Cause::WrongValue(_) | Cause::Overlooked))
+        };
         other.causes.first().is_some_and(|first| self.causes.contains(first))
+            || is_lost_write(self) && is_lost_write(other)
     }
 }

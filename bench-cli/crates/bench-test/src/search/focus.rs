@@ -8,34 +8,36 @@ use bench_harness::checker::counterexample::Counterexample;
 use bench_harness::edn::Value;
 use bench_harness::function::Function;
 use bench_harness::history::{History, Op, OpType, Process};
-use bench_harness::schedule::{Plan, PlannedOperation, PlannedStall};
+use bench_harness::schedule::{Plan, PlannedFault, PlannedOperation, PlannedStall};
 
 use crate::judge::Cause;
 use crate::runner::ExecutedRun;
 
 type Span = RangeInclusive<Duration>;
 
-/// The parts of a failing plan that its finding points to.
+/// How many faults before and after the finding's operations an excerpt keeps.
+const EXCERPT_MARGINS: [usize; 2] = [2, 6];
+
+/// The entries of a failing plan that took effect, with their times and their relation to the finding.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Focus {
-    /// Plans that probably still fail, the smallest first. The last has all entries that took effect.
-    pub(super) cuts: Vec<Plan>,
-    /// The stalls that began before the finding, the likeliest cause first.
-    pub(super) suspects: Vec<PlannedStall>,
+    plan: Plan,
+    nodes: usize,
+    operations: Vec<Invoked>,
+    stalls: Vec<(PlannedStall, Span)>,
+    /// In the order of the plan, each with the time at which it fired.
+    faults: Vec<(PlannedFault, Duration)>,
+    /// Nothing after this time has caused the finding.
+    until: Duration,
 }
 
 /// An operation of the plan that was invoked.
-struct Invoked<'a> {
-    planned: &'a PlannedOperation,
+#[derive(Clone, Debug)]
+struct Invoked {
+    /// At the time at which its client was free, so that it stays there when others are deleted.
+    operation: PlannedOperation,
     span: Span,
     is_witness: bool,
-}
-
-impl Invoked<'_> {
-    /// Returns the operation at the time at which its client was free, so that it stays there when others are deleted.
-    fn pinned(&self) -> PlannedOperation {
-        PlannedOperation { at: whole_millis(*self.span.start()).max(self.planned.at), ..self.planned.clone() }
-    }
 }
 
 impl Focus {
@@ -47,79 +49,140 @@ impl Focus {
             }
             _ => None,
         };
-        let anomaly = anomaly.as_ref();
-        let witnesses = anomaly.map_or_else(|| unanswered(history), |anomaly| named(history, anomaly));
-        let operations = invoked(plan, history, run.spec.settings.client_count(), &witnesses);
-        let named = || operations.iter().filter(|operation| operation.is_witness);
-        let longest_stall = plan.stalls.iter().map(|stall| stall.duration).max().unwrap_or_default();
-        let from = named().map(|it| *it.span.start()).min().unwrap_or_default();
-        let last_end = named().map(|it| *it.span.end()).max().unwrap_or(Duration::MAX);
-        let until = match anomaly {
-            // A final read shows the effect of any fault.
-            Some(_) if named().count() < witnesses.len() => Duration::MAX,
-            Some(_) => last_end,
-            None if *cause != Cause::Stuck || witnesses.is_empty() => Duration::MAX,
-            // Two stalls in a row can close a deadlock.
-            None => from + 2 * longest_stall,
-        };
-
-        let stalls: Vec<(PlannedStall, Span)> = (run.injections.stalls.iter())
-            .map(|(_, event)| {
-                let (stall, at) = (&plan.stalls[event.index], Duration::from_nanos(event.at));
-                (pinned(stall, at), at..=at + stall.duration)
-            })
-            .collect();
-        let is_near = |span: &Span| {
-            let span = span.start().saturating_sub(longest_stall)..=*span.end();
-            named().any(|witness| overlap(&witness.span, &span) && *span.start() <= until)
-        };
+        let named = anomaly.as_ref().map_or_else(|| unanswered(history), |anomaly| named(history, anomaly));
+        let stalls = run.injections.stalls.iter().map(|(_, event)| {
+            let (stall, at) = (&plan.stalls[event.index], Duration::from_nanos(event.at));
+            (pinned(stall, at), at..=at + stall.duration)
+        });
         let mut fired: Vec<_> = run.injections.faults.iter().collect();
         fired.sort_by_key(|fault| fault.index);
-        let cut =
-            |until: Duration, operation: &dyn Fn(&Invoked<'_>) -> bool, stall: &dyn Fn(&Span) -> bool| {
-                let operations = operations.iter().filter(|it| *it.span.start() <= until && operation(it));
-                let stalls = stalls.iter().filter(|(_, span)| *span.start() <= until && stall(span));
-                let faults = fired.iter().filter(|fault| fault.at <= until);
-                let operations: Vec<_> = operations.map(Invoked::pinned).collect();
-                Plan {
-                    // A node may fail before the first operation, but a plan needs one.
-                    operations: if operations.is_empty() {
-                        plan.operations.iter().take(1).cloned().collect()
-                    } else {
-                        operations
-                    },
-                    faults: faults.map(|fault| plan.faults[fault.index].clone()).collect(),
-                    stalls: stalls.map(|(stall, _)| stall.clone()).collect(),
-                    ..plan.clone()
-                }
-            };
-        let named_keys: Vec<&Value> = named().flat_map(|it| keys(it.planned)).collect();
-        let shares_key = |it: &Invoked<'_>| keys(it.planned).iter().any(|key| named_keys.contains(key));
-        let mut cuts = vec![
-            cut(until, &|it| it.is_witness, &is_near),
-            cut(until, &|it| it.is_witness || is_near(&it.span), &is_near),
-            cut(until, &|it| it.is_witness || shares_key(it) || keys(it.planned).is_empty(), &|_| true),
-            cut(until, &|it| *it.span.start() <= last_end, &|_| true),
-            cut(until, &|_| true, &|_| true),
-            cut(Duration::MAX, &|_| true, &|_| true),
-        ];
-        // Within a millisecond, pinned operations may change their order.
-        let effective = cuts[cuts.len() - 1].clone();
-        cuts.push(Plan { operations: plan.operations.clone(), ..effective });
-        cuts.iter_mut().for_each(Plan::sort);
-        cuts.dedup();
+        let focus = Focus {
+            plan: plan.clone(),
+            nodes: run.spec.names.len(),
+            operations: invoked(plan, history, run.spec.settings.client_count(), &named),
+            stalls: stalls.collect(),
+            faults: fired.iter().map(|fault| (plan.faults[fault.index].clone(), fault.at)).collect(),
+            until: Duration::MAX,
+        };
+        let until = match (anomaly, focus.witness_span()) {
+            // A final read, which is not in the plan, shows the effect of any fault.
+            (Some(_), Some(span)) if focus.witnesses().count() == named.len() => *span.end(),
+            // Two stalls in a row can close a deadlock.
+            (None, Some(span)) if *cause == Cause::Stuck => *span.start() + 2 * focus.longest_stall(),
+            _ => Duration::MAX,
+        };
+        Focus { until, ..focus }
+    }
 
-        let mut suspects: Vec<_> = stalls.iter().filter(|(_, span)| *span.start() <= until).collect();
+    /// Returns plans that probably still fail, the smallest first. The last has all entries that took effect.
+    pub(super) fn cuts(&self) -> Vec<Plan> {
+        let named_keys: Vec<&Value> = self.witnesses().flat_map(|it| keys(&it.operation)).collect();
+        let may_conflict = |it: &Invoked| {
+            let own = keys(&it.operation);
+            own.is_empty() || own.iter().any(|key| named_keys.contains(key))
+        };
+        let last_end = self.witness_span().map_or(Duration::MAX, |span| *span.end());
+        let (before, is_near) = (Duration::ZERO..=self.until, |span: &Span| self.is_near(span));
+        let effective = self.cut(&(Duration::ZERO..=Duration::MAX), |_| true, |_| true);
+        let mut cuts = vec![
+            self.cut(&before, |_| false, is_near),
+            self.cut(&before, |it| is_near(&it.span), is_near),
+            self.cut(&before, may_conflict, |_| true),
+            self.cut(&before, |it| *it.span.start() <= last_end, |_| true),
+            self.cut(&before, |_| true, |_| true),
+            effective.clone(),
+            // Within a millisecond, pinned operations may change their order.
+            Plan { operations: self.plan.operations.clone(), ..effective },
+        ];
+        cuts.dedup();
+        cuts
+    }
+
+    /// Returns small plans that may fail with other seeds: the time around the finding's first operations, and the plan
+    /// without its stalls. A fault at a message adapts to another run, in which another node leads.
+    pub(super) fn excerpts(&self) -> Vec<Plan> {
+        let mut starts: Vec<Duration> = self.witnesses().map(|it| *it.span.start()).collect();
+        starts.sort();
+        // The last one only observes.
+        starts.truncate(starts.len().saturating_sub(1).max(1));
+        let mut times: Vec<Duration> = self.faults.iter().map(|(_, at)| *at).collect();
+        times.sort();
+        times.dedup();
+        let around = |margin: usize| {
+            let [first, last] =
+                [starts.first()?, starts.last()?].map(|at| times.partition_point(|other| other < at));
+            let from = first
+                .checked_sub(margin + 1)
+                .map_or(Duration::ZERO, |index| times[index] + Duration::from_nanos(1));
+            let until = times.get(last + margin).map_or(self.until, |at| self.until.min(*at));
+            Some(self.cut(&(from..=until), |_| true, |_| true))
+        };
+        let mut excerpts: Vec<Plan> = EXCERPT_MARGINS.into_iter().filter_map(around).collect();
+        excerpts.push(Plan { stalls: Vec::new(), ..self.plan.clone() });
+        excerpts.retain(|plan| 3 * disturbances(plan) < 2 * disturbances(&self.plan));
+        excerpts
+    }
+
+    /// Returns the stalls that began before the finding, the likeliest cause first.
+    pub(super) fn suspects(&self) -> Vec<PlannedStall> {
+        let mut suspects: Vec<_> =
+            self.stalls.iter().filter(|(_, span)| *span.start() <= self.until).collect();
         // A race is mostly at the node that got the operations.
         let suspicion = |stall: &PlannedStall, span: &Span| {
-            let is_at_node =
-                |it: &Invoked<'_>| it.planned.client % run.spec.names.len() == stall.node.index();
-            let during = || named().filter(|witness| overlap(&witness.span, span));
-            (during().filter(|it| is_at_node(it)).count(), during().count(), *span.end())
+            let is_at_node = |it: &&Invoked| it.operation.client % self.nodes == stall.node.index();
+            let during = || self.witnesses().filter(|witness| overlap(&witness.span, span));
+            (during().filter(is_at_node).count(), during().count(), *span.end())
         };
         suspects.sort_by_cached_key(|(stall, span)| std::cmp::Reverse(suspicion(stall, span)));
-        Focus { cuts, suspects: suspects.into_iter().map(|(stall, _)| stall.clone()).collect() }
+        suspects.into_iter().map(|(stall, _)| stall.clone()).collect()
     }
+
+    /// Returns the plan with the finding's operations, and with the selected entries that begin in `time`.
+    fn cut(&self, time: &Span, operation: impl Fn(&Invoked) -> bool, stall: impl Fn(&Span) -> bool) -> Plan {
+        let is_kept = |it: &&Invoked| {
+            it.is_witness && *it.span.start() <= self.until || time.contains(it.span.start()) && operation(it)
+        };
+        let stalls = self.stalls.iter().filter(|(_, span)| time.contains(span.start()) && stall(span));
+        let faults = self.faults.iter().filter(|(_, at)| time.contains(at));
+        let mut plan = Plan {
+            operations: self.operations.iter().filter(is_kept).map(|it| it.operation.clone()).collect(),
+            faults: faults.map(|(fault, _)| fault.clone()).collect(),
+            stalls: stalls.map(|(stall, _)| stall.clone()).collect(),
+            options: self.plan.options.clone(),
+        };
+        // A node may fail before the first operation, but a plan needs one.
+        if plan.operations.is_empty() {
+            plan.operations.extend(self.plan.operations.first().cloned());
+        }
+        plan.sort();
+        plan
+    }
+
+    fn witnesses(&self) -> impl Iterator<Item = &Invoked> {
+        self.operations.iter().filter(|operation| operation.is_witness)
+    }
+
+    fn witness_span(&self) -> Option<Span> {
+        Some(
+            self.witnesses().map(|it| *it.span.start()).min()?
+                ..=self.witnesses().map(|it| *it.span.end()).max()?,
+        )
+    }
+
+    fn longest_stall(&self) -> Duration {
+        self.plan.stalls.iter().map(|stall| stall.duration).max().unwrap_or_default()
+    }
+
+    /// Returns whether something overlaps an operation of the finding, or follows it within the time of a stall.
+    fn is_near(&self, span: &Span) -> bool {
+        let span = span.start().saturating_sub(self.longest_stall())..=*span.end();
+        self.witnesses().any(|witness| overlap(&witness.span, &span))
+    }
+}
+
+/// Returns the number of faults and stalls.
+pub(super) fn disturbances(plan: &Plan) -> usize {
+    plan.faults.len() + plan.stalls.len()
 }
 
 fn whole_millis(time: Duration) -> Duration {
@@ -161,12 +224,7 @@ fn unanswered(history: &History) -> BTreeSet<u32> {
 }
 
 /// Pairs the operations of `plan` with those of `history`. Each client invokes its own in order.
-fn invoked<'a>(
-    plan: &'a Plan,
-    history: &History,
-    clients: usize,
-    witnesses: &BTreeSet<u32>,
-) -> Vec<Invoked<'a>> {
+fn invoked(plan: &Plan, history: &History, clients: usize, witnesses: &BTreeSet<u32>) -> Vec<Invoked> {
     let end = history.events().last().map_or(0, |event| event.time);
     let mut queues = vec![VecDeque::new(); clients];
     for (invocation, completion) in history.operations().filter(|(invocation, _)| !invocation.is_final) {
@@ -174,10 +232,11 @@ fn invoked<'a>(
             queues[process as usize % clients].push_back((invocation, completion));
         }
     }
-    let pair = |planned: &'a PlannedOperation| {
+    let pair = |planned: &PlannedOperation| {
         let (invocation, completion) = queues[planned.client % clients].pop_front()?;
         let [start, end] = [invocation.time, completion.map_or(end, |it| it.time)].map(Duration::from_nanos);
-        Some(Invoked { planned, span: start..=end, is_witness: witnesses.contains(&invocation.invocation) })
+        let operation = PlannedOperation { at: whole_millis(start).max(planned.at), ..planned.clone() };
+        Some(Invoked { operation, span: start..=end, is_witness: witnesses.contains(&invocation.invocation) })
     };
     plan.operations.iter().filter_map(pair).collect()
 }
@@ -216,6 +275,30 @@ mod tests {
             let keys: Vec<_> = keys(&plan.operations[0]).iter().map(ToString::to_string).collect();
             assert_eq!(keys.join(" "), expected);
         }
+    }
+
+    #[test]
+    fn an_excerpt_has_the_faults_around_the_write_and_the_read_that_misses_it() {
+        let pauses: String = (0..20).map(|second| format!("{second}s pause n0 for 1ms\n")).collect();
+        let operations = "500ms client 0 write [1 1]\n9500ms client 0 write [0 1]\n30s client 0 read [0 nil]";
+        let plan = plan(WorkloadKind::LinKv, &(pauses + operations));
+        let invoked = |it: &PlannedOperation| Invoked {
+            operation: it.clone(),
+            span: it.at..=it.at,
+            is_witness: it.at.as_secs() > 0,
+        };
+        let focus = Focus {
+            operations: plan.operations.iter().map(invoked).collect(),
+            faults: plan.faults.iter().cloned().zip((0..).map(Duration::from_secs)).collect(),
+            until: Duration::from_secs(30),
+            plan: plan.clone(),
+            ..Focus::default()
+        };
+        let excerpt = &focus.excerpts()[0];
+        assert_eq!(
+            (&excerpt.faults[..], &excerpt.operations[..]),
+            (&plan.faults[8..=12], &plan.operations[1..])
+        );
     }
 
     #[test]

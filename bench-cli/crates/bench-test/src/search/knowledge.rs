@@ -1,5 +1,6 @@
 //! What a search has learned about a node from its earlier runs, without knowing its protocol.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -24,8 +25,10 @@ const MIN_ELECTION_TIME: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug)]
 pub(super) struct Observation {
     messages: MessageTypes,
-    /// When the first operation succeeded, in a run without a plan or faults.
+    /// The time from the first request to the first success, in a run with a quick network and without a plan or faults.
     first_success: Option<Duration>,
+    /// Whether some node completed no operation in such a run.
+    has_refuser: bool,
     /// An estimate of the run's processor time, in messages. Measured time would differ from search to search.
     cost: u64,
 }
@@ -34,15 +37,27 @@ impl Observation {
     pub(super) fn new(candidate: &Candidate, result: &TestResult) -> Observation {
         let TestResult { history, journal, .. } = result;
         let faults = timeline::periods(history);
-        let is_success = |event: &&Op| event.kind == OpType::Ok && event.process != Process::Nemesis;
+        // Most early operations of `lin-kv` find no key.
+        let is_success = |event: &&Op| {
+            event.kind == OpType::Ok && event.process != Process::Nemesis
+                || event.failure.as_ref().is_some_and(|it| it.is_error("key-does-not-exist"))
+        };
+        let first_request = history.events().first().map_or(0, |event| event.time);
         let success = history.events().iter().find(is_success);
+        let has_succeeded = |node: &String| {
+            history.events().iter().filter(is_success).any(|event| history.node_of(event.process) == *node)
+        };
         let starts =
             history.nodes().len() + faults.iter().filter(|period| period.fault == Fault::Kill).count();
         let stalls = candidate.plan.as_ref().map_or(0, |plan| plan.stalls.len());
-        let is_calm = candidate.plan.is_none() && faults.is_empty();
+        let is_quick = candidate.trial.settings.latency.mean <= MIN_ELECTION_TIME / 10;
+        let is_calm = candidate.plan.is_none() && faults.is_empty() && is_quick;
         Observation {
             messages: MessageTypes::from_journal(journal),
-            first_success: success.filter(|_| is_calm).map(|event| Duration::from_nanos(event.time)),
+            first_success: success
+                .filter(|_| is_calm)
+                .map(|event| Duration::from_nanos(event.time - first_request)),
+            has_refuser: candidate.is_full_test && is_calm && !history.nodes().iter().all(has_succeeded),
             cost: (journal.messages().len() + journal.others().len()) as u64
                 + START_COST * starts as u64
                 + STALL_COST * stalls as u64,
@@ -54,11 +69,13 @@ impl Observation {
 pub(super) struct Knowledge {
     /// The source locations that earlier runs have reached, and at which a thread can be stalled.
     pub(super) sites: Vec<String>,
+    /// Those of `sites` that the first run did not reach, such as the lines of conflicts, errors and retries.
+    pub(super) rare_sites: Vec<String>,
     /// The same inside writes to Go maps. A stall there costs ten times as much, since the thread is stepped to it.
     pub(super) map_writes: Vec<String>,
     /// Those of `sites` that read or write a Go map.
     pub(super) map_users: Vec<String>,
-    /// The sites and map writes that a node reaches without any operation: in its set-up and its timers.
+    /// Those of both kinds that a node reaches without any operation: in its set-up, and in its timers.
     pub(super) idle_sites: Vec<String>,
     /// The first line of `main`.
     pub(super) entry: Option<String>,
@@ -67,6 +84,8 @@ pub(super) struct Knowledge {
     pub(super) messages: MessageTypes,
     /// Whether the node is a script. Its interpreter or virtual machine makes restarts expensive.
     pub(super) is_script: bool,
+    /// Whether some node refuses all requests, as a follower does that does not forward them.
+    pub(super) has_refuser: bool,
     /// Sorted.
     first_successes: Vec<Duration>,
     pub(super) spending: Spending,
@@ -82,7 +101,12 @@ impl Knowledge {
         !self.sites.is_empty()
     }
 
+    pub(super) fn is_go(&self) -> bool {
+        self.sites.iter().any(|site| site.contains(".go:"))
+    }
+
     pub(super) fn update_sites(&mut self, coverage: &Coverage) {
+        let before: BTreeSet<String> = self.sites.drain(..).collect();
         let reached = coverage.sites().into_iter().filter(|(_, is_reached)| *is_reached);
         let is_main = |site: &Site| site.function.rsplit(['.', ':']).next() == Some("main");
         self.entry =
@@ -92,6 +116,8 @@ impl Knowledge {
         let map_users = lines.iter().filter(|line| coverage.uses_map(line)).cloned().collect();
         [self.sites, self.map_writes, self.map_users] = [lines, map_writes, map_users]
             .map(|locations| locations.iter().map(ToString::to_string).collect());
+        let new = self.sites.iter().filter(|site| !before.is_empty() && !before.contains(*site));
+        self.rare_sites.extend(new.cloned());
         self.min_stall = coverage.min_stall();
     }
 
@@ -100,6 +126,7 @@ impl Knowledge {
         let cost = observation.map_or(self.spending.expected_cost(candidate.strategy), |it| it.cost);
         self.spending.add(candidate.strategy, u64::from(!candidate.is_follow_up), cost);
         let Some(observation) = observation else { return };
+        self.has_refuser |= observation.has_refuser;
         self.messages.add(&observation.messages);
         if let Some(time) = observation.first_success {
             self.first_successes.insert(self.first_successes.partition_point(|other| *other < time), time);

@@ -13,7 +13,10 @@ use crate::store::journal::Journal;
 /// The most messages of a run to look at.
 const MAX_MESSAGES: usize = 5_000;
 /// A type that is rarer than one in this many messages is not favoured any further.
-const MAX_RARITY: u64 = 100;
+const MAX_RARITY: u64 = 9;
+
+/// How much likelier a type is drawn if it looks like the wanted one. The looks of a protocol can mislead.
+const PREFERENCE: u64 = 20;
 
 /// Parts of the names of flags that are false in a promise.
 const REFUSALS: [&str; 5] = ["reject", "denied", "refus", "fail", "nack"];
@@ -178,39 +181,34 @@ impl MessageTypes {
                 .filter(|(message, _)| (message.party, self.is_forwarded(message)) == (party, forwarded));
             members.map(|(message, count)| (message, *count)).collect()
         };
-        let of_nodes = u64::from(!matches!(wanted, Wanted::WithService | Wanted::Acknowledgement));
+        let [protocol, forwarded, services, clients] = match wanted {
+            Wanted::Any => [16, 1, 6, 3],
+            Wanted::Promise(_) => [32, 1, 6, 1],
+            Wanted::Request | Wanted::BetweenNodes => [16, 1, 0, 0],
+            Wanted::BetweenServers => [16, 1, 6, 0],
+            Wanted::WithService => [0, 0, 1, 0],
+            Wanted::Acknowledgement => [0, 0, 0, 1],
+        };
         let groups = [
-            (group(Party::Node, false), 16 * of_nodes),
-            (group(Party::Node, true), of_nodes),
-            (
-                group(Party::Service, false),
-                if matches!(wanted, Wanted::BetweenNodes | Wanted::Request | Wanted::Acknowledgement) {
-                    0
-                } else {
-                    6
-                },
-            ),
-            (
-                group(Party::Client, false),
-                if matches!(wanted, Wanted::Any | Wanted::Promise(_) | Wanted::Acknowledgement) {
-                    3
-                } else {
-                    0
-                },
-            ),
+            (group(Party::Node, false), protocol),
+            (group(Party::Node, true), forwarded),
+            (group(Party::Service, false), services),
+            (group(Party::Client, false), clients),
         ];
         let members = choose_weighted(rng, groups.into_iter().filter(|(members, _)| !members.is_empty()))?;
         let total: u64 = members.iter().map(|(_, count)| count).sum();
         let weighted = members.into_iter().map(|(message, count)| {
             let rarity = (100 * (total / count).min(MAX_RARITY)).isqrt();
             let weight = match wanted {
-                Wanted::Promise(_) if message.is_promise() => 6 * rarity,
-                Wanted::Request if message.is_reply || message.flag.is_some() => 1,
+                Wanted::Promise(_) if message.is_promise() => PREFERENCE * rarity,
+                Wanted::Request if !message.is_reply && message.flag.is_none() => {
+                    PREFERENCE * (1 + 100 * count / total)
+                }
+                Wanted::Request => 1,
                 Wanted::Acknowledgement if message.kind.ends_with("_ok") && message.kind != "read_ok" => {
                     count
                 }
                 Wanted::Acknowledgement => 0,
-                Wanted::Request => 10 + 100 * count / total,
                 _ => rarity,
             };
             (message, weight)

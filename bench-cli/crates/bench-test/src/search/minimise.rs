@@ -1,15 +1,15 @@
 //! Shrinks a failing run: first its settings, and then its plan, by deleting and simplifying entries.
 
+use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use bench_harness::schedule::Plan;
+use bench_harness::schedule::{Plan, PlanOption};
 use bench_harness::settings::{Latency, LatencyDistribution, MessageFaults, Noise, Settings, Topology};
 
 use super::candidate::Candidate;
-use super::execute::Checked;
 use super::explorer::Session;
+use super::focus::disturbances;
 use super::shrink::reduce;
 use super::{FailedTrial, SearchStage, Trial, simplify};
 
@@ -22,6 +22,10 @@ const SEEDS_PER_RECORDING: u64 = 6;
 /// A failing run with more operations or faults than these becomes a plan at once, which shrinks faster than a seed.
 const MAX_SEEDED_OPERATIONS: usize = 20;
 const MAX_SEEDED_FAULTS: usize = 3;
+/// A plan that keeps more faults and stalls than this, for each seed that its excerpts get, depends on its exact timing.
+/// Deleting its entries one by one would cost more than those runs.
+const DISTURBANCES_PER_SEED: usize = 6;
+const MAX_EXCERPT_SEEDS: usize = 8;
 
 type Watch<'a> = &'a mut dyn FnMut(SearchStage<'_>);
 
@@ -43,7 +47,7 @@ impl Session<'_> {
         // Only a plan is a regression test: a seed may lead to another run once the node has changed.
         self.budget.fetch_max(reserve, Ordering::Relaxed);
         self.convert_to_plan(&mut smallest, reserve.div_ceil(2), watch);
-        while self.shrink_plan(&mut smallest, watch) {}
+        while self.shrink_plan(&mut smallest, watch) || self.replace_stalls(&mut smallest, watch) {}
         // A needless stall blames an innocent line, so these get a last pass even if the budget is spent.
         if self.budget.load(Ordering::Relaxed) == 0 {
             self.budget.store(reserve, Ordering::Relaxed);
@@ -109,26 +113,29 @@ impl Session<'_> {
         candidates: impl IntoIterator<Item = Candidate, IntoIter: Send>,
         watch: Watch<'_>,
     ) -> Option<usize> {
-        // Runs are deterministic, so none is worth repeating.
+        // Runs are deterministic, so none is worth repeating. The candidates are drawn on other threads, and ahead of
+        // their results, so only those that are checked count as tried.
         let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
-        let (known, indices) = (tried.clone(), Mutex::new(Vec::new()));
-        let is_new = |(index, candidate): &(usize, Candidate)| {
+        let is_new = |(_, fingerprint, candidate): &(usize, u64, Candidate)| {
             // A plan without operations is stale once the node is fixed.
-            let is_new = !known.contains(&candidate.fingerprint())
-                && candidate.plan.as_ref().is_none_or(|plan| !plan.operations.is_empty());
-            indices.lock().unwrap_or_else(PoisonError::into_inner).extend(is_new.then_some(*index));
-            is_new
+            !tried.contains(fingerprint)
+                && candidate.plan.as_ref().is_none_or(|plan| !plan.operations.is_empty())
         };
-        let candidates = candidates.into_iter().enumerate().filter(is_new).map(|(_, candidate)| candidate);
-        let mut runs = 0;
-        let mut count = |checked: &mut Checked| {
-            runs += 1;
-            tried.insert(checked.candidate.fingerprint());
+        let (sender, drawn) = std::sync::mpsc::channel();
+        let numbered = candidates.into_iter().enumerate().map(|(index, it)| (index, it.fingerprint(), it));
+        let candidates = numbered.filter(is_new).map(move |(index, fingerprint, candidate)| {
+            let _ = sender.send((index, fingerprint));
+            candidate
+        });
+        let mut checked = Vec::new();
+        let found = self.first_failing(candidates, Some(&smallest.failure), &mut |_| {
+            checked.extend(drawn.try_recv());
             watch(SearchStage::Reduce(smallest));
-        };
+        });
+        tried.extend(checked.iter().map(|(_, fingerprint)| *fingerprint));
         // A runner error counts as not reproducing the failure.
-        *smallest = self.first_failing(candidates, Some(&smallest.failure), &mut count).ok()??;
-        Some(indices.into_inner().unwrap_or_else(PoisonError::into_inner)[runs - 1])
+        *smallest = found.ok()??;
+        checked.last().map(|(index, _)| *index)
     }
 
     /// Like [`Session::improve`], for variants of the plan alone.
@@ -141,7 +148,7 @@ impl Session<'_> {
     fn cut(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
         let cuts = |failed: &FailedTrial| {
             let plan = plan_of(failed);
-            failed.failure.focus.cuts.iter().take_while(|cut| **cut != plan).cloned().collect()
+            failed.failure.focus.cuts().into_iter().take_while(|cut| *cut != plan).collect()
         };
         while self.try_plans(smallest, cuts(smallest), watch) {}
     }
@@ -154,7 +161,7 @@ impl Session<'_> {
         let alone = |failed: &FailedTrial| {
             let plan = plan_of(failed);
             [
-                simplify::lone_stalls(&plan, &failed.failure.focus.suspects),
+                simplify::lone_stalls(&plan, &failed.failure.focus.suspects()),
                 simplify::early_crash_points(&plan),
             ]
             .concat()
@@ -162,12 +169,23 @@ impl Session<'_> {
         while self.try_plans(smallest, alone(smallest), watch) {
             self.cut(smallest, watch);
         }
+        while self.improve(smallest, excerpts(smallest), watch) {
+            self.cut(smallest, watch);
+        }
+        // All later runs are cheaper with fewer nodes.
+        while self.improve(smallest, self.smaller_clusters(smallest), watch) {}
+        while self.try_plans(smallest, simplify::without_one_kind(&plan_of(smallest)), watch) {}
         self.delete_entries(smallest, |plan| &mut plan.stalls, watch);
         self.delete_entries(smallest, |plan| &mut plan.faults, watch);
         self.cut(smallest, watch);
-        while self.improve(smallest, self.simplifications(smallest), watch) {}
         self.delete_entries(smallest, |plan| &mut plan.operations, watch);
+        while self.improve(smallest, self.simplifications(smallest), watch) {}
         smallest.failure.plan != Some(before)
+    }
+
+    /// Tries to replace several stalls by one. That takes many runs, so it comes last.
+    fn replace_stalls(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
+        self.try_plans(smallest, simplify::single_stalls(&plan_of(smallest)).collect(), watch)
     }
 
     /// Deletes the entries of one of the plan's lists that are not needed for the failure, in ever smaller
@@ -198,16 +216,10 @@ impl Session<'_> {
     /// Returns variants of the failing run, each with one simplification to its plan or settings.
     fn simplifications(&self, failed: &FailedTrial) -> Vec<Candidate> {
         let plan = plan_of(failed);
-        let changed = |change: &dyn Fn(&mut Settings), plan: Plan| {
-            let mut trial = failed.trial.clone();
-            change(&mut trial.settings);
-            let trial = self.search.normalise(trial);
-            Some(Candidate::planned(trial, plan))
-                .filter(|new| new.trial != failed.trial && new.trial.is_valid())
-        };
-        let plans = simplify::single_stalls(&plan)
-            .chain(simplify::without_idle_start(&plan))
-            .chain((!plan.options.is_empty()).then(|| Plan { options: [].into(), ..plan.clone() }))
+        let without_option =
+            |option: &PlanOption| Plan { options: &plan.options - &[*option].into(), ..plan.clone() };
+        let plans = (simplify::without_idle_start(&plan).into_iter())
+            .chain(plan.options.iter().map(without_option))
             .chain(simplify::milder_kills(&plan))
             .chain(simplify::fewer_restarts(&plan))
             .chain(simplify::merged_stalls(&plan));
@@ -220,13 +232,38 @@ impl Session<'_> {
             |settings| settings.latency.distribution = LatencyDistribution::Constant,
             |settings| settings.noise = Noise::Idle,
         ];
-        candidates.extend(calmer.iter().filter_map(|change| changed(change, plan.clone())));
-        // A node that needs the full cluster may crash in a smaller one for an unrelated reason.
-        let nodes = failed.trial.settings.node_count;
-        if nodes > 1 && !failed.failure.is_crash() && !self.search.fixed.contains("node_count") {
-            let smaller = (0..nodes).filter_map(|node| simplify::without_node(&plan, node, nodes));
-            candidates.extend(smaller.filter_map(|plan| changed(&|settings| settings.node_count -= 1, plan)));
-        }
+        candidates.extend(calmer.iter().filter_map(|change| self.changed(failed, change, plan.clone())));
         candidates
     }
+
+    /// Returns variants of the failing run without one of its nodes, first those that lose the fewest entries.
+    fn smaller_clusters(&self, failed: &FailedTrial) -> Vec<Candidate> {
+        let (plan, nodes) = (plan_of(failed), failed.trial.settings.node_count);
+        // A node that needs the full cluster may crash in a smaller one for an unrelated reason.
+        if nodes == 1 || failed.failure.is_crash() {
+            return Vec::new();
+        }
+        let mut plans: Vec<_> =
+            (0..nodes).rev().map(|node| simplify::without_node(&plan, node, nodes)).collect();
+        plans.sort_by_key(|plan| std::cmp::Reverse((disturbances(plan), plan.operations.len())));
+        let smaller = |plan| self.changed(failed, &|settings| settings.node_count -= 1, plan);
+        plans.into_iter().take(2).filter_map(smaller).collect()
+    }
+
+    /// Returns the run of `plan` with other settings, unless those are fixed or invalid.
+    fn changed(&self, failed: &FailedTrial, change: &dyn Fn(&mut Settings), plan: Plan) -> Option<Candidate> {
+        let mut trial = failed.trial.clone();
+        change(&mut trial.settings);
+        let new = Candidate::planned(self.search.normalise(trial), plan);
+        (new.trial != failed.trial && new.trial.is_valid()).then_some(new)
+    }
+}
+
+/// Returns the excerpts of a failing plan, with the more seeds the longer that plan is.
+fn excerpts(failed: &FailedTrial) -> Vec<Candidate> {
+    let seeds = (disturbances(&plan_of(failed)) / DISTURBANCES_PER_SEED).min(MAX_EXCERPT_SEEDS);
+    let plans = failed.failure.focus.excerpts();
+    let with_seed =
+        |trial: Trial| plans.iter().map(move |plan| Candidate::planned(trial.clone(), plan.clone()));
+    failed.trial.clone().variants(seeds as u64).flat_map(with_seed).collect()
 }

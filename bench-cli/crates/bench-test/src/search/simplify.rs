@@ -12,7 +12,7 @@ use bench_harness::schedule::{
 const NEARBY_LINES: u32 = 4;
 /// More stalls than this are left to deletion, since each one costs 18 runs here.
 const MAX_REPLACED_STALLS: usize = 4;
-const MAX_SUSPECTS: usize = 8;
+const MAX_SUSPECTS: usize = 6;
 const MAX_LONE_STALL: Duration = Duration::from_millis(200);
 
 /// Returns plans in which one long stall replaces several.
@@ -43,8 +43,11 @@ pub(super) fn lone_stalls(plan: &Plan, suspects: &[PlannedStall]) -> Vec<Plan> {
     let has_lines =
         plan.stalls.len() > 2 && plan.stalls.iter().any(|it| it.location != plan.stalls[0].location);
     let mut lines = BTreeSet::new();
-    let repeated =
-        suspects.iter().filter(|it| has_lines && lines.insert((&it.location, it.node))).map(|suspect| {
+    let repeated = suspects
+        .iter()
+        .filter(|it| has_lines && lines.insert((&it.location, it.node)))
+        .take(2 * MAX_SUSPECTS)
+        .map(|suspect| {
             let duration = longest.min(4 * suspect.duration);
             let stall = |operation: &PlannedOperation| PlannedStall {
                 from: operation.at,
@@ -106,6 +109,21 @@ pub(super) fn fewer_restarts(plan: &Plan) -> Vec<Plan> {
     plans
 }
 
+/// Returns plans without all faults of one kind. A run follows several rules, of which mostly one matters.
+pub(super) fn without_one_kind(plan: &Plan) -> Vec<Plan> {
+    let kind = |fault: &PlannedFault| match &fault.trigger {
+        Trigger::Message { kind, .. } => Some(kind.clone()),
+        Trigger::At(_) => None,
+        Trigger::Output { .. } => Some(String::new()),
+    };
+    let kinds: BTreeSet<_> = plan.faults.iter().map(kind).collect();
+    let without = |deleted: &Option<String>| {
+        let faults = plan.faults.iter().filter(|fault| kind(fault) != *deleted).cloned().collect();
+        Plan { faults, ..plan.clone() }
+    };
+    kinds.iter().filter(|_| kinds.len() > 1).map(without).collect()
+}
+
 /// Returns plans in which one power loss is a plain kill.
 pub(super) fn milder_kills(plan: &Plan) -> impl Iterator<Item = Plan> {
     plan.faults.iter().enumerate().filter_map(|(index, fault)| {
@@ -145,43 +163,48 @@ pub(super) fn without_idle_start(plan: &Plan) -> Option<Plan> {
     Some(plan)
 }
 
-/// Renumbers a plan for a cluster of `nodes` without node `removed`. Returns `None` if an entry needs that node.
-pub(super) fn without_node(plan: &Plan, removed: usize, nodes: usize) -> Option<Plan> {
-    let renumbered = |index: usize| (index != removed).then(|| index - usize::from(index > removed));
+/// Renumbers a plan for a cluster of `nodes` without node `removed`, and deletes the entries that need that node.
+pub(super) fn without_node(plan: &Plan, removed: usize, nodes: usize) -> Plan {
+    let renumber = |node: &mut NodeId| {
+        let is_kept = node.index() != removed;
+        node.0 -= u32::from(node.index() > removed);
+        is_kept
+    };
     let mut plan = plan.clone();
-    for operation in &mut plan.operations {
-        operation.client = operation.client / nodes * (nodes - 1) + renumbered(operation.client % nodes)?;
-    }
-    let mut named: Vec<&mut NodeId> = plan.stalls.iter_mut().map(|stall| &mut stall.node).collect();
-    for fault in &mut plan.faults {
-        match &mut fault.trigger {
-            Trigger::At(_) => {}
-            Trigger::Message { node, .. } => named.extend(node),
-            Trigger::Output { node, .. } => named.push(node),
+    plan.operations.retain_mut(|operation| {
+        let mut node = NodeId((operation.client % nodes) as u32);
+        let is_kept = renumber(&mut node);
+        operation.client = operation.client / nodes * (nodes - 1) + node.index();
+        is_kept
+    });
+    plan.stalls.retain_mut(|stall| renumber(&mut stall.node));
+    plan.faults.retain_mut(|fault| named_nodes(fault).into_iter().all(renumber));
+    plan
+}
+
+fn named_nodes(fault: &mut PlannedFault) -> Vec<&mut NodeId> {
+    let mut named: Vec<&mut NodeId> = match &mut fault.trigger {
+        Trigger::At(_) => Vec::new(),
+        Trigger::Message { node, .. } => node.iter_mut().collect(),
+        Trigger::Output { node, .. } => vec![node],
+    };
+    let targets = match &mut fault.action {
+        FaultAction::Isolate { node, .. }
+        | FaultAction::IsolateOnly { node, .. }
+        | FaultAction::Kill { node, .. }
+        | FaultAction::Pause { node, .. }
+        | FaultAction::Clock { node, .. } => vec![node],
+        FaultAction::Cut { src, dest, .. } | FaultAction::Slow { src, dest, .. } => vec![src, dest],
+        FaultAction::Partition { side, .. } => {
+            named.extend(side);
+            Vec::new()
         }
-        let targets = match &mut fault.action {
-            FaultAction::Isolate { node, .. }
-            | FaultAction::IsolateOnly { node, .. }
-            | FaultAction::Kill { node, .. }
-            | FaultAction::Pause { node, .. }
-            | FaultAction::Clock { node, .. } => vec![node],
-            FaultAction::Cut { src, dest, .. } | FaultAction::Slow { src, dest, .. } => vec![src, dest],
-            FaultAction::Partition { side, .. } => {
-                named.extend(side);
-                Vec::new()
-            }
-            FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => Vec::new(),
-        };
-        named.extend(
-            targets
-                .into_iter()
-                .filter_map(|target| if let Target::Node(node) = target { Some(node) } else { None }),
-        );
-    }
-    for node in named {
-        *node = NodeId(renumbered(node.index())? as u32);
-    }
-    Some(plan)
+        FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => Vec::new(),
+    };
+    named.extend(
+        targets.into_iter().filter_map(|it| if let Target::Node(node) = it { Some(node) } else { None }),
+    );
+    named
 }
 
 /// Returns plans whose only fault is one of the crash points, at one of the first outputs of the first process. Deleting
@@ -216,7 +239,16 @@ mod tests {
     fn clients_keep_their_node_when_another_one_is_removed() {
         let three = plan("1ms client 5 generate\n2ms kill n2 for 1ms\n3ms stall n0 at a.go:1 for 1ms", 3);
         let two = plan("1ms client 3 generate\n2ms kill n1 for 1ms\n3ms stall n0 at a.go:1 for 1ms", 2);
-        assert_eq!([0, 1, 2].map(|node| without_node(&three, node, 3)), [None, Some(two), None]);
+        let without_n2 = plan("3ms stall n0 at a.go:1 for 1ms", 2);
+        assert_eq!([1, 2].map(|node| without_node(&three, node, 3)), [two, without_n2]);
+    }
+
+    #[test]
+    fn faults_of_one_kind_are_deleted_together() {
+        let [timed, aimed] =
+            ["1ms kill n0 for 1ms\n2ms pause n0 for 1ms\n", "after 3ms when n0 sends vote kill it for 1ms\n"];
+        assert_eq!(without_one_kind(&plan(&[timed, aimed].concat(), 1)), [plan(aimed, 1), plan(timed, 1)]);
+        assert!(without_one_kind(&plan(timed, 1)).is_empty());
     }
 
     #[test]

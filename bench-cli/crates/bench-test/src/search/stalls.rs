@@ -8,7 +8,10 @@ use bench_harness::edn::Value;
 use bench_harness::function::Function;
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::schedule::{Plan, PlanOption, PlannedOperation, PlannedStall};
-use bench_harness::settings::{Concurrency, MessageFaults, Nemesis, Noise, Settings, Topology, WorkloadKind};
+use bench_harness::settings::{
+    Concurrency, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings, Topology,
+    WorkloadKind,
+};
 
 use super::candidate::Candidate;
 use super::explorer::Explorer;
@@ -16,8 +19,8 @@ use super::knowledge::Knowledge;
 use super::tactics::Tactics;
 use super::trial::{choose, has_keys};
 
-const OPERATIONS: usize = 120;
-const STALLS_PER_NODE: usize = 50;
+const OPERATIONS: usize = 100;
+const STALLS_PER_NODE: usize = 120;
 /// The upper bound on the random time added to a stall's minimum duration. It is long enough for further
 /// requests to arrive, but much shorter than any timeout.
 const MAX_EXTRA_STALL_MS: u64 = 12;
@@ -39,14 +42,18 @@ impl Explorer {
         let node_count = match () {
             () if search.has_all_nodes => trial.settings.node_count,
             () if early.is_some() => 4,
-            () => choose(rng, &[1, 2, 2, 3]),
+            () => choose(rng, if earlier < 5 { &[1, 2] } else { &[1, 2, 2, 3] }),
         };
         let mut settings = Settings {
             node_count: node_count.min(search.settings.node_count),
             concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 6])),
             // The lowest rate makes the run long enough for requests to overlap with the node's timers.
-            rate: choose(rng, &[60.0, 400.0, 1_000.0, 1_000.0]),
+            rate: choose(rng, &[60.0, 200.0, 600.0]),
             time_limit: Duration::from_secs(2),
+            latency: Latency {
+                mean: Duration::from_millis(choose(rng, &[0, 3])),
+                distribution: LatencyDistribution::Exponential,
+            },
             noise: Noise::Idle,
             // Loops over the neighbours then have several passes.
             topology: if early.is_some() { Topology::Total } else { trial.settings.topology },
@@ -56,10 +63,9 @@ impl Explorer {
             availability: None,
             ..trial.settings
         };
-        settings.latency.mean = settings.latency.mean.min(Duration::from_millis(choose(rng, &[0, 0, 5])));
         if has_keys(&settings) {
             // Replace keys after only a few writes, to exercise the node's code for creating a key.
-            settings.key_count = choose(rng, &[1, 1, 2]);
+            settings.key_count = choose(rng, &[1, 2]);
             settings.max_writes_per_key = choose(rng, &[2, 4, 16]);
         }
         (trial.settings, trial.output_kill) = (settings, None);
@@ -73,6 +79,9 @@ impl Explorer {
         let warm_up = known.election_time().filter(|_| rng.chance(0.9)).unwrap_or_default();
         let start = Duration::from_millis(2 * warm_up.as_millis() as u64);
         plan.operations.iter_mut().for_each(|operation| operation.at += start);
+        if known.is_go() && tactics.draw("blocking-stdin", 0.25).is_some() {
+            plan.options.insert(PlanOption::BlockingStdin);
+        }
         if let Some((turn, mut rng)) = early {
             plan.stalls = early_stalls(turn, nodes, known, &mut rng);
             plan.options.insert(PlanOption::EarlyStalls);
@@ -83,31 +92,15 @@ impl Explorer {
         {
             assign_often(&mut plan.operations, &mut rng);
         }
-
-        // Stalling at every line slows all handlers equally, which hides some races.
-        let mut lines = known.sites.clone();
-        if let Some(rng) = &mut tactics.draw("subset", 0.75) {
-            rng.shuffle(&mut lines);
-            lines.truncate(lines.len().div_ceil(choose(rng, &[2, 4, 12])));
-        }
-        // A map's other user may have released the lock too early, and must be held until the write begins. Or it is a
-        // timer, which only a long stall meets.
-        let has_maps = !known.map_writes.is_empty() && !known.map_users.is_empty();
-        let kinds = match has_maps.then(|| tactics.draw("maps", 0.3)).flatten() {
-            Some(mut rng) => [
-                (&known.map_writes, MAX_EXTRA_STALL_MS * choose(&mut rng, &[1, 1, 10])),
-                (&known.map_users, MAX_EXTRA_STALL_MS / 2),
-            ],
-            None => [(&lines, MAX_EXTRA_STALL_MS); 2],
-        };
+        let targets = draw_targets(known, tactics);
         let count = if plan.operations.is_empty() { 0 } else { STALLS_PER_NODE * nodes.min(3) };
         let stalls = (0..count).map(|_| {
             let operation = &plan.operations[rng.index(plan.operations.len())];
-            let (sites, max_extra) = choose(rng, &kinds);
+            let (sites, max_extra) = choose(rng, &targets);
             PlannedStall {
                 node: NodeId((operation.client % nodes) as u32),
                 // Arm some stalls before the first request, to catch initialisation code that runs only once.
-                from: if rng.chance(0.15) { start } else { operation.at },
+                from: if rng.chance(0.1) { start } else { operation.at },
                 location: sites[rng.index(sites.len())].clone(),
                 duration: Duration::from_millis(known.min_stall.div_ceil(1_000_000) + rng.below(max_extra)),
             }
@@ -119,12 +112,26 @@ impl Explorer {
     }
 }
 
+/// Returns two lists of sites, each of which gets half of the stalls, with the bound on their length.
+fn draw_targets<'a>(known: &'a Knowledge, tactics: &mut Tactics) -> [(&'a [String], u64); 2] {
+    // Only a long stall meets a timer, or a request that comes at a leisurely rate.
+    let length = |mut rng: RngStream| MAX_EXTRA_STALL_MS * choose(&mut rng, &[1, 1, 10]);
+    let has_maps = !known.map_writes.is_empty() && !known.map_users.is_empty();
+    // A map's other user may have released the lock too early, and must be held until the write begins.
+    if let Some(rng) = has_maps.then(|| tactics.draw("maps", 0.3)).flatten() {
+        return [(&known.map_writes, length(rng)), (&known.map_users, MAX_EXTRA_STALL_MS / 2)];
+    }
+    let all = (known.sites.as_slice(), MAX_EXTRA_STALL_MS);
+    let rare = (!known.rare_sites.is_empty()).then(|| tactics.draw("rare", 0.6)).flatten();
+    [all, rare.map_or(all, |rng| (&known.rare_sites, length(rng)))]
+}
+
 /// Returns how many runs had stalls during the set-up, if the run after `earlier` ones is such a run. They get rarer as
 /// the search goes on.
 fn early_turn(earlier: u64, known: &Knowledge) -> Option<usize> {
-    let turn = earlier.checked_sub(4).filter(|_| !known.idle_sites.is_empty())?;
-    let root = turn.isqrt();
-    (root * root == turn).then_some(root as usize)
+    let runs = earlier.checked_sub(5).filter(|_| !known.idle_sites.is_empty())?;
+    let turn = (runs / 4).isqrt();
+    (4 * turn * turn == runs).then_some(turn as usize)
 }
 
 /// Holds each node at one line of its set-up, for long enough that its timers fire meanwhile. The writes to maps come

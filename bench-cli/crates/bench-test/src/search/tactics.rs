@@ -7,9 +7,17 @@ use super::aimed;
 use crate::options::usage::UsageError;
 
 /// The tactics other than the rules of aimed faults.
-const OTHERS: [&str; 12] = [
-    "random", "stalls", "early", "maps", "subset", "assign", "retract", "audit", "bursts", "probes",
-    "linger", "long-cut",
+const OTHERS: [&str; 10] = [
+    "random",
+    "stalls",
+    "early",
+    "maps",
+    "rare",
+    "blocking-stdin",
+    "assign",
+    "audit",
+    "probes",
+    "long-outage",
 ];
 
 /// Returns the tactic with this name.

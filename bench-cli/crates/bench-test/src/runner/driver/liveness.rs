@@ -13,6 +13,8 @@ use crate::wire::protocol_error::ProtocolError;
 
 /// How long nodes may always take to answer anything. Clients wait for 5 s.
 const MIN_PATIENCE: Duration = Duration::from_secs(60);
+/// The same in a run that is neither kept nor strict, as while a failure is shrunk.
+const SHORT_PATIENCE: Duration = Duration::from_secs(6);
 /// In simulated time, waiting for nodes that sleep is free, so the wait goes on up to this long.
 const MAX_PATIENCE: Duration = Duration::from_secs(1_000);
 /// The number of events that may be spent on waiting beyond [`MIN_PATIENCE`].
@@ -63,8 +65,11 @@ impl Driver<'_> {
         self.run.begin_liveness_check(self.now());
         // A stall that has begun, or is still to come, only delays an answer.
         let stalls = self.control.plan.iter().flat_map(|plan| &plan.stalls).map(|stall| stall.duration);
-        let patience = stalls.fold(MIN_PATIENCE, Duration::saturating_add);
-        let mut extra_events = if let Clock::Simulated(_) = self.clock { MAX_EXTRA_EVENTS } else { 0 };
+        let is_impatient = self.control.is_disposable && !self.control.is_strict;
+        let patience =
+            stalls.fold(if is_impatient { SHORT_PATIENCE } else { MIN_PATIENCE }, Duration::saturating_add);
+        let is_free = matches!(self.clock, Clock::Simulated(_)) && !is_impatient;
+        let mut extra_events = if is_free { MAX_EXTRA_EVENTS } else { 0 };
         while self.run.unanswered().next().is_some() {
             let now = self.now();
             let silence = self.run.silence(now);

@@ -24,7 +24,7 @@ use bench_harness::history::History;
 use bench_harness::launch;
 use bench_harness::network::counts::MessageCounts;
 use bench_harness::run::{Run, RunPhase};
-use bench_harness::schedule::Plan;
+use bench_harness::schedule::{Plan, PlanOption};
 use node::Time;
 use rustix::event::Timespec;
 use rustix::time::{ClockId, clock_gettime};
@@ -90,6 +90,7 @@ pub(super) fn drive(
     }
     driver.prepare_data_folder()?;
     testbed.machine.include(control.dependencies());
+    testbed.machine.disable(control.has(PlanOption::BlockingStdin).then_some(simtime::Shortcut::GoStdin));
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);

@@ -5,60 +5,33 @@
 //! own. Different runs have different rules (swarm testing), since one kind of fault can mask another.
 
 mod audit;
+mod design;
 mod probes;
 mod rule;
+mod scale;
 mod tactic;
 #[cfg(test)]
 mod tests;
 
-use std::ops::Range;
 use std::time::Duration;
 
 use bench_harness::rng_streams::{Purpose, RngStream};
-use bench_harness::schedule::{DataLoss, FaultAction, Plan, PlanOption, PlannedFault};
-use bench_harness::settings::{
-    Concurrency, Fault, FaultKind, MessageFaults, Nemesis, Settings, WorkloadKind,
-};
+use bench_harness::schedule::{FaultAction, Plan, PlanOption, PlannedFault};
+use bench_harness::settings::{Concurrency, Fault, MessageFaults, Nemesis, Settings, WorkloadKind};
 
+use self::design::{Design, MIN_PACE, Shape};
 pub(super) use self::probes::Probes;
 use self::rule::Rule;
-use self::tactic::{Aim, Effect, Tactic};
+use self::scale::Scale;
+use self::tactic::{Effect, Tactic};
 use super::candidate::Candidate;
 use super::explorer::Explorer;
 use super::knowledge::Knowledge;
 use super::tactics::Tactics;
 use super::trial::{choose, choose_weighted, has_keys};
 
-const MIN_PACE: Duration = Duration::from_millis(100);
-const MAX_PACE: Duration = Duration::from_secs(4);
-
-/// The size of a run, in the units that its faults are measured in.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Scale {
-    nodes: usize,
-    /// About how long the nodes take to recover from a fault, for example by an election.
-    pace: Duration,
-    round_trip: Duration,
-    /// Faults begin from this time on, for `length`.
-    start: Duration,
-    length: Duration,
-}
-
-impl Scale {
-    pub(super) fn new(settings: &Settings, pace: Duration, faults: Range<Duration>) -> Scale {
-        let round_trip = 2 * (settings.latency.mean + Duration::from_millis(1));
-        Scale {
-            nodes: settings.node_count,
-            pace,
-            round_trip,
-            start: faults.start,
-            length: faults.end - faults.start,
-        }
-    }
-}
-
 pub(super) fn rule_names() -> impl Iterator<Item = &'static str> {
-    Tactic::ALL.iter().map(|tactic| tactic.name)
+    Tactic::ALL.iter().chain([&Tactic::RETRACT, &Tactic::LINGER]).map(|tactic| tactic.name)
 }
 
 impl Explorer {
@@ -71,41 +44,38 @@ impl Explorer {
         let search = &self.search;
         let mut trial = search.draw(number);
         let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
-        let pace = draw_pace(rng, known);
-        let node_count = if search.has_all_nodes {
-            trial.settings.node_count
-        } else {
-            if rng.chance(1.0 / 6.0) { 5 } else { 3 }
+        let Shape { pace, latency, requests, rules } = self.design(known).draw_shape(known, rng);
+        let node_count = match () {
+            () if search.has_all_nodes => trial.settings.node_count,
+            () if rng.chance(0.06) => 5,
+            () => 3,
         };
-        let time_limit = Duration::from_secs((pace * choose(rng, &[3, 8, 12, 20])).as_secs().clamp(1, 40));
         let mut settings = Settings {
             node_count: node_count.min(search.settings.node_count),
-            concurrency: Concurrency::PerNode(choose(rng, &[2, 4, 4])),
-            // Few requests leave the processor to the faults, and let replicas catch up between requests.
-            rate: (choose(rng, &[3.0, 6.0, 6.0, 6.0, 12.0, 12.0, 30.0]) / pace.as_secs_f64()).ceil(),
-            time_limit,
+            concurrency: Concurrency::PerNode(choose(rng, &[2, 4])),
+            rate: (requests / pace.as_secs_f64()).ceil(),
+            time_limit: (pace * choose(rng, &[8, 12, 20])).max(Duration::from_secs(1)),
+            latency,
             nemesis: Nemesis { faults: search.settings.nemesis.faults, ..Nemesis::default() },
             message_faults: MessageFaults::default(),
             ..trial.settings
         };
-        settings.latency.mean =
-            settings.latency.mean.min(Duration::from_millis(choose(rng, &[2, 5, 10, 30])));
         if has_keys(&settings) {
             settings.key_count = choose(rng, &[1, 2]);
         }
         (trial.settings, trial.output_kill) = (settings, None);
         let mut trial = search.normalise(trial);
         let settings = &mut trial.settings;
-        let scale = Scale::new(settings, pace, Duration::ZERO..settings.time_limit);
+        let allowed = search.settings.nemesis.faults;
+        let scale = Scale::new(settings, known, allowed, pace, Duration::ZERO..settings.time_limit);
 
-        let probes = tactics.draw("probes", 0.3).map(|mut rng| Probes::draw(known, &mut rng));
-        let has_cuts =
-            settings.nemesis.faults.contains(Fault::Partition) && known.messages.has_peer_traffic();
+        let has_cuts = allowed.contains(Fault::Partition) && known.messages.has_peer_traffic();
+        let probes = tactics.draw("probes", 0.12).map(|mut rng| Probes::draw(known, &mut rng));
         let mut faults = match &probes {
             Some(probes) if has_cuts => probes.faults(known, scale, tactics),
             _ => Vec::new(),
         };
-        let rules = choose(rng, &[1, 1, 2, 2, 3, 4]) - usize::from(!faults.is_empty());
+        let rules = rules - usize::from(!faults.is_empty());
         faults.extend((0..rules).flat_map(|_| self.draw_faults(known, scale, rng, tactics)));
         let is_on_messages = |fault: &PlannedFault| {
             fault.action.is_on_message() || matches!(fault.action, FaultAction::Slow { .. })
@@ -113,31 +83,31 @@ impl Explorer {
         if faults.iter().any(is_on_messages) && !search.fixed.contains("availability") {
             settings.availability = None;
         }
-        let mut operations = Plan::generate_operations(settings, trial.seed);
-        // A replica that has missed a write cannot be elected, so pauses in the load make elections closer.
-        let is_in_burst = |at: Duration| at.as_millis() / pace.as_millis() % 2 == 1;
-        if operations.iter().any(|operation| is_in_burst(operation.at))
-            && tactics.draw("bursts", 0.25).is_some()
-        {
-            operations.retain(|operation| is_in_burst(operation.at));
-        }
-        let mut plan = Plan { operations, faults, ..Plan::default() };
+        let mut plan =
+            Plan { operations: Plan::generate_operations(settings, trial.seed), faults, ..Plan::default() };
         plan.sort();
-        if settings.workload == WorkloadKind::LinKv {
-            if let Some(rng) = &mut tactics.draw("audit", 0.7) {
-                audit::rewrite(&mut plan, settings, scale, rng);
-            }
-        } else if has_cuts && let Some(rng) = &mut tactics.draw("long-cut", 0.25) {
-            rule::lengthen_last_cut(&mut plan.faults, rng);
-        }
+        // Nodes that elect a leader carry on without the isolated one, and their timers make the wait expensive.
+        let outage = (self.design(known) != Design::Leader)
+            .then(|| rule::lengthen_last_outage(&mut plan.faults, tactics));
+        let scale = Scale { length: scale.length + outage.flatten().unwrap_or_default(), ..scale };
+        add_audit(&mut plan, settings, choose(rng, &[2, 3, 6]), scale, known, tactics);
+        plan.sort();
         plan.options.extend(plan.kills_nodes().then_some(PlanOption::StableRestarts));
-        plan.sort();
         if let (Concurrency::PerNode(clients), Some(_)) = (&mut settings.concurrency, &probes)
             && !search.fixed.contains("concurrency")
         {
             *clients += probes::SPARE_CLIENTS;
         }
         Candidate { probes, ..Candidate::planned(trial, plan) }
+    }
+
+    /// Returns whether the nodes seem to run a consensus protocol.
+    pub(super) fn is_consensus(&self, known: &Knowledge) -> bool {
+        self.design(known) != Design::Other
+    }
+
+    fn design(&self, known: &Knowledge) -> Design {
+        Design::guess(self.search.settings.workload, known)
     }
 
     /// Adds faults to a burst of requests with stalls. Some races are in retries, or only spoil what is on disk.
@@ -150,21 +120,18 @@ impl Explorer {
         tactics: &mut Tactics,
     ) {
         let (Some(first), Some(last)) = (plan.operations.first(), plan.operations.last()) else { return };
-        let (burst, faults) = (first.at..last.at, self.search.settings.nemesis.faults);
-        let probability = if faults.has_power_loss() { 0.3 } else { 0.1 };
-        if faults.contains(Fault::Kill)
-            && let Some(rng) = &mut tactics.draw(Tactic::RETRACT.name, probability)
+        let (burst, allowed) = (first.at..last.at, self.search.settings.nemesis.faults);
+        let pace = Duration::from_millis((burst.end - burst.start).as_millis() as u64 / 3 + 1);
+        let (scale, mut per_key) = (Scale::new(settings, known, allowed, pace, burst), 16);
+        if allowed.contains(Fault::Kill)
+            && let Some(rng) = &mut tactics.draw(Tactic::RETRACT.name, 0.35)
         {
-            let pace = Duration::from_millis((burst.end - burst.start).as_millis() as u64 / 3 + 1);
-            let scale = Scale::new(settings, pace, burst);
-            plan.faults =
-                self.with_power_losses(Rule::draw(Tactic::RETRACT, known, rng).faults(scale, rng), rng);
-            if settings.workload == WorkloadKind::LinKv {
-                audit::rewrite(plan, settings, scale, rng);
-            }
+            plan.faults = Rule::draw(Tactic::RETRACT, known, rng).faults(scale, known, rng);
+            per_key = 1;
         } else if rng.chance(0.3) {
-            plan.faults = self.draw_faults(known, Scale::new(settings, MIN_PACE, burst), rng, tactics);
+            plan.faults = self.draw_faults(known, Scale { pace: pace.max(MIN_PACE), ..scale }, rng, tactics);
         }
+        add_audit(plan, settings, per_key, scale, known, tactics);
     }
 
     /// Draws the faults of one rule, or none if no fault is allowed.
@@ -175,33 +142,11 @@ impl Explorer {
         rng: &mut RngStream,
         tactics: &mut Tactics,
     ) -> Vec<PlannedFault> {
-        let allowed = self.allowed_tactics(known);
-        let tactic = choose_weighted(rng, allowed.iter().copied());
-        // A forgotten promise does harm only if another node asks for the same.
-        let is_contested =
-            rng.chance(0.7) && tactic == Some(Tactic::AMNESIA) && known.messages.has_peer_traffic();
-        let contest = choose(rng, &[Tactic::RIVALS, Tactic::RIVALS, Tactic::SLOW]);
-        let is_allowed = allowed.iter().any(|(tactic, _)| *tactic == contest);
-        let faults =
-            tactic.into_iter().chain((is_contested && is_allowed).then_some(contest)).filter_map(|tactic| {
-                let rng = &mut tactics.draw(tactic.name, 1.0)?;
-                Some(self.with_power_losses(Rule::draw(tactic, known, rng).faults(scale, rng), rng))
-            });
-        faults.flatten().collect()
-    }
-
-    /// Turns the kills of a rule into power losses, always or mostly, if these are allowed.
-    fn with_power_losses(&self, mut faults: Vec<PlannedFault>, rng: &mut RngStream) -> Vec<PlannedFault> {
-        let nemesis = self.search.settings.nemesis.faults;
-        let is_power_loss = nemesis.has_power_loss() && (!nemesis.has(FaultKind::Kill) || rng.chance(0.75));
-        for fault in &mut faults {
-            if let FaultAction::Kill { loss: loss @ DataLoss::None, .. } = &mut fault.action
-                && is_power_loss
-            {
-                *loss = DataLoss::Unsynced;
-            }
-        }
-        faults
+        let faults = choose_weighted(rng, self.allowed_tactics(known)).and_then(|tactic| {
+            let rng = &mut tactics.draw(tactic.name, 1.0)?;
+            Some(Rule::draw(tactic, known, rng).faults(scale, known, rng))
+        });
+        faults.unwrap_or_default()
     }
 
     /// Returns whether any tactic is allowed.
@@ -209,49 +154,43 @@ impl Explorer {
         !self.allowed_tactics(known).is_empty()
     }
 
-    /// Lists the tactics that the user or the challenge allows, with their weights.
+    /// Lists the tactics that the user or the challenge allows and that can have an effect, with their weights.
     fn allowed_tactics(&self, known: &Knowledge) -> Vec<(Tactic, u64)> {
         let Settings { nemesis, message_faults, .. } = &self.search.settings;
-        let is_allowed = |effect: &Effect| match effect {
-            Effect::Crash | Effect::Restart | Effect::Blackout => nemesis.faults.contains(Fault::Kill),
-            Effect::Tear => nemesis.faults.has_power_loss(),
+        let (has_peers, has_services) = (known.messages.has_peer_traffic(), known.messages.has_services());
+        let has_cuts = has_peers && nemesis.faults.contains(Fault::Partition);
+        let is_allowed = |effect: Effect| match effect {
+            Effect::Restart | Effect::Blackout => nemesis.faults.contains(Fault::Kill),
             Effect::Pause => nemesis.faults.contains(Fault::Pause),
             Effect::Clock => self.has_clock_faults,
             // No network or service promises to deliver in time.
-            Effect::Delay if !self.search.fixed.contains("latency") => {
-                known.messages.has_peer_traffic() || known.messages.has_services()
-            }
-            Effect::Timeout => known.messages.has_services(),
-            Effect::Duplicate => message_faults.duplication > 0.0,
-            Effect::Drop if message_faults.loss > 0.0 => true,
-            // A node that tolerates partitions must also tolerate a single dropped or delayed message.
-            _ => nemesis.faults.contains(Fault::Partition),
+            Effect::Delay if !self.search.fixed.contains("latency") => has_peers || has_services,
+            Effect::Timeout => has_services,
+            Effect::Duplicate => has_peers && message_faults.duplication > 0.0,
+            // A node that tolerates partitions must also tolerate delayed messages.
+            _ => has_cuts,
         };
-        // Favour the tactics that can have an effect, and those that are cheap.
-        let factor = |tactic: Tactic| match () {
-            () if tactic.has(Effect::is_on_links) && !known.messages.has_peer_traffic() => 1,
-            () if tactic.has(Effect::kills) && known.is_script => 4,
-            // A lost write matters if it is torn, or if no replica has it.
-            () if nemesis.faults.has_power_loss()
-                && (tactic.aim == Aim::Outputs || tactic.effects == [Effect::Blackout]) =>
-            {
-                36
-            }
-            () => 12,
-        };
+        let column = self.design(known) as usize;
         let allowed = Tactic::ALL
             .iter()
-            .filter(|tactic| tactic.effects.iter().all(is_allowed) && !self.without.contains(&tactic.name));
-        allowed.map(|tactic| (*tactic, factor(*tactic) * tactic.weight)).collect()
+            .filter(|tactic| is_allowed(tactic.effect) && !self.without.contains(&tactic.name));
+        allowed.map(|tactic| (*tactic, tactic.weights[column])).filter(|(_, weight)| *weight > 0).collect()
     }
 }
 
-/// Draws how long the nodes take to recover. The time to their first success is a good guess, since it
-/// includes the first election. Nodes without one get mostly short runs, in which requests compete.
-fn draw_pace(rng: &mut RngStream, known: &Knowledge) -> Duration {
-    let millis = match known.election_time() {
-        Some(time) => (time * 3 / 2).min(MAX_PACE).as_millis() as u64 / 100 * 100,
-        None => choose(rng, &[100, 100, 300, 1_000]),
-    };
-    Duration::from_millis(millis)
+/// Replaces the operations of a `lin-kv` plan with those of an [`audit`].
+fn add_audit(
+    plan: &mut Plan,
+    settings: &Settings,
+    per_key: usize,
+    scale: Scale,
+    known: &Knowledge,
+    tactics: &mut Tactics,
+) {
+    if settings.workload == WorkloadKind::LinKv
+        && let Some(rng) = &mut tactics.draw("audit", 1.0)
+    {
+        plan.operations =
+            audit::operations(&plan.operations, (settings.client_count(), per_key), scale, known, rng);
+    }
 }

@@ -14,8 +14,8 @@ use bench_harness::rng_streams::RngStream;
 use bench_harness::schedule::{Direction, Plan, PlannedFault, PlannedOperation};
 use bench_harness::settings::{Fault, WorkloadKind};
 
-use super::Scale;
 use super::rule::{REACTION, Rule};
+use super::scale::Scale;
 use super::tactic::Tactic;
 use crate::runner::TestResult;
 use crate::search::candidate::Candidate;
@@ -48,10 +48,11 @@ impl Probes {
     pub(super) fn faults(&self, known: &Knowledge, scale: Scale, tactics: &mut Tactics) -> Vec<PlannedFault> {
         let mut faults = Vec::new();
         if let Some(rng) = &mut tactics.draw(Tactic::VANISH.name, 0.7) {
-            faults.extend(Rule::draw(Tactic::VANISH, known, rng).faults(scale, rng));
+            faults.extend(Rule::draw(Tactic::VANISH, known, rng).faults(scale, known, rng));
         }
         if let Some(rng) = &mut tactics.draw(Tactic::LINGER.name, 0.7) {
-            let linger = |event: &Event| Rule::at(Tactic::LINGER, event.clone(), rng).faults(scale, rng);
+            let linger =
+                |event: &Event| Rule::at(Tactic::LINGER, vec![event.clone()], rng).faults(scale, known, rng);
             faults.extend(self.events.iter().flat_map(linger));
         }
         faults

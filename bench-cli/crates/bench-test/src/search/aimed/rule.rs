@@ -5,149 +5,108 @@ use std::time::Duration;
 use bench_harness::address::NodeId;
 use bench_harness::rng_streams::RngStream;
 use bench_harness::schedule::{DataLoss, FaultAction, PlannedFault, Target, Trigger};
+use bench_harness::settings::{Fault, FaultKind};
 
-use super::Scale;
+use super::scale::Scale;
 use super::tactic::{Aim, Effect, Tactic};
 use crate::search::knowledge::Knowledge;
-use crate::search::message_types::{Event, Wanted};
+use crate::search::message_types::Event;
+use crate::search::tactics::Tactics;
 use crate::search::trial::choose;
 
-/// The maximum number of windows per rule. It is lower for kills, since restarts are expensive.
-const MAX_KILLS: u32 = 40;
-const MAX_FAULTS: u32 = 80;
-/// A long cut lasts up to twice this, as one of Maelstrom's may.
-const LONG_CUT: Duration = Duration::from_secs(10);
+/// The maximum number of windows per rule.
+const MAX_WINDOWS: u32 = 200;
+/// A long outage lasts up to twice this, as one of Maelstrom's may.
+const LONG_OUTAGE: Duration = Duration::from_secs(10);
 /// How long a node takes to react to a message.
 pub(super) const REACTION: Duration = Duration::from_millis(1);
 /// Common timeouts for a request to a service, in milliseconds.
 const TIMEOUTS: [u64; 6] = [100, 250, 500, 1_000, 2_000, 5_000];
 
-/// A tactic, and the event that it is aimed at throughout a run.
+/// A tactic, and the events that it is aimed at throughout a run.
 #[derive(Clone, Debug)]
 pub(super) struct Rule {
     tactic: Tactic,
-    /// `None` for faults at random times.
-    event: Option<Event>,
-    target: Target,
-    /// The number of chances for a fault in the time that the nodes take to recover.
+    /// Each window gets one of these. Empty for faults at fixed times.
+    events: Vec<Event>,
+    /// The only node whose events count.
+    subject: Option<NodeId>,
+    /// The number of faults in the time that the nodes take to recover.
     frequency: f64,
+    /// The longest time from an event to its fault, in round trips. It lets the protocol take a few more steps.
+    lag: u32,
 }
 
 impl Rule {
     pub(super) fn draw(tactic: Tactic, known: &Knowledge, rng: &mut RngStream) -> Rule {
-        let wanted = match tactic.aim {
-            Aim::At(wanted) => Some(wanted),
-            Aim::AnyMessage => rng.chance(0.75).then_some(Wanted::Any),
-            Aim::AnyTime | Aim::Window | Aim::Outputs => None,
+        // Reordering within a protocol takes delays of several types of message.
+        let count = if tactic.effect == Effect::Delay { choose(rng, &[1, 8]) } else { 1 };
+        let events = match tactic.aim {
+            Aim::At(wanted) => (0..count).filter_map(|_| known.messages.draw_event(wanted, rng)).collect(),
+            Aim::Window | Aim::Outputs => Vec::new(),
         };
-        let event = wanted.and_then(|wanted| known.messages.draw_event(wanted, rng));
-        let is_on_peer = event.as_ref().is_some_and(|event| event.has_peer)
-            && tactic.effects != [Effect::Straggle]
-            && rng.chance(0.15);
-        let target = if is_on_peer { Target::Peer } else { Target::Subject };
-        Rule { tactic, event, target, frequency: choose(rng, tactic.frequencies) }
+        Rule::at(tactic, events, rng)
     }
 
-    pub(super) fn at(tactic: Tactic, event: Event, rng: &mut RngStream) -> Rule {
-        Rule {
-            tactic,
-            event: Some(event),
-            target: Target::Subject,
-            frequency: choose(rng, tactic.frequencies),
-        }
+    pub(super) fn at(tactic: Tactic, events: Vec<Event>, rng: &mut RngStream) -> Rule {
+        let lag = match (tactic.name, tactic.effect) {
+            ("depose", _) => choose(rng, &[1, 3, 6]),
+            (_, Effect::Isolate | Effect::Blackout | Effect::Pause) => choose(rng, &[0, 0, 1]),
+            _ => 0,
+        };
+        Rule { tactic, events, subject: None, frequency: choose(rng, &tactic.frequencies), lag }
     }
 
-    /// Divides the run into windows, and plans a fault for the first event in most of them. Deleting one
-    /// fault thus does not move another.
-    pub(super) fn faults(&self, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
-        if self.tactic.aim == Aim::Outputs {
-            return crash_points(self.tactic.effects == [Effect::Tear], scale, rng);
-        }
-        let max = if self.tactic.has(Effect::kills) { MAX_KILLS } else { MAX_FAULTS };
-        let windows =
-            ((scale.length.div_duration_f64(scale.pace) * self.frequency).ceil() as u32).clamp(1, max);
-        let width = Duration::from_millis((scale.length / windows).as_millis().max(1) as u64);
-        let probability = choose(rng, &[0.6, 1.0, 1.0]);
-        let mut faults = Vec::new();
-        for from in (0..windows).map(|window| scale.start + width * window) {
-            if rng.chance(probability) {
-                faults.extend(self.faults_in(from, width, scale, rng));
+    /// Returns the faults of a whole run.
+    pub(super) fn faults(&self, scale: Scale, known: &Knowledge, rng: &mut RngStream) -> Vec<PlannedFault> {
+        let mut faults = match self.tactic.aim {
+            Aim::Outputs => crash_points(scale, rng),
+            Aim::Window if self.tactic == Tactic::RIVALS => self.rivals(scale, known, rng),
+            Aim::Window | Aim::At(_) => self.in_windows(scale, rng),
+        };
+        let allowed = scale.allowed;
+        let is_power_loss = allowed.has_power_loss() && (!allowed.has(FaultKind::Kill) || rng.chance(0.75));
+        for fault in faults.iter_mut().filter(|_| is_power_loss) {
+            if let FaultAction::Kill { loss: loss @ DataLoss::None, .. } = &mut fault.action {
+                *loss = DataLoss::Unsynced;
             }
         }
         faults
     }
 
-    fn faults_in(
-        &self,
-        from: Duration,
-        width: Duration,
-        scale: Scale,
-        rng: &mut RngStream,
-    ) -> Vec<PlannedFault> {
-        let mut nodes: Vec<NodeId> = (0..scale.nodes as u32).map(NodeId).collect();
-        rng.shuffle(&mut nodes);
-        let Some((trigger, node, peer)) = self.trigger(from, width, &nodes, rng) else { return Vec::new() };
-        let outage = up_to(scale.pace * choose(rng, &[1, 2, 4]), rng);
-        let (lag, mut faults) = (self.lag(scale, rng), Vec::new());
-        for effect in self.tactic.effects {
-            let actions = match effect {
-                Effect::Isolate => {
-                    vec![FaultAction::IsolateOnly { node, duration: scale.pace * choose(rng, &[2, 4]) }]
+    /// Divides the run into windows, and returns the start of each and their width.
+    fn windows(&self, scale: Scale) -> (impl Iterator<Item = Duration> + use<>, Duration) {
+        let max = match self.tactic.effect {
+            Effect::Restart => scale.max_restarts,
+            Effect::Blackout | Effect::Bridge => scale.max_restarts / scale.nodes as u32,
+            _ => MAX_WINDOWS,
+        };
+        let count = ((scale.length.div_duration_f64(scale.pace) * self.frequency) as u32).min(max).max(1);
+        let width = Duration::from_millis((scale.length / count).as_millis().max(1) as u64);
+        ((0..count).map(move |window| scale.start + width * window), width)
+    }
+
+    /// Plans a fault for the first event in each window. Deleting one fault thus does not move another.
+    fn in_windows(&self, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
+        let (starts, width) = self.windows(scale);
+        let mut faults = Vec::new();
+        for from in starts {
+            let nodes = scale.shuffled_nodes(rng);
+            let (trigger, node, peer) = match self.events.as_slice() {
+                [] if self.tactic.aim != Aim::Window => break,
+                [] => (Trigger::At(from), Target::Node(nodes[0]), Target::Node(nodes[1 % nodes.len()])),
+                events => {
+                    let Event { kind, flag, direction, .. } = events[rng.index(events.len())].clone();
+                    // A node sends to its peers in a fixed order, so the first message would always be the same one.
+                    let is_of_one = self.tactic.effect.is_on_message() && self.tactic.effect != Effect::Stale;
+                    let node = self.subject.or((is_of_one && rng.chance(0.5)).then_some(nodes[0]));
+                    let trigger =
+                        Trigger::Message { from, until: Some(from + width), node, direction, kind, flag };
+                    (trigger, Target::Subject, Target::Peer)
                 }
-                Effect::Bridge => [(node, peer), (peer, node)]
-                    .map(|(src, dest)| FaultAction::Cut { src, dest, duration: width })
-                    .into(),
-                Effect::Cut => vec![FaultAction::Cut { src: node, dest: peer, duration: outage }],
-                Effect::Partition => {
-                    let side = nodes[..=rng.index((scale.nodes / 2).max(1))].to_vec();
-                    vec![FaultAction::Partition { side, duration: outage }]
-                }
-                Effect::Slow => slow_links(&nodes, width, scale, rng),
-                Effect::Linger => {
-                    let delay = 2 * scale.round_trip + up_to(2 * scale.round_trip, rng);
-                    let slow = |dest: &NodeId| FaultAction::Slow {
-                        src: node,
-                        dest: Target::Node(*dest),
-                        delay,
-                        duration: REACTION,
-                    };
-                    nodes.iter().map(slow).collect()
-                }
-                Effect::Crash => vec![FaultAction::kill(node, outage)],
-                Effect::Restart | Effect::Tear => {
-                    vec![FaultAction::kill(node, quick_restart(rng))]
-                }
-                // The nodes have only just started.
-                Effect::Blackout if trigger == Trigger::At(Duration::ZERO) => Vec::new(),
-                Effect::Blackout => blackout(&nodes, rng),
-                Effect::Pause => vec![FaultAction::Pause { node, duration: outage }],
-                Effect::Clock => {
-                    let max = choose(rng, &[1_000, 10_000, 10_000, 30_000]);
-                    let size = 1 + rng.below(max) as i64;
-                    vec![FaultAction::Clock { node, offset_ms: choose(rng, &[-size, size]) }]
-                }
-                Effect::Delay => {
-                    let short = up_to(4 * scale.round_trip, rng);
-                    vec![FaultAction::Delay(choose(rng, &[short, outage, outage]))]
-                }
-                Effect::Straggle => {
-                    let delay = up_to(scale.pace / choose(rng, &[2, 4]), rng);
-                    let action = FaultAction::IsolateOnly { node: peer, duration: 4 * scale.pace };
-                    faults.push(PlannedFault {
-                        trigger: trigger.clone(),
-                        lag: delay + scale.round_trip / 2,
-                        action,
-                    });
-                    vec![FaultAction::Delay(delay)]
-                }
-                Effect::Timeout => {
-                    let timeout = Duration::from_millis(choose(rng, &TIMEOUTS));
-                    vec![FaultAction::Delay(timeout + up_to(timeout / 2, rng))]
-                }
-                Effect::Drop => vec![FaultAction::Drop],
-                Effect::Duplicate => vec![FaultAction::Duplicate],
             };
-            faults.extend(actions.into_iter().map(|action| PlannedFault {
+            let actions = self.actions((node, peer), width, scale, rng).into_iter();
+            faults.extend(actions.map(|(lag, action)| PlannedFault {
                 trigger: trigger.clone(),
                 lag,
                 action,
@@ -156,91 +115,143 @@ impl Rule {
         faults
     }
 
-    /// Returns the trigger for a window, the node that its fault hits, and that node's peer. `nodes` is shuffled.
-    fn trigger(
+    /// Returns the actions for one window, each with its time after the trigger.
+    fn actions(
         &self,
-        from: Duration,
+        (node, peer): (Target, Target),
         width: Duration,
-        nodes: &[NodeId],
+        scale: Scale,
         rng: &mut RngStream,
-    ) -> Option<(Trigger, Target, Target)> {
-        Some(match &self.event {
-            Some(Event { kind, flag, direction, .. }) => {
-                // A node sends to its peers in a fixed order, so the first message would always be the same one.
-                let node = (self.tactic.has(Effect::is_on_message) && rng.chance(0.5)).then_some(nodes[0]);
-                let (until, direction, kind) = (Some(from + width), *direction, kind.clone());
-                let other = if self.target == Target::Peer { Target::Subject } else { Target::Peer };
-                (
-                    Trigger::Message { from, until, node, direction, kind, flag: flag.clone() },
-                    self.target,
-                    other,
-                )
+    ) -> Vec<(Duration, FaultAction)> {
+        let Scale { pace, round_trip, .. } = scale;
+        let outage = up_to(pace * choose(rng, &[1, 2, 4]), rng);
+        let lag = if self.lag == 0 { Duration::ZERO } else { up_to(round_trip * self.lag, rng) };
+        let actions = match self.tactic.effect {
+            Effect::Isolate => vec![FaultAction::IsolateOnly { node, duration: 4 * pace }],
+            Effect::Bridge => cut_both(node, peer, width).into(),
+            Effect::Flap => {
+                let flap = |(src, dest)| match rng.chance(0.3) {
+                    true => FaultAction::Cut { src, dest, duration: width },
+                    false => FaultAction::Slow {
+                        src,
+                        dest,
+                        delay: up_to(8 * width, rng).min(outage),
+                        duration: width,
+                    },
+                };
+                [(node, peer), (peer, node)].map(flap).into()
             }
-            None if self.tactic.has(Effect::is_on_message) => return None,
-            None => {
-                let at = if self.tactic.aim == Aim::Window { from } else { from + up_to(width, rng) };
-                (Trigger::At(at), Target::Node(nodes[0]), Target::Node(nodes[1 % nodes.len()]))
+            Effect::Linger => {
+                let delay = 2 * round_trip + up_to(2 * round_trip, rng);
+                let slow = |dest| FaultAction::Slow { src: node, dest, delay, duration: REACTION };
+                scale.targets().map(slow).collect()
             }
-        })
+            Effect::Restart => {
+                let is_long = self.tactic == Tactic::AMNESIA && self.subject.is_none() && rng.chance(0.1);
+                vec![FaultAction::kill(node, if is_long { outage } else { quick_restart(rng) })]
+            }
+            Effect::Blackout => blackout(scale, rng),
+            Effect::Pause => vec![FaultAction::Pause { node, duration: outage }],
+            Effect::Clock => {
+                let max = choose(rng, &[1_000, 10_000, 10_000, 30_000]);
+                let size = 1 + rng.below(max) as i64;
+                vec![FaultAction::Clock { node, offset_ms: choose(rng, &[-size, size]) }]
+            }
+            Effect::Delay => {
+                let short = up_to(6 * round_trip, rng);
+                vec![FaultAction::Delay(choose(rng, &[short, outage]))]
+            }
+            Effect::Straggle => {
+                let delay = up_to(pace / choose(rng, &[2, 6]), rng);
+                let isolation = FaultAction::IsolateOnly { node: peer, duration: 4 * pace };
+                return vec![
+                    (delay + round_trip / 2, isolation),
+                    (Duration::ZERO, FaultAction::Delay(delay)),
+                ];
+            }
+            Effect::Stale => {
+                let duration = pace + up_to(2 * pace, rng);
+                vec![FaultAction::Delay(duration + REACTION), FaultAction::IsolateOnly { node, duration }]
+            }
+            Effect::Timeout => {
+                let timeout = Duration::from_millis(choose(rng, &TIMEOUTS));
+                vec![FaultAction::Delay(timeout + up_to(timeout / 2, rng))]
+            }
+            Effect::Duplicate => vec![FaultAction::Duplicate],
+        };
+        actions.into_iter().map(|action| (lag, action)).collect()
     }
 
-    /// Draws whether a fault comes at once, or lets the protocol take a few more steps.
-    fn lag(&self, scale: Scale, rng: &mut RngStream) -> Duration {
-        let is_immediate =
-            if [Tactic::AMNESIA, Tactic::VANISH, Tactic::RETRACT, Tactic::LINGER].contains(&self.tactic) {
-                0.85
-            } else {
-                0.45
-            };
-        if self.event.is_none() || self.tactic.has(Effect::is_on_message) || rng.chance(is_immediate) {
-            return Duration::ZERO;
+    /// Keeps two nodes apart, and makes both stand for election in each window. A third, whose promise decides between
+    /// them, may restart whenever it gives one.
+    fn rivals(&self, scale: Scale, known: &Knowledge, rng: &mut RngStream) -> Vec<PlannedFault> {
+        let nodes = scale.shuffled_nodes(rng);
+        let &[one, other, voter, ..] = nodes.as_slice() else { return self.in_windows(scale, rng) };
+        let [one, other] = [one, other].map(Target::Node);
+        let can_kill = scale.allowed.contains(Fault::Kill);
+        let has_blackouts = can_kill && rng.chance(0.8);
+        let timed = |at, action| PlannedFault::new(Trigger::At(at), action);
+        let mut faults = Vec::new();
+        let (starts, width) = self.windows(scale);
+        for from in starts {
+            // The rivals must catch up in between, or only one of them can be elected.
+            let mut actions =
+                Vec::from(cut_both(one, other, Duration::from_millis(width.as_millis() as u64 * 3 / 4 + 1)));
+            let delay = scale.pace / 2 + up_to(scale.pace / 2, rng);
+            let mute = |dest| FaultAction::Slow { src: Target::Node(voter), dest, delay, duration: delay };
+            if from > scale.start && known.election_time().is_some() {
+                actions.extend(if has_blackouts {
+                    blackout(scale, rng)
+                } else {
+                    [one, other].map(mute).into()
+                });
+            }
+            faults.extend(actions.into_iter().map(|action| timed(from, action)));
         }
-        up_to(choose(rng, &[2 * scale.round_trip, 6 * scale.round_trip, scale.pace / 4]), rng)
+        if can_kill && rng.chance(0.7) {
+            let amnesia = Rule { subject: Some(voter), ..Rule::draw(Tactic::AMNESIA, known, rng) };
+            faults.extend(amnesia.in_windows(scale, rng));
+        }
+        faults
     }
 }
 
-/// Lengthens the last cut of the network, so that it outlasts the retries of many nodes.
-pub(super) fn lengthen_last_cut(faults: &mut [PlannedFault], rng: &mut RngStream) {
+/// Sometimes lengthens the last cut or pause, so that it outlasts the retries of many nodes. Returns its new length.
+pub(super) fn lengthen_last_outage(faults: &mut [PlannedFault], tactics: &mut Tactics) -> Option<Duration> {
     let last = faults.iter_mut().rev().find_map(|fault| match &mut fault.action {
         FaultAction::IsolateOnly { duration, .. }
         | FaultAction::Cut { duration, .. }
-        | FaultAction::Partition { duration, .. } => Some(duration),
+        | FaultAction::Pause { duration, .. } => Some(duration),
         _ => None,
-    });
-    last.into_iter().for_each(|duration| *duration = LONG_CUT + up_to(LONG_CUT, rng));
+    })?;
+    *last = LONG_OUTAGE + up_to(LONG_OUTAGE, &mut tactics.draw("long-outage", 0.3)?);
+    Some(*last)
 }
 
-/// Draws crash points among the first outputs of some processes. With `tears`, every other one waits for a write to tear.
-fn crash_points(tears: bool, scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
+/// Draws crash points among the first outputs of each process. What a node makes of a torn write may show only after
+/// its next restart, so at most every other crash tears one.
+fn crash_points(scale: Scale, rng: &mut RngStream) -> Vec<PlannedFault> {
+    let tears = scale.allowed.has_power_loss() && rng.chance(0.5);
+    let limit = choose(rng, &[8, 20, 100]);
     let mut faults = Vec::new();
     for node in (0..scale.nodes as u32).map(NodeId) {
-        for start in 0..rng.below(6) as u32 + 2 * u32::from(tears) {
-            let limit = choose(rng, &[4, 4, 8, 40, 100, 100]);
+        for start in 0..2 + rng.below(u64::from(scale.max_restarts) / 2 / scale.nodes as u64 + 1) as u32 {
             let trigger = Trigger::Output { node, start, outputs: rng.below(limit) };
-            let downtime = if rng.chance(0.6) { quick_restart(rng) } else { Duration::from_millis(100) };
             let loss = if tears && start % 2 == 0 { DataLoss::TornWrite } else { DataLoss::None };
-            faults.push(PlannedFault::new(
-                trigger,
-                FaultAction::Kill { node: Target::Node(node), downtime, loss },
-            ));
+            let kill = FaultAction::Kill { node: Target::Node(node), downtime: quick_restart(rng), loss };
+            faults.push(PlannedFault::new(trigger, kill));
         }
     }
     faults
 }
 
-/// Slows down the links to the first node, or those from it.
-fn slow_links(nodes: &[NodeId], duration: Duration, scale: Scale, rng: &mut RngStream) -> Vec<FaultAction> {
-    let (node, is_inbound) = (Target::Node(nodes[0]), rng.chance(0.6));
-    // A delay of about the pace makes the node's timeouts expire.
-    let delay = choose(rng, &[Duration::ZERO, scale.pace / 2]) + up_to(scale.pace, rng);
-    let others = nodes[1..].iter().map(|other| Target::Node(*other));
-    let links = others.map(|other| if is_inbound { (other, node) } else { (node, other) });
-    links.map(|(src, dest)| FaultAction::Slow { src, dest, delay, duration }).collect()
+fn cut_both(one: Target, other: Target, duration: Duration) -> [FaultAction; 2] {
+    [(one, other), (other, one)].map(|(src, dest)| FaultAction::Cut { src, dest, duration })
 }
 
-fn blackout(nodes: &[NodeId], rng: &mut RngStream) -> Vec<FaultAction> {
-    let duration = quick_restart(rng);
-    nodes.iter().map(|node| FaultAction::kill(Target::Node(*node), duration)).collect()
+fn blackout(scale: Scale, rng: &mut RngStream) -> Vec<FaultAction> {
+    let downtime = quick_restart(rng);
+    scale.targets().map(|node| FaultAction::kill(node, downtime)).collect()
 }
 
 /// Draws a downtime that ends before the other nodes have reacted.

@@ -1,4 +1,4 @@
-//! The patterns of faults that a run can follow. Each is an aim and the effects that it sets off.
+//! The patterns of faults that a run can follow. Each is an aim and the effect that it sets off.
 
 use bench_harness::schedule::Direction;
 
@@ -7,12 +7,9 @@ use crate::search::message_types::Wanted;
 /// When a fault begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Aim {
-    AnyTime,
-    /// At the start of a window, which the fault fills. It then also shapes the first election.
+    /// At the start of a window. The fault then also shapes the first election.
     Window,
     At(Wanted),
-    /// Mostly at a message, and sometimes at any time.
-    AnyMessage,
     /// At one of the first outputs of a process.
     Outputs,
 }
@@ -23,19 +20,12 @@ pub(super) enum Effect {
     Isolate,
     /// A partial partition: two nodes cannot reach each other, but both reach the rest.
     Bridge,
-    /// Cuts one direction of a link.
-    Cut,
-    Partition,
-    /// Delays all messages to or from one node, which then acts on the past.
-    Slow,
+    /// Cuts or slows down each direction of one link.
+    Flap,
     /// Delays what the node sends in reaction to the message, so that it stays longer between two roles.
     Linger,
-    /// Kills the node for long enough that the others react.
-    Crash,
-    /// Kills the node, and restarts it before the others react.
+    /// Kills the node, and mostly restarts it before the others react.
     Restart,
-    /// Cuts the power in the middle of a write.
-    Tear,
     /// Restarts all nodes at once, so that none can restore another.
     Blackout,
     Pause,
@@ -43,101 +33,81 @@ pub(super) enum Effect {
     Delay,
     /// Delays the message, and isolates its sender once it has arrived, so that nothing repairs its damage.
     Straggle,
+    /// Delays the message, and isolates its receiver meanwhile, so that the old message is the first that it gets.
+    Stale,
     /// Delays the message for longer than a node may wait.
     Timeout,
-    Drop,
     Duplicate,
 }
 
 impl Effect {
-    pub(super) fn kills(self) -> bool {
-        matches!(self, Effect::Crash | Effect::Restart | Effect::Tear | Effect::Blackout)
-    }
-
-    /// Returns whether the effect is only on messages between nodes.
-    pub(super) fn is_on_links(self) -> bool {
-        !self.kills() && !matches!(self, Effect::Pause | Effect::Clock | Effect::Delay | Effect::Timeout)
-    }
-
     /// Returns whether the effect is on the triggering message.
     pub(super) fn is_on_message(self) -> bool {
-        matches!(self, Effect::Delay | Effect::Straggle | Effect::Timeout | Effect::Drop | Effect::Duplicate)
+        matches!(self, Effect::Delay | Effect::Straggle | Effect::Stale | Effect::Timeout | Effect::Duplicate)
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Tactic {
     pub(super) name: &'static str,
-    /// How often it is drawn, relative to the other allowed ones.
-    pub(super) weight: u64,
+    /// How often it is drawn for each [`Design`](super::design::Design).
+    pub(super) weights: [u64; 3],
     pub(super) aim: Aim,
-    pub(super) effects: &'static [Effect],
+    pub(super) effect: Effect,
     /// Choices for the number of faults in the time that the nodes take to recover.
-    pub(super) frequencies: &'static [f64],
+    pub(super) frequencies: [f64; 2],
 }
 
-const RARE: &[f64] = &[0.1, 0.3];
-const SPARSE: &[f64] = &[0.3, 0.5];
-const REGULAR: &[f64] = &[0.3, 0.6, 1.0];
-const VARIED: &[f64] = &[0.3, 0.6, 2.0];
-const FREQUENT: &[f64] = &[1.0, 3.0, 3.0];
-const DENSE: &[f64] = &[1.0, 4.0, 16.0];
+/// Each fault has time to play out.
+const SPARSE: [f64; 2] = [0.3, 0.5];
+const REGULAR: [f64; 2] = [0.7, 2.0];
+/// Nearly every rare event gets a fault.
+const DENSE: [f64; 2] = [3.0, 8.0];
+
+const SENDS_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Sends));
+const RECEIVES_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Receives));
 
 impl Tactic {
     /// A node breaks a promise that it has just sent, unless it has saved it.
     pub(super) const AMNESIA: Tactic =
-        Tactic::new("amnesia", 4, Aim::At(Wanted::Promise(Direction::Sends)), &[Effect::Restart], FREQUENT);
+        Tactic::new("amnesia", [1, 1, 3], SENDS_PROMISE, Effect::Restart, DENSE);
     /// Two nodes compete for a quorum, and only the nodes between them keep both from winning.
-    pub(super) const RIVALS: Tactic =
-        Tactic::new("rivals", 1, Aim::Window, &[Effect::Bridge, Effect::Blackout], SPARSE);
-    pub(super) const SLOW: Tactic = Tactic::new("slow", 3, Aim::Window, &[Effect::Slow], SPARSE);
-
+    pub(super) const RIVALS: Tactic = Tactic::new("rivals", [4, 6, 0], Aim::Window, Effect::Bridge, SPARSE);
     /// A node is cut off as it acknowledges a write, so its successor may not know that the write is committed.
     pub(super) const VANISH: Tactic =
-        Tactic::new("vanish", 1, Aim::At(Wanted::Acknowledgement), &[Effect::Isolate], FREQUENT);
+        Tactic::new("vanish", [2, 1, 2], Aim::At(Wanted::Acknowledgement), Effect::Isolate, REGULAR);
     /// Only for runs with stalls: a node acknowledges a write that a race has kept from its disk.
     pub(super) const RETRACT: Tactic =
-        Tactic::new("retract", 0, Aim::At(Wanted::Acknowledgement), &[Effect::Restart], FREQUENT);
+        Tactic::new("retract", [0; 3], Aim::At(Wanted::Acknowledgement), Effect::Restart, DENSE);
     /// Only for the events of [`Probes`](super::Probes).
-    pub(super) const LINGER: Tactic = Tactic::new("linger", 0, Aim::AnyMessage, &[Effect::Linger], FREQUENT);
+    pub(super) const LINGER: Tactic = Tactic::new("linger", [0; 3], RECEIVES_PROMISE, Effect::Linger, DENSE);
 
     pub(super) const ALL: &[Tactic] = &[
         // Each new leader is deposed with entries that it has not replicated, or not committed.
-        Tactic::new("depose", 6, Aim::At(Wanted::Promise(Direction::Receives)), &[Effect::Isolate], FREQUENT),
+        Tactic::new("depose", [3, 1, 1], RECEIVES_PROMISE, Effect::Isolate, DENSE),
         Tactic::VANISH,
-        Tactic::AMNESIA,
-        Tactic::new("crash", 2, Aim::AnyMessage, &[Effect::Crash], REGULAR),
-        Tactic::new("crash-point", 2, Aim::Outputs, &[Effect::Restart], RARE),
-        // What a node makes of a torn write may show only after its next restart.
-        Tactic::new("tear", 1, Aim::Outputs, &[Effect::Tear], RARE),
-        Tactic::new("blackout", 1, Aim::AnyMessage, &[Effect::Blackout], RARE),
-        Tactic::new("pause", 3, Aim::AnyMessage, &[Effect::Pause], REGULAR),
-        Tactic::new("clock", 5, Aim::AnyMessage, &[Effect::Clock], VARIED),
-        Tactic::new("bridge", 2, Aim::Window, &[Effect::Bridge], RARE),
         Tactic::RIVALS,
-        Tactic::SLOW,
-        // The answers to a node's first attempt at a quorum arrive during its next.
-        Tactic::new("slow-start", 2, Aim::Window, &[Effect::Slow, Effect::Blackout], SPARSE),
-        Tactic::new("partition", 2, Aim::AnyTime, &[Effect::Partition], VARIED),
-        Tactic::new("cut", 1, Aim::At(Wanted::BetweenNodes), &[Effect::Cut], VARIED),
-        Tactic::new("straggle", 3, Aim::At(Wanted::Request), &[Effect::Straggle], SPARSE),
-        Tactic::new("delay", 2, Aim::At(Wanted::BetweenServers), &[Effect::Delay], DENSE),
-        Tactic::new("timeout", 6, Aim::At(Wanted::WithService), &[Effect::Timeout], VARIED),
-        Tactic::new("drop", 1, Aim::At(Wanted::BetweenNodes), &[Effect::Drop], DENSE),
-        Tactic::new("duplicate", 3, Aim::At(Wanted::BetweenNodes), &[Effect::Duplicate], DENSE),
+        Tactic::new("straggle", [3, 1, 1], Aim::At(Wanted::Request), Effect::Straggle, REGULAR),
+        Tactic::new("stale", [3, 1, 1], RECEIVES_PROMISE, Effect::Stale, SPARSE),
+        // Each round of a protocol has another quorum, and old messages arrive late.
+        Tactic::new("flap", [1, 4, 3], Aim::Window, Effect::Flap, [1.0, 8.0]),
+        Tactic::new("delay", [1, 4, 2], Aim::At(Wanted::BetweenServers), Effect::Delay, DENSE),
+        Tactic::new("timeout", [6; 3], Aim::At(Wanted::WithService), Effect::Timeout, REGULAR),
+        Tactic::new("duplicate", [2; 3], Aim::At(Wanted::BetweenNodes), Effect::Duplicate, DENSE),
+        Tactic::AMNESIA,
+        Tactic::new("crash-point", [1, 1, 6], Aim::Outputs, Effect::Restart, SPARSE),
+        Tactic::new("blackout", [1, 1, 2], Aim::At(Wanted::Any), Effect::Blackout, SPARSE),
+        Tactic::new("pause", [2; 3], Aim::At(Wanted::Any), Effect::Pause, SPARSE),
+        Tactic::new("clock", [4; 3], Aim::At(Wanted::Any), Effect::Clock, REGULAR),
     ];
 
     const fn new(
         name: &'static str,
-        weight: u64,
+        weights: [u64; 3],
         aim: Aim,
-        effects: &'static [Effect],
-        frequencies: &'static [f64],
+        effect: Effect,
+        frequencies: [f64; 2],
     ) -> Tactic {
-        Tactic { name, weight, aim, effects, frequencies }
-    }
-
-    pub(super) fn has(self, property: fn(Effect) -> bool) -> bool {
-        self.effects.iter().copied().any(property)
+        Tactic { name, weights, aim, effect, frequencies }
     }
 }

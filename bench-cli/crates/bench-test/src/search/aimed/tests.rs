@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bench_harness::settings::node_names;
 
@@ -24,7 +24,7 @@ fn plans(workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
 
 #[test]
 fn plans_have_all_allowed_faults_and_no_others() {
-    let network = ["cut", "delay", "drop", "isolate", "partition", "slow"];
+    let network = ["cut", "delay", "isolate", "slow"];
     for (fault, expected) in [
         (Fault::Partition, &network[..]),
         (Fault::Kill, &["delay", "kill"]),
@@ -39,9 +39,12 @@ fn plans_have_all_allowed_faults_and_no_others() {
 
 #[test]
 fn a_granted_promise_deposes_its_receiver_or_restarts_its_sender() {
-    let text = plans(WorkloadKind::Broadcast, &[Fault::Partition, Fault::Kill]).concat();
-    assert!(text.contains("receives vote_ok with is_granted = true  isolate only it"));
-    assert!(text.contains("sends vote_ok with is_granted = true  kill it"));
+    let text = plans(WorkloadKind::LinKv, &[Fault::Partition, Fault::Kill]).concat();
+    let has = |event, action| text.lines().any(|line| line.contains(event) && line.contains(action));
+    assert!(has("any node receives vote_ok with is_granted = true", "later isolate only it"));
+    assert!(has("any node sends vote_ok with is_granted = true", "kill it"));
+    // The voter between two rivals.
+    assert!(has("n1 sends vote_ok with is_granted = true", "kill it"));
 }
 
 #[test]
@@ -49,10 +52,26 @@ fn some_cuts_outlast_retries_and_some_reactions_linger() {
     let text = plans(WorkloadKind::Broadcast, &[Fault::Partition]).concat();
     let is_long = |line: &str| {
         let length = line.rsplit(' ').next().and_then(|word| humantime::parse_duration(word).ok());
-        line.contains("partition") && length.is_some_and(|length| length >= Duration::from_secs(13))
+        line.contains("isolate only") && length.is_some_and(|length| length >= Duration::from_secs(13))
     };
     assert!(text.lines().any(is_long));
     assert!(text.lines().any(|line| line.contains("receives vote_ok")
         && line.contains("slow from it")
         && line.ends_with("for 1ms")));
+}
+
+#[test]
+fn an_audit_writes_each_value_once_and_ends_with_a_read_of_each_key() {
+    for text in plans(WorkloadKind::LinKv, &[Fault::Partition]).iter().take(20) {
+        let operations: Vec<(&str, Vec<&str>)> = (text.lines().filter(|line| line.contains(" client ")))
+            .map(|line| line.split([' ', '[', ']']).filter(|word| !word.is_empty()).collect::<Vec<_>>())
+            .map(|words| (words[3], words[4..].to_vec()))
+            .collect();
+        let mut written = BTreeSet::new();
+        let mut writes = operations.iter().filter(|(function, _)| *function != "read");
+        assert!(writes.all(|(_, value)| written.insert(value.last())), "{text}");
+        let last: BTreeMap<&str, &str> =
+            operations.iter().map(|(function, value)| (value[0], *function)).collect();
+        assert!(last.len() > 1 && last.values().all(|function| *function == "read"), "{text}");
+    }
 }
