@@ -36,11 +36,8 @@ use super::sweep::read;
 
 If the sweeps have limits, compare begins with each sweep's best passing configuration and the verdicts that changed.
 
-The primary differences decide the exit status; all others are exploratory. The values that the first sweep's limits \
-name are primary, over all timeouts of a series (row 'all'). Without limits, messages, median and max are primary. \
-A t test on the repetitions compares means. Holm's method corrects for the number of tests, separately for \
-primary and exploratory ones. Each series is compared with the one that has the same node, strategy and settings. If there is none, it is compared \
-with the only one that differs in one of them.
+The values that the first sweep's limits name are primary: they decide the verdict. Without limits, these are msgs/op, \
+median and max. All other differences are exploratory.
 
 Exit status: 1 if the sweeps cannot be read or compared; 2 if the flags are wrong; else 0. With --fail-on-regression: 3 \
 if a primary difference is a regression, or a configuration newly fails, has doubled or no longer meets its limits; 4 if \

@@ -28,11 +28,11 @@ use super::output::{artifacts, invocation};
   bench-cli merge results/mine host1/shards/1-of-2 host2/shards/2-of-2
 
 merge refuses shards of another sweep, and shards that another build of your node made. If a run has \
-several records, it keeps one that is ok. If there are more, or none, it prefers one from a shard, and then the \
+several records, it keeps one that passed. If there are more, or none, it prefers one from a shard, and then the \
 one that began first. \
 The result is a folder like that of any sweep. Merge again after further runs. Logs stay with their shards.
 
-Exit status: 0 if every run is there and ok, else 1; 2 if the flags are wrong. With --fail-if: 3 if a condition holds, \
+Exit status: 0 if every run is there and passed, else 1; 2 if the flags are wrong. With --fail-if: 3 if a condition holds, \
 and 4 if runs are missing.")]
 pub struct MergeArgs {
     /// Output folder of the whole sweep

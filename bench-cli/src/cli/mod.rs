@@ -246,6 +246,17 @@ mod tests {
     }
 
     #[test]
+    fn one_error_names_all_flags_that_a_command_refuses() {
+        let words =
+            ["soak", "--name", "a", "--seed", "1", "--max-latency=1s", "--", "--format"].map(str::to_owned);
+        let command = manual::command("soak").unwrap();
+        let error = refusal::explained("soak", command.clone().try_get_matches_from(&words).unwrap_err());
+        let text = refusal::with_other_flags(&command, &words, error).to_string();
+        assert!(text.contains("--max-latency is refused, too: soak varies"), "{text}");
+        assert_eq!(text.matches("tip: ").count(), 2, "{text}");
+    }
+
+    #[test]
     fn no_error_advises_to_pass_a_flag_as_a_value() {
         for line in ["sweep --threshold", "tune --quite", "plot -q", "compare -v", "check --jobs"] {
             let words: Vec<&str> = line.split(' ').collect();

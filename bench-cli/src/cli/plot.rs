@@ -43,7 +43,7 @@ use super::{compare, output};
   bench-cli plot results/hub --format json
   bench-cli plot results/hub --format benchmark
 
-Exit status: 0 if the plots are drawn; 1 if a sweep cannot be read or has no ok run; 2 if the flags are wrong. \
+Exit status: 0 if the plots are drawn; 1 if a sweep cannot be read or has no run that passed; 2 if the flags are wrong. \
 With --fail-if, as for sweep; with --fail-on-regression, as for compare.")]
 pub struct PlotArgs {
     /// The folder of a sweep, or its CSV; several are compared with the first one

@@ -186,6 +186,12 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         }
         return print_outlook(&spec, &options);
     }
+    if !args.force && directory.join(CSV_FILE).exists() && !directory.join("check-1").exists() {
+        let folder = bench_test::options::shell::path(&directory);
+        errln!(
+            "warning: tune adds its runs to those in {folder}; to keep a baseline as it is, use --spec {folder} and another --name"
+        );
+    }
     let mut screen = Screen::new(args.runs.detail()).in_rounds();
     if has_unknown_speed(&spec.sweep) {
         screen.await_measurement();

@@ -17,18 +17,23 @@ pub(super) const WRONG_USAGE: u8 = 2;
 
 /// Explains an unknown flag, or an unexpected argument that may be the rest of an unquoted value with a space.
 pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
+    let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
+    let name = words.get(1).map_or("", String::as_str);
+    if error.kind() == ErrorKind::InvalidSubcommand && name == "replay" {
+        let tip = "to replay a plan: bench-cli test --replay PLAN --bin NODE";
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        return error;
+    }
     let stray = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(argument)) if !argument.starts_with('-') => argument.clone(),
+        _ if error.kind() != ErrorKind::UnknownArgument => return error,
         _ => {
-            return refusal::explained(
-                &std::env::args_os().nth(1).unwrap_or_default().to_string_lossy(),
-                error,
-            );
+            let error = refusal::explained(name, error);
+            let Some(command) = super::manual::command(name) else { return error };
+            return refusal::with_other_flags(&command, &words, error);
         }
     };
     if error.kind() == ErrorKind::UnknownArgument {
-        let words: Vec<String> =
-            std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
         let bin =
             words.windows(3).find(|three| three[0] == "--bin" && three[2] == stray).map(|three| &three[1]);
         let build = bin.and_then(|bin| build_instead(&format!("{bin} {stray}")));

@@ -187,15 +187,16 @@ fn front_legend(standings: &[Standing<'_>]) -> String {
     let noise = if standings.iter().any(|one| one.point.runs > 1) {
         "by t tests at 95 % confidence"
     } else {
-        "as measured; without repetitions noise is unknown"
+        "as measured; with single runs, noise is unknown"
     };
     let repetitions = standings.iter().map(|one| one.point.runs).min().unwrap_or_default();
     let kept = match standings.iter().filter(|one| one.is_kept_by_noise).count() {
         0 => String::new(),
         kept => format!(
-            " {kept} of these configurations {} worse than another, but not significantly with {repetitions} \
-             repetitions; more repetitions would narrow the front.",
-            are(kept)
+            " {kept} of these configurations {} worse than another, but not significantly with {}; \
+             more runs would narrow the front.",
+            are(kept),
+            bench_harness::plural::count(repetitions, "run")
         ),
     };
     format!(

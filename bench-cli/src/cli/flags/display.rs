@@ -132,7 +132,7 @@ impl Extent {
 pub enum Detail {
     /// No progress.
     Quiet,
-    /// A bar on a terminal, with a line for each run that is not ok. Elsewhere, a line for each finished run.
+    /// A bar on a terminal, with a line for each run that does not pass. Elsewhere, a line for each finished run.
     #[default]
     Runs,
     /// Also a line for each phase of a run, unless progress bars show the phases.

@@ -26,7 +26,7 @@ fn a_paused_node_resumes_with_its_queued_messages_and_an_advanced_clock() {
                  --seed 3 -- node --strategy hub --batch-timeout 200ms";
     let output = test(folder.path(), Path::new(&called()), flags);
     let said = stdout(&output);
-    assert!(output.status.success() && !said.contains("stopped by --nemesis, and answered"), "{said}");
+    assert!(output.status.success() && !said.contains("resumed after --nemesis, and answered"), "{said}");
 }
 
 /// The histories must be identical, with threads, timers, services, random numbers and all faults.

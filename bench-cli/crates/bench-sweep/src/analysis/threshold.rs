@@ -158,12 +158,17 @@ impl FromStr for Threshold {
             .ok_or_else(|| format!("{example}; comparisons are > >= < <= == !="))?;
         let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
         let value = ['"', '\''].into_iter().find_map(unquoted).unwrap_or(value);
-        let column = columns::all().iter().find(|column| column.name.eq_ignore_ascii_case(name));
+        // The headings of the tables stand for their columns.
+        let full_name = match name.to_lowercase().as_str() {
+            "msgs/op" => "msgs_per_op".to_owned(),
+            "median" => "stable_p50_ms".to_owned(),
+            heading @ ("p95" | "p99" | "max") => format!("stable_{heading}_ms"),
+            other => other.to_owned(),
+        };
+        let column = columns::all().iter().find(|column| column.name.eq_ignore_ascii_case(&full_name));
         let column = column.ok_or_else(|| {
             let names = || columns::all().iter().map(|column| column.name);
-            // Map the headings of our tables to CSV column names.
             let meant = match name.to_lowercase().as_str() {
-                "median" => "p50".to_owned(),
                 "latency" | "stable latency" => "stable_max".to_owned(),
                 other => other.replace('/', "_per_"),
             };
@@ -249,10 +254,8 @@ mod tests {
         for (text, problem) in [
             ("msgs_per_op", "no comparison"),
             ("messages > 2", "\"messages\" is not a column of sweep.csv; columns are engine, strategy"),
-            ("p99 > 2", "\"p99\" is not a column of sweep.csv; did you mean stable_p99_ms?"),
-            ("median > 2", "did you mean stable_p50_ms?"),
+            ("p50 > 2", "\"p50\" is not a column of sweep.csv; did you mean stable_p50_ms?"),
             ("latency > 2", "did you mean stable_max_ms?"),
-            ("msgs/op > 2", "did you mean msgs_per_op?"),
             ("Stable_max > 2", "did you mean stable_max_ms?"),
             ("msgs_per_op > two", "\"two\" is not a number"),
             ("msgs_per_op > NaN", "\"NaN\" is not a number"),
@@ -310,5 +313,12 @@ mod tests {
         assert_eq!(parsed("every:status == OK").crossings(&[run(50, 1, 1.0)]).len(), 1);
         assert_eq!(parsed("every:status == 'ok'").crossings(&[run(50, 1, 1.0)]).len(), 1);
         assert!(parsed("every:warning != \"\"").crossings(&[run(50, 1, 1.0)]).is_empty());
+    }
+
+    #[test]
+    fn the_headings_of_the_tables_name_their_columns() {
+        let column = |heading| format!("{heading} > 2").parse::<Threshold>().unwrap().column().name;
+        let columns = ["msgs_per_op", "stable_p50_ms", "stable_p95_ms", "stable_p99_ms", "stable_max_ms"];
+        assert_eq!(["msgs/op", "Median", "p95", "p99", "max"].map(column), columns);
     }
 }

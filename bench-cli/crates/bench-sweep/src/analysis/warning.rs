@@ -192,7 +192,7 @@ impl Warning {
 fn misfit(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Option<String> {
     let outliers = || {
         format!(
-            "the robust line (Theil–Sen: k = {:.3}, b = {:.0} ms) is outside the intervals of least squares; look \
+            "the robust line (Theil–Sen: slope {:.3}, intercept {:.0} ms) is outside the intervals of least squares; look \
              for outliers or a bend",
             fit.robust.slope, fit.robust.intercept
         )

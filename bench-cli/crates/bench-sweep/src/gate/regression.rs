@@ -7,9 +7,9 @@ use bench_harness::plural::count;
 
 use super::baseline::Sweeps;
 use super::{Checks, Gate, GatedSweep, Required};
-use crate::analysis::Series;
 use crate::analysis::advice::Verdict;
-use crate::analysis::compare::{CompareOptions, Difference, Tested, standings, tests};
+use crate::analysis::compare::{CompareOptions, Conclusion, Difference, Tested, standings, tests};
+use crate::analysis::{Metric, Series};
 use crate::spec::Limits;
 
 /// A change of up to this many rounding steps is no doubling, however small the baseline is.
@@ -33,14 +33,30 @@ pub fn regression(
         check_limits(sweeps, limits, &mut checks);
         let visible = check_values(sweeps, &tests, options, &mut checks);
         let labels: Vec<&str> = options.figures.iter().map(|metric| metric.label()).collect();
-        checks.close(vec![format!(
+        let covered = format!(
             "no regression; one above {:.0} % would have shown ({}, in the mean of each series; {})",
             (100.0 * visible - 1e-9).ceil(),
             labels.join(", "),
             count(shared.len(), "configuration")
-        )])
+        );
+        checks.close(vec![covered + &ungated(&tests, options)])
     };
     sweeps.iter().zip(tests(options, &first.series[0], &later)).map(gate).collect()
+}
+
+/// Names the usual metrics that are worse, but that the baseline's limits keep out of the gate.
+fn ungated(tests: &[Tested], options: &CompareOptions) -> String {
+    let is_worse = |metric: &Metric| {
+        let mut overall = tests.iter().map(|one| &one.difference).filter(|one| one.x.is_none());
+        !options.figures.contains(metric)
+            && overall.any(|one| one.figure == *metric && one.conclusion == Conclusion::Worse)
+    };
+    let worse: Vec<&str> =
+        CompareOptions::default().figures.into_iter().filter(is_worse).map(Metric::label).collect();
+    if worse.is_empty() {
+        return String::new();
+    }
+    format!("; worse, but not gated, since the baseline has no limit on it: {}", worse.join(", "))
 }
 
 /// Fails each configuration that went from `pass` to `fail`, whatever the others did.

@@ -102,6 +102,19 @@ fn no_data_is_no_pass() {
 }
 
 #[test]
+fn a_pass_names_what_is_worse_but_not_gated() {
+    let options =
+        CompareOptions { figures: vec![crate::analysis::Metric::MsgsPerOp], ..CompareOptions::default() };
+    let sweeps = [steady("old"), sweep("new", 3, |_, _| 1.5)];
+    let [before, after] = sweeps.each_ref().map(|one| GatedSweep::new("one", one));
+    let gate = regression(&before, &[after], (&options, &[]), Required::All).remove(0);
+    assert_says(
+        &gate,
+        "pass: no regression;…worse, but not gated, since the baseline has no limit on it: median, max",
+    );
+}
+
+#[test]
 fn a_pass_says_what_it_could_have_seen() {
     assert_says(
         &compared(&steady("old"), &steady("new")),

@@ -15,11 +15,7 @@ const REASONS: &[(&str, &str, &str)] = &[
         "--for --budget",
         "does not search; use --time-limit for a run's length, --runs for more runs, or soak",
     ),
-    (
-        "test soak",
-        "--out --name",
-        "stores runs in ./store, as Maelstrom does; leave it out, and cd to another folder",
-    ),
+    ("test soak", "--out --name", "always stores its runs in ./store, as Maelstrom does; leave it out"),
     ("test soak", "--force --retry-failed", "always starts afresh; leave it out"),
     (
         "test soak",
@@ -75,6 +71,37 @@ const REASONS: &[(&str, &str, &str)] = &[
     ),
 ];
 
+/// Says why `command`, which must lack `flag`, does so.
+fn reason(command: &str, flag: &str) -> Option<String> {
+    let has = |list: &str, word: &str| list.split(' ').any(|own| own == word);
+    let (.., reason) =
+        REASONS.iter().find(|(commands, flags, _)| has(commands, command) && has(flags, flag))?;
+    Some(format!("{command} {reason}"))
+}
+
+/// Adds a tip for each further flag among `words` that `command` refuses, so that one correction is enough.
+#[doc(hidden)]
+pub fn with_other_flags(command: &clap::Command, words: &[String], mut error: clap::Error) -> clap::Error {
+    let (Some(ContextValue::String(first)), Some(ContextValue::StyledStrs(tips))) =
+        (error.get(ContextKind::InvalidArg), error.get(ContextKind::Suggested))
+    else {
+        return error;
+    };
+    let names = command
+        .get_arguments()
+        .flat_map(|arg| arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default()));
+    let known: Vec<&str> = names.collect();
+    let flags = words.iter().take_while(|word| *word != "--").filter_map(|word| word.split('=').next());
+    let refused = flags
+        .filter(|flag| flag != first && flag.strip_prefix("--").is_some_and(|name| !known.contains(&name)));
+    let more = refused.filter_map(|flag| {
+        Some(format!("{flag} is refused, too: {}", reason(command.get_name(), flag)?).into())
+    });
+    let tips = tips.iter().cloned().chain(more).collect();
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+    error
+}
+
 /// Replaces clap's tips about an unknown flag of `command`, one of which would pass the flag to the node.
 pub fn explained(command: &str, mut error: clap::Error) -> clap::Error {
     let flag = match error.get(ContextKind::InvalidArg) {
@@ -85,12 +112,10 @@ pub fn explained(command: &str, mut error: clap::Error) -> clap::Error {
         }
         _ => return error,
     };
-    let has = |list: &str, word: &str| list.split(' ').any(|own| own == word);
-    let row = REASONS.iter().find(|(commands, flags, _)| has(commands, command) && has(flags, &flag));
-    let tip = match row {
-        Some((.., reason)) => {
+    let tip = match reason(command, &flag) {
+        Some(reason) => {
             error.remove(ContextKind::SuggestedArg);
-            format!("{command} {reason}")
+            reason
         }
         // clap's tip is about the position of a subcommand.
         None if command.starts_with('-') => return error,

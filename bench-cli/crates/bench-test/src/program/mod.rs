@@ -177,9 +177,14 @@ impl Unrunnable {
 fn build_advice(file: &Path) -> Option<String> {
     let extension = file.extension()?;
     let (_, tool, build) = COMPILED.iter().find(|(own, ..)| extension == *own)?;
-    // For Go, suggest building the whole folder, since other files in it may be part of the program.
-    let folder = file.parent().map(|folder| if folder == Path::new("") { Path::new(".") } else { folder });
-    let source = if *tool == "go" { folder? } else { file };
+    // Other files in the folder may be part of a Go program. Without a module, Go wants their names.
+    let folder = file.parent().map(|folder| if folder == Path::new("") { Path::new(".") } else { folder })?;
+    let source = if *tool == "go" { folder } else { file };
+    if *tool == "go"
+        && !std::path::absolute(file).ok()?.ancestors().any(|above| above.join("go.mod").exists())
+    {
+        return Some(build.replace("{}", &format!("{}/*.go", shell::path(folder))));
+    }
     Some(build.replace("{}", &shell::path(source)))
 }
 
@@ -329,8 +334,9 @@ mod tests {
             assert_eq!(build_instead(command).as_deref(), expected, "{command}");
         }
         for (file, expected) in [
-            ("main.go", Some("go build -o my-node .; then")),
-            ("cmd/a node/main.go", Some("go build -o my-node 'cmd/a node'; then")),
+            ("main.go", Some("go build -o my-node ./*.go; then")),
+            ("../../zoo/go/main.go", Some("go build -o my-node ../../zoo/go; then")),
+            ("cmd/a node/main.go", Some("go build -o my-node 'cmd/a node'/*.go; then")),
             ("src/main.cpp", Some("c++ -O2 -o my-node src/main.cpp; then")),
             ("node.py", None),
             ("node", None),

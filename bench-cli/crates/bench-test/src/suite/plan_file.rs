@@ -19,6 +19,7 @@ pub(crate) struct PlanFile {
 
 impl PlanFile {
     pub(crate) fn read(path: &Path) -> anyhow::Result<PlanFile> {
+        let path = &if path.is_dir() { path.join(crate::runner::PLAN_FILE) } else { path.to_owned() };
         let name = path.display().to_string();
         let text = crate::text::read(path).with_context(|| {
             format!("cannot read --replay {name}; name the plan.txt of a run that soak found")

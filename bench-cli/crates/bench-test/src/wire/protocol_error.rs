@@ -77,7 +77,7 @@ impl ProtocolError {
             ProtocolError::Late(request, timeout) | ProtocolError::Resumed(request, timeout) => {
                 let timeout = humantime::format_duration(*timeout);
                 let stopped =
-                    if let ProtocolError::Resumed(..) = self { "was stopped by --nemesis, and " } else { "" };
+                    if let ProtocolError::Resumed(..) = self { "resumed after --nemesis, and " } else { "" };
                 format!("{stopped}answered {request} after more than {timeout}, when its client had left")
             }
             ProtocolError::SecondInit => "answered init twice".to_owned(),

@@ -183,7 +183,7 @@ impl<'a> Scene<'a> {
         let undecided = pareto::standings(series).iter().filter(|one| one.is_kept_by_noise).count();
         if undecided > 0 {
             lines.push(format!(
-                "{} without a ring {} not significantly behind the front; more repetitions may decide.",
+                "{} without a ring {} not significantly behind the front; more runs may decide.",
                 count(undecided, "configuration"),
                 are(undecided)
             ));

@@ -68,7 +68,13 @@ impl StoredSweep {
 
     /// Like [`StoredSweep::read`], but skips the latency distributions, which are twice the size of the CSV.
     pub fn rows(path: &Path) -> anyhow::Result<StoredSweep> {
-        let csv = csv_of(path);
+        let (csv, named) = (csv_of(path), Path::new("results").join(path));
+        ensure!(
+            path.exists() || !named.exists(),
+            "{} does not exist; did you mean {}?",
+            path.display(),
+            named.display()
+        );
         ensure!(
             path.exists(),
             "{} does not exist; name the folder of a sweep or its {CSV_FILE}",

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 /// Parts of the names of libraries that many nodes use, and that hold none of their protocol.
-const PLUMBING: [&str; 24] = [
+const PLUMBING: [&str; 26] = [
     "anyhow",
     "async",
     "bytes",
@@ -24,9 +24,11 @@ const PLUMBING: [&str; 24] = [
     "rand",
     "regex",
     "rustc_demangle",
+    "sanitizer",
     "serde",
     "tokio",
     "tracing",
+    "tsan",
     "zap",
 ];
 const RUST_LIBRARY: [&str; 3] = ["std", "core", "alloc"];
