@@ -111,11 +111,11 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=120, help="for each bug")
     parser.add_argument("--runs", type=int, default=1000, help="for each correct node")
     parser.add_argument("--jobs", type=int, default=1, help="bugs at a time")
-    parser.add_argument("--more", dest="zoo", action="store_const", const="more", help="use the bugs in more/")
-    parser.add_argument("--blind", dest="zoo", action="store_const", const="blind", help="use those in blind/")
-    parser.add_argument("--unseen", dest="zoo", action="store_const", const="unseen", help="use those in unseen/, on which the search is not tuned")
+    parser.add_argument("--zoo", default=".", help="a folder with a bugs.tsv, such as more, blind, unseen or holdout")
+    for name in ZOOS[1:]:
+        parser.add_argument(f"--{name}", dest="zoo", action="store_const", const=name, help=argparse.SUPPRESS)
     options = parser.parse_intermixed_args()
-    sources = ZOO / (options.zoo or "")
+    sources = ZOO / options.zoo
     folder = options.bench_cli.parent / sources.name
     options.programs = build(sources, folder, options.method == "race")
     if options.method == "plans":

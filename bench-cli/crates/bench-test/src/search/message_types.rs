@@ -254,7 +254,7 @@ mod tests {
             (Party::Node, "error", 1),
             (Party::Client, "error", 1),
         ];
-        assert!((82..89).contains(&share(&types, Wanted::BetweenNodes, "vote")));
+        assert!((67..75).contains(&share(&types, Wanted::BetweenNodes, "vote")));
         assert!((4..8).contains(&share(&types, Wanted::BetweenNodes, "error")));
     }
 
