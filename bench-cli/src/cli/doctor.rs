@@ -75,8 +75,6 @@ fn adapted(arg: Arg) -> Arg {
 
 /// Prints the result of each check. Exits with 1 if something must be fixed.
 pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
-    /// The number of runs in a default sweep, for estimating disk space.
-    const RUNS: usize = 18;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (flags, is_quiet) = (&args.description.engine, args.runs.verbosity.quiet);
     let file = args.description.merged(&args.settings, &args.limits)?;
@@ -92,7 +90,10 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
         runtime.block_on(node::suggest_format(started, &spec, &flags.programs()?));
     }
     findings.extend(check_maelstrom(flags, engine)?);
-    findings.extend([machine::disk(&out, RUNS), machine::cores(args.runs.jobs.unwrap_or(NonZeroUsize::MIN))]);
+    findings.extend([
+        machine::disk(&out, spec.run_count()),
+        machine::cores(args.runs.jobs.unwrap_or(NonZeroUsize::MIN)),
+    ]);
     findings.extend([machine::timers(), machine::clock()]);
     for finding in findings.iter().filter(|finding| !is_quiet || finding.severity != Severity::Fine) {
         outln!("{finding}");

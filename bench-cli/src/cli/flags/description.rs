@@ -9,6 +9,7 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::flags::settings_args::SettingsArgs;
+use bench_test::flags::shared::LaunchArgs;
 use bench_test::options::engine::EngineKind;
 use bench_test::options::usage::UsageError;
 use bench_test::options::value_list::ValueList;
@@ -85,15 +86,8 @@ struct ProgramArgs {
     /// It speaks Maelstrom's protocol on its standard input and output.
     #[arg(long, value_name = "FILE")]
     bin: Option<PathBuf>,
-    /// Arguments of your node, such as '-k {fanout}'
-    ///
-    /// A parameter's name in braces becomes its value: {batch_timeout} becomes 50ms, {batch_timeout_ms} 50
-    /// and {batch_timeout_s} 0.05.
-    #[arg(long, value_name = "ARGS", allow_hyphen_values = true, value_parser = ArgsTemplate::from_str)]
-    node_args: Option<ArgsTemplate>,
-    /// An environment variable of the node, with placeholders as in --node-args; repeatable
-    #[arg(long, value_name = "NAME=VALUE", value_parser = EnvTemplate::from_str, hide_short_help = true)]
-    node_env: Vec<EnvTemplate>,
+    #[command(flatten)]
+    launch: LaunchArgs,
     /// Arguments of your node, as in --node-args
     #[arg(last = true, value_name = "ARGS", hide_short_help = true)]
     trailing_args: Vec<String>,
@@ -121,12 +115,18 @@ pub(crate) fn strategies_help(default: &str) -> String {
 impl ProgramArgs {
     /// Converts these flags into the node table of a `sweep.toml`.
     fn node(&self, label: Option<String>) -> anyhow::Result<NodeTable> {
-        let ProgramArgs { bin, node_args: mut args, node_env, trailing_args } = self.clone();
+        let ProgramArgs { bin, launch: LaunchArgs { node_args, node_env }, trailing_args } = self;
+        let invalid =
+            |flag: &str, error: anyhow::Error| UsageError::new(format!("invalid {flag}: {error:#}"));
+        let args = node_args.as_deref().map(ArgsTemplate::from_str).transpose();
+        let mut args = args.map_err(|error| invalid("--node-args", error))?;
         if !trailing_args.is_empty() {
-            let all = args.unwrap_or_default().extended(&trailing_args);
+            let all = args.unwrap_or_default().extended(trailing_args);
             args = Some(all.map_err(|error| UsageError::caused_by(&error))?);
         }
-        Ok(NodeTable { bin, label, args, env: node_env })
+        let env = node_env.iter().map(|(name, value)| EnvTemplate::from_str(&format!("{name}={value}")));
+        let env = env.collect::<Result<_, _>>().map_err(|error| invalid("--node-env", error))?;
+        Ok(NodeTable { bin: bin.clone(), label, args, env })
     }
 }
 

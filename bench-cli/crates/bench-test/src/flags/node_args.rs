@@ -6,6 +6,7 @@ use anyhow::{bail, ensure};
 use bench_harness::settings::NodeCommand;
 use clap::Args;
 
+use super::shared::{LaunchArgs, variable};
 use crate::options::durations::DefaultUnit;
 use crate::options::list::{self, Choice};
 use crate::options::setting_table::SettingDef;
@@ -13,16 +14,10 @@ use crate::options::template::{self, BATCH_TIMEOUT};
 use crate::options::usage::BATCH_TIMEOUT_VARIABLE;
 
 #[derive(Clone, Debug, Args)]
+#[command(mut_arg("node_args", |flag| flag.requires("bin")), mut_arg("node_env", |flag| flag.requires("bin")))]
 pub struct NodeArgs {
-    /// Arguments of your node, such as '-batch 50ms'
-    ///
-    /// With --batch-timeout or --param, a parameter's name in braces becomes its value, as in a sweep:
-    /// {batch_timeout} becomes 50ms, {batch_timeout_ms} 50 and {batch_timeout_s} 0.05.
-    #[arg(long, value_name = "ARGS", allow_hyphen_values = true, value_parser = words, requires = "bin")]
-    node_args: Option<Words>,
-    /// An environment variable of the node, with placeholders as in --node-args; repeatable
-    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, requires = "bin", hide_short_help = true)]
-    node_env: Vec<(String, String)>,
+    #[command(flatten)]
+    launch: LaunchArgs,
     /// The node's batch timeout, such as 200 or 0.5s
     ///
     /// As in a sweep, the node finds it in BATCH_TIMEOUT_MS and in placeholders. A number is in milliseconds.
@@ -33,17 +28,15 @@ pub struct NodeArgs {
     param: Vec<(String, String)>,
 }
 
-/// The words of `--node-args`. A newtype is needed because clap would treat a plain `Vec` as a repeated flag.
-#[derive(Clone, Debug)]
-struct Words(Vec<String>);
-
 impl NodeArgs {
     /// Returns the node's command. `trailing` are the arguments after `--`, which come last.
     ///
     /// Braces are plain text unless a parameter is given, so that a node's arguments can be JSON.
     pub fn command(&self, bin: &Path, trailing: &[String]) -> anyhow::Result<NodeCommand> {
-        let args = self.node_args.iter().flat_map(|Words(words)| words).chain(trailing).cloned().collect();
-        let mut node = NodeCommand { bin: bin.to_owned(), args, env: self.node_env.clone() };
+        let LaunchArgs { node_args, node_env } = &self.launch;
+        let words = node_args.as_deref().and_then(shlex::split).unwrap_or_default();
+        let args = words.into_iter().chain(trailing.iter().cloned()).collect();
+        let mut node = NodeCommand { bin: bin.to_owned(), args, env: node_env.clone() };
         let bindings = self.bindings()?;
         if bindings.is_empty() {
             return Ok(node);
@@ -108,15 +101,4 @@ fn single_value(name: &str, list: &str) -> anyhow::Result<Option<Choice>> {
         "invalid {flag}{list}; a batch timeout is a whole number of milliseconds"
     );
     Ok(Some(choice.clone()))
-}
-
-/// Splits `text` into words as a shell does, but without expanding variables or globs.
-fn words(text: &str) -> Result<Words, &'static str> {
-    shlex::split(text).map(Words).ok_or("a quote is not closed")
-}
-
-fn variable(text: &str) -> Result<(String, String), &'static str> {
-    let (name, value) =
-        text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("write NAME=VALUE")?;
-    Ok((name.to_owned(), value.to_owned()))
 }

@@ -13,6 +13,30 @@ use crate::errln;
 use crate::options::durations::DefaultUnit;
 use crate::options::engine::EngineKind;
 
+/// The flags that give the node its arguments and its environment. Their placeholders are not yet checked.
+#[derive(Clone, Debug, Args)]
+pub struct LaunchArgs {
+    /// Arguments of your node, such as '-k {fanout}'
+    ///
+    /// The name of a parameter from --batch-timeout or --param in braces becomes its value: {batch_timeout} becomes
+    /// 50ms, {batch_timeout_ms} 50 and {batch_timeout_s} 0.05.
+    #[arg(long, value_name = "ARGS", allow_hyphen_values = true, value_parser = words)]
+    pub node_args: Option<String>,
+    /// An environment variable of the node, with placeholders as in --node-args; repeatable
+    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, hide_short_help = true)]
+    pub node_env: Vec<(String, String)>,
+}
+
+fn words(text: &str) -> Result<String, &'static str> {
+    shlex::split(text).map(|_| text.to_owned()).ok_or("a quote is not closed")
+}
+
+pub(super) fn variable(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) =
+        text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("write NAME=VALUE")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
 /// The flags `-q` and `-v`.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct VerbosityArgs {
