@@ -1,6 +1,5 @@
 //! What a search has learned about a node from its earlier runs, without knowing its protocol.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -69,8 +68,6 @@ impl Observation {
 pub(super) struct Knowledge {
     /// The source locations that earlier runs have reached, and at which a thread can be stalled.
     pub(super) sites: Vec<String>,
-    /// Those of `sites` that the first run did not reach, such as the lines of conflicts, errors and retries.
-    pub(super) rare_sites: Vec<String>,
     /// The same inside writes to Go maps. A stall there costs ten times as much, since the thread is stepped to it.
     pub(super) map_writes: Vec<String>,
     /// Those of `sites` that read or write a Go map.
@@ -106,7 +103,6 @@ impl Knowledge {
     }
 
     pub(super) fn update_sites(&mut self, coverage: &Coverage) {
-        let before: BTreeSet<String> = self.sites.drain(..).collect();
         let reached = coverage.sites().into_iter().filter(|(_, is_reached)| *is_reached);
         let is_main = |site: &Site| site.function.rsplit(['.', ':']).next() == Some("main");
         self.entry =
@@ -116,8 +112,6 @@ impl Knowledge {
         let map_users = lines.iter().filter(|line| coverage.uses_map(line)).cloned().collect();
         [self.sites, self.map_writes, self.map_users] = [lines, map_writes, map_users]
             .map(|locations| locations.iter().map(ToString::to_string).collect());
-        let new = self.sites.iter().filter(|site| !before.is_empty() && !before.contains(*site));
-        self.rare_sites.extend(new.cloned());
         self.min_stall = coverage.min_stall();
     }
 

@@ -114,16 +114,14 @@ impl Explorer {
 
 /// Returns two lists of sites, each of which gets half of the stalls, with the bound on their length.
 fn draw_targets<'a>(known: &'a Knowledge, tactics: &mut Tactics) -> [(&'a [String], u64); 2] {
-    // Only a long stall meets a timer, or a request that comes at a leisurely rate.
-    let length = |mut rng: RngStream| MAX_EXTRA_STALL_MS * choose(&mut rng, &[1, 1, 10]);
     let has_maps = !known.map_writes.is_empty() && !known.map_users.is_empty();
     // A map's other user may have released the lock too early, and must be held until the write begins.
-    if let Some(rng) = has_maps.then(|| tactics.draw("maps", 0.3)).flatten() {
-        return [(&known.map_writes, length(rng)), (&known.map_users, MAX_EXTRA_STALL_MS / 2)];
+    if let Some(mut rng) = has_maps.then(|| tactics.draw("maps", 0.3)).flatten() {
+        // Only a long stall meets a timer, or a request that comes at a leisurely rate.
+        let length = MAX_EXTRA_STALL_MS * choose(&mut rng, &[1, 1, 10]);
+        return [(&known.map_writes, length), (&known.map_users, MAX_EXTRA_STALL_MS / 2)];
     }
-    let all = (known.sites.as_slice(), MAX_EXTRA_STALL_MS);
-    let rare = (!known.rare_sites.is_empty()).then(|| tactics.draw("rare", 0.6)).flatten();
-    [all, rare.map_or(all, |rng| (&known.rare_sites, length(rng)))]
+    [(&known.sites, MAX_EXTRA_STALL_MS); 2]
 }
 
 /// Returns how many runs had stalls during the set-up, if the run after `earlier` ones is such a run. They get rarer as

@@ -12,11 +12,11 @@ const OTHERS: [&str; 10] = [
     "stalls",
     "early",
     "maps",
-    "rare",
     "blocking-stdin",
     "assign",
     "audit",
     "probes",
+    "quorums",
     "long-outage",
 ];
 

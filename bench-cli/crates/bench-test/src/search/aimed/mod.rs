@@ -7,6 +7,7 @@
 mod audit;
 mod design;
 mod probes;
+mod quorums;
 mod rule;
 mod scale;
 mod tactic;
@@ -44,7 +45,11 @@ impl Explorer {
         let search = &self.search;
         let mut trial = search.draw(number);
         let rng = &mut RngStream::new(!trial.seed, Purpose::Soak);
-        let Shape { pace, latency, requests, rules } = self.design(known).draw_shape(known, rng);
+        let (design, allowed) = (self.design(known), search.settings.nemesis.faults);
+        let quorums = design == Design::Quorum && allowed.contains(Fault::Partition);
+        let quorums = quorums.then(|| tactics.draw("quorums", 0.6)).flatten();
+        let Shape { pace, latency, requests, rules } =
+            if quorums.is_some() { quorums::SHAPE } else { design.draw_shape(known, rng) };
         let node_count = match () {
             () if search.has_all_nodes => trial.settings.node_count,
             () if rng.chance(0.06) => 5,
@@ -56,7 +61,7 @@ impl Explorer {
             rate: (requests / pace.as_secs_f64()).ceil(),
             time_limit: (pace * choose(rng, &[8, 12, 20])).max(Duration::from_secs(1)),
             latency,
-            nemesis: Nemesis { faults: search.settings.nemesis.faults, ..Nemesis::default() },
+            nemesis: Nemesis { faults: allowed, ..Nemesis::default() },
             message_faults: MessageFaults::default(),
             ..trial.settings
         };
@@ -66,39 +71,55 @@ impl Explorer {
         (trial.settings, trial.output_kill) = (settings, None);
         let mut trial = search.normalise(trial);
         let settings = &mut trial.settings;
-        let allowed = search.settings.nemesis.faults;
         let scale = Scale::new(settings, known, allowed, pace, Duration::ZERO..settings.time_limit);
 
-        let has_cuts = allowed.contains(Fault::Partition) && known.messages.has_peer_traffic();
-        let probes = tactics.draw("probes", 0.12).map(|mut rng| Probes::draw(known, &mut rng));
-        let mut faults = match &probes {
-            Some(probes) if has_cuts => probes.faults(known, scale, tactics),
-            _ => Vec::new(),
+        let (mut plan, probes) = match quorums {
+            Some(mut rng) => (quorums::plan(settings.client_count(), scale, &mut rng), None),
+            None => self.follow_rules(rules, (settings, trial.seed), scale, known, rng, tactics),
         };
-        let rules = rules - usize::from(!faults.is_empty());
-        faults.extend((0..rules).flat_map(|_| self.draw_faults(known, scale, rng, tactics)));
+        plan.sort();
+        plan.options.extend(plan.kills_nodes().then_some(PlanOption::StableRestarts));
         let is_on_messages = |fault: &PlannedFault| {
             fault.action.is_on_message() || matches!(fault.action, FaultAction::Slow { .. })
         };
-        if faults.iter().any(is_on_messages) && !search.fixed.contains("availability") {
+        if plan.faults.iter().any(is_on_messages) && !search.fixed.contains("availability") {
             settings.availability = None;
         }
-        let mut plan =
-            Plan { operations: Plan::generate_operations(settings, trial.seed), faults, ..Plan::default() };
-        plan.sort();
-        // Nodes that elect a leader carry on without the isolated one, and their timers make the wait expensive.
-        let outage = (self.design(known) != Design::Leader)
-            .then(|| rule::lengthen_last_outage(&mut plan.faults, tactics));
-        let scale = Scale { length: scale.length + outage.flatten().unwrap_or_default(), ..scale };
-        add_audit(&mut plan, settings, choose(rng, &[2, 3, 6]), scale, known, tactics);
-        plan.sort();
-        plan.options.extend(plan.kills_nodes().then_some(PlanOption::StableRestarts));
         if let (Concurrency::PerNode(clients), Some(_)) = (&mut settings.concurrency, &probes)
             && !search.fixed.contains("concurrency")
         {
             *clients += probes::SPARE_CLIENTS;
         }
         Candidate { probes, ..Candidate::planned(trial, plan) }
+    }
+
+    /// Draws a plan with `count` rules, and the requests to aim at its run.
+    fn follow_rules(
+        &self,
+        count: usize,
+        (settings, seed): (&Settings, u64),
+        scale: Scale,
+        known: &Knowledge,
+        rng: &mut RngStream,
+        tactics: &mut Tactics,
+    ) -> (Plan, Option<Probes>) {
+        let has_cuts = scale.allowed.contains(Fault::Partition) && known.messages.has_peer_traffic();
+        let probes = tactics.draw("probes", 0.12).map(|mut rng| Probes::draw(known, &mut rng));
+        let mut faults = match &probes {
+            Some(probes) if has_cuts => probes.faults(known, scale, tactics),
+            _ => Vec::new(),
+        };
+        let count = count - usize::from(!faults.is_empty());
+        faults.extend((0..count).flat_map(|_| self.draw_faults(known, scale, rng, tactics)));
+        let mut plan =
+            Plan { operations: Plan::generate_operations(settings, seed), faults, ..Plan::default() };
+        plan.sort();
+        // Nodes that elect a leader carry on without the isolated one, and their timers make the wait expensive.
+        let outage = (self.design(known) != Design::Leader)
+            .then(|| rule::lengthen_last_outage(&mut plan.faults, tactics));
+        let scale = Scale { length: scale.length + outage.flatten().unwrap_or_default(), ..scale };
+        add_audit(&mut plan, settings, choose(rng, &[2, 3, 6]), scale, known, tactics);
+        (plan, probes)
     }
 
     /// Returns whether the nodes seem to run a consensus protocol.
@@ -160,7 +181,7 @@ impl Explorer {
         let (has_peers, has_services) = (known.messages.has_peer_traffic(), known.messages.has_services());
         let has_cuts = has_peers && nemesis.faults.contains(Fault::Partition);
         let is_allowed = |effect: Effect| match effect {
-            Effect::Restart | Effect::Blackout => nemesis.faults.contains(Fault::Kill),
+            Effect::Restart => nemesis.faults.contains(Fault::Kill),
             Effect::Pause => nemesis.faults.contains(Fault::Pause),
             Effect::Clock => self.has_clock_faults,
             // No network or service promises to deliver in time.

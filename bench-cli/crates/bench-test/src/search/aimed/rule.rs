@@ -51,7 +51,7 @@ impl Rule {
     pub(super) fn at(tactic: Tactic, events: Vec<Event>, rng: &mut RngStream) -> Rule {
         let lag = match (tactic.name, tactic.effect) {
             ("depose", _) => choose(rng, &[1, 3, 6]),
-            (_, Effect::Isolate | Effect::Blackout | Effect::Pause) => choose(rng, &[0, 0, 1]),
+            (_, Effect::Isolate | Effect::Pause) => choose(rng, &[0, 0, 1]),
             _ => 0,
         };
         Rule { tactic, events, subject: None, frequency: choose(rng, &tactic.frequencies), lag }
@@ -64,13 +64,7 @@ impl Rule {
             Aim::Window if self.tactic == Tactic::RIVALS => self.rivals(scale, known, rng),
             Aim::Window | Aim::At(_) => self.in_windows(scale, rng),
         };
-        let allowed = scale.allowed;
-        let is_power_loss = allowed.has_power_loss() && (!allowed.has(FaultKind::Kill) || rng.chance(0.75));
-        for fault in faults.iter_mut().filter(|_| is_power_loss) {
-            if let FaultAction::Kill { loss: loss @ DataLoss::None, .. } = &mut fault.action {
-                *loss = DataLoss::Unsynced;
-            }
-        }
+        lose_power(&mut faults, scale, rng);
         faults
     }
 
@@ -78,7 +72,7 @@ impl Rule {
     fn windows(&self, scale: Scale) -> (impl Iterator<Item = Duration> + use<>, Duration) {
         let max = match self.tactic.effect {
             Effect::Restart => scale.max_restarts,
-            Effect::Blackout | Effect::Bridge => scale.max_restarts / scale.nodes as u32,
+            Effect::Bridge => scale.max_restarts / scale.nodes as u32,
             _ => MAX_WINDOWS,
         };
         let count = ((scale.length.div_duration_f64(scale.pace) * self.frequency) as u32).min(max).max(1);
@@ -146,11 +140,7 @@ impl Rule {
                 let slow = |dest| FaultAction::Slow { src: node, dest, delay, duration: REACTION };
                 scale.targets().map(slow).collect()
             }
-            Effect::Restart => {
-                let is_long = self.tactic == Tactic::AMNESIA && self.subject.is_none() && rng.chance(0.1);
-                vec![FaultAction::kill(node, if is_long { outage } else { quick_restart(rng) })]
-            }
-            Effect::Blackout => blackout(scale, rng),
+            Effect::Restart => vec![FaultAction::kill(node, quick_restart(rng))],
             Effect::Pause => vec![FaultAction::Pause { node, duration: outage }],
             Effect::Clock => {
                 let max = choose(rng, &[1_000, 10_000, 10_000, 30_000]);
@@ -216,6 +206,16 @@ impl Rule {
     }
 }
 
+/// Turns all kills into power losses, if only those are allowed, and mostly if both are.
+pub(super) fn lose_power(faults: &mut [PlannedFault], Scale { allowed, .. }: Scale, rng: &mut RngStream) {
+    let is_power_loss = allowed.has_power_loss() && (!allowed.has(FaultKind::Kill) || rng.chance(0.75));
+    for fault in faults.iter_mut().filter(|_| is_power_loss) {
+        if let FaultAction::Kill { loss: loss @ DataLoss::None, .. } = &mut fault.action {
+            *loss = DataLoss::Unsynced;
+        }
+    }
+}
+
 /// Sometimes lengthens the last cut or pause, so that it outlasts the retries of many nodes. Returns its new length.
 pub(super) fn lengthen_last_outage(faults: &mut [PlannedFault], tactics: &mut Tactics) -> Option<Duration> {
     let last = faults.iter_mut().rev().find_map(|fault| match &mut fault.action {
@@ -249,17 +249,18 @@ fn cut_both(one: Target, other: Target, duration: Duration) -> [FaultAction; 2] 
     [(one, other), (other, one)].map(|(src, dest)| FaultAction::Cut { src, dest, duration })
 }
 
+/// Restarts all nodes at once, so that none can restore another.
 fn blackout(scale: Scale, rng: &mut RngStream) -> Vec<FaultAction> {
     let downtime = quick_restart(rng);
     scale.targets().map(|node| FaultAction::kill(node, downtime)).collect()
 }
 
 /// Draws a downtime that ends before the other nodes have reacted.
-fn quick_restart(rng: &mut RngStream) -> Duration {
+pub(super) fn quick_restart(rng: &mut RngStream) -> Duration {
     up_to(Duration::from_millis(5), rng)
 }
 
 /// Draws whole milliseconds, from 1 to `max`.
-fn up_to(max: Duration, rng: &mut RngStream) -> Duration {
+pub(super) fn up_to(max: Duration, rng: &mut RngStream) -> Duration {
     Duration::from_millis(1 + rng.below((max.as_millis() as u64).max(1)))
 }

@@ -24,10 +24,8 @@ pub(super) enum Effect {
     Flap,
     /// Delays what the node sends in reaction to the message, so that it stays longer between two roles.
     Linger,
-    /// Kills the node, and mostly restarts it before the others react.
+    /// Kills the node, and restarts it before the others react.
     Restart,
-    /// Restarts all nodes at once, so that none can restore another.
-    Blackout,
     Pause,
     Clock,
     Delay,
@@ -68,9 +66,8 @@ const SENDS_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Sends));
 const RECEIVES_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Receives));
 
 impl Tactic {
-    /// A node breaks a promise that it has just sent, unless it has saved it.
-    pub(super) const AMNESIA: Tactic =
-        Tactic::new("amnesia", [1, 1, 3], SENDS_PROMISE, Effect::Restart, DENSE);
+    /// Only for the voter of [`Tactic::RIVALS`]: it breaks a promise that it has just sent, unless it has saved it.
+    pub(super) const AMNESIA: Tactic = Tactic::new("amnesia", [0; 3], SENDS_PROMISE, Effect::Restart, DENSE);
     /// Two nodes compete for a quorum, and only the nodes between them keep both from winning.
     pub(super) const RIVALS: Tactic = Tactic::new("rivals", [4, 6, 0], Aim::Window, Effect::Bridge, SPARSE);
     /// A node is cut off as it acknowledges a write, so its successor may not know that the write is committed.
@@ -94,9 +91,7 @@ impl Tactic {
         Tactic::new("delay", [1, 4, 2], Aim::At(Wanted::BetweenServers), Effect::Delay, DENSE),
         Tactic::new("timeout", [6; 3], Aim::At(Wanted::WithService), Effect::Timeout, REGULAR),
         Tactic::new("duplicate", [2; 3], Aim::At(Wanted::BetweenNodes), Effect::Duplicate, DENSE),
-        Tactic::AMNESIA,
         Tactic::new("crash-point", [1, 1, 6], Aim::Outputs, Effect::Restart, SPARSE),
-        Tactic::new("blackout", [1, 1, 2], Aim::At(Wanted::Any), Effect::Blackout, SPARSE),
         Tactic::new("pause", [2; 3], Aim::At(Wanted::Any), Effect::Pause, SPARSE),
         Tactic::new("clock", [4; 3], Aim::At(Wanted::Any), Effect::Clock, REGULAR),
     ];

@@ -8,12 +8,16 @@ use crate::search::trial::tests::search;
 
 /// Returns the text of 200 plans, after checking that each can be replayed.
 fn plans(workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
+    plans_without(&["quorums"], workload, faults)
+}
+
+fn plans_without(tactics: &[&'static str], workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
     let explorer = Explorer::new(search(workload, faults));
     let mut known = Knowledge::default();
     known.messages = MessageTypes::example();
     let text = |number| {
         let Candidate { trial, plan, .. } =
-            explorer.draw_aimed_faults(number, &known, &mut Tactics::new(number, &[]));
+            explorer.draw_aimed_faults(number, &known, &mut Tactics::new(number, tactics));
         let (plan, names) = (plan.expect("a plan"), node_names(trial.settings.node_count));
         let text = plan.to_text(&names);
         assert_eq!(Plan::from_text(&text, &names, &trial.settings).as_ref(), Ok(&*plan), "{text}");
@@ -38,11 +42,10 @@ fn plans_have_all_allowed_faults_and_no_others() {
 }
 
 #[test]
-fn a_granted_promise_deposes_its_receiver_or_restarts_its_sender() {
+fn a_granted_promise_deposes_its_receiver_or_restarts_its_voter() {
     let text = plans(WorkloadKind::LinKv, &[Fault::Partition, Fault::Kill]).concat();
     let has = |event, action| text.lines().any(|line| line.contains(event) && line.contains(action));
     assert!(has("any node receives vote_ok with is_granted = true", "later isolate only it"));
-    assert!(has("any node sends vote_ok with is_granted = true", "kill it"));
     // The voter between two rivals.
     assert!(has("n1 sends vote_ok with is_granted = true", "kill it"));
 }
@@ -58,6 +61,23 @@ fn some_cuts_outlast_retries_and_some_reactions_linger() {
     assert!(text.lines().any(|line| line.contains("receives vote_ok")
         && line.contains("slow from it")
         && line.ends_with("for 1ms")));
+}
+
+#[test]
+fn bare_quorums_hinder_each_round_of_three_requests_for_each_key() {
+    let faults = [Fault::Partition, Fault::Kill];
+    let (all, others) =
+        (plans_without(&[], WorkloadKind::LinKv, &faults), plans(WorkloadKind::LinKv, &faults));
+    let quorums: Vec<&String> = all.iter().filter(|text| !others.contains(text)).collect();
+    assert!((80..160).contains(&quorums.len()), "{}", quorums.len());
+    for text in &quorums {
+        let count = |word: &str| text.matches(word).count();
+        let (keys, hindered) = (count(" client ") / 5, count(" cut from ") + count(" slow from "));
+        // A minority is one node of three, or two of five.
+        assert!(keys > 0 && [9 * keys, 18 * keys].contains(&hindered), "{text}");
+        assert!([0, 2 * keys].contains(&count(" kill ")), "{text}");
+    }
+    assert!(quorums.iter().any(|text| text.contains(" kill ")));
 }
 
 #[test]
