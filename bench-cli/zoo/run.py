@@ -111,7 +111,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=120, help="for each bug")
     parser.add_argument("--runs", type=int, default=1000, help="for each correct node")
     parser.add_argument("--jobs", type=int, default=1, help="bugs at a time")
-    parser.add_argument("--zoo", default=".", help="a folder with a bugs.tsv, such as more, blind, unseen or holdout")
+    parser.add_argument("--zoo", default=".", help="a folder with a bugs.tsv, such as more, blind, unseen, holdout or third")
     for name in ZOOS[1:]:
         parser.add_argument(f"--{name}", dest="zoo", action="store_const", const=name, help=argparse.SUPPRESS)
     options = parser.parse_intermixed_args()
