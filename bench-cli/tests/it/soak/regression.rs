@@ -106,7 +106,7 @@ fn a_map_is_found_that_escapes_its_lock_or_is_filled_during_the_set_up() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     build_fixture("workloads/gossip_maps.go", folder, "", "");
-    let flags = "-w broadcast --node-count 3 --topology total --nemesis none --recovery 2s --without random,delay --shrink-runs 8 --runs 40 --";
+    let flags = "-w broadcast --node-count 3 --topology total --nemesis none --recovery 2s --without random,delay --shrink-runs 8 --seed 300 --runs 40 --";
     for mode in ["escapes", "topology"] {
         let (text, status) = soak(&folder.join("node"), &format!("{flags} {mode}"), folder);
         assert!(status == 1 && text.contains("concurrent map"), "{text}");

@@ -177,7 +177,7 @@ fn other_files_than_results_are_refused() {
 fn a_file_of_fifty_megabytes_is_read() {
     let path = recorded().into_iter().find(|run| run.0 == "article-T200").unwrap().1;
     let text = std::fs::read_to_string(&path).unwrap();
-    let many: String = (0..6_500_000).map(|n| format!("{n} ")).collect();
+    let many: String = (0..2_700_000).map(|n| format!("{} ", 10_i64.pow(17) + n)).collect();
     let grown = text.replacen(":never-read ()", &format!(":never-read ({many})"), 1);
     assert!(grown.len() > 50_000_000);
     let directory = tempfile::tempdir().unwrap();
