@@ -16,7 +16,7 @@ use super::design::Shape;
 use super::rule::{lose_power, quick_restart, up_to};
 use super::scale::Scale;
 
-/// Each key has one pace to itself. That is the time that a client waits, so all clients are free for the next key.
+/// A new key starts every `pace`, which equals the client timeout, so all clients are free by then.
 pub(super) const SHAPE: Shape = Shape {
     pace: Duration::from_secs(1),
     latency: Latency { mean: Duration::from_millis(20), distribution: LatencyDistribution::Constant },
@@ -33,7 +33,7 @@ pub(super) fn plan(clients: usize, scale: Scale, rng: &mut RngStream) -> Plan {
         if has_restarts { (round, scale.max_restarts / 2) } else { (7 * round, u32::MAX) };
     let (mut plan, mut proposer) = (Plan::default(), NodeId(0));
     for key in 0..(scale.length.div_duration_f64(scale.pace) as u32).min(max_keys) {
-        // It is in all quorums, and restarts once it has answered a request that overlaps an earlier one.
+        // The voter is in all quorums, and restarts once it has answered a request that overlaps an earlier one.
         let voter = has_restarts.then(|| scale.shuffled_nodes(rng)[0]);
         let (mut at, mut written) = (scale.pace * key, Vec::new());
         for turn in 0..5 {
@@ -90,7 +90,7 @@ fn bare_quorum(
             true => FaultAction::Cut { src, dest, duration },
             false => FaultAction::Slow { src, dest, delay: up_to(16 * duration, rng), duration },
         };
-        // A round takes somewhat less than assumed.
+        // `round_trip` overestimates a round, so the fault starts early.
         PlannedFault::new(Trigger::At(start - duration / 4), action)
     };
     peers.take((scale.nodes - 1) / 2).map(Target::Node).map(hinder).collect()

@@ -206,7 +206,7 @@ impl Rule {
     }
 }
 
-/// Turns all kills into power losses, if only those are allowed, and mostly if both are.
+/// Turns the kills into power losses: always if plain kills are not allowed, and mostly if both kinds are.
 pub(super) fn lose_power(faults: &mut [PlannedFault], Scale { allowed, .. }: Scale, rng: &mut RngStream) {
     let is_power_loss = allowed.has_power_loss() && (!allowed.has(FaultKind::Kill) || rng.chance(0.75));
     for fault in faults.iter_mut().filter(|_| is_power_loss) {

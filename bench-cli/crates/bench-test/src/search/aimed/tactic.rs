@@ -66,7 +66,7 @@ const SENDS_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Sends));
 const RECEIVES_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Receives));
 
 impl Tactic {
-    /// Only for the voter of [`Tactic::RIVALS`]: it breaks a promise that it has just sent, unless it has saved it.
+    /// Restarts the voter of [`Tactic::RIVALS`] right after a promise, which it forgets unless it has persisted it.
     pub(super) const AMNESIA: Tactic = Tactic::new("amnesia", [0; 3], SENDS_PROMISE, Effect::Restart, DENSE);
     /// Two nodes compete for a quorum, and only the nodes between them keep both from winning.
     pub(super) const RIVALS: Tactic = Tactic::new("rivals", [4, 6, 0], Aim::Window, Effect::Bridge, SPARSE);

@@ -8,7 +8,7 @@ use crate::search::trial::tests::search;
 
 /// Returns the text of 200 plans, after checking that each can be replayed.
 fn plans(workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
-    plans_without(&["quorums"], workload, faults)
+    plans_without(&[], workload, faults)
 }
 
 fn plans_without(tactics: &[&'static str], workload: WorkloadKind, faults: &[Fault]) -> Vec<String> {
@@ -67,7 +67,7 @@ fn some_cuts_outlast_retries_and_some_reactions_linger() {
 fn bare_quorums_hinder_each_round_of_three_requests_for_each_key() {
     let faults = [Fault::Partition, Fault::Kill];
     let (all, others) =
-        (plans_without(&[], WorkloadKind::LinKv, &faults), plans(WorkloadKind::LinKv, &faults));
+        (plans(WorkloadKind::LinKv, &faults), plans_without(&["quorums"], WorkloadKind::LinKv, &faults));
     let quorums: Vec<&String> = all.iter().filter(|text| !others.contains(text)).collect();
     assert!((80..160).contains(&quorums.len()), "{}", quorums.len());
     for text in &quorums {
@@ -82,7 +82,7 @@ fn bare_quorums_hinder_each_round_of_three_requests_for_each_key() {
 
 #[test]
 fn an_audit_writes_each_value_once_and_ends_with_a_read_of_each_key() {
-    for text in plans(WorkloadKind::LinKv, &[Fault::Partition]).iter().take(20) {
+    for text in plans_without(&["quorums"], WorkloadKind::LinKv, &[Fault::Partition]).iter().take(20) {
         let operations: Vec<(&str, Vec<&str>)> = (text.lines().filter(|line| line.contains(" client ")))
             .map(|line| line.split([' ', '[', ']']).filter(|word| !word.is_empty()).collect::<Vec<_>>())
             .map(|words| (words[3], words[4..].to_vec()))
