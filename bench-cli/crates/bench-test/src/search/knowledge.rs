@@ -98,10 +98,6 @@ impl Knowledge {
         !self.sites.is_empty()
     }
 
-    pub(super) fn is_go(&self) -> bool {
-        self.sites.iter().any(|site| site.contains(".go:"))
-    }
-
     pub(super) fn update_sites(&mut self, coverage: &Coverage) {
         let reached = coverage.sites().into_iter().filter(|(_, is_reached)| *is_reached);
         let is_main = |site: &Site| site.function.rsplit(['.', ':']).next() == Some("main");

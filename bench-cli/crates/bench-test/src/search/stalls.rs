@@ -79,9 +79,6 @@ impl Explorer {
         let warm_up = known.election_time().filter(|_| rng.chance(0.9)).unwrap_or_default();
         let start = Duration::from_millis(2 * warm_up.as_millis() as u64);
         plan.operations.iter_mut().for_each(|operation| operation.at += start);
-        if known.is_go() && tactics.draw("blocking-stdin", 0.25).is_some() {
-            plan.options.insert(PlanOption::BlockingStdin);
-        }
         if let Some((turn, mut rng)) = early {
             plan.stalls = early_stalls(turn, nodes, known, &mut rng);
             plan.options.insert(PlanOption::EarlyStalls);

@@ -7,18 +7,8 @@ use super::aimed;
 use crate::options::usage::UsageError;
 
 /// The tactics other than the rules of aimed faults.
-const OTHERS: [&str; 10] = [
-    "random",
-    "stalls",
-    "early",
-    "maps",
-    "blocking-stdin",
-    "assign",
-    "audit",
-    "probes",
-    "quorums",
-    "long-outage",
-];
+const OTHERS: [&str; 9] =
+    ["random", "stalls", "early", "maps", "assign", "audit", "probes", "quorums", "long-outage"];
 
 /// Returns the tactic with this name.
 pub fn tactic_named(name: &str) -> Result<&'static str, UsageError> {

@@ -123,18 +123,6 @@ impl Rule {
         let actions = match self.tactic.effect {
             Effect::Isolate => vec![FaultAction::IsolateOnly { node, duration: 4 * pace }],
             Effect::Bridge => cut_both(node, peer, width).into(),
-            Effect::Flap => {
-                let flap = |(src, dest)| match rng.chance(0.3) {
-                    true => FaultAction::Cut { src, dest, duration: width },
-                    false => FaultAction::Slow {
-                        src,
-                        dest,
-                        delay: up_to(8 * width, rng).min(outage),
-                        duration: width,
-                    },
-                };
-                [(node, peer), (peer, node)].map(flap).into()
-            }
             Effect::Linger => {
                 let delay = 2 * round_trip + up_to(2 * round_trip, rng);
                 let slow = |dest| FaultAction::Slow { src: node, dest, delay, duration: REACTION };

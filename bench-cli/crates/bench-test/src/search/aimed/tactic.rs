@@ -20,8 +20,6 @@ pub(super) enum Effect {
     Isolate,
     /// A partial partition: two nodes cannot reach each other, but both reach the rest.
     Bridge,
-    /// Cuts or slows down each direction of one link.
-    Flap,
     /// Delays what the node sends in reaction to the message, so that it stays longer between two roles.
     Linger,
     /// Kills the node, and restarts it before the others react.
@@ -86,8 +84,6 @@ impl Tactic {
         Tactic::RIVALS,
         Tactic::new("straggle", [3, 1, 1], Aim::At(Wanted::Request), Effect::Straggle, REGULAR),
         Tactic::new("stale", [3, 1, 1], RECEIVES_PROMISE, Effect::Stale, SPARSE),
-        // Each round of a protocol has another quorum, and old messages arrive late.
-        Tactic::new("flap", [1, 4, 3], Aim::Window, Effect::Flap, [1.0, 8.0]),
         Tactic::new("delay", [1, 4, 2], Aim::At(Wanted::BetweenServers), Effect::Delay, DENSE),
         Tactic::new("timeout", [6; 3], Aim::At(Wanted::WithService), Effect::Timeout, REGULAR),
         Tactic::new("duplicate", [2; 3], Aim::At(Wanted::BetweenNodes), Effect::Duplicate, DENSE),
