@@ -67,11 +67,12 @@ fn the_commands_of_tune_give_the_node_the_recommended_value() {
             format!("tune {SMALL} --bin './my node' {flags} --max-latency 9s --repetitions 2 --out best");
         let commands = printed_by(&place, &tune);
         let [sweep, test, further] = &commands[..] else { panic!("{commands:?}") };
-        for command in [sweep, test] {
+        let [sweep, further] = [sweep, further].map(|command| format!("{command} --no-plots"));
+        for command in [&sweep, test] {
             assert_eq!(timeouts_in(&place, command, 0), [300], "{command}");
         }
         // The best value is the edge of the range, and the last command goes beyond it.
-        assert!(timeouts_in(&place, further, 0).contains(&1200), "{further}");
+        assert!(timeouts_in(&place, &further, 0).contains(&1200), "{further}");
     }
 }
 
