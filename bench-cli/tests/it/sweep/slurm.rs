@@ -15,7 +15,7 @@ use bench_sweep::record::{Quantile, RunRecord};
 use tempfile::TempDir;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{bench_cli, fixtures, program, records, stderr, stdout};
+use crate::common::{bench_cli, fixtures, kill, program, records, stderr, stdout};
 
 /// Returns the arguments of a sweep of four runs. It uses `echo`, which has no 10 s recovery period.
 fn sweep(flags: &str) -> Vec<String> {
@@ -213,7 +213,8 @@ fn two_nodes_execute_a_sweep_while_the_controller_restarts() {
     }
     let mut cluster = Cluster::start();
     let (sweep, said) = cluster.sweeping();
-    cluster.controller.kill().unwrap();
+    // Slurm saves its state lazily. After SIGKILL, it may have forgotten that the tasks run, and then fails them.
+    kill("TERM", &cluster.controller.id().to_string());
     cluster.controller.wait().unwrap();
     std::thread::sleep(Duration::from_secs(3));
     cluster.controller = daemon("slurmctld", &["-D"], &cluster.conf());
