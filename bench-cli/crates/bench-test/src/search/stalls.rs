@@ -114,7 +114,7 @@ fn draw_targets<'a>(known: &'a Knowledge, tactics: &mut Tactics) -> [(&'a [Strin
     let has_maps = !known.map_writes.is_empty() && !known.map_users.is_empty();
     // A map's other user may have released the lock too early, and must be held until the write begins.
     if let Some(mut rng) = has_maps.then(|| tactics.draw("maps", 0.3)).flatten() {
-        // Only a long stall meets a timer, or a request that comes at a leisurely rate.
+        // A short stall rarely overlaps a timer, or the next request at a low rate.
         let length = MAX_EXTRA_STALL_MS * choose(&mut rng, &[1, 1, 10]);
         return [(&known.map_writes, length), (&known.map_users, MAX_EXTRA_STALL_MS / 2)];
     }

@@ -93,7 +93,7 @@ impl Explorer {
         Candidate { probes, ..Candidate::planned(trial, plan) }
     }
 
-    /// Draws a plan with `count` rules, and the requests to aim at its run.
+    /// Draws a plan with `count` rules, and sometimes the probes for a follow-up run.
     fn follow_rules(
         &self,
         count: usize,

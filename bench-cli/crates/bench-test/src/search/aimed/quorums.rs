@@ -61,7 +61,7 @@ pub(super) fn plan(clients: usize, scale: Scale, rng: &mut RngStream) -> Plan {
     plan
 }
 
-/// Draws a key's request. Most are a cas, which both writes and observes.
+/// Draws one request for a key. It prefers cas, which writes and also checks the old value.
 fn request(turn: i64, written: &mut Vec<Value>, rng: &mut RngStream) -> (Function, Value) {
     if turn == 4 || turn > 0 && rng.chance(0.2) {
         return (Function::Read, Value::Nil);
