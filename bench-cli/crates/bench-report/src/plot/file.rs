@@ -111,7 +111,20 @@ fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
         .context("the plot is too large")?;
     pixels.fill(Color::WHITE);
     resvg::render(&tree, Transform::from_scale(scale, scale), &mut pixels.as_mut());
-    pixels.encode_png().context("the plot cannot be written as PNG")
+    encode_opaque(&pixels).context("the plot cannot be written as PNG")
+}
+
+/// Unlike [`Pixmap::encode_png`], neither demultiplies a copy nor tries every filter on each row.
+fn encode_opaque(pixels: &Pixmap) -> Result<Vec<u8>, png::EncodingError> {
+    let mut bytes = Vec::new();
+    let mut encoder = png::Encoder::new(&mut bytes, pixels.width(), pixels.height());
+    encoder.set_color(png::ColorType::Rgba);
+    // Filters do not pay on areas of one colour.
+    encoder.set_filter(png::Filter::NoFilter);
+    let mut writer = encoder.write_header()?;
+    writer.write_image_data(pixels.data())?;
+    writer.finish()?;
+    Ok(bytes)
 }
 
 /// Parses an SVG without its tooltips.
@@ -156,6 +169,15 @@ mod tests {
     fn only_missing_characters_cause_a_warning() {
         assert_eq!(font_warning(["<text>Größe, Привет, λ ± 10\u{2009}000 − R²</text>"]), None);
         assert!(font_warning(["<text>批量</text>", "<text>量</text>"]).unwrap().contains("lacks 批量, so"));
+    }
+
+    #[test]
+    fn a_png_has_translucent_shapes_on_white() {
+        let svg = "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"2\" height=\"1\">\
+                   <rect width=\"1\" height=\"1\" fill=\"red\" opacity=\"0.2\"/></svg>";
+        let pixels = Pixmap::decode_png(&png(svg).unwrap()).unwrap();
+        let row = [[255, 204, 204, 255], [255, 204, 204, 255], [255; 4], [255; 4]].concat();
+        assert_eq!(pixels.data(), row.repeat(2));
     }
 
     #[test]
