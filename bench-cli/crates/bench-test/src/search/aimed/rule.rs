@@ -49,11 +49,7 @@ impl Rule {
     }
 
     pub(super) fn at(tactic: Tactic, events: Vec<Event>, rng: &mut RngStream) -> Rule {
-        let lag = match (tactic.name, tactic.effect) {
-            ("depose", _) => choose(rng, &[1, 3, 6]),
-            (_, Effect::Isolate | Effect::Pause) => choose(rng, &[0, 0, 1]),
-            _ => 0,
-        };
+        let lag = if tactic.lags.is_empty() { 0 } else { choose(rng, tactic.lags) };
         Rule { tactic, events, subject: None, frequency: choose(rng, &tactic.frequencies), lag }
     }
 

@@ -52,6 +52,8 @@ pub(super) struct Tactic {
     pub(super) effect: Effect,
     /// Choices for the number of faults in the time that the nodes take to recover.
     pub(super) frequencies: [f64; 2],
+    /// Choices for the longest time from an event to its fault, in round trips. Empty if it follows at once.
+    pub(super) lags: &'static [u32],
 }
 
 /// Each fault has time to play out.
@@ -59,6 +61,8 @@ const SPARSE: [f64; 2] = [0.3, 0.5];
 const REGULAR: [f64; 2] = [0.7, 2.0];
 /// Nearly every rare event gets a fault.
 const DENSE: [f64; 2] = [3.0, 8.0];
+
+const SHORT_LAGS: &[u32] = &[0, 0, 1];
 
 const SENDS_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Sends));
 const RECEIVES_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Receives));
@@ -70,7 +74,8 @@ impl Tactic {
     pub(super) const RIVALS: Tactic = Tactic::new("rivals", [4, 6, 0], Aim::Window, Effect::Bridge, SPARSE);
     /// A node is cut off as it acknowledges a write, so its successor may not know that the write is committed.
     pub(super) const VANISH: Tactic =
-        Tactic::new("vanish", [2, 1, 2], Aim::At(Wanted::Acknowledgement), Effect::Isolate, REGULAR);
+        Tactic::new("vanish", [2, 1, 2], Aim::At(Wanted::Acknowledgement), Effect::Isolate, REGULAR)
+            .lagging(SHORT_LAGS);
     /// Only for runs with stalls: a node acknowledges a write that a race has kept from its disk.
     pub(super) const RETRACT: Tactic =
         Tactic::new("retract", [0; 3], Aim::At(Wanted::Acknowledgement), Effect::Restart, DENSE);
@@ -79,7 +84,7 @@ impl Tactic {
 
     pub(super) const ALL: &[Tactic] = &[
         // Each new leader is deposed with entries that it has not replicated, or not committed.
-        Tactic::new("depose", [3, 1, 1], RECEIVES_PROMISE, Effect::Isolate, DENSE),
+        Tactic::new("depose", [3, 1, 1], RECEIVES_PROMISE, Effect::Isolate, DENSE).lagging(&[1, 3, 6]),
         Tactic::VANISH,
         Tactic::RIVALS,
         Tactic::new("straggle", [3, 1, 1], Aim::At(Wanted::Request), Effect::Straggle, REGULAR),
@@ -88,7 +93,7 @@ impl Tactic {
         Tactic::new("timeout", [6; 3], Aim::At(Wanted::WithService), Effect::Timeout, REGULAR),
         Tactic::new("duplicate", [2; 3], Aim::At(Wanted::BetweenNodes), Effect::Duplicate, DENSE),
         Tactic::new("crash-point", [1, 1, 6], Aim::Outputs, Effect::Restart, SPARSE),
-        Tactic::new("pause", [2; 3], Aim::At(Wanted::Any), Effect::Pause, SPARSE),
+        Tactic::new("pause", [2; 3], Aim::At(Wanted::Any), Effect::Pause, SPARSE).lagging(SHORT_LAGS),
         Tactic::new("clock", [4; 3], Aim::At(Wanted::Any), Effect::Clock, REGULAR),
     ];
 
@@ -99,6 +104,10 @@ impl Tactic {
         effect: Effect,
         frequencies: [f64; 2],
     ) -> Tactic {
-        Tactic { name, weights, aim, effect, frequencies }
+        Tactic { name, weights, aim, effect, frequencies, lags: &[] }
+    }
+
+    const fn lagging(self, lags: &'static [u32]) -> Tactic {
+        Tactic { lags, ..self }
     }
 }
