@@ -19,7 +19,7 @@ pub(super) struct TableFile {
     /// If the file was cut off, or saved by an earlier version or a spreadsheet, this holds its rows in the
     /// current format. The next append then replaces the file with these rows and the new ones.
     rewritten: Option<Vec<u8>>,
-    /// Whether a replacement takes over the file's lock.
+    /// Whether the file has a lock, which a replacement takes over.
     pub(super) is_locked: bool,
 }
 
@@ -136,5 +136,31 @@ impl TableFile {
 
     fn cannot_write(&self) -> String {
         format!("cannot write to {}", self.path.display())
+    }
+}
+
+/// Closing alone keeps the lock while a child, which another thread has forked, still has the descriptor.
+impl Drop for TableFile {
+    fn drop(&mut self) {
+        if self.is_locked {
+            let _ = self.file.unlock();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_inherited_descriptor_does_not_keep_the_lock() {
+        let csv = tempfile::NamedTempFile::new().unwrap();
+        let mut table = TableFile::open(csv.path()).unwrap();
+        table.file.lock().unwrap();
+        table.is_locked = true;
+        let _inherited = table.file.try_clone().unwrap();
+        assert!(csv.as_file().try_lock().is_err());
+        drop(table);
+        csv.as_file().try_lock().unwrap();
     }
 }
