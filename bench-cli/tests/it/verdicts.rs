@@ -199,17 +199,6 @@ fn a_warning_of_soak_comes_with_its_command() {
 }
 
 #[test]
-fn a_storm_fails_soak_with_its_files_and_its_command() {
-    let Some(place) = place() else { return };
-    let (status, text) = run(&place, &format!("{SOAK} --node-count 2 --for 1s --jobs 1"), "storm");
-    assert!(
-        status == 1 && text.contains("Do they reply to replies") && text.contains(" --replay "),
-        "{text}"
-    );
-    assert!(place.path("store/latest/findings.json").exists());
-}
-
-#[test]
 fn a_sweep_stops_once_its_first_runs_fail_alike_and_then_resumes() {
     let Some(place) = place() else { return };
     let sweep =

@@ -172,7 +172,7 @@ fn lines_fit_a_terminal_of_80_columns() {
     }
     let place = Place::new();
     let sweep = |out, strategy| {
-        let sweep = "sweep --no-plots --engine simulated --seed 1 --batch-timeouts 50,200,400,800 --repetitions 3 --out";
+        let sweep = "sweep --no-plots --engine simulated --seed 1 --time-limit 5s --batch-timeouts 50,200,400,800 --repetitions 3 --out";
         on_terminal(
             &place,
             80,

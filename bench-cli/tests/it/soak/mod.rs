@@ -6,3 +6,4 @@ mod plans;
 mod power;
 mod regression;
 mod search;
+mod storm;

@@ -73,7 +73,7 @@ pub(super) enum NotLinearized {
 /// The amount of work that the search may still do, measured in state comparisons. Each event adds to the
 /// budget, so only unusual histories exhaust it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Budget(u64);
+pub(super) struct Budget(pub(super) u64);
 
 impl Budget {
     /// The initial and maximum budget, which also bounds memory use.

@@ -94,6 +94,11 @@ fn a_real_register_is_linearizable_until_a_read_is_wrong() {
 #[test]
 fn a_check_that_would_take_too_long_gives_up() {
     let write = |number| RegisterAction { needs: None, leaves: RegisterValue::Int(i64::from(number)) };
-    let ops = (0..60).map(|begin| RegisterOp { begin, end: Some(119 - begin), action: write(begin) });
-    assert_eq!(check(&ops.collect::<Vec<_>>(), &mut Budget::new()), Err(NotLinearized::TooManyOrders));
+    let concurrent = |writes: u32| {
+        let op = |begin| RegisterOp { begin, end: Some(2 * writes - 1 - begin), action: write(begin) };
+        // The full budget would take seconds to spend.
+        check(&(0..writes).map(op).collect::<Vec<_>>(), &mut Budget(0))
+    };
+    assert_eq!(concurrent(5), Ok(()));
+    assert_eq!(concurrent(60), Err(NotLinearized::TooManyOrders));
 }
