@@ -12,6 +12,7 @@ mod common;
 #[path = "../../../node/tests/it/props.rs"]
 mod props;
 
+mod agreement;
 mod check;
 mod cli;
 mod compare;
@@ -34,4 +35,3 @@ mod sweep;
 mod test;
 mod tune;
 mod tune_node;
-mod verdicts;

@@ -1,25 +1,35 @@
 //! The matrix of faulty nodes and commands: each command names the same cause in the same words, and fails as the
 //! table in `docs/failures.md` says.
+//!
+//! Each row sleeps for 13 s. Tests start in the order of their names, so others fill that time.
 #![cfg(simulated)]
 
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
+use std::sync::LazyLock;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, called, fixture_node, program, stderr, stdout, tools};
+use crate::common::{Place, called, copy_program, fixture_node, program, stderr, stdout, tools};
 
 const RUN: &str = "-w broadcast --node-count 1 --rate 10 --time-limit 12 --latency 0 --seed 1";
 /// A few runs of shrinking suffice to turn the failing run into a plan.
 const SOAK: &str = "soak -w broadcast --nemesis none --latency 0 --runs 1 --shrink-runs 8";
 const ONE_RUN: &str = "--batch-timeout none --repetitions 1 --skip-preflight --force";
 
-/// Builds the node into a new place. Returns `None` without Go.
+static NODE: LazyLock<PathBuf> = LazyLock::new(|| {
+    let node = Path::new(env!("CARGO_TARGET_TMPDIR")).join("faulty");
+    let built =
+        Command::new("go").args(["build", "-o"]).arg(&node).arg(fixture_node("workloads/faulty.go")).status();
+    assert!(built.unwrap().success());
+    node
+});
+
+/// Copies the node into a new place. Returns `None` without Go.
 fn place() -> Option<Place> {
     has(Tool::Go).then(|| {
         let place = Place::new();
-        let mut build = Command::new("go");
-        build.args(["build", "-o", "node"]).arg(fixture_node("workloads/faulty.go"));
-        assert!(build.current_dir(&place.0).status().unwrap().success());
+        copy_program(&NODE, &place.path("node"));
         // It stands in for Maelstrom by leaving only the files that Maelstrom does.
         let stand_in = format!(
             "#!/bin/sh\nshift\n'{}' test --no-plots --seed 1 \"$@\"\nstatus=$?\nrm store/latest/findings.json\nexit $status\n",
