@@ -18,7 +18,7 @@ fn place_with_node(on_echo: &str) -> Option<Place> {
     let place = has(Tool::Python).then(Place::new)?;
     let text = format!(
         "#!/usr/bin/env python3
-import json, os, sys
+import json, os, select, sys
 here = os.path.dirname(sys.argv[0])
 def compute():
     # Only in simulated time, which keeps the run in real time cheap.
@@ -26,6 +26,10 @@ def compute():
         open(here + '/computing', 'w').close()
         while True:
             pass
+def poll():
+    # In real time on a busy machine, as many calls of sched_yield would outlast the client's timeout.
+    for _ in range(4200):
+        select.select([], [], [], 0)
 for line in map(json.loads, sys.stdin):
     body = line['body']
     if body['type'] == 'init':
@@ -96,8 +100,7 @@ fn a_node_that_connects_to_a_server_falls_back_and_the_simulated_engine_refuses_
 
 #[test]
 fn a_failure_of_a_node_that_polls_is_decided_in_real_time() {
-    let polls_and_fails = "body['echo'] = [os.sched_yield() for _ in range(4200)] and 'wrong'";
-    let Some(place) = place_with_node(polls_and_fails) else { return };
+    let Some(place) = place_with_node("poll(); body['echo'] = 'wrong'") else { return };
     let output = run(&place, &TEST.replace("--rate 20", "--rate 4"));
     let said = stdout(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
@@ -109,7 +112,7 @@ fn a_failure_of_a_node_that_polls_is_decided_in_real_time() {
 
 #[test]
 fn soak_repeats_in_real_time_the_very_run_in_which_a_polling_node_crashed() {
-    let Some(place) = place_with_node("[os.sched_yield() for _ in range(4200)]; sys.exit(3)") else { return };
+    let Some(place) = place_with_node("poll(); sys.exit(3)") else { return };
     let output = run(&place, "soak -w echo --node-count 1 --runs 1 --jobs 1 --bin node.py");
     let said = stdout(&output);
     assert!(output.status.code() == Some(1) && said.contains("--seed 0 --real-time"), "{said}");
