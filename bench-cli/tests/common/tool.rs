@@ -12,6 +12,7 @@ const REQUIRE_TOOLS: &str = "REQUIRE_TEST_TOOLS";
 pub enum Tool {
     Python,
     Pandas,
+    Statsmodels,
     Go,
     CCompiler,
     Make,
@@ -33,6 +34,7 @@ pub fn has(tool: Tool) -> bool {
     let probe = match tool {
         Tool::Python => "python3 --version",
         Tool::Pandas => "python3 -c 'import pandas'",
+        Tool::Statsmodels => "python3 -c 'import statsmodels'",
         Tool::Go => "go version",
         Tool::CCompiler => "cc --version",
         Tool::Make => "make --version",

@@ -223,11 +223,9 @@ mod tests {
         });
         records.drain(..3);
         let text = shown(&records);
-        for line in [
-            "3 nodes: no line: ",
-            "4 nodes: median does not depend clearly on the timeout (0.0",
-            "2 more series in fits.csv",
-        ] {
+        for line in
+            ["3 nodes: no line: ", "4 nodes: median = (0.000 ± 0.014) · timeout", "2 more series in fits.csv"]
+        {
             assert!(text.contains(line), "{line}\n{text}");
         }
     }

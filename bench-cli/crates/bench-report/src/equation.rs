@@ -1,6 +1,7 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
-use bench_sweep::analysis::{Fit, Series};
+use bench_sweep::analysis::caveat::{self, Caveat};
+use bench_sweep::analysis::{Fit, FitError, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
 
@@ -13,10 +14,15 @@ pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, Fit { line, .. }
     format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.label())
 }
 
-/// Says that the slope may be 0, as in `median does not depend clearly on the timeout (0.07 ± 0.13)`.
-pub(crate) fn unclear(series: &Series<'_>, quantile: Quantile, Fit { line, .. }: &Fit) -> String {
-    let slope = interval(line.slope, line.slope_margin());
-    format!("{} does not depend clearly on the {} ({slope})", quantile.label(), axis(series))
+/// Formats a latency that is the same in all runs, as `max: 99 ms in every run`.
+pub(crate) fn constant(series: &Series<'_>, quantile: Quantile) -> Option<String> {
+    let ms = caveat::constant(series, quantile)?;
+    Some(format!("{}: {ms} ms in every run", quantile.label()))
+}
+
+/// Says why a latency has no line: it is [`constant`], or else `error`.
+pub(crate) fn no_line(series: &Series<'_>, quantile: Quantile, error: FitError) -> String {
+    constant(series, quantile).unwrap_or_else(|| format!("no line: {error}"))
 }
 
 fn axis(series: &Series<'_>) -> String {
@@ -39,11 +45,11 @@ pub(crate) fn interval(value: f64, margin: f64) -> String {
     format!("{:.decimals$} ± {margin:.decimals$}", (value / step).round() * step + 0.0)
 }
 
-/// Returns what limits a line: the range that it was fitted on if that leaves out runs, and `not linear`.
-pub(crate) fn caveats(series: &Series<'_>, fit: &Fit) -> Vec<String> {
+/// Returns what limits a line: the range that it was fitted on if that leaves out runs, and its [`Caveat`].
+pub(crate) fn caveats(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Vec<String> {
+    let caveat = Caveat::of(series, quantile, fit).map(|caveat| caveat.to_string());
     let range = || format!("fitted on {} {}", range(fit), series.axis_unit()).trim_end().to_owned();
-    let bend = (fit.is_linear() == Some(false)).then(|| "not linear".to_owned());
-    (fit.left_out() > 0).then(range).into_iter().chain(bend).collect()
+    (fit.left_out() > 0).then(range).into_iter().chain(caveat).collect()
 }
 
 /// Formats the fitted range without a unit. The ends are not rounded, since a parameter may be a fraction.

@@ -2,7 +2,6 @@
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::advice::{Assessed, Verdict};
-use bench_sweep::analysis::bend::Bend;
 use bench_sweep::analysis::crossing::Crossing;
 use bench_sweep::analysis::fit::Fits;
 use bench_sweep::analysis::warning::ignores_timeout;
@@ -22,33 +21,30 @@ pub(crate) struct Lines<'a> {
     pub(crate) series: &'a str,
     /// The equations of the median and the maximum, the two quantiles that limits apply to.
     pub(crate) equations: Vec<String>,
-    /// Why the first bent line bends, and the routes of the values.
+    /// The routes of the values.
     pub(crate) remarks: Vec<String>,
 }
 
 impl<'a> Lines<'a> {
     /// `has_others` says that the sweep has lines, so that no warning explains a missing one.
     fn new(series: &'a Series<'_>, fits: &Fits, has_others: bool) -> Lines<'a> {
-        let (mut equations, mut bend) = (Vec::new(), None);
+        let mut equations = Vec::new();
         for quantile in [Quantile::P50, Quantile::Max] {
             match &fits[quantile as usize].1 {
                 Ok(fit) => {
-                    let is_clear = fit.line.slope.abs() > fit.line.slope_margin();
-                    let text = if is_clear { equation } else { equation::unclear }(series, quantile, fit);
-                    equations.push(match fit.left_out() {
-                        0 => text,
-                        _ => format!("{text}, {}", equation::caveats(series, fit)[0]),
-                    });
-                    bend = bend.or_else(|| Some((quantile, Bend::of(series, quantile, fit)?)));
+                    let caveats = equation::caveats(series, quantile, fit);
+                    equations.push([vec![equation(series, quantile, fit)], caveats].concat().join("; "));
                 }
-                Err(why) if has_others => equations.push(format!("no line: {why}")),
-                Err(_) => {}
+                Err(why) if has_others => equations.push(equation::no_line(series, quantile, *why)),
+                Err(_) => equations.extend(equation::constant(series, quantile)),
             }
         }
         equations.dedup();
-        let routes = breakdown::explain(series, bend.as_ref().is_none_or(|(_, bend)| bend.cause().is_none()));
-        let bend = bend.map(|(quantile, bend)| format!("{} is {bend}.", quantile.label()));
-        Lines { series: &series.name, equations, remarks: bend.into_iter().chain(routes).collect() }
+        Lines {
+            series: &series.name,
+            equations,
+            remarks: breakdown::explain(series, true).into_iter().collect(),
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The slopes of two sweeps, side by side.
 
 use bench_sweep::analysis::compare::{name, pairs};
-use bench_sweep::analysis::{FitRange, Series};
+use bench_sweep::analysis::{FitRange, Series, caveat};
 use bench_sweep::record::Quantile;
 
 use crate::{equation, summary};
@@ -26,10 +26,12 @@ pub fn section(
 }
 
 fn slope(series: &Series<'_>, quantile: Quantile) -> Option<String> {
-    let fit = FitRange::ALL.fit(series, quantile).ok()?;
-    let (slope, caveats) =
-        (equation::interval(fit.line.slope, fit.line.slope_margin()), equation::caveats(series, &fit));
-    Some(if caveats.is_empty() { slope } else { format!("{slope} ({})", caveats.join(", ")) })
+    let fit = match FitRange::ALL.fit(series, quantile) {
+        Ok(fit) => fit,
+        Err(_) => return caveat::constant(series, quantile).map(|ms| format!("0 ({ms} ms in every run)")),
+    };
+    let bend = if fit.is_linear() == Some(false) { " (not linear)" } else { "" };
+    Some(format!("{}{bend}", equation::interval(fit.line.slope, fit.line.slope_margin())))
 }
 
 #[cfg(test)]

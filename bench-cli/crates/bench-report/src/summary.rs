@@ -207,7 +207,7 @@ fn front_legend(standings: &[Standing<'_>]) -> String {
 
 /// The legend of [`effects`].
 pub const EFFECTS_LEGEND: &str = "Share of the variance explained by each parameter and by each pairwise \
-    interaction (ANOVA of logarithms, type II sums of squares); noise: not significant (F test, 5 % \
+    interaction (ANOVA of logarithms; strongest term first); noise: not significant (F test, 5 % \
     after Bonferroni's correction). If a parameter has very many values, adjacent ones are grouped.";
 
 /// Builds the table of the share of each metric's variance that each parameter, and each pair of parameters,

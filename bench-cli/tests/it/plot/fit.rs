@@ -1,9 +1,13 @@
 //! `bench-cli plot`: one fitted line in every output, and the flags for publication.
 
 use std::fs;
+use std::process::Command;
 
 use bench_sweep::examples::with_max;
+use bench_sweep::record::Status;
+use node::StrategyKind;
 
+use crate::common::tool::{Tool, has};
 use crate::common::{self, Place, stderr, stdout};
 
 /// Writes a sweep whose maximum latency is flat up to 200 ms, and 2 · timeout + 1 ms from there.
@@ -22,9 +26,7 @@ fn one_line_is_drawn_printed_and_exported() {
     let place = bent_sweep();
     let whole = stdout(&place.bench(&["plot", "out", "-o", "whole.svg"]).output().unwrap());
     assert!(
-        whole.contains(
-            "max is not linear: at 10 ms the line gives 291 ms, the runs 401 ms; try --fit-range 200..500."
-        ) && !whole.contains("fitted on"),
+        whole.contains("holds from 400 ms; at 200 ms it gives 535 ms") && !whole.contains("fitted on"),
         "{whole}"
     );
     let said = stdout(&place.bench(&["plot", "out", "--fit-range", "200..500"]).output().unwrap());
@@ -45,6 +47,35 @@ fn one_line_is_drawn_printed_and_exported() {
         read("report.html").contains("<td class=\"passed\">")
             && read("report.html").contains("<td class=\"failed\">")
     );
+}
+
+#[test]
+fn the_manuals_statsmodels_example_reproduces_the_fit() {
+    if !has(Tool::Statsmodels) {
+        return;
+    }
+    let place = Place::new();
+    fs::create_dir_all(place.path("out")).unwrap();
+    // Two series, with noise that differs between timeouts, and a failed run that no fit may use.
+    let mut records = common::records(&common::repository().join("results/first-plot"));
+    records.push(with_max(800, 4, 9000).with(|run| {
+        run.run = records.iter().find(|run| run.strategy() == Some(StrategyKind::Hub)).unwrap().run.clone();
+        (run.run.repetition, run.measured.status) = (4, Status::Invalid);
+    }));
+    common::write_csv(&place.path("out/sweep.csv"), &records);
+    assert!(place.bench(&["plot", "out"]).output().unwrap().status.success());
+
+    let manual = fs::read_to_string(common::repository().join("bench-cli/docs/reports.md")).unwrap();
+    let example = manual.split("```python\n").nth(1).unwrap().split("```").next().unwrap();
+    let check = "
+ours = pandas.read_csv('fits.csv').query('series == \"hub\" and quantile == \"max\"')
+ours = ours[['intercept_ms', 'slope', 'intercept_margin_ms', 'slope_margin']].iloc[0]
+theirs = [*fit.params, *margins]
+assert all(abs(a / b - 1) < 1e-6 for a, b in zip(ours, theirs)) and len(theirs) == 4, (ours, theirs)";
+    let mut python = Command::new("python3");
+    let output =
+        python.args(["-c", &format!("{example}{check}")]).current_dir(place.path("out")).output().unwrap();
+    assert!(output.status.success(), "{}", stderr(&output));
 }
 
 #[test]

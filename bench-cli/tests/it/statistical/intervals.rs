@@ -1,7 +1,7 @@
 //! How often each printed 95 % interval and test holds, over 300 default sweeps.
 
 use bench_sweep::analysis::advice::assess;
-use bench_sweep::analysis::{Advice, Fit, Metric, Series};
+use bench_sweep::analysis::{Advice, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
 
@@ -15,21 +15,13 @@ fn holds(what: &str, cases: impl Iterator<Item = bool>) -> bool {
     share >= MIN_COVERAGE
 }
 
-/// Prints how often intercepts, predictions and recommendations hold, and returns whether that is enough.
+/// Prints how often predictions and recommendations hold, and returns whether that is enough.
 pub fn check(strategy: &str, sweeps: &[Vec<RunRecord>]) -> bool {
     let all = sweeps.concat();
     let sweeps: Vec<Vec<Series<'_>>> = sweeps.iter().map(|sweep| Series::group(sweep)).collect();
     // Each sweep is judged by the runs of the next one.
     let pairs = || sweeps.iter().zip(sweeps.iter().cycle().skip(1));
     let (all, mut results) = (Series::group(&all), Vec::new());
-
-    for quantile in Quantile::ALL {
-        let truth = Fit::of(&all[0], quantile).unwrap().line;
-        let lines = || sweeps.iter().map(|sweep| Fit::of(&sweep[0], quantile).unwrap().line);
-        let intercepts =
-            lines().map(|line| (line.intercept - truth.intercept).abs() <= line.intercept_margin());
-        results.push(holds(&format!("{strategy}, intercept of {}", quantile.name()), intercepts));
-    }
 
     for metric in Metric::LIMITED {
         // Fewer limits than three give the narrowest intervals.

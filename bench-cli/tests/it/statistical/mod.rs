@@ -12,7 +12,7 @@ use std::process::Command;
 use bench_sweep::record::RunRecord;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{self, bench, example_node, stderr};
+use crate::common::{self, bench, example_node, fixture_node, stderr};
 
 const SWEEPS: usize = 300;
 const REPETITIONS: usize = 3;
@@ -21,23 +21,31 @@ const TIMEOUTS: [u64; 6] = [50, 100, 150, 300, 500, 800];
 /// Names a folder in which the runs are kept and resumed, to try other statistics without waiting for them.
 const KEPT_RUNS: &str = "STATISTICAL_RUNS";
 
-/// Returns [`SWEEPS`] sweeps whose runs all have different seeds. They are executed as one long sweep.
-fn measure(name: &str, flags: &str) -> Vec<Vec<RunRecord>> {
+/// Returns the runs of a sweep with `count` repetitions.
+fn runs(name: &str, flags: &str, count: usize) -> Vec<RunRecord> {
     let temporary = tempfile::tempdir().unwrap();
     let place = std::env::var_os(KEPT_RUNS).map_or_else(|| temporary.path().to_owned(), PathBuf::from);
-    if flags.contains("--bin ./own") && !place.join("own").exists() {
-        let mut build = Command::new("go");
-        build.args(["build", "-o", "own"]).arg(example_node("broadcast.go")).current_dir(&place);
-        assert!(build.status().unwrap().success());
+    for (program, source) in
+        [("./own", example_node("broadcast.go")), ("./ticker", fixture_node("ticker.go"))]
+    {
+        if flags.contains(program) && !place.join(program).exists() {
+            let mut build = Command::new("go");
+            build.args(["build", "-o", program]).arg(source).current_dir(&place);
+            assert!(build.status().unwrap().success());
+        }
     }
-    let runs = SWEEPS * REPETITIONS;
     let output = bench(
         &place,
-        &format!("sweep --engine simulated {flags} --repetitions {runs} --seed 1 --out {name} -q"),
+        &format!("sweep --engine simulated {flags} --repetitions {count} --seed 1 --out {name} -q"),
     );
     assert!(output.status.success(), "{}", stderr(&output));
+    common::records(&place.join(name))
+}
+
+/// Returns [`SWEEPS`] sweeps whose runs all have different seeds. They are executed as one long sweep.
+fn measure(name: &str, flags: &str) -> Vec<Vec<RunRecord>> {
     let mut sweeps = vec![Vec::new(); SWEEPS];
-    for run in common::records(&place.join(name)) {
+    for run in runs(name, flags, SWEEPS * REPETITIONS) {
         sweeps[(run.run.repetition as usize - 1) / REPETITIONS].push(run);
     }
     sweeps
@@ -68,7 +76,7 @@ fn summarize(what: &str, cases: &[(String, f64)], is_high_bad: bool) -> f64 {
 fn gates_and_intervals_of_hub_and_tree_hold() {
     let holds = ["hub", "tree"].map(|name| {
         let sweeps = measure(name, &format!("--strategy {name}"));
-        gate::check(name, &sweeps) & slopes::check(name, &sweeps) & intervals::check(name, &sweeps)
+        gate::check(name, &sweeps) & intervals::check(name, &sweeps)
     });
     assert_eq!(holds, [true; 2]);
 }
@@ -76,10 +84,10 @@ fn gates_and_intervals_of_hub_and_tree_hold() {
 /// The runs are tiny, and so several times as noisy as those of a challenge.
 #[test]
 #[ignore = "slow: make statistical"]
-fn gates_and_slopes_of_a_node_in_go_hold() {
+fn gates_of_a_node_in_go_hold() {
     if has(Tool::Go) {
         let sweeps =
             measure("go", "--bin ./own --node-count 3 --time-limit 4s --recovery 2s --rate 50 --keep none");
-        assert!(gate::check("go", &sweeps) & slopes::check("go", &sweeps));
+        assert!(gate::check("go", &sweeps));
     }
 }

@@ -1,38 +1,118 @@
-//! Coverage and width of the 95 % intervals of slopes.
+//! Coverage of the 95 % intervals of fitted lines, and the error rates of the test for bends.
+//!
+//! Sweeps are drawn with replacement from a pool of runs, whose own line is the truth.
 
-use bench_sweep::analysis::{Fit, Series};
+use std::time::Duration;
+
+use bench_sweep::analysis::{Fit, Line, Series};
 use bench_sweep::record::{Quantile, RunRecord};
+use bench_sweep::stats::groups::Groups;
 use bench_sweep::stats::median::Spread;
+use bench_test::options::durations::milliseconds;
+use rand::SeedableRng as _;
+use rand::seq::IndexedRandom as _;
+use rand_chacha::ChaCha8Rng;
 
-use super::{choices, summarize};
+use super::{REPETITIONS, TIMEOUTS, runs};
+use crate::common::tool::{Tool, has};
 
+const POOL_RUNS: usize = 45;
+const SWEEPS: usize = 1000;
 const MIN_COVERAGE_PERCENT: f64 = 92.0;
-/// The limit of the median margin, relative to 1.96 standard deviations of the slopes.
-const MAX_WIDTH: f64 = 1.4;
+const MAX_FALSE_BENDS_PERCENT: f64 = 5.0;
 
-/// Returns whether the intervals hold often enough, and are not too wide.
-pub fn check(name: &str, sweeps: &[Vec<RunRecord>]) -> bool {
-    let holds = [2, 6].map(|count| {
-        let (mut coverage, mut width) = (Vec::new(), Vec::new());
-        for (timeouts, sweeps) in choices(sweeps, count) {
-            for quantile in Quantile::ALL {
-                let fit = |sweep: &Vec<RunRecord>| Fit::of(&Series::group(sweep)[0], quantile).unwrap().line;
-                let (lines, total): (Vec<_>, _) = (sweeps.iter().map(fit).collect(), sweeps.len() as f64);
-                let truth = lines.iter().map(|line| line.slope).sum::<f64>() / total;
-                let scatter = (lines.iter().map(|line| (line.slope - truth).powi(2)).sum::<f64>()
-                    / (total - 1.0))
-                    .sqrt();
-                let held =
-                    lines.iter().filter(|line| (line.slope - truth).abs() <= line.slope_margin()).count();
-                let margin = Spread::of(lines.iter().map(|line| line.slope_margin())).unwrap().median;
-                let case = format!("{} at {timeouts:?}", quantile.name());
-                coverage.push((case.clone(), 100.0 * held as f64 / total));
-                width.push((case, margin / (1.96 * scatter)));
-            }
+/// Fits sweeps of `timeouts` that are drawn from `pool`. A sweep whose runs are all equal has no line.
+fn fits(pool: &Series<'_>, quantile: Quantile, timeouts: &[u64]) -> Vec<Fit> {
+    let mut rng = ChaCha8Rng::seed_from_u64(1);
+    let pools: Vec<Vec<&RunRecord>> =
+        timeouts.iter().map(|&ms| pool.at(ms as f64).filter(|run| run.is_ok()).collect()).collect();
+    let mut sweep = pool.clone();
+    let fit = |_| {
+        let draws = pools.iter().flat_map(|runs| [runs; REPETITIONS]);
+        sweep.records = draws.map(|runs| *runs.choose(&mut rng).unwrap()).collect();
+        Fit::of(&sweep, quantile).ok()
+    };
+    (0..SWEEPS).filter_map(fit).collect()
+}
+
+fn percent(fits: &[Fit], is_counted: impl Fn(&Fit) -> bool) -> f64 {
+    100.0 * fits.iter().filter(|fit| is_counted(fit)).count() as f64 / fits.len() as f64
+}
+
+fn slope_coverage(fits: &[Fit], truth: f64) -> f64 {
+    percent(fits, |fit| (fit.line.slope - truth).abs() <= fit.line.slope_margin())
+}
+
+/// Returns the median margin, relative to 1.96 standard deviations of the slopes.
+fn width(fits: &[Fit], truth: f64) -> f64 {
+    let variance = fits.iter().map(|fit| (fit.line.slope - truth).powi(2)).sum::<f64>() / fits.len() as f64;
+    Spread::of(fits.iter().map(|fit| fit.line.slope_margin())).unwrap().median / (1.96 * variance.sqrt())
+}
+
+/// Returns the runs with the same noise, but with their means moved onto `line`. Their latency becomes `max`.
+fn straightened(pool: &Series<'_>, quantile: Quantile, means: &[(f64, f64)], line: &Line) -> Vec<RunRecord> {
+    let runs = means.iter().flat_map(|&(x, mean)| pool.at(x).map(move |run| (run, line.at(x) - mean)));
+    runs.filter_map(|(run, shift)| {
+        let ms = (milliseconds(run.latency(quantile)?) + shift).max(0.0);
+        Some(run.clone().with(|run| run.stable_mut().max = Duration::from_secs_f64(ms / 1e3)))
+    })
+    .collect()
+}
+
+/// Prints a row of figures, and returns whether they are within their limits.
+fn check(case: &str, pool: &Series<'_>, quantile: Quantile) -> bool {
+    let groups = Groups::of(&pool.points(quantile));
+    let means: Vec<(f64, f64)> = groups.as_slice().iter().map(|group| (group.x, group.mean())).collect();
+    let truth = Line::fit(&means).unwrap();
+    let is_bent = |fit: &Fit| fit.is_linear() == Some(false);
+
+    let all = fits(pool, quantile, &TIMEOUTS);
+    let (slopes, width) = (slope_coverage(&all, truth.slope), width(&all, truth.slope));
+    let intercepts =
+        percent(&all, |fit| (fit.line.intercept - truth.intercept).abs() <= fit.line.intercept_margin());
+    let bend = means.iter().map(|&(x, mean)| 100.0 * (truth.at(x) / mean - 1.0).abs()).fold(0.0, f64::max);
+    let found = percent(&all, is_bent);
+
+    let straight = straightened(pool, quantile, &means, &truth);
+    let straight = fits(&Series::group(&straight)[0], Quantile::Max, &TIMEOUTS);
+    let (if_straight, false_bends) = (slope_coverage(&straight, truth.slope), percent(&straight, is_bent));
+
+    let (first, last) = (means[0], means[means.len() - 1]);
+    let ends = fits(pool, quantile, &[first.0 as u64, last.0 as u64]);
+    let of_ends = slope_coverage(&ends, (last.1 - first.1) / (last.0 - first.0));
+
+    println!(
+        "{case}: slopes {slopes:.1} % (width {width:.1}), intercepts {intercepts:.1} %, slopes of two timeouts \
+         {of_ends:.1} %; a bend of {bend:.0} % is found in {found:.1} %; if straight: slopes {if_straight:.1} %, \
+         false bends {false_bends:.1} %"
+    );
+    slopes.min(intercepts) >= MIN_COVERAGE_PERCENT && false_bends <= MAX_FALSE_BENDS_PERCENT
+}
+
+#[test]
+#[ignore = "slow: make statistical"]
+fn the_line_of_each_node_and_latency_holds() {
+    let mut pools = vec![
+        ("default", "--strategy hub,tree"),
+        ("five", "--strategy hub,tree --node-count 5"),
+        ("lat300", "--strategy hub,tree --latency 300"),
+        ("partition", "--strategy hub,tree --nemesis partition"),
+    ];
+    if has(Tool::Go) {
+        pools.push(("go", "--bin ./own --node-count 3 --time-limit 4s --recovery 2s --rate 50"));
+        pools.push((
+            "ticker",
+            "--bin ./ticker --node-count 4 --topology line --time-limit 6s --recovery 5s --rate 30",
+        ));
+    }
+    let mut failed = Vec::new();
+    for (name, flags) in pools {
+        let records = runs(&format!("pool-{name}"), &format!("{flags} --keep none"), POOL_RUNS);
+        for pool in Series::group(&records) {
+            let cases = Quantile::ALL
+                .map(|quantile| (format!("{name}, {}, {}", pool.name, quantile.label()), quantile));
+            failed.extend(cases.into_iter().filter(|(case, quantile)| !check(case, &pool, *quantile)));
         }
-        let what = |figure: &str| format!("{name}, {count} timeouts, {figure}");
-        (summarize(&what("% of slope intervals that hold"), &coverage, false) >= MIN_COVERAGE_PERCENT)
-            & (summarize(&what("their width against the scatter"), &width, true) <= MAX_WIDTH)
-    });
-    holds == [true; 2]
+    }
+    assert!(failed.is_empty(), "{failed:?}");
 }

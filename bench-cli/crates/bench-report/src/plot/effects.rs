@@ -11,13 +11,13 @@ use super::runs::{self, nothing_to_draw};
 use super::shapes::Point;
 use super::style::{INK, Look, MUTED, PALE};
 use bench_sweep::analysis::Metric;
-use bench_sweep::analysis::effects::{Effects, Level, Main, Term};
+use bench_sweep::analysis::effects::{Effects, Level, Main, Significance, Term};
 
 /// The maximum number of panels per row, one per parameter. Further parameters appear only in the tables.
 const MAX_PANELS: usize = 5;
 /// The size of a chart in pixels.
 const CHART: (i32, i32) = (250, 210);
-/// Pixels above a chart for the parameter's name and its share of the variance.
+/// Pixels above a chart for the parameter's name and the size of its effect.
 const HEADER_HEIGHT: i32 = 46;
 /// The minimum width in pixels at which a chart is still legible.
 const MIN_CHART_WIDTH: i32 = 90;
@@ -47,12 +47,7 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
     let layout = Layout {
         page,
         title: "Effects of the parameters",
-        subtitle: &[
-            &first_line,
-            "Small points: the median of each configuration.",
-            "Percentages: share of the variance of the logarithms that the parameter alone explains; noise: not \
-             significant.",
-        ],
+        subtitle: &[&first_line, "Small points: the median of each configuration."],
         footer: layout::settings(series),
     };
     let columns = shown.len() as i32;
@@ -96,8 +91,8 @@ pub(super) const fn title(metric: Metric) -> &'static str {
     }
 }
 
-/// Returns the y axis that all panels of a row share. It is logarithmic, because the percentages of variance
-/// are computed from logarithms too. If a value is 0, the axis is linear.
+/// Returns the y axis that all panels of a row share. It is logarithmic, so that equal factors look
+/// equal. If a value is 0, the axis is linear.
 fn y_axis(effects: &Effects) -> Axis {
     let levels = effects.parameters.iter().flat_map(|main| &main.levels);
     let values = levels.flat_map(|level| level.medians.iter().copied().chain([level.mean]));
@@ -121,11 +116,9 @@ impl EffectPanel<'_> {
         let left = left + axes::LEFT;
         canvas.write((left, top + 14), &self.main.parameter.words(), bold(15), INK);
         let (width, height) = self.chart;
-        let mut share = explained(self.term);
-        if text_width(&share, regular(13)) > f64::from(width) {
-            share = share.replace(OF_THE_VARIANCE, " (log)");
-        }
-        canvas.write((left, top + 32), &share, regular(13), MUTED);
+        let [long, short] = self.effect();
+        let effect = if text_width(&long, regular(13)) > f64::from(width) { short } else { long };
+        canvas.write((left, top + 32), &effect, regular(13), MUTED);
         let x = self.x_axis().titled(self.main.title.clone());
         let mut chart = Chart::new(canvas, Axes { left, top: top + HEADER_HEIGHT, width, height, x, y });
         let levels = self.main.levels.iter().enumerate();
@@ -145,6 +138,25 @@ impl EffectPanel<'_> {
         chart.markers(averages, Look::solid(INK), RADIUS);
     }
 
+    /// Compares the highest average with the lowest, in a long and in a short form.
+    fn effect(&self) -> [String; 2] {
+        let by_mean = |a: &&Level, b: &&Level| a.mean.total_cmp(&b.mean);
+        let levels = || self.main.levels.iter();
+        let Some((low, high)) = levels().min_by(by_mean).zip(levels().max_by(by_mean)) else {
+            return Default::default();
+        };
+        let size = match high.mean / low.mean {
+            _ if self.term.verdict == Significance::Noise => {
+                return ["no significant effect", "noise"].map(str::to_owned);
+            }
+            _ if low.mean <= 0.0 => format!("{:.1} higher", high.mean - low.mean),
+            factor @ ..2.0 => format!("{:.0} % higher", 100.0 * (factor - 1.0)),
+            factor => format!("{factor:.1}× higher"),
+        };
+        [format!("{size} for {} than for {}", high.label, low.label), format!("up to {size}")]
+            .map(|text| self.term.explained(&text))
+    }
+
     fn is_numeric(&self) -> bool {
         self.main.levels.iter().all(|level| level.x.is_some())
     }
@@ -161,16 +173,6 @@ impl EffectPanel<'_> {
             Axis::words(levels.iter().map(|level| level.label.clone()))
         }
     }
-}
-
-/// The text after the percentage in a panel's header. It is abbreviated if the panel is too narrow.
-const OF_THE_VARIANCE: &str = " of the variance of logarithms";
-
-/// Describes the share of the variance that a parameter explains.
-fn explained(term: &Term) -> String {
-    let percent =
-        if term.share < 0.01 { "less than 1".to_owned() } else { format!("{:.0}", 100.0 * term.share) };
-    term.explained(&format!("{percent} %{OF_THE_VARIANCE}"))
 }
 
 #[cfg(test)]
@@ -194,7 +196,7 @@ mod tests {
             [5, 10, 25].into_iter().flat_map(|nodes| ["push", "pull"].map(|mode| run(nodes, mode))).collect();
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
         for word in [
-            "of logarithms",
+            "5.0× higher for 25 than for 5",
             "log scale",
             "mode",
             "push",

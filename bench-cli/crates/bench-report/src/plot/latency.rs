@@ -19,9 +19,8 @@ use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::shapes::{self, Point};
 use super::side_by_side;
 use super::style::{self, INK, Look};
-use crate::equation::{caveats, equation};
+use crate::equation::{caveats, constant, equation};
 use bench_harness::plural::count;
-use bench_sweep::analysis::bend::Bend;
 use bench_sweep::analysis::{Fit, FitError, FitRange, Metric, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::Limits;
@@ -31,6 +30,8 @@ use bench_test::options::durations::milliseconds;
 /// The quantiles to plot, highest first to match the order of the curves. The 99th percentile is omitted
 /// because it would overlap the maximum.
 const QUANTILES: [Quantile; 3] = [Quantile::Max, Quantile::P95, Quantile::P50];
+/// The pixels of a dash and of a gap, where a line does not hold.
+const DASH: (i32, i32) = (5, 4);
 const MAX_COLUMNS: usize = 3;
 /// The height of one row of the legend, in pixels.
 const LEGEND_ROW: i32 = 23;
@@ -70,6 +71,11 @@ pub fn draw(content @ Content { series, limits, recommended, page }: Content<'_>
         title: &title,
         subtitle: &[
             "Points are runs. Lines are least squares; bands and ± are 95 % confidence.",
+            if panels.iter().flat_map(|panel| &panel.curves).any(|curve| !curve.dashed().is_empty()) {
+                "Dashes mark where a line is over 10 % off the runs."
+            } else {
+                ""
+            },
             if x.is_logarithmic() { "The logarithmic axis makes straight lines look curved." } else { "" },
             runs::thinning_notice(
                 panels.iter().flat_map(|panel| &panel.curves).map(|curve| curve.runs.len()),
@@ -192,20 +198,21 @@ impl<'a> LatencyPanel<'a> {
             let (text, remark) = match &curve.fit {
                 Ok(fit) => (
                     equation(self.series, curve.quantile, fit),
-                    [vec![format!("R² = {:.4}", fit.line.r_squared)], caveats(self.series, fit)]
-                        .concat()
-                        .join(", "),
+                    [
+                        vec![format!("R² = {:.4}", fit.line.r_squared)],
+                        caveats(self.series, curve.quantile, fit),
+                    ]
+                    .concat()
+                    .join("; "),
                 ),
-                Err(error) => (curve.quantile.label().to_owned(), error.to_string()),
+                Err(error) => match constant(self.series, curve.quantile) {
+                    Some(text) => (text, String::new()),
+                    None => (curve.quantile.label().to_owned(), error.to_string()),
+                },
             };
             curves.push((curve.look(), text, remark));
         }
         let mut rows = KeyRow::equations(&curves, (width, page));
-        let cause = self.curves.iter().rev().find_map(|curve| {
-            let bend = Bend::of(self.series, curve.quantile, curve.fit.as_ref().ok()?)?;
-            Some(format!("{} bends: {}", curve.quantile.label(), bend.cause()?))
-        });
-        rows.extend(cause.iter().flat_map(|cause| KeyRow::wrapped(None, "", cause, width)));
         if self.curves.iter().any(|curve| curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)) {
             rows.extend(KeyRow::wrapped(
                 Some(KeySymbol::Hollow),
@@ -233,32 +240,50 @@ impl<'a> FittedCurve<'a> {
     }
 
     fn look(&self) -> Look {
-        let is_bent = self.fit.as_ref().is_ok_and(|fit| fit.is_linear() == Some(false));
-        Look { dash: is_bent.then_some((5, 4)), ..style::of(self.quantile) }
+        let holds_nowhere = self.fit.as_ref().is_ok_and(|fit| fit.holds().is_empty());
+        Look { dash: holds_nowhere.then_some(DASH), ..style::of(self.quantile) }
     }
 
+    /// Returns the parts of the fitted range in which the line holds.
+    fn solid(&self) -> impl Iterator<Item = Range<f64>> {
+        self.fit.iter().flat_map(Fit::holds).map(|part| *part.start()..*part.end())
+    }
+
+    /// Returns the other parts of the fitted range.
+    fn dashed(&self) -> Vec<Range<f64>> {
+        let Ok(fit) = &self.fit else { return Vec::new() };
+        let starts = [*fit.range().start()].into_iter().chain(self.solid().map(|part| part.end));
+        let ends = self.solid().map(|part| part.start).chain([*fit.range().end()]);
+        starts.zip(ends).map(|(start, end)| start..end).filter(|part| !part.is_empty()).collect()
+    }
+
+    /// Draws the confidence band where the line holds. Elsewhere it would not contain the true latency.
     fn draw_band(&self, chart: &mut Chart<'_>) {
-        let Ok(fit) = &self.fit else { return };
-        let (line, (start, end)) = (&fit.line, fit.range().clone().into_inner());
-        let xs = steps(start..end, &chart.axes.x);
-        let edge = |sign: f64| -> Vec<Point> {
-            xs.iter().map(|&x| (x, line.at(x) + sign * line.band_margin(x))).collect()
-        };
-        chart.band([&edge(1.0), &edge(-1.0)], self.look().colour, 0.16);
+        let Ok(Fit { line, .. }) = &self.fit else { return };
+        for part in self.solid() {
+            let xs = steps(part, &chart.axes.x);
+            let edge = |sign: f64| -> Vec<Point> {
+                xs.iter().map(|&x| (x, line.at(x) + sign * line.band_margin(x))).collect()
+            };
+            chart.band([&edge(1.0), &edge(-1.0)], self.look().colour, 0.16);
+        }
     }
 
-    /// Draws the line over the range that it was fitted on; dashed if latency is not linear there.
     fn draw_line(&self, chart: &mut Chart<'_>) {
-        let Ok(fit) = &self.fit else { return };
-        let Range { start, end } = visible(*fit.range().start()..*fit.range().end(), &fit.line, &chart.axes);
-        if start < end {
+        let Ok(Fit { line, .. }) = &self.fit else { return };
+        let dashed = self.dashed().into_iter().map(|part| (part, Some(DASH)));
+        for (part, dash) in self.solid().map(|part| (part, None)).chain(dashed) {
+            let part = visible(part, line, &chart.axes);
+            if part.is_empty() {
+                continue;
+            }
             let xs = if chart.axes.x.is_logarithmic() {
-                steps(start..end, &chart.axes.x)
+                steps(part, &chart.axes.x)
             } else {
-                vec![start, end]
+                vec![part.start, part.end]
             };
-            let points: Vec<Point> = xs.into_iter().map(|x| (x, fit.line.at(x))).collect();
-            chart.line(&points, self.look(), 2.0);
+            let points: Vec<Point> = xs.into_iter().map(|x| (x, line.at(x))).collect();
+            chart.line(&points, Look { dash, ..self.look() }, 2.0);
             chart.avoid_line(&points);
         }
     }
@@ -335,7 +360,27 @@ mod tests {
     fn a_line_that_fits_nowhere_says_so() {
         let svg =
             draw(Content::of(&Series::group(&swept(|timeout| 500 + timeout / 200 % 2 * 1000)))).unwrap();
-        assert!(svg.contains(", not linear<") && !svg.contains("hollow"));
+        assert!(
+            svg.contains("; does not fit; at ") && svg.contains("Dashes mark") && !svg.contains("hollow")
+        );
+    }
+
+    #[test]
+    fn a_line_is_dashed_only_where_it_is_off() {
+        let records = swept(|timeout| if timeout == 200 { 1400 } else { 5 * timeout });
+        let series = Series::group(&records);
+        let parts = |quantile| {
+            let curve = FittedCurve::new(&series[0], quantile, FitRange::ALL);
+            (curve.solid().collect::<Vec<_>>(), curve.dashed())
+        };
+        assert_eq!(parts(Quantile::P50), (vec![200.0..1000.0], vec![]));
+        assert_eq!(parts(Quantile::Max), (vec![400.0..1000.0], vec![200.0..400.0]));
+    }
+
+    #[test]
+    fn a_constant_latency_is_named() {
+        let records = [50, 100, 200].map(|timeout| with_max(timeout, 1, 99));
+        assert!(draw(Content::of(&Series::group(&records))).unwrap().contains(">max: 99 ms in every run<"));
     }
 
     #[test]

@@ -113,11 +113,6 @@ pub(super) fn waits(series: &Series<'_>, all: &[Breakdown]) -> Waits {
 }
 
 impl Waits {
-    /// Returns the first timeout after the change, if there is one.
-    pub(super) fn change(&self) -> Option<f64> {
-        if let Waits::Changing { from, .. } = self { Some(from.0) } else { None }
-    }
-
     pub(super) fn clause(&self, subject: &str) -> String {
         match self {
             Waits::Milliseconds(ms) => format!("{subject} waits {ms} ms in nodes"),

@@ -1,10 +1,10 @@
 //! Measures how much each parameter, and each pair of parameters, affects a metric.
 //!
 //! This is an analysis of variance, with parameters as factors and their values as levels. It uses
-//! logarithms, since the noise of a metric is proportional to its size. A parameter's share is its sum of
-//! squares given all other parameters (type II). A pair's share is the sum of squares of its interaction
-//! given all parameters. An F test compares each share with the variance between repetitions. In a balanced
-//! grid these are the textbook sums of squares: D. C. Montgomery, *Design and Analysis of Experiments*, 8th
+//! logarithms, since the noise of a metric is proportional to its size. An F test compares a term's sum of
+//! squares given all other parameters (type II) with the variance between repetitions. In a grid with gaps these sums
+//! overlap, so the shares are sequential sums of squares (type I), strongest term first, which add up. In a balanced
+//! grid both are the textbook sums of squares: D. C. Montgomery, *Design and Analysis of Experiments*, 8th
 //! edition, sections 5.3 and 15.2 (unbalanced data). The significance level is divided by the number of tests
 //! per metric (Bonferroni, section 3.5).
 
@@ -40,7 +40,7 @@ pub struct Effects {
     /// The share of the variance that is due to noise between repetitions; `None` without repetitions.
     pub noise: Option<f64>,
     /// The share of the variance that is due to interactions of three or more parameters. `None` with fewer
-    /// than three parameters, or in an unbalanced grid, where shares do not add up.
+    /// than three parameters.
     pub others: Option<f64>,
 }
 
@@ -224,6 +224,17 @@ impl Fits {
         self.equations.explained(&[0].into_iter().chain(columns).collect::<Vec<usize>>())
     }
 
+    /// Returns, for each term, the sum of squares that it adds to the terms before it in `order`.
+    fn sequential_squares(&self, order: &[usize]) -> Vec<f64> {
+        let (mut squares, mut explained) = (vec![0.0; order.len()], 0.0);
+        for (index, &term) in order.iter().enumerate() {
+            let more = self.fit(order[..=index].iter().copied()).squares;
+            squares[term] = (more - explained).max(0.0);
+            explained = more;
+        }
+        squares
+    }
+
     /// Fits the intercept and all terms.
     fn fit_all(&self) -> Explained {
         self.fit(0..self.columns.len())
@@ -281,13 +292,6 @@ impl Design {
         })
     }
 
-    /// Returns whether every combination of levels has the same number of runs.
-    fn is_balanced(&self) -> bool {
-        let mut sizes = self.cells.values().map(Vec::len);
-        let first = sizes.next();
-        self.cells.len() == self.counts.iter().product::<usize>() && sizes.all(|size| Some(size) == first)
-    }
-
     fn analysis_of_variance(&self, metric: Metric, parameters: Vec<Main>) -> Effects {
         let logs: Vec<Group> = self.cells.values().map(|cell| logarithms(metric, cell)).collect();
         let all = Group { x: 0.0, ys: logs.iter().flat_map(|group| group.ys.iter().copied()).collect() };
@@ -318,19 +322,21 @@ impl Design {
             (left > 0).then(|| ((total - model.squares).max(0.0), left))
         };
         let share = |squares: f64| if total > 0.0 { squares / total } else { 0.0 };
-        let attributed = together.squares + gains[mains..].iter().map(|gain| gain.1).sum::<f64>();
-        let others = self.is_balanced() && mains > 2;
+        let mut order: Vec<usize> = (0..terms.len()).collect();
+        order.sort_by(|&a, &b| (a >= mains).cmp(&(b >= mains)).then(gains[b].1.total_cmp(&gains[a].1)));
+        let sequential = fits.sequential_squares(&order);
+        let unexplained = (total - within - sequential.iter().sum::<f64>()).max(0.0);
         let tests = gains.len();
-        let term = |(of, squares, freedom)| {
+        let term = |((of, squares, freedom), own)| {
             let verdict = verdict((squares, freedom), error, tests);
-            Term { of, share: share(squares), verdict }
+            Term { of, share: share(own), verdict }
         };
         Effects {
             figure: metric,
             parameters,
             noise: (degrees_of_freedom > 0).then(|| share(within)),
-            others: others.then(|| share((total - within - attributed).max(0.0))),
-            terms: gains.into_iter().map(term).collect(),
+            others: (mains > 2).then(|| share(unexplained)),
+            terms: gains.into_iter().zip(sequential).map(term).collect(),
         }
     }
 }
@@ -444,7 +450,21 @@ mod tests {
         let effects = effects(&records);
         assert_eq!(found(&effects), ["a", "b"]);
         let means: Vec<f64> = effects.parameters[1].levels.iter().map(|level| level.mean).collect();
-        assert!(means[1] > 1.2 * means[0] && effects.others.is_none(), "{means:?}");
+        assert!(means[1] > 1.2 * means[0], "{means:?}");
+    }
+
+    #[test]
+    fn shares_add_up_whichever_runs_are_missing() {
+        for seed in 0..50 {
+            let (mut records, mut rng) =
+                (planted(seed, |_, b, c| b + b * c, 2), ChaCha8Rng::seed_from_u64(seed));
+            records.retain(|_| rng.random_bool(0.7));
+            let effects = effects(&records);
+            let shares =
+                effects.terms.iter().map(|term| term.share).chain(effects.noise).chain(effects.others);
+            assert!((shares.sum::<f64>() - 1.0).abs() < 1e-9, "{effects:?}");
+            assert!(effects.terms[0].share < 0.01, "`a` has no effect: {effects:?}");
+        }
     }
 
     #[test]

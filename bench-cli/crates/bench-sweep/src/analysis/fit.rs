@@ -6,28 +6,15 @@ use std::str::FromStr;
 
 use bench_test::options::durations::{DefaultUnit, milliseconds, parse_duration};
 
-use super::noise;
 use super::series::Series;
 use crate::model::LatencyModel;
 use crate::record::Quantile;
 use crate::stats::groups::Groups;
 use crate::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE};
 use crate::stats::least_squares::{FitError, Line};
+use crate::stats::median::Spread;
+use crate::stats::misses::{self, Misses};
 use crate::stats::theil_sen::TheilSen;
-
-/// A bend matters only if some mean is further from the line than this share of the line's rise over its range.
-/// Depending on the seed, `tree` is off by 4 to 6 %, and the median of `hub` by 17 to 19 %.
-const MIN_BEND: f64 = 0.1;
-
-/// Returns whether `points` follow their `line`, or `None` if that cannot be tested.
-pub(super) fn is_linear(points: &[(f64, f64)], line: &Line) -> Option<bool> {
-    let test = LackOfFit::test(points, line)?;
-    let groups = Groups::of(points);
-    let groups = groups.as_slice();
-    let rise = (line.slope * (groups.last()?.x - groups.first()?.x)).abs();
-    let is_close = groups.iter().all(|group| (group.mean() - line.at(group.x)).abs() <= MIN_BEND * rise);
-    Some(is_close || test.accepts() && test.is_linear(line))
-}
 
 /// The values on the horizontal axis to which lines are fitted, with both ends. Durations are in milliseconds.
 #[doc(hidden)]
@@ -104,17 +91,10 @@ impl<'a> Analysis<'a> {
     }
 }
 
-/// The x at which a line is furthest from the mean of the runs, relative to their size.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Furthest {
-    pub(super) x: f64,
-    pub(super) mean: f64,
-}
-
 /// The line fitted to one latency quantile of a series. All tables, plots and files show this same line.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fit {
-    /// The least-squares line through the ok runs within [`Fit::range`].
+    /// The least-squares line through the ok runs within [`Fit::range`], with HC3 standard errors.
     pub line: Line,
     /// The Theil–Sen line through the same runs, which is robust to outliers.
     pub robust: TheilSen,
@@ -125,10 +105,12 @@ pub struct Fit {
     /// The line that theory predicts, for this repository's strategies.
     pub model: Option<LatencyModel>,
     range: RangeInclusive<f64>,
-    pub(super) furthest: Furthest,
-    /// The least-squares and robust lines through all ok runs, including those outside `range`. They are
-    /// needed to tell whether the timeout has any effect, because latency may be flat within `range` alone.
-    overall: (Line, TheilSen),
+    is_linear: Option<bool>,
+    /// Where the line is off. `None` if it is close to all configurations, or off only by noise.
+    pub(super) misses: Option<Misses>,
+    left_out: usize,
+    /// Judged by all ok runs, since latency may be flat within `range` alone.
+    flatness: Flatness,
 }
 
 impl FitRange {
@@ -137,35 +119,60 @@ impl FitRange {
     /// # Errors
     /// Fails if [`Line::fit`] does.
     pub fn fit(self, series: &Series<'_>, quantile: Quantile) -> Result<Fit, FitError> {
-        let mut points = series.points(quantile);
-        let robust = |points: &[(f64, f64)]| TheilSen::fit(points).ok_or(FitError::OneX);
-        let overall = (Line::fit(&points)?, robust(&points)?);
-        points.retain(|point| (self.from..=self.to).contains(&point.0));
-        let line = Line::fit_with_noise_per_x(&points, noise::estimator(series, quantile))?;
-        let robust = if line.count == overall.0.count { overall.1 } else { robust(&points)? };
-        let groups = Groups::of(&points);
-        let groups = groups.as_slice();
-        let range = groups[0].x..=groups[groups.len() - 1].x;
-        let distance =
-            |&Furthest { x, mean }: &Furthest| (line.at(x) - mean).abs() / mean.max(line.at(x)).max(1.0);
-        let means = groups.iter().map(|group| Furthest { x: group.x, mean: group.mean() });
-        let furthest = means.max_by(|a, b| distance(a).total_cmp(&distance(b))).ok_or(FitError::OneX)?;
-        let lack_of_fit = LackOfFit::test(&points, &line);
-        let linear = (is_linear(&points, &line) == Some(true)).then(|| (range.clone(), line));
-        Ok(Fit {
-            line,
-            robust,
-            lack_of_fit,
-            linear,
-            model: series.latency_model(quantile),
-            range,
-            furthest,
-            overall,
-        })
+        let fit = Fit::from_points(&series.points(quantile), self)?;
+        Ok(Fit { model: series.latency_model(quantile), ..fit })
+    }
+}
+
+/// Whether latency is independent of the timeout.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Flatness {
+    Flat,
+    Possible,
+    Excluded,
+}
+
+impl Flatness {
+    fn from_points(points: &[(f64, f64)]) -> Result<Flatness, FitError> {
+        /// Half the slope of 0.5 that the median latency of a batching node has.
+        const MAX_SLOPE: f64 = 0.25;
+        /// The number of runs needed to trust the medians.
+        const MIN_ROBUST_RUNS: usize = 6;
+        let (line, groups) = (Line::fit(points)?, Groups::of(points));
+        if line.slope.abs() > 2.0 * line.slope_margin() || misses::is_linear(&groups, &line) == Some(false) {
+            return Ok(Flatness::Excluded);
+        }
+        let medians = groups.as_slice().iter().filter_map(|group| Spread::of(group.ys.iter().copied()));
+        let are_medians_alike = Spread::of(medians.map(|runs| runs.median))
+            .is_some_and(|medians| medians.max - medians.min <= misses::tolerance(medians.median));
+        let is_flat = line.slope.abs() + line.slope_margin() < MAX_SLOPE
+            || line.count >= MIN_ROBUST_RUNS && are_medians_alike;
+        Ok(if is_flat { Flatness::Flat } else { Flatness::Possible })
     }
 }
 
 impl Fit {
+    /// Fits a line to those `(x, latency in milliseconds)` pairs that are within `range`.
+    fn from_points(all: &[(f64, f64)], range: FitRange) -> Result<Fit, FitError> {
+        let flatness = Flatness::from_points(all)?;
+        let points = within(all, &(range.from..=range.to));
+        let (line, groups) = (Line::fit_hc3(&points)?, Groups::of(&points));
+        let xs = Spread::of(points.iter().map(|point| point.0)).ok_or(FitError::OneX)?;
+        let is_linear = misses::is_linear(&groups, &line);
+        Ok(Fit {
+            line,
+            robust: TheilSen::fit(&points).ok_or(FitError::OneX)?,
+            lack_of_fit: LackOfFit::test(&points, &line),
+            linear: (is_linear == Some(true)).then_some((xs.min..=xs.max, line)),
+            model: None,
+            range: xs.min..=xs.max,
+            is_linear,
+            misses: Misses::find(&groups, &line).filter(|_| is_linear != Some(true)),
+            left_out: all.len() - points.len(),
+            flatness,
+        })
+    }
+
     /// Fits `quantile` against the horizontal axis of `series`, over all its ok runs.
     ///
     /// # Errors
@@ -181,12 +188,19 @@ impl Fit {
 
     /// Returns the number of ok runs outside [`Fit::range`].
     pub fn left_out(&self) -> usize {
-        self.overall.0.count - self.line.count
+        self.left_out
     }
 
-    /// Returns whether latency is linear within [`Fit::range`], or `None` if that could not be tested.
+    /// Returns the parts of [`Fit::range`] in which the line holds, in ascending order.
+    #[doc(hidden)]
+    pub fn holds(&self) -> &[RangeInclusive<f64>] {
+        self.misses.as_ref().map_or(std::slice::from_ref(&self.range), |misses| &misses.holds)
+    }
+
+    /// Returns whether latency is linear within [`Fit::range`], or `None` if that could not be tested. It is not
+    /// if the line misses the mean of a configuration significantly, and by more than a tenth.
     pub fn is_linear(&self) -> Option<bool> {
-        self.lack_of_fit.map(|_| self.linear.is_some())
+        self.is_linear
     }
 
     /// Returns whether the robust line is outside the least-squares intervals, by more than [`NEGLIGIBLE`].
@@ -198,20 +212,12 @@ impl Fit {
     /// with 0, and well below the 0.5 expected for the median latency of a batching node. Tolerates an
     /// outlier if there are enough runs.
     pub fn is_flat(&self) -> bool {
-        const BATCHING_SLOPE: f64 = 0.5;
-        /// The number of runs needed to trust the robust slope.
-        const MIN_ROBUST_RUNS: usize = 6;
-        let (line, robust) = &self.overall;
-        let is_flat_by_least_squares = line.slope.abs() + line.slope_margin() < BATCHING_SLOPE / 2.0;
-        let is_flat_by_theil_sen =
-            line.count >= MIN_ROBUST_RUNS && robust.slope.abs() < BATCHING_SLOPE / 10.0;
-        self.may_be_flat() && (is_flat_by_least_squares || is_flat_by_theil_sen)
+        self.flatness == Flatness::Flat
     }
 
-    /// Returns whether the slope is within twice its confidence margin of 0.
+    /// Returns whether the slope is within twice its confidence margin of 0, and the runs do not bend.
     pub fn may_be_flat(&self) -> bool {
-        let (line, _) = &self.overall;
-        line.slope.abs() <= 2.0 * line.slope_margin()
+        self.flatness != Flatness::Excluded
     }
 
     /// Returns the largest relative distance between the robust and least-squares lines over the fitted
@@ -226,11 +232,20 @@ impl Fit {
     }
 }
 
+/// Returns the points whose x is in `range`.
+pub(super) fn within(points: &[(f64, f64)], range: &RangeInclusive<f64>) -> Vec<(f64, f64)> {
+    points.iter().copied().filter(|point| range.contains(&point.0)).collect()
+}
+
 #[cfg(test)]
 mod tests {
+    use node::StrategyKind;
+    use proptest::prelude::*;
+
     use super::*;
     use crate::examples::with_max;
     use crate::record::RunRecord;
+    use crate::spec::Node;
 
     #[test]
     fn a_straight_line_is_trusted() {
@@ -253,25 +268,43 @@ mod tests {
             .collect();
         let series = &Series::group(&records)[0];
         let all = Fit::of(series, Quantile::Max).unwrap();
-        assert_eq!((all.range(), all.is_linear(), all.furthest.x), (&(0.0..=500.0), Some(false), 0.0));
+        assert_eq!((all.range(), all.is_linear()), (&(0.0..=500.0), Some(false)));
         let fit = "0.2s..".parse::<FitRange>().unwrap().fit(series, Quantile::Max).unwrap();
         assert_eq!((fit.range(), fit.left_out(), fit.is_linear()), (&(200.0..=500.0), 4, Some(true)));
         assert_eq!((fit.line.slope, fit.line.intercept, fit.robust.slope), (2.0, 1.0, 2.0));
         assert_eq!(fit.linear, Some((200.0..=500.0, fit.line)));
     }
 
+    proptest! {
+        #[test]
+        fn renaming_a_node_changes_no_figure(maxima in prop::collection::vec(100..2000_u64, 4..=18)) {
+            let fit = |strategy: Option<StrategyKind>| {
+                let runs = [50, 100, 150, 300, 500, 800].into_iter().cycle().zip(&maxima);
+                let records: Vec<RunRecord> = runs
+                    .map(|(timeout, max)| with_max(timeout, 1, *max).with(|record| {
+                        record.run.strategy = strategy;
+                        record.run.node = strategy.map_or(Node::Program("mine".into()), |_| Node::Bundled);
+                    }))
+                    .collect();
+                let series = &Series::group(&records)[0];
+                Quantile::ALL.map(|quantile| Fit::of(series, quantile).map(|fit| Fit { model: None, ..fit }))
+            };
+            for strategy in StrategyKind::ALL {
+                prop_assert_eq!(fit(Some(strategy)), fit(None));
+            }
+        }
+    }
+
     #[test]
-    fn a_bend_counts_only_if_it_is_large_against_the_rise() {
-        let is_linear = |means: [u64; 6]| {
-            let means = [50, 100, 150, 300, 500, 800].into_iter().zip(means);
-            let records: Vec<RunRecord> = means
-                .flat_map(|(timeout, mean)| [mean - 2, mean + 2].map(|ms| with_max(timeout, 1, ms)))
-                .collect();
-            Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap().is_linear()
+    fn neither_a_plateau_nor_noise_is_flat() {
+        let is_flat = |runs: [[u16; 2]; 4]| {
+            let runs = [50.0, 100.0, 400.0, 800.0].into_iter().zip(runs);
+            let points: Vec<_> = runs.flat_map(|(x, ys)| ys.map(|y| (x, f64::from(y)))).collect();
+            Fit::from_points(&points, FitRange::ALL).unwrap().is_flat()
         };
-        // The medians of `tree` are up to 41 % off their line, but by 4 % of its rise. Those of `hub`: 24 % and 18 %.
-        assert_eq!(is_linear([454, 549, 603, 1196, 2077, 3373]), Some(true));
-        assert_eq!(is_linear([138, 175, 217, 188, 338, 485]), Some(false));
+        assert!(is_flat([[300, 302], [301, 299], [300, 303], [298, 302]]));
+        assert!(!is_flat([[200, 202], [301, 299], [300, 303], [298, 302]]));
+        assert!(!is_flat([[300, 302], [301, 299], [300, 303], [298, 2000]]));
     }
 
     #[test]

@@ -10,7 +10,7 @@
 //! | [`conditions`] | which models, limits and published results apply to runs |
 //! | [`fit`] | how a series' latency grows with the batch timeout |
 //! | [`breakdown`] | where that latency comes from |
-//! | [`bend`] | why a line does not fit, and where it would |
+//! | [`caveat`] | where a line holds, and why its slope is uncertain |
 //! | [`crossing`] | where a line meets a limit |
 //! | [`advice`] | which timeouts reliably meet limits, and what to measure next |
 //! | [`compare`] | which differences between sweeps are significant |
@@ -23,9 +23,9 @@
 
 pub mod advice;
 #[doc(hidden)]
-pub mod bend;
-#[doc(hidden)]
 pub mod breakdown;
+#[doc(hidden)]
+pub mod caveat;
 pub mod compare;
 pub mod conditions;
 mod coverage;
@@ -35,7 +35,6 @@ pub mod effects;
 pub mod fit;
 pub mod metric;
 pub mod names;
-mod noise;
 pub mod pareto;
 pub mod parity;
 pub mod published;

@@ -9,8 +9,8 @@ use bench_harness::plural::{count, were};
 use bench_test::options::durations::milliseconds;
 use bench_test::options::usage::BATCH_TIMEOUT_VARIABLE;
 
-use super::bend::Bend;
-use super::fit::{Analysis, Fit};
+use super::caveat::{self, Caveat};
+use super::fit::{Analysis, Fit, Fits};
 use super::series::Series;
 use crate::record::{Quantile, RunRecord};
 use crate::spec::{Node, Parameter};
@@ -54,27 +54,49 @@ impl Warning {
             .extend(Warning::mixed_engines(series.iter().flat_map(|series| series.records.iter().copied())));
         let mut missing = Vec::new();
         for (series, lines) in analysis.by_series() {
-            let name = &series.name;
             if let Some(flat) = Warning::flat(series) {
                 warnings.push(flat);
                 continue;
             }
-            for (quantile, fit) in lines {
-                let (fits, text) = match fit {
-                    Ok(fit) => (
-                        &mut warnings,
-                        misfit(series, *quantile, fit)
-                            .map(|text| format!("{name}, {}: {text}", quantile.label())),
-                    ),
-                    Err(reason) => (&mut missing, Some(format!("no line for {name}: {reason}"))),
-                };
-                fits.extend(text.map(|text| Warning { subject: Subject::Fit, text }));
-            }
+            warnings.extend(Warning::misfit(series, lines));
+            let varying = lines.iter().filter(|(quantile, _)| caveat::constant(series, *quantile).is_none());
+            missing.extend(varying.filter_map(|(_, fit)| fit.as_ref().err()).map(|reason| Warning {
+                subject: Subject::Fit,
+                text: format!("no line for {}: {reason}", series.name),
+            }));
         }
         // The fits of all quantiles usually fail for the same reason.
         missing.dedup();
         warnings.extend(missing.into_iter().filter(|_| !Series::are_alternatives(series)));
         warnings
+    }
+
+    /// Warns about the first line of a series that bends, or else that outliers move. The quantiles of a series
+    /// usually do so together.
+    fn misfit(series: &Series<'_>, fits: &Fits) -> Option<Warning> {
+        let lines = || fits.iter().filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)));
+        let (quantile, text) = if let Some((quantile, fit)) =
+            lines().find(|(_, fit)| fit.is_linear() == Some(false))
+        {
+            let range = caveat::straight_part(series, quantile, fit);
+            let advice = range.map(|range| format!("; try --fit-range {}..{}", range.start(), range.end()));
+            (
+                quantile,
+                format!("the line {}{}", Caveat::of(series, quantile, fit)?, advice.unwrap_or_default()),
+            )
+        } else {
+            let (quantile, Fit { robust, .. }) = lines().find(|(_, fit)| fit.robust_disagrees())?;
+            let text = format!(
+                "the robust line (Theil–Sen: slope {:.3}, intercept {:.0} ms) is outside the intervals of least squares; \
+                 look for outliers",
+                robust.slope, robust.intercept
+            );
+            (quantile, text)
+        };
+        Some(Warning {
+            subject: Subject::Fit,
+            text: format!("{}, {}: {text}", series.name, quantile.label()),
+        })
     }
 
     /// Warns that the confirmation runs used a different build of the node than the sweep did.
@@ -186,19 +208,6 @@ impl Warning {
         );
         Some(Warning { subject: Subject::Latency, text })
     }
-}
-
-/// Explains why the line is a poor fit, or returns `None` if it fits.
-fn misfit(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Option<String> {
-    let outliers = || {
-        format!(
-            "the robust line (Theil–Sen: slope {:.3}, intercept {:.0} ms) is outside the intervals of least squares; look \
-             for outliers or a bend",
-            fit.robust.slope, fit.robust.intercept
-        )
-    };
-    let bend = Bend::of(series, quantile, fit).map(|bend| bend.to_string());
-    bend.or_else(|| fit.robust_disagrees().then(outliers))
 }
 
 /// Counts the late runs on each host, highest count first. Empty if all runs were on one host.
@@ -359,7 +368,7 @@ mod tests {
         assert!(
             warnings
                 == [
-                    "hub, max: not linear: at 50 ms the line gives 56 ms, the runs 255 ms; try --fit-range 50..400"
+                    "hub, max: the line holds from 600 ms; at 400 ms it gives 1086 ms, the runs 605; try --fit-range 50..400"
                 ],
             "{warnings:?}"
         );

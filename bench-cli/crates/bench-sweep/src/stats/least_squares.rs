@@ -1,10 +1,10 @@
 //! Ordinary least squares of a line, with Student's t intervals.
 //!
 //! Formulas as in Draper & Smith, *Applied Regression Analysis*, 3rd edition, chapter 1; checked against
-//! NIST's reference data set Norris.
+//! NIST's reference data set Norris. The HC3 standard errors are those of MacKinnon & White, *Journal of
+//! Econometrics* 29 (1985), 305–325, in the form of Long & Ervin, *The American Statistician* 54 (2000), 217–224.
 
-use super::distribution::{satterthwaite, t_quantile};
-use super::groups::{Group, Groups};
+use super::distribution::t_quantile;
 
 /// The confidence level of every interval and band.
 pub const CONFIDENCE: f64 = 0.95;
@@ -21,27 +21,6 @@ pub enum FitError {
     /// Every point has the same y, so R² is 0/0.
     #[error("every run has the same value, so there is nothing to fit")]
     OneY,
-}
-
-/// An estimate of the variance of the runs at one x.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Noise {
-    pub variance: f64,
-    pub degrees_of_freedom: f64,
-}
-
-impl Noise {
-    /// Returns `None` for a single run.
-    pub fn of(group: &Group) -> Option<Noise> {
-        Some(Noise { variance: group.deviation()?.powi(2), degrees_of_freedom: group.ys.len() as f64 - 1.0 })
-    }
-
-    /// Pools two independent estimates.
-    pub fn pooled(self, other: Noise) -> Noise {
-        let degrees_of_freedom = self.degrees_of_freedom + other.degrees_of_freedom;
-        let squares = self.variance * self.degrees_of_freedom + other.variance * other.degrees_of_freedom;
-        Noise { variance: squares / degrees_of_freedom, degrees_of_freedom }
-    }
 }
 
 /// The least-squares line `y = slope·x + intercept`, with its standard errors.
@@ -62,10 +41,10 @@ pub struct Line {
     /// The number of points.
     pub count: usize,
     mean_x: f64,
+    /// The sum of the squared deviations of x from `mean_x`.
+    sum_xx: f64,
     /// The variance of the line at `mean_x`, its covariance with the slope, and the variance of the slope.
     covariance: [f64; 3],
-    /// The degrees of freedom of the slope's and of the intercept's error.
-    degrees_of_freedom: (f64, f64),
 }
 
 impl Line {
@@ -104,54 +83,41 @@ impl Line {
             residual_deviation: variance.sqrt(),
             count: points.len(),
             mean_x,
+            sum_xx,
             covariance: [variance / count, 0.0, variance / sum_xx],
-            degrees_of_freedom: (count - 2.0, count - 2.0),
         })
     }
 
-    /// Fits the same line as [`Line::fit`], but estimates the noise at each x from the points there. `noise` gets each
-    /// x and the estimate from its own runs, and returns a better one if more is known.
+    /// Fits the same line as [`Line::fit`], with HC3 standard errors, which allow for different noise at each x.
     ///
-    /// The intervals are for the line that infinitely many repetitions at the same x would give, whether or not y is
-    /// linear. Both coefficients are weighted sums of the points, so their variances are sums too, with the degrees of
-    /// freedom of Welch and Satterthwaite. An x without repetitions has the variance of all points about the line.
-    pub(crate) fn fit_with_noise_per_x(
-        points: &[(f64, f64)],
-        noise: impl Fn(f64, Noise) -> Noise,
-    ) -> Result<Line, FitError> {
+    /// HC3 is undefined if the line is forced through a point: there are only two x, and one has a single point. The
+    /// errors are then the ordinary ones.
+    pub(crate) fn fit_hc3(points: &[(f64, f64)]) -> Result<Line, FitError> {
         let line = Line::fit(points)?;
-        let (count, mean_x) = (points.len() as f64, line.mean_x);
-        let sum_xx: f64 = points.iter().map(|p| (p.0 - mean_x).powi(2)).sum();
-        let groups = Groups::of(points);
-        let noises: Vec<_> =
-            groups.as_slice().iter().map(|group| Some(noise(group.x, Noise::of(group)?))).collect();
-        let variance_of = |weight: &dyn Fn(f64) -> f64| {
-            let (mut terms, mut unrepeated) = (Vec::new(), 0.0);
-            for (group, noise) in groups.as_slice().iter().zip(&noises) {
-                let weight = group.ys.len() as f64 * weight((group.x - mean_x) / sum_xx);
-                match noise {
-                    Some(noise) => terms.push((weight * noise.variance, noise.degrees_of_freedom)),
-                    None => unrepeated += weight * line.residual_deviation.powi(2),
-                }
+        let mut covariance = [0.0; 3];
+        for &(x, y) in points {
+            let remainder = 1.0 - line.weight(x, x);
+            if remainder < 1e-12 {
+                return Ok(line);
             }
-            terms.extend((unrepeated > 0.0).then_some((unrepeated, count - 2.0)));
-            let (variance, degrees) = satterthwaite(&terms);
-            // With few runs, that equation underestimates, since the variances differ by chance alone.
-            (variance, (degrees + 1.0).min(terms.iter().map(|term| term.1).sum::<f64>().max(1.0)))
-        };
-        let slope = variance_of(&|of_slope| of_slope.powi(2));
-        let intercept = variance_of(&|of_slope| (1.0 / count - mean_x * of_slope).powi(2));
-        Ok(Line {
-            slope_error: slope.0.sqrt(),
-            intercept_error: intercept.0.sqrt(),
-            covariance: [
-                variance_of(&|_| count.powi(-2)).0,
-                variance_of(&|of_slope| of_slope / count).0,
-                slope.0,
-            ],
-            degrees_of_freedom: (slope.1, intercept.1),
-            ..line
-        })
+            let variance = ((y - line.at(x)) / remainder).powi(2);
+            let (of_mean, of_slope) = (1.0 / line.count as f64, line.slope_weight(x));
+            covariance[0] += variance * of_mean * of_mean;
+            covariance[1] += variance * of_mean * of_slope;
+            covariance[2] += variance * of_slope * of_slope;
+        }
+        let line = Line { covariance, slope_error: covariance[2].sqrt(), ..line };
+        Ok(Line { intercept_error: line.error_at(0.0), ..line })
+    }
+
+    /// Returns how far the slope moves if one point at `x` rises by 1.
+    pub(crate) fn slope_weight(&self, x: f64) -> f64 {
+        (x - self.mean_x) / self.sum_xx
+    }
+
+    /// Returns how far the line moves at `at` if one point at `x` rises by 1: an element of the hat matrix.
+    pub(crate) fn weight(&self, x: f64, at: f64) -> f64 {
+        1.0 / self.count as f64 + (at - self.mean_x) * self.slope_weight(x)
     }
 
     /// Evaluates the line at `x`.
@@ -161,25 +127,29 @@ impl Line {
 
     /// Returns the half-width of the slope's [`CONFIDENCE`] interval.
     pub fn slope_margin(&self) -> f64 {
-        t(self.degrees_of_freedom.0) * self.slope_error
+        self.critical_t() * self.slope_error
     }
 
     /// Returns the half-width of the intercept's [`CONFIDENCE`] interval.
     pub fn intercept_margin(&self) -> f64 {
-        t(self.degrees_of_freedom.1) * self.intercept_error
+        self.critical_t() * self.intercept_error
     }
 
     /// Returns the half-width of the [`CONFIDENCE`] band for the mean of y at `x`.
     pub fn band_margin(&self, x: f64) -> f64 {
-        let ([centre, mixed, slope], offset) = (self.covariance, x - self.mean_x);
-        let variance = centre + 2.0 * offset * mixed + offset.powi(2) * slope;
-        t(self.degrees_of_freedom.0.min(self.degrees_of_freedom.1)) * variance.max(0.0).sqrt()
+        self.critical_t() * self.error_at(x)
     }
-}
 
-/// Returns the two-sided critical value of Student's t.
-fn t(degrees_of_freedom: f64) -> f64 {
-    t_quantile(0.5 + CONFIDENCE / 2.0, degrees_of_freedom)
+    /// Returns the standard error of the line at `x`.
+    fn error_at(&self, x: f64) -> f64 {
+        let ([centre, mixed, slope], offset) = (self.covariance, x - self.mean_x);
+        (centre + 2.0 * offset * mixed + offset.powi(2) * slope).max(0.0).sqrt()
+    }
+
+    /// Returns the two-sided critical value of Student's t.
+    fn critical_t(&self) -> f64 {
+        t_quantile(0.5 + CONFIDENCE / 2.0, self.count as f64 - 2.0)
+    }
 }
 
 #[cfg(test)]
@@ -283,33 +253,23 @@ mod tests {
         assert_eq!(line.band_margin(10.0), 0.0);
     }
 
+    /// statsmodels: `f = ols("y ~ x", data).fit(cov_type="HC3", use_t=True)`, `f.conf_int()` and
+    /// `f.get_prediction({"x": [300]}).conf_int()`
     #[test]
-    fn noise_at_one_x_widens_the_interval_by_the_weight_of_that_x() {
-        let with_noise_at = |noisy: f64| {
-            let noise = |x: f64| if x == noisy { 60.0 } else { 0.0 };
-            let points: Vec<_> = [0.0, 1.0, 2.0]
-                .into_iter()
-                .flat_map(|x| [-1.0, 0.0, 1.0].map(|side| (x, x - 1.0 + side * noise(x))))
-                .collect();
-            Line::fit_with_noise_per_x(&points, |_, own| own).unwrap()
-        };
-        // The slope is half the difference of the outer means, of which one has the variance 60² / 3.
-        let outer = with_noise_at(2.0);
-        close(outer.slope_error, 60.0 / 3_f64.sqrt() / 2.0);
-        assert!(
-            (outer.slope_margin() / outer.slope_error - 3.182446305284).abs() < 1e-8,
-            "2 + 1 degrees of freedom"
-        );
-        assert!((outer.band_margin(0.0) - outer.intercept_margin()).abs() < 1e-9);
-        assert!(with_noise_at(1.0).slope_margin() < 1e-9);
+    fn hc3_intervals_and_bands_match_statsmodels() {
+        let line = Line::fit_hc3(&crate::stats::lack_of_fit::tests::SWEEP).unwrap();
+        for (actual, expected) in [
+            (line.slope_margin(), 0.0204134112102),
+            (line.intercept_margin(), 7.09735878869),
+            (line.band_margin(300.0), 4.51992049902),
+        ] {
+            assert!((actual / expected - 1.0).abs() < 1e-8, "{actual} is not {expected}");
+        }
     }
 
     #[test]
-    fn without_repetitions_the_noise_is_that_about_the_line() {
-        let points = [(0.0, 0.0), (1.0, 1.0), (2.0, 3.0), (5.0, 4.0)];
-        let (own, pooled) =
-            (Line::fit_with_noise_per_x(&points, |_, own| own).unwrap(), Line::fit(&points).unwrap());
-        close(own.slope_margin(), pooled.slope_margin());
-        close(own.intercept_margin(), pooled.intercept_margin());
+    fn a_line_that_is_forced_through_a_point_has_ordinary_errors() {
+        let points = [(50.0, 100.0), (50.0, 104.0), (50.0, 111.0), (300.0, 400.0)];
+        assert_eq!(Line::fit_hc3(&points), Line::fit(&points));
     }
 }

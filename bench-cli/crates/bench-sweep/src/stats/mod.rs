@@ -5,6 +5,7 @@ pub mod groups;
 pub mod lack_of_fit;
 pub mod least_squares;
 pub mod median;
+pub(crate) mod misses;
 pub mod rank_interval;
 pub mod regression;
 pub mod theil_sen;

@@ -1,0 +1,218 @@
+//! Says what a reader must know beside the equation of a line: where it holds, or why its slope is uncertain.
+
+use std::fmt;
+use std::ops::RangeInclusive;
+
+use bench_test::spacing::evenly_spaced;
+
+use super::fit::{Fit, within};
+use super::{Line, Series};
+use crate::record::Quantile;
+use crate::stats::groups::{Group, Groups};
+use crate::stats::misses::{self, Misses};
+
+/// What limits a line. `Display` gives one short clause, such as
+/// `holds from 300 ms; at 50 ms it gives 313 ms, the runs 446`.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Caveat {
+    /// The line is far from the runs of a configuration.
+    Off {
+        /// Where the line holds, such as `from 300 ms`.
+        holds: Option<String>,
+        /// The configuration that the line misses by the largest share of its latency.
+        at: String,
+        line_ms: f64,
+        runs_ms: f64,
+    },
+    /// The slope is uncertain, mostly because the runs of this configuration differ.
+    Noisy { at: String },
+    /// The slope is uncertain, and no one configuration is the cause.
+    FewRuns {
+        /// The first and the last mean, if latency rises at every step or falls at every step.
+        trend_ms: Option<(f64, f64)>,
+    },
+}
+
+impl Caveat {
+    /// Returns `None` if the line holds in its whole range, and its slope is known well.
+    pub fn of(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Option<Caveat> {
+        let label =
+            |x: f64| series.at(x).next().map_or_else(|| x.to_string(), |run| series.axis.label(&run.run));
+        // A significant bend widens the margin, and more runs would not mend it.
+        if fit.is_linear() != Some(false) && is_uncertain(fit) {
+            let groups = Groups::of(&within(&series.points(quantile), fit.range()));
+            return Some(match noisiest(&groups, &fit.line) {
+                Some(group) => Caveat::Noisy { at: label(group.x) },
+                None => Caveat::FewRuns { trend_ms: trend(&groups) },
+            });
+        }
+        let Misses { holds, largest: (x, runs_ms) } = fit.misses.as_ref()?;
+        Some(Caveat::Off {
+            holds: describe(holds, fit.range(), label),
+            at: label(*x),
+            line_ms: fit.line.at(*x),
+            runs_ms: *runs_ms,
+        })
+    }
+}
+
+impl fmt::Display for Caveat {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Caveat::Off { holds, at, line_ms, runs_ms } => {
+                match holds {
+                    Some(holds) => write!(f, "holds {holds}")?,
+                    None => f.write_str("does not fit")?,
+                }
+                // Adding zero turns -0 into 0.
+                write!(f, "; at {at} it gives {} ms, the runs {runs_ms:.0}", line_ms.round() + 0.0)
+            }
+            Caveat::Noisy { at } => write!(f, "uncertain, since the runs at {at} differ; add --runs"),
+            Caveat::FewRuns { trend_ms: None } => f.write_str("uncertain with so few runs; add --runs"),
+            Caveat::FewRuns { trend_ms: Some((first, last)) } => {
+                let verb = if first < last { "rises" } else { "falls" };
+                write!(f, "{verb} from {first:.0} to {last:.0} ms, but the slope is uncertain; add --runs")
+            }
+        }
+    }
+}
+
+/// Returns whether the margin is over half of the slope, and large enough to matter. A slope of 0.001 ± 0.002 is known
+/// well.
+fn is_uncertain(fit: &Fit) -> bool {
+    let (line, (start, end)) = (&fit.line, fit.range().clone().into_inner());
+    let middle = line.at(f64::midpoint(start, end));
+    line.slope_margin() > line.slope.abs() / 2.0
+        && line.slope_margin() * (end - start) > misses::tolerance(middle)
+}
+
+/// Returns the configuration whose scatter causes over half of the slope's variance, if there is one.
+fn noisiest<'a>(groups: &'a Groups, line: &Line) -> Option<&'a Group> {
+    let weight = |group: &Group| (line.slope_weight(group.x) / (1.0 - line.weight(group.x, group.x))).powi(2);
+    let mut repeated = groups.as_slice().iter().filter(|group| group.ys.len() > 1);
+    repeated.find(|group| weight(group) * group.squares() > line.slope_error.powi(2) / 2.0)
+}
+
+/// Returns the first and the last mean, if all runs of each configuration are above those of the one before, or all
+/// below.
+fn trend(groups: &Groups) -> Option<(f64, f64)> {
+    let groups = groups.as_slice();
+    let is_below = |low: &Group, high: &Group| {
+        low.ys.iter().copied().fold(f64::MIN, f64::max) < high.ys.iter().copied().fold(f64::MAX, f64::min)
+    };
+    let is_monotonic =
+        groups.is_sorted_by(|a, b| is_below(a, b)) || groups.is_sorted_by(|a, b| is_below(b, a));
+    is_monotonic.then_some((groups.first()?.mean(), groups.last()?.mean()))
+}
+
+/// Describes the `parts` of `range` in which a line holds: both ends, or else the widest part.
+fn describe(
+    parts: &[RangeInclusive<f64>],
+    range: &RangeInclusive<f64>,
+    label: impl Fn(f64) -> String,
+) -> Option<String> {
+    if let [head, tail] = parts
+        && (head.start(), tail.end()) == (range.start(), range.end())
+    {
+        return Some(format!("up to {} and from {}", label(*head.end()), label(*tail.start())));
+    }
+    let width = |part: &RangeInclusive<f64>| part.end() - part.start();
+    let widest = parts.iter().max_by(|a, b| width(a).total_cmp(&width(b)))?;
+    let (start, end) = (label(*widest.start()), label(*widest.end()));
+    Some(match (widest.start() == range.start(), widest.end() == range.end()) {
+        (true, _) => format!("up to {end}"),
+        (_, true) => format!("from {start}"),
+        _ => format!("from {start} to {end}"),
+    })
+}
+
+/// Returns the latency in milliseconds if all ok runs have the same, at two or more x.
+pub fn constant(series: &Series<'_>, quantile: Quantile) -> Option<f64> {
+    let points = series.points(quantile);
+    let (first, last) = (points.first()?, points.last()?);
+    (first.0 != last.0 && points.iter().all(|point| point.1 == first.1)).then_some(first.1)
+}
+
+/// Finds a long range of at least three x whose own line is close to all of them. It ends at the last x, or else
+/// begins at the first.
+pub(super) fn straight_part(
+    series: &Series<'_>,
+    quantile: Quantile,
+    fit: &Fit,
+) -> Option<RangeInclusive<f64>> {
+    const MAX_TRIES: usize = 12;
+    let points = within(&series.points(quantile), fit.range());
+    let mut xs: Vec<f64> = points.iter().map(|point| point.0).collect();
+    xs.dedup();
+    let (starts, ends) = (&xs[..xs.len().checked_sub(2)?], &xs[2..]);
+    let (first, last) = fit.range().clone().into_inner();
+    let tails = evenly_spaced(starts.len(), MAX_TRIES).into_iter().map(|index| starts[index]..=last);
+    let heads = evenly_spaced(ends.len(), MAX_TRIES).into_iter().rev().map(|index| first..=ends[index]);
+    tails.chain(heads).find(|range| {
+        let part = within(&points, range);
+        Line::fit(&part).is_ok_and(|line| Misses::find(&Groups::of(&part), &line).is_none())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examples::with_max;
+    use crate::record::RunRecord;
+
+    /// Returns the caveat for the latencies of the runs at each timeout.
+    fn said<const RUNS: usize>(runs: &[(u64, [u64; RUNS])]) -> Option<String> {
+        let records: Vec<RunRecord> =
+            runs.iter().flat_map(|&(timeout, runs)| runs.map(|ms| with_max(timeout, 1, ms))).collect();
+        let series = &Series::group(&records)[0];
+        Caveat::of(series, Quantile::Max, &Fit::of(series, Quantile::Max).unwrap())
+            .map(|caveat| caveat.to_string())
+    }
+
+    fn of_means(means: [u64; 6]) -> Option<String> {
+        let runs = [50, 100, 150, 300, 500, 800].into_iter().zip(means.map(|ms| [ms - 2, ms, ms + 2]));
+        said(&runs.collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn a_bent_line_says_where_it_holds_and_how_far_it_is_off() {
+        for (means, expected) in [
+            ([454, 549, 603, 1196, 2077, 3373], "holds from 300 ms; at 50 ms it gives 310 ms, the runs 454"),
+            (
+                [138, 175, 217, 188, 338, 485],
+                "holds up to 100 ms and from 500 ms; at 300 ms it gives 249 ms, the runs 188",
+            ),
+            ([100, 900, 100, 900, 100, 900], "does not fit; at 500 ms it gives 589 ms, the runs 100"),
+        ] {
+            assert_eq!(of_means(means).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn a_line_that_is_known_well_has_no_caveat() {
+        assert_eq!(of_means([150, 200, 250, 400, 600, 900]), None);
+        assert_eq!(of_means([99, 100, 99, 100, 99, 100]), None);
+    }
+
+    #[test]
+    fn an_uncertain_slope_has_its_cause() {
+        assert_eq!(
+            said(&[(100, [442, 459]), (200, [614, 606]), (500, [1619, 1098])]).unwrap(),
+            "uncertain, since the runs at 500 ms differ; add --runs"
+        );
+        assert_eq!(
+            said(&[(1, [1759]), (2, [764]), (4, [485]), (16, [304])]).unwrap(),
+            "falls from 1759 to 304 ms, but the slope is uncertain; add --runs"
+        );
+        assert_eq!(
+            said(&[(100, [400]), (200, [900]), (300, [500])]).unwrap(),
+            "uncertain with so few runs; add --runs"
+        );
+    }
+
+    #[test]
+    fn single_runs_show_where_the_line_is_off() {
+        let runs = [(50, [454]), (100, [549]), (150, [603]), (300, [1196]), (500, [2077]), (800, [3373])];
+        assert!(said(&runs).unwrap().starts_with("holds from 300 ms; at 50 ms"));
+    }
+}
